@@ -73,7 +73,9 @@ jobs:
       # Each night runs other schedules.
       - run: npm run simulate -- --minutes 60 --from "${GITHUB_RUN_NUMBER}0000000" --findings simulation.json
         continue-on-error: true # The next step opens an issue.
+      - run: npm run simulate -- --histories --minutes 30 --from "${GITHUB_RUN_NUMBER}0000000"
       - run: npx prox-ops ci issues simulation.json
+        if: ${{ !cancelled() }}
         env:
           GITHUB_TOKEN: ${{ github.token }}
 

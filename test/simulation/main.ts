@@ -4,7 +4,8 @@ import { availableParallelism } from 'node:os';
 import { inspect, parseArgs } from 'node:util';
 import type { Schedule } from './schedule';
 
-const USAGE = 'npm run simulate -- [--seed N | --count N | --minutes N] [--from N] [--parallel N] [--findings FILE]';
+const USAGE =
+  'npm run simulate -- [--histories] [--seed N | --count N | --minutes N] [--from N] [--parallel N] [--findings FILE]';
 
 interface Part {
   from: number;
@@ -13,6 +14,8 @@ interface Part {
   count: number;
   /** Milliseconds since the epoch. */
   until: number;
+  /** The seeds are those of histories, not of schedules with faults. */
+  histories: boolean;
 }
 
 interface Result {
@@ -33,15 +36,23 @@ async function main(): Promise<number> {
       parallel: { type: 'string' },
       findings: { type: 'string' },
       part: { type: 'string' },
+      histories: { type: 'boolean', default: false },
     },
   });
   if (values.part !== undefined) return work(JSON.parse(values.part) as Part);
-  if (values.seed !== undefined) return show(await replay(numberOf(values.seed)));
+  const { histories } = values;
+  if (values.seed !== undefined) return show(await (histories ? replayHistory : replay)(numberOf(values.seed)));
   const count =
     values.count === undefined ? (values.minutes === undefined ? 10_000 : Infinity) : numberOf(values.count);
   const until = values.minutes === undefined ? Infinity : Date.now() + 60_000 * numberOf(values.minutes);
   const processes = numberOf(values.parallel ?? String(availableParallelism()));
-  const { failed, text } = await search({ from: numberOf(values.from ?? '1'), every: processes, count, until });
+  const { failed, text } = await search({
+    from: numberOf(values.from ?? '1'),
+    every: processes,
+    count,
+    until,
+    histories,
+  });
   if (values.findings !== undefined) writeFindings(values.findings, failed, text);
   return show({ failed, text });
 }
@@ -71,17 +82,18 @@ async function search(all: Part): Promise<Report> {
   const started = Date.now();
   const { ran, cpu, failed } = await runParts(all);
   const seconds = Math.round((Date.now() - started) / 1000);
-  const summary = `${ran} schedules in ${seconds} s, ${(cpu / ran).toFixed(1)} ms of CPU time each`;
+  const summary = `${ran} ${all.histories ? 'histories' : 'schedules'} in ${seconds} s, ${(cpu / ran).toFixed(1)} ms of CPU time each`;
   const [first] = failed;
   if (first === undefined) return { failed: false, text: `${summary}: no rule was broken` };
-  const { text } = await replay(first);
+  const { text } = await (all.histories ? replayHistory : replay)(first);
   return { failed: true, text: `${text}\n${summary}. Seeds that break a rule: ${failed.join(', ')}` };
 }
 
 /** Divides the seeds among `every` processes. The result does not depend on their number. */
-async function runParts({ from, every, count, until }: Part): Promise<Result> {
+async function runParts(all: Part): Promise<Result> {
+  const { from, every, count } = all;
   const parts = Array.from({ length: every }, (_, index) =>
-    runPart({ from: from + index, every, count: Math.ceil((count - index) / every), until }),
+    runPart({ ...all, from: from + index, count: Math.ceil((count - index) / every) }),
   );
   const results = await Promise.all(parts);
   return {
@@ -104,14 +116,18 @@ function runPart(part: Part): Promise<Result> {
   });
 }
 
-async function work({ from, every, count, until }: Part): Promise<number> {
-  const { scheduleOf, simulate } = load();
+async function work({ from, every, count, until, histories }: Part): Promise<number> {
+  const { scheduleOf, simulate, historyOf, liveThrough, LENGTH } = load();
+  const fails = async (seed: number): Promise<boolean> =>
+    histories
+      ? (await liveThrough(historyOf(seed, LENGTH), seed % 2 === 0)) !== undefined
+      : (await simulate(scheduleOf(seed))).violations.length > 0;
   Error.stackTraceLimit = 0;
   const failed: number[] = [];
   let ran = 0;
   for (; ran < count && Date.now() < until; ran++) {
     const seed = from + ran * every;
-    if ((await simulate(scheduleOf(seed))).violations.length > 0) failed.push(seed);
+    if (await fails(seed)) failed.push(seed);
   }
   const { user, system } = process.cpuUsage();
   process.send?.({ ran, cpu: (user + system) / 1000, failed } satisfies Result);
@@ -125,6 +141,8 @@ function load() {
     ...(require('./schedule') as typeof import('./schedule')),
     ...(require('./simulate') as typeof import('./simulate')),
     ...(require('./shrink') as typeof import('./shrink')),
+    ...(require('./histories/draw') as typeof import('./histories/draw')),
+    ...(require('./histories/simulate') as typeof import('./histories/simulate')),
   };
   /* eslint-enable @typescript-eslint/no-require-imports */
 }
@@ -140,6 +158,12 @@ async function replay(seed: number): Promise<Report> {
   if (failed)
     lines.push('', ...violations, `To replay it: npm run simulate -- --seed ${seed}`, namedSchedule(schedule));
   return { failed, text: lines.join('\n') };
+}
+
+async function replayHistory(seed: number): Promise<Report> {
+  const { historyOf, storyOf, LENGTH } = load();
+  const { failed, text } = await storyOf(historyOf(seed, LENGTH), seed % 2 === 0);
+  return { failed, text: failed ? `${text}\nTo replay it: npm run simulate -- --histories --seed ${seed}` : text };
 }
 
 function textOf({ nodes, method, parallel, keepsDisks, longhorn, rook, events }: Schedule): string {

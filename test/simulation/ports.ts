@@ -20,6 +20,8 @@ const FILES = [new StackFile({ nodes: [] }), new StackFile({ nodes: ['w1'], meth
 const NEEDED = FILES.flatMap((file) => neededPrivileges(file.read().config));
 const GRANTED: Record<string, Record<string, 1>> = {};
 for (const { path, privilege } of NEEDED) (GRANTED[path] ??= {})[privilege] = 1;
+/** Nodes of a history may get any VM id. */
+const EVERYTHING = new Proxy(GRANTED, { get: () => Object.fromEntries(NEEDED.map(({ privilege }) => [privilege, 1])) });
 
 /** What all machines that run prox-ops share. */
 export interface Site {
@@ -52,10 +54,10 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
         links: () => Promise.resolve([]),
       }) as unknown as TalosCli,
     renderMachine: (config, node) => awake(() => configurationOf(config, node)),
-    readAccess: (_stack, config) => awake(() => accessOf(config, world.plan)),
+    readAccess: (_stack, config) => awake(() => accessOf(config, backend.isWhole ? file.read().plan : world.plan)),
 
     readStackFile: () => awake(() => file.read().config),
-    setNodeSlot: (_path, node, slot) => awake(() => file.setSlot(node, slot)),
+    writeIfValid: (_path, edits) => awake(() => file.write(edits)),
     forgetAdopted: nothing,
 
     lockStore: () => Promise.resolve(locks as StackLocks),
@@ -74,7 +76,8 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
     readHistory: () => Promise.resolve([]),
     planDigest: () => '',
     factoryList: nothing,
-    readTokenAccess: () => Promise.resolve({ id: 'prox-ops', granted: GRANTED, memberships: new Map() }),
+    readTokenAccess: () =>
+      Promise.resolve({ id: 'prox-ops', granted: backend.isWhole ? EVERYTHING : GRANTED, memberships: new Map() }),
   };
 }
 

@@ -7,6 +7,14 @@ export const ROOT = join(require.resolve('@prox-ops/operations/package.json'), '
 interface Product {
   'build/config/plan': typeof import('../../config/plan');
   'build/config/nodes/bootConfiguration': typeof import('../../config/nodes/bootConfiguration');
+  'build/config/nodes/variants': typeof import('../../config/nodes/variants');
+  'build/driver/cli/commands/planOptions': typeof import('../../driver/cli/commands/planOptions');
+  'build/driver/engine/state': typeof import('../../driver/engine/state');
+  'build/driver/plan/drift/compare': typeof import('../../driver/plan/drift/compare');
+  'build/driver/plan/machines/vm': typeof import('../../driver/plan/machines/vm');
+  'build/driver/plan/plan': typeof import('../../driver/plan/plan');
+  'build/driver/plan/readPlan': typeof import('../../driver/plan/readPlan');
+  'build/driver/stack/yamlEdit': typeof import('../../driver/stack/yamlEdit');
   'build/config/run/marks': typeof import('../../config/run/marks');
   'build/config/run/overrides': typeof import('../../config/run/overrides');
   'build/driver/cli/commands/health': typeof import('../../driver/cli/commands/health');

@@ -13,8 +13,8 @@ export function changesSettings(method: string | undefined): method is SettingsM
 export interface RollRequest {
   nodes: string[];
   /** Default: their VMs are replaced. A reboot is of the first node. host: they share a host, which is drained and resumed.
-   * shutdown: the whole cluster is stopped and started. See also `SETTINGS`. */
-  method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown' | SettingsMethod;
+   * shutdown: the whole cluster is stopped and started. history: whatever is edited, see histories/. See also `SETTINGS`. */
+  method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown' | 'history' | SettingsMethod;
   /** These nodes have no VM. */
   metal?: string[];
   /** Both slots have the same releases, and only their own installers. Needs the method `upgrade`. */

@@ -3,7 +3,8 @@ import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Recorded } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
 import type { Entry } from './engine/model';
-import { accessOf, describeNodes } from './engine/program';
+import { accessOf, describeNodes, VM_TYPE } from './engine/program';
+import { schematicIdOf, WholeStack } from './engine/wholeStack';
 import { Backend } from './engine/backend';
 import { SimulatedStack } from './engine/stack';
 import { frozen } from './frozen';
@@ -26,6 +27,7 @@ const { runningNode } = product('build/driver/rollout/node/runningNode');
 const { abortRollout } = product('build/driver/rollout/methods/nodesInProgress');
 const { drainHost, readHostPlan, resumeHost } = product('build/driver/features/power/host');
 const { shutDownCluster, startCluster } = product('build/driver/features/power/cluster');
+const { readState } = product('build/driver/engine/state');
 const { CommandError } = product('build/driver/run/exit');
 const { eventText } = product('build/driver/show/text');
 
@@ -69,6 +71,9 @@ export class SimulatedSite implements Site {
   message = '';
   /** Whether the last roll began with no blocker. */
   wasReady = false;
+  /** Of the last command that has ended with an error. */
+  errorCode = 1;
+  onEvent: (event: Recorded, process: Process) => void = () => undefined;
   /** Environment of the commands. */
   variables: Record<string, string> = {};
   /** Commands of colleagues. */
@@ -79,28 +84,45 @@ export class SimulatedSite implements Site {
   constructor(private readonly request: RollRequest) {
     this.file = new StackFile(request);
     this.world = new World(this.file.read().plan, request.keepsDisks);
+    const isWhole = request.method === 'history';
     this.world.build(
-      (node) => ({ ...node.release, schematic: schematicOf(node.variant) }),
+      (node) => ({
+        ...node.release,
+        schematic: isWhole ? schematicIdOf(this.file.read().config) : schematicOf(node.variant),
+      }),
       workloads(request),
       VOLUMES,
     );
     if (request.longhorn) this.world.addLonghorn(longhornVolumes(request), request.longhorn);
     if (request.rook) this.world.addRook();
     const { config, plan } = this.file.read();
-    if (changesSettings(request.method))
+    if (changesSettings(request.method) || isWhole)
       for (const node of plan.nodes)
         this.world.settings.add(
           this.world.machines.of(node.name)!,
           configurationOf(config, node),
           node.hardware.memory,
         );
-    this.backend.entries = entriesOf(this.world, this.file, request);
-    if (request.method === 'kubernetes' || request.metal) this.world.showApiServerVersions();
+    if (isWhole) this.describeWholeStack();
+    else this.backend.entries = entriesOf(this.world, this.file, request);
+    if (request.method === 'kubernetes' || request.metal || isWhole) this.world.showApiServerVersions();
     if (changesSettings(request.method)) this.file.changeSettings(request.method);
-    else if (!['reboot', 'host', 'shutdown'].includes(request.method ?? '')) this.file.edit('active: a', 'active: b');
+    else if (!['reboot', 'host', 'shutdown', 'history'].includes(request.method ?? ''))
+      this.file.edit('active: a', 'active: b');
     if (request.manual) this.world.truth.rollback = 'manual';
     if (request.parallel !== undefined || request.method === 'host') this.world.truth.batch = request.nodes;
     if (request.ha) for (const node of request.nodes) this.world.machines.of(node)!.ha = 'started';
+  }
+
+  private describeWholeStack(): void {
+    const { world, backend } = this;
+    backend.isWhole = world.showsOptions = true;
+    backend.entries = new WholeStack(this, withoutRequests(world), {}, undefined, {}).built();
+    for (const { inputs } of backend.entries.filter(({ type }) => type === VM_TYPE)) {
+      const vm = world.machines.vms.get(Number(inputs['vmId']))!;
+      if (vm.template) vm.release.schematic = schematicIdOf(this.file.read().config);
+      else vm.inputs = inputs;
+    }
   }
 
   /** What is wrong at the end of a rollout. */
@@ -152,7 +174,10 @@ export class SimulatedSite implements Site {
   /** Runs `prox-ops start`. */
   start(): Run {
     return this.run('laptop', 'start', (options) =>
-      this.exitCodeOf(() => startCluster({ ...options, access: this.access() })),
+      this.exitCodeOf(async () => {
+        const built = this.backend.isWhole ? (await readState(options.stack)).builtNodes() : undefined;
+        return startCluster({ ...options, access: this.access(), built });
+      }),
     );
   }
 
@@ -291,7 +316,7 @@ export class SimulatedSite implements Site {
       for (const one of this.world.processes.values()) if (one.engine === engine && engine) one.kill();
   }
 
-  private run(host: string, command: string, act: (options: Options) => Promise<string>): Run {
+  run(host: string, command: string, act: (options: Options) => Promise<string>): Run {
     const process = new Process(this.world, host, command);
     this.message = '';
     this.wasReady = false;
@@ -301,9 +326,10 @@ export class SimulatedSite implements Site {
     const log = this.log(process, notices);
     const { signal } = process.interrupt;
     this.world.tell(`${process.name}: prox-ops ${command}`);
-    const result = act({ stack, log, runId: `run-${process.pid}`, holder: process.name, signal })
+    const result = act({ stack, log, runId: `run-${process.pid}`, holder: process.name, signal, process })
       .catch((error: unknown) => {
         if (!EXPECTED.some((kind) => error instanceof kind)) throw error;
+        this.errorCode = error instanceof CommandError ? error.exitCode : 1;
         return (error as Error).message;
       })
       .then((text) => {
@@ -328,6 +354,7 @@ export class SimulatedSite implements Site {
     const emit = (event: Recorded): void => {
       if (event.type === 'preflight' && plans++ === 0) this.wasReady = event.blockers.length === 0;
       this.events.push(event);
+      this.onEvent(event, process);
       if (event.type === 'phase.started') process.phase = `${event.phase} ${event.node}`;
       if (event.type === 'node.finished') process.phase = '';
       // The procedure treats every error as a failure of its node.
@@ -348,7 +375,8 @@ const EXPECTED = [CommandError, StepError, ProxmoxError, KubernetesUnreachable, 
 
 const DEFECT = /Cannot (read|assign|delete|destructure)|is not (a function|iterable)/;
 
-interface Options {
+export interface Options {
+  process: Process;
   stack: ReturnType<SimulatedStack['asStack']>;
   log: RunLog;
   runId: string;
@@ -370,13 +398,18 @@ function entriesOf(
   return entries;
 }
 
+/** It sends no request, and is no process of this world. */
+function withoutRequests(world: World): Process {
+  return new Process({ ...world, processes: new Map() }, 'laptop', 'up');
+}
+
 function buildEntries(world: World, file: StackFile, nodes: string[]): Entry[] {
   const vmIdOf = (urn: string): string =>
     String(world.plan.nodes.find(({ name }) => urn.endsWith(`::${name}-vm`))?.vmId);
-  // It sends no request, and is no process of this world.
-  const process = new Process({ ...world, processes: new Map() }, 'laptop', 'up');
+  const process = withoutRequests(world);
   const goals = [...describeNodes({ world, process, env: {}, replace: [] }, file.read().config, {})].flatMap(
-    ([name, own]) => (nodes.includes(name) ? own : own.filter(({ type }) => type.endsWith('NodeIdentity'))),
+    ([name, own]) =>
+      nodes.includes(name) ? own : own.filter(({ type }) => /NodeIdentity|ConfigurationApply/.test(type)),
   );
   return goals.map(({ urn, type, parent, inputs, ids = {} }) => {
     const all = { ...inputs, ...Object.fromEntries(Object.entries(ids).map(([key, vm]) => [key, vmIdOf(vm)])) };

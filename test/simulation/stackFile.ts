@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterPlan } from '../../config/plan';
-import type { Slot, StackConfig } from '../../config/schema';
+import type { StackConfig } from '../../config/schema';
+import type { Edit } from '../../driver/stack/stackFile';
 import { frozen } from './frozen';
 import { product, ROOT } from './product';
 import { changesSettings, type RollRequest, type SettingsMethod } from './request';
@@ -9,6 +10,7 @@ import { changesSettings, type RollRequest, type SettingsMethod } from './reques
 const { planCluster } = product('build/config/plan');
 const { checkStackText } = product('build/driver/stack/stackDocument');
 const { requireValid } = product('build/driver/stack/stackFile');
+const { withValue } = product('build/driver/stack/yamlEdit');
 
 const TEXT = readFileSync(join(ROOT, 'test/simulation/stack.yaml'), 'utf8');
 const IN_PLACE = { upgrade: 'talos: v1.12.5, kubernetes: v1.34.1', kubernetes: 'talos: v1.12.4, kubernetes: v1.34.2' };
@@ -33,7 +35,11 @@ export class StackFile {
       this.edit(/\b([ab]): \{ talos.*\}/g, `$1: { talos: v1.12.4, kubernetes: v1.34.1, ${images} }`);
       this.edit('strategy: in-place', 'strategy: auto');
     }
-    if (changesSettings(method)) this.edit('strategy: replace', 'strategy: auto');
+    if (changesSettings(method) || method === 'history') this.edit('strategy: replace', 'strategy: auto');
+    if (method === 'history') {
+      this.edit(/b: \{ talos.*\}/, 'b: { talos: v1.12.3, kubernetes: v1.34.1 }');
+      this.edit('  prox-ops:talos:\n', '$&    contract: v1.12\n');
+    }
     if (method === 'host') {
       this.edit(/^( +- \{ name: )thor(.*\n)/m, `$&$1${HOST}$2`);
       for (const node of nodes) this.edit(new RegExp(`( ${node}: .*host: )\\w+`), `$1${HOST}`);
@@ -62,6 +68,8 @@ export class StackFile {
     const known = parsed.get(this.text);
     if (known) return known;
     const config = frozen(requireValid(checkStackText(this.text), 'the stack file'));
+    // Histories hardly ever have the same text.
+    if (parsed.size > 500) parsed.clear();
     parsed.set(this.text, { config, plan: planCluster(config) });
     return this.read();
   }
@@ -70,7 +78,12 @@ export class StackFile {
     this.text = this.text.replace(old, text);
   }
 
-  setSlot(node: string, slot: Slot | undefined): void {
-    this.edit(new RegExp(`( ${node}: \\{.*?)(, release: [ab])? \\}`), slot ? `$1, release: ${slot} }` : '$1 }');
+  /** @throws CommandError if the result would be invalid. */
+  write(edits: Edit[]): void {
+    const edit = (text: string, [[section, ...keys], value]: Edit): string =>
+      withValue(text, ['config', `prox-ops:${section}`, ...keys], value);
+    const text = edits.reduce(edit, this.text);
+    if (!parsed.has(text)) requireValid(checkStackText(text), 'the stack file');
+    this.text = text;
   }
 }

@@ -6,7 +6,8 @@ import { product } from './product';
 import { Scenario } from './scenario';
 
 const { preflightReport } = product('build/driver/plan/preflightReport');
-const { readRolloutContext } = product('build/driver/plan/rolloutContext');
+const { readPlan } = product('build/driver/plan/readPlan');
+const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
 const { planUp } = product('build/driver/rollout/commands/withoutDrain');
 
 const NODES = ['w1', 'w2'];
@@ -22,7 +23,14 @@ describe('a folder that lacks a machine setting of another folder', () => {
     return site.world.clock.run(act(stack), 3_600_000);
   };
   const emptyPlan = () =>
-    run(async (stack) => preflightReport(stack, { nodes: [], prepare: [] }, await readRolloutContext(stack)));
+    run(async (stack) => {
+      const context = await compareMachines(stack, await readRolloutContext(stack));
+      return preflightReport(
+        stack,
+        await readPlan(stack, { nodes: [], prepare: [], remaining: [] }, context, {}),
+        context,
+      );
+    });
   const up = () =>
     run((stack) => {
       const options = { stack, log: {} as RunLog, runId: 'up', holder: 'up', signal: new AbortController().signal };
@@ -43,7 +51,7 @@ describe('a folder that lacks a machine setting of another folder', () => {
     site.file.edit(/^ +kubelet: .*\n/m, '');
     const { blockers, warnings, differences } = await emptyPlan();
     assert.deepEqual([blockers, differences, warnings.map(({ node }) => node)], [[], [], NODES]);
-    assert.match(warnings[0]?.message ?? '', LOST);
+    assert.deepEqual([warnings[0]?.code, warnings[0]?.object], ['setting-lost', 'machine.kubelet.extraArgs.max-pods']);
   });
 
   it('does not take it from the nodes when it changes another setting', async () => {

@@ -176,9 +176,11 @@ export class Truth {
   private checkOut(): void {
     for (const name of this.deleted)
       if (this.world.machines.serves(name) && !this.isCordoned(name)) this.deleted.delete(name);
-    const out = this.world.plan.nodes
-      .map(({ name }) => name)
-      .filter((name) => this.deleted.has(name) || this.isCordoned(name));
+    // Also those that were added since.
+    const registered = [...this.world.machines.vms.values()].flatMap(({ node }) => node?.name ?? []);
+    const out = [...new Set([...this.world.plan.nodes.map(({ name }) => name), ...registered, ...this.deleted])].filter(
+      (name) => this.deleted.has(name) || this.isCordoned(name),
+    );
     if (out.length > 1 && !out.every((name) => this.batch.includes(name)))
       this.violate(`nodes ${out.join(' and ')} are out of service at the same time`);
   }
@@ -186,6 +188,11 @@ export class Truth {
   private isCordoned(name: string): boolean {
     const node = this.world.api.at(`/api/v1/nodes/${name}`);
     return node?.metadata.annotations?.[CORDONED_BY] !== undefined;
+  }
+
+  /** Call when a node has left the cluster for good. */
+  noteRemoved(name: string): void {
+    this.deleted.delete(name);
   }
 
   /** Call before a member leaves. */

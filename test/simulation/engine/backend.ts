@@ -23,7 +23,13 @@ export class Backend {
   entries: Entry[] = [];
   pending: Pending[] = [];
   locks: Lock[] = [];
+  /** Its entries are those of `WholeStack`, which has its own bootstrap and schematic. */
+  isWhole = false;
   private count = 0;
+
+  private get shared(): typeof SHARED {
+    return this.isWhole ? SHARED.slice(0, 1) : SHARED;
+  }
 
   lock(engine: Process, now: number): Lock {
     const lock = { id: `lock-${this.count++}`, engine, since: new Date(now) };
@@ -36,7 +42,7 @@ export class Backend {
   }
 
   exported(entries = this.entries): Deployment {
-    return { version: 3, deployment: { resources: [...SHARED, ...entries], pending_operations: this.pending } };
+    return { version: 3, deployment: { resources: [...this.shared, ...entries], pending_operations: this.pending } };
   }
 
   write({ deployment }: Deployment): void {
@@ -44,7 +50,7 @@ export class Backend {
       resources: Entry[];
       pending_operations?: Pending[];
     };
-    this.entries = resources.slice(SHARED.length);
+    this.entries = resources.slice(this.shared.length);
     this.pending = pending;
   }
 }

@@ -12,6 +12,9 @@ export interface Entry {
   initErrors?: string[];
   /** Only the order of these times counts. */
   created?: string;
+  dependencies?: string[];
+  /** Its replacement exists, and the end of an update deletes this old copy. */
+  delete?: true;
 }
 
 /** A provider failed after it had made the resource. */
@@ -38,7 +41,8 @@ interface Made {
 export interface Provider {
   diff(olds: Record<string, unknown>, news: Record<string, unknown>): 'same' | 'update' | 'replace';
   create(inputs: Record<string, unknown>): Promise<{ id: string; outputs?: Record<string, unknown> }>;
-  update?(inputs: Record<string, unknown>): Promise<void>;
+  /** May return further outputs. */
+  update?(inputs: Record<string, unknown>, olds: Record<string, unknown>): Promise<object | void>;
   delete(outputs: Record<string, unknown>): Promise<void>;
 }
 
@@ -51,6 +55,9 @@ export interface Goal {
   /** Inputs that are the id of another resource. When that one is replaced, they are unknown. */
   ids?: Record<string, string>;
   provider: Provider;
+  dependencies?: string[];
+  /** It is not deleted before it is replaced. */
+  createsFirst?: true;
 }
 
 export type Op = 'same' | 'create' | 'update' | 'replace' | 'create-replacement' | 'delete-replaced' | 'delete';
@@ -73,7 +80,7 @@ export interface Host {
 }
 
 /** The engine's placeholder for a value that is not known yet. */
-const UNKNOWN = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
+export const UNKNOWN = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
 
 export class Stopped extends Error {}
 
@@ -99,13 +106,15 @@ export class EngineModel {
     for (const goal of goals) {
       const old = this.find(goal.urn);
       const op = this.opFor(goal, old, replaced);
-      if (op === 'same') continue;
       if (op === 'update') await this.change(goal, old as Entry);
-      else {
+      else if (op !== 'same') {
+        if (old && goal.createsFirst)
+          this.entries = this.entries.map((one) => (one === old ? { ...old, delete: true } : one));
         // All that depends on it is deleted first, except what an interrupted update has deleted before.
-        if (!replaced.has(goal.urn)) await this.deleteWith(goals, goal, replaced);
+        else if (!replaced.has(goal.urn)) await this.deleteWith(goals, goal, replaced);
         await this.create(goal, old);
       }
+      this.noteDependencies(goal);
     }
   }
 
@@ -120,8 +129,21 @@ export class EngineModel {
     });
   }
 
+  /** Deletes a resource that the program lacks, or an old copy. */
+  async remove(old: Entry, provider: Pick<Provider, 'delete'>): Promise<void> {
+    const step: Step = { op: 'delete', urn: old.urn, type: old.type, old };
+    const act = (): Promise<void> => provider.delete({ ...old.inputs, ...old.outputs });
+    if (old.pendingReplacement !== true) await this.perform('deleting', step, old.inputs, act);
+    this.entries = this.entries.filter((entry) => entry !== old);
+  }
+
   find(urn: string): Entry | undefined {
-    return this.entries.find((entry) => entry.urn === urn);
+    return this.entries.find((entry) => entry.urn === urn && entry.delete !== true);
+  }
+
+  private noteDependencies({ urn, dependencies }: Goal): void {
+    const own = dependencies && this.find(urn);
+    if (own) this.entries = this.entries.map((entry) => (entry === own ? { ...own, dependencies } : entry));
   }
 
   private opFor(goal: Goal, old: Entry | undefined, replaced: ReadonlySet<string>): Op {
@@ -164,7 +186,7 @@ export class EngineModel {
     const step: Step = { op: old ? 'create-replacement' : 'create', urn, type, old, new: { ...goal, inputs } };
     const save = ({ id, outputs = {}, initErrors }: Made): void => {
       const entry = { urn, type, id, ...(parent !== undefined && { parent }), ...(initErrors && { initErrors }) };
-      const others = this.entries.filter((one) => one.urn !== urn);
+      const others = this.entries.filter((one) => one.urn !== urn || one.delete === true);
       const last = Math.max(0, ...this.entries.map((one) => Date.parse(one.created ?? '') || 0));
       const created = new Date(last + 1000).toISOString();
       this.entries = [...others, { ...entry, created, inputs, outputs: { ...inputs, ...outputs } }];
@@ -181,8 +203,9 @@ export class EngineModel {
   private async change(goal: Goal, old: Entry): Promise<void> {
     const inputs = this.inputsOf(goal);
     const step: Step = { op: 'update', urn: goal.urn, type: goal.type, old, new: { ...goal, inputs } };
-    await this.perform('updating', step, inputs, () => goal.provider.update?.(inputs) ?? Promise.resolve());
-    const outputs = { ...old.outputs, ...inputs };
+    const act = (): Promise<object | void> => goal.provider.update?.(inputs, old.outputs) ?? Promise.resolve();
+    const more = (await this.perform('updating', step, inputs, act)) as object | undefined;
+    const outputs = { ...old.outputs, ...inputs, ...more };
     const whole: Entry = { ...old, inputs, outputs };
     delete whole.initErrors;
     this.entries = this.entries.map((entry) => (entry === old ? whole : entry));

@@ -1,5 +1,13 @@
-import { diffBracket, LIFECYCLE, lifecycleProvider, lifecycleType, stepSettings } from '@prox-ops/operations';
+import {
+  diffBracket,
+  LIFECYCLE,
+  lifecycleProvider,
+  lifecycleType,
+  runContext,
+  stepSettings,
+} from '@prox-ops/operations';
 import type { ClusterAccess, LifecycleInputs, LifecycleStep, RunContext } from '@prox-ops/operations';
+import { formerReleasesOf } from '@prox-ops/operations/lifecycle/diff';
 import { noteSuccessor } from '@prox-ops/operations/lifecycle/successors';
 import { OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
@@ -11,17 +19,18 @@ import { configurationOf } from '../world/settings';
 import { stepPortsOf, type StepPorts } from '../world/stepPorts';
 import type { World } from '../world/world';
 import { PREFIX } from './backend';
-import type { Goal, Provider } from './model';
+import { type Goal, type Provider, UNKNOWN } from './model';
 import { configurationProvider, vmProvider } from './providers';
 
 const planning = product('build/config/plan');
 const { describeMachine, targetOf } = planning;
 const { bootConfiguration } = product('build/config/nodes/bootConfiguration');
+const { nextVm } = product('build/driver/plan/machines/vm');
 const { markNodes } = product('build/config/run/marks');
 const { inRun } = product('build/config/run/overrides');
 
 export const VM_TYPE = 'proxmoxve:index/vmLegacy:VmLegacy';
-const NODE_TYPE = 'prox-ops:node:TalosNode';
+export const NODE_TYPE = 'prox-ops:node:TalosNode';
 const IDENTITY_TYPE = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
 const CONFIGURATION_TYPE = 'talos:machine/configurationApply:ConfigurationApply';
 
@@ -36,6 +45,8 @@ interface ProviderHost {
   env: Process['env'];
   /** URNs to replace even if nothing differs. */
   replace: string[];
+  /** Only for `WholeStack`: the id of the schematic. */
+  schematic?: string;
 }
 
 interface Planned {
@@ -46,7 +57,7 @@ interface Planned {
 /** By configuration and run: most rollouts need the same few. */
 const planned = new WeakMap<StackConfig, Map<string, Planned>>();
 
-function planFor(file: StackConfig, run: RunContext): Planned {
+export function planFor(file: StackConfig, run: RunContext): Planned {
   const known = planned.get(file) ?? new Map<string, Planned>();
   planned.set(file, known);
   const key = JSON.stringify(run);
@@ -76,10 +87,12 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
     access: accessOf(config, plan),
     settings: stepSettings(config),
   };
-  const schematic = node.installer ?? schematicOf(node.variant);
+  const isWhole = host.schematic !== undefined;
+  const ofFactory = isWhole ? (node.inPlace?.release?.schematic ?? host.schematic!) : schematicOf(node.variant);
+  const schematic = node.installer ?? ofFactory;
   const made = { talos: release.talos, kubernetes: release.kubernetes, schematic };
   const vm = urn(VM_TYPE, 'vm');
-  const text = world.settings.of(world.machines.of(name)) && configurationOf(config, node);
+  const text = (isWhole || world.settings.of(world.machines.of(name))) && configurationOf(config, node);
   // As the hook of components/lifecycle/settingsGuards.ts.
   const guard = (): Promise<void> =>
     new OneByOne({ clock: ports.clock, report: (line) => world.tell(line) }, ports.deps).beforeConfiguration(
@@ -90,13 +103,19 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
     urn: vm,
     type: VM_TYPE,
     parent,
-    inputs: vmInputs(config, node, made),
+    inputs: { ...(isWhole && nextVm(config, node)), ...vmInputs(config, node, made, isWhole) },
     provider: vmProvider(world, process, node, host.replace.includes(vm)),
   };
   const ids = node.metal ? {} : { vm };
   const steps = [...LIFECYCLE].reverse().filter(({ step }) => step !== 'etcd' || role === 'controlplane');
   return [
-    { urn: urn(IDENTITY_TYPE, 'identity'), type: IDENTITY_TYPE, parent, inputs: common, provider: IDENTITY },
+    {
+      urn: urn(IDENTITY_TYPE, 'identity'),
+      type: IDENTITY_TYPE,
+      parent,
+      inputs: common,
+      provider: identityProvider(host),
+    },
     ...(node.metal ? [] : [vmGoal]),
     {
       urn: urn(CONFIGURATION_TYPE, 'config'),
@@ -107,6 +126,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
         kubernetes: release.kubernetes,
         kubelet: node.kubelet ?? release.kubernetes,
         satellite: node.satellite,
+        ...(node.kept && isWhole && { kept: true }),
         ...(text && { machineConfigurationInput: text }),
       },
       ids,
@@ -123,17 +143,18 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
   ];
 }
 
-function vmInputs(config: StackConfig, node: NodePlan, release: LifecycleInputs['release']): Inputs {
+function vmInputs(config: StackConfig, node: NodePlan, release: LifecycleInputs['release'], isWhole: boolean): Inputs {
+  const description = describeMachine({ ...node.release }, release.schematic, bootConfiguration(config, node));
+  const parts = { memory: { dedicated: node.hardware.memory }, smbios: { uuid: node.uuid } };
+  const initialization = { ipConfigs: [{ ipv4: { address: `${node.address}/24` } }] };
   return {
     vmId: node.vmId,
     name: node.name,
     nodeName: node.host,
-    description: describeMachine({ ...node.release }, release.schematic, bootConfiguration(config, node)),
-    memory: { dedicated: node.hardware.memory },
+    description: release.schematic === UNKNOWN ? UNKNOWN : description,
+    ...(!isWhole && { ...parts, initialization }),
     tags: node.tags,
     clone: { vmId: node.templateVmId },
-    smbios: { uuid: node.uuid },
-    initialization: { ipConfigs: [{ ipv4: { address: `${node.address}/24` } }] },
     deleteUnreferencedDisksOnDestroy: false,
     purgeOnDestroy: false,
     ...(node.kept && { kept: config.cluster.name }),
@@ -154,15 +175,20 @@ export function accessOf({ cluster, proxmox, linstor }: StackConfig, { controlPl
 }
 
 /** Compared by value, without the text of the access, which never differs. */
-const IDENTITY: Provider = {
-  diff: (olds, news) => {
-    // The steps that delete the node learn here which machine follows.
-    noteSuccessor(news['node'] as LifecycleInputs['node']);
-    return JSON.stringify(olds['settings']) === JSON.stringify(news['settings']) ? 'same' : 'update';
-  },
-  create: (inputs) => Promise.resolve({ id: String((inputs['node'] as { uuid: string }).uuid) }),
-  delete: () => Promise.reject(new Error('the simulation removes no node')),
-};
+function identityProvider({ env }: ProviderHost): Provider {
+  return {
+    diff: (olds, news) => {
+      const node = news['node'] as LifecycleInputs['node'];
+      // The steps that delete the node learn here which machine follows.
+      noteSuccessor(node);
+      const differs = ['settings', 'node'].some((key) => JSON.stringify(olds[key]) !== JSON.stringify(news[key]));
+      return differs || runContext(env).ranBefore?.[node.name] ? 'update' : 'same';
+    },
+    create: (inputs) => Promise.resolve({ id: String((inputs['node'] as { uuid: string }).uuid) }),
+    update: (_inputs, olds) => Promise.resolve({ formerReleases: formerReleasesOf(olds as never, env) }),
+    delete: () => Promise.reject(new Error('only `WholeStack` removes a node')),
+  };
+}
 
 /** The real provider of a lifecycle step. */
 function stepProvider(step: LifecycleStep, { world, env }: ProviderHost, { clock, deps }: StepPorts): Provider {

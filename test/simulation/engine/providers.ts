@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { TalosError } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
 import { checkNewSettings } from '../oneNodeFirst';
@@ -13,7 +14,7 @@ const LOOKS_EVERY = 2_000;
 const CONFIGURED_WITHIN = 600_000;
 
 /** Properties whose change replaces the VM. */
-const REPLACING = ['description', 'clone', 'smbios', 'initialization', 'memory'];
+const REPLACING = ['description', 'clone', 'smbios', 'initialization', 'memory', 'cpu'];
 
 interface VmInputs {
   vmId: number;
@@ -47,7 +48,9 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
         const template = machines.vms.get(clone.vmId);
         if (!template) throw new Error(`unable to find configuration file for VM ${clone.vmId}`);
         const made = machines.clone({ vmId, name, host, address: node.address, release: template.release });
-        if (world.keepsDisks && node.hardware.dataDisk !== undefined) made.disks = { scsi1: volumeOf(vmId) };
+        if (world.keepsDisks && node.hardware.dataDisk !== undefined)
+          made.disks = { scsi1: world.showsOptions ? world.addHolder(node) : volumeOf(vmId) };
+        if (world.showsOptions) made.inputs = inputs;
         made.lock = 'clone';
         clock.after(CLONES, () => delete made.lock);
         return made;
@@ -62,14 +65,21 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
       }
       return { id: String(vmId) };
     },
-    update: async (inputs) => {
+    update: async (inputs, olds) => {
+      if (world.showsOptions && inputs['kept'] !== undefined) return;
       const { vmId, nodeName, smbios, memory } = inputs as unknown as VmInputs;
       await ask(`update VM ${vmId}`, () => {
         const vm = machines.vms.get(vmId);
         if (!vm) throw new Error(`unable to find VM ${vmId}`);
         // The guard that runs before each update.
         if (vm.uuid !== smbios.uuid) throw new Error(`VM ${vmId} was left half made by an earlier update`);
+        if (world.showsOptions && olds['nodeName'] !== vm.host)
+          throw new Error(`unable to find VM ${vmId} on its host`);
         vm.host = nodeName;
+        // The provider sends only what differs from the state.
+        const changed = Object.entries(inputs).filter(([key, value]) => !isDeepStrictEqual(olds[key], value));
+        if (vm.inputs) vm.inputs = { ...vm.inputs, ...Object.fromEntries(changed) };
+        if (vm.inputs && !changed.some(([key]) => key === 'memory')) return;
         const settings = world.settings.of(vm);
         if (!settings) return machines.start(vm);
         if (world.settings.isNews(vm, { memory: memory.dedicated })) checkNewSettings(world, process, vm);
@@ -77,8 +87,10 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
       });
     },
     delete: async (outputs) => {
-      const { vmId, name, smbios } = outputs as unknown as VmInputs;
+      const { vmId, name, smbios, nodeName } = outputs as unknown as VmInputs;
       await ask(`delete VM ${vmId}`, () => {
+        if (world.showsOptions && machines.vms.get(vmId)?.host !== nodeName)
+          throw new Error(`VM ${vmId} is not on ${nodeName}`);
         if (!machines.vms.has(vmId)) throw new Error(`VM ${vmId} does not exist`);
         world.truth.destroy(process, vmId, { name, uuid: smbios.uuid });
       });
@@ -95,6 +107,7 @@ export function configurationProvider(
 ): Provider {
   const { machines, clock } = world;
   const apply = (vm: Vm | undefined): boolean => {
+    if (vm?.stage === 'maintenance' && world.showsOptions && role === 'controlplane') vm.apiServer = release.kubernetes;
     if (vm?.stage === 'maintenance') machines.configure(vm, { name, role, satellite });
     else if (vm?.stage !== 'running') return false;
     else machines.reconfigure(vm, { name, role, satellite });
@@ -118,6 +131,7 @@ export function configurationProvider(
   return {
     diff: (olds, news) => {
       if (olds['vm'] !== news['vm']) return 'replace';
+      if (news['kept'] !== undefined) return 'same';
       const differs = ['kubernetes', 'kubelet', 'satellite', 'machineConfigurationInput'].some(
         (key) => olds[key] !== news[key],
       );
@@ -126,14 +140,19 @@ export function configurationProvider(
     update: async ({ machineConfigurationInput: text }) => {
       if (typeof text === 'string') {
         await guard();
-        return sessionOf(world, process).talos.applyConfiguration(address, text, 'no-reboot');
+        await sessionOf(world, process).talos.applyConfiguration(address, text, 'no-reboot');
+        if (!world.showsOptions) return;
       }
       if (!(await ask())) throw new Error(`${name}: the Talos API does not answer`);
     },
-    create: async () => {
+    create: async ({ machineConfigurationInput: text }) => {
       const end = clock.now() + CONFIGURED_WITHIN;
       for (;;) {
-        if (await ask()) return { id: 'machine_configuration_apply' };
+        if (await ask()) {
+          const vm = machines.at(address);
+          if (vm?.inputs) world.settings.add(vm, String(text), (vm.inputs['memory'] as VmInputs['memory']).dedicated);
+          return { id: 'machine_configuration_apply' };
+        }
         if (clock.now() > end) throw new Error(`${name}: the Talos API does not answer`);
         await clock.delay(LOOKS_EVERY);
       }

@@ -7,6 +7,7 @@ import { portsOf, type Ports, type Site } from '../ports';
 import { Process } from '../process';
 import { EngineModel, type Goal, type Step } from './model';
 import { describeNodes, TOKEN, VM_TYPE } from './program';
+import { WholeStack } from './wholeStack';
 
 /** Milliseconds that a provider's process lives on when its engine was killed. */
 const OUTLIVES = 2_000;
@@ -51,11 +52,17 @@ export class SimulatedStack {
     );
   }
 
-  async preview({ onEvent, replace }: Options): Promise<void> {
+  async preview({ onEvent, replace, target }: Options): Promise<void> {
     await this.driver.awake();
     const model = new EngineModel(this.site.backend.entries, [], IDLE);
-    for (const step of this.planned(model, this.describe(this.driver, replace).values()))
-      onEvent?.(eventOf('before', step));
+    const whole = this.whole(this.driver, target, { replace, isPreview: true });
+    const ofNodes = this.planned(model, whole?.nodes ?? this.describe(this.driver, replace).values());
+    for (const step of whole?.preview(model, ofNodes) ?? ofNodes) onEvent?.(eventOf('before', step));
+  }
+
+  private whole(process: Process, target: Options['target'], how: ConstructorParameters<typeof WholeStack>[4]) {
+    const env = { ...this.driver.env, ...this.workspace.envVars };
+    return this.site.backend.isWhole ? new WholeStack(this.site, process, env, target, how) : undefined;
   }
 
   /** @throws Error when another process holds the stack's lock, or a step failed. */
@@ -83,9 +90,22 @@ export class SimulatedStack {
       upgradedInPlace = [],
       keptKubelets = {},
       changedInPlace = {},
+      releases = {},
+      migrated = {},
+      replacedVms = [],
       onlyNodes = this.nodes,
     } = runContext(env);
-    const run = { onlyNodes, slots, restored, upgradedInPlace, keptKubelets, changedInPlace };
+    const run = {
+      onlyNodes,
+      slots,
+      restored,
+      upgradedInPlace,
+      keptKubelets,
+      changedInPlace,
+      releases,
+      migrated,
+      replacedVms,
+    };
     return describeNodes({ world, process, env, replace }, file.read().config, run);
   }
 
@@ -105,7 +125,8 @@ export class SimulatedStack {
     const provider = new Process(world, engine.host, 'provider', engine);
     provider.env = engine.env;
     void engine.ended.then(() => world.clock.after(OUTLIVES, () => provider.kill()));
-    const nodes = this.describe(provider, replace);
+    const whole = this.whole(provider, target, { replace });
+    const nodes = whole?.nodes ?? [...this.describe(provider, replace).values()];
     let failed = false;
     const model = new EngineModel(backend.entries, backend.pending, {
       show: (when, step, error) => {
@@ -122,16 +143,18 @@ export class SimulatedStack {
       },
       mayContinue: () => !failed && signal?.aborted !== true && engine.engine?.alive === true,
     });
-    const chains = [...nodes.values()].map((goals) =>
-      target ? goals.filter(({ urn }) => target.includes(urn)) : goals,
-    );
+    const chains = nodes.map((goals) => (target ? goals.filter(({ urn }) => target.includes(urn)) : goals));
     this.planned(model, chains);
-    const results = await Promise.allSettled(chains.map((goals) => model.update(goals)));
-    provider.kill();
-    backend.entries = model.entries;
-    backend.pending = model.pending;
-    const wrong = results.find((result) => result.status === 'rejected');
-    if (wrong) throw wrong.reason instanceof Error ? wrong.reason : new Error(String(wrong.reason));
+    const updateNodes = async (): Promise<void> => {
+      const results = await Promise.allSettled(chains.map((goals) => model.update(goals)));
+      const wrong = results.find((result) => result.status === 'rejected');
+      if (wrong) throw wrong.reason instanceof Error ? wrong.reason : new Error(String(wrong.reason));
+    };
+    await (whole?.update(model, updateNodes) ?? updateNodes()).finally(() => {
+      provider.kill();
+      backend.entries = model.entries;
+      backend.pending = model.pending;
+    });
   }
 }
 

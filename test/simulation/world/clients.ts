@@ -8,6 +8,7 @@ import {
   type Proxmox,
   type Talos,
 } from '@prox-ops/operations';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';
 import type { Any } from './apiServer';
@@ -205,7 +206,16 @@ function talosOf(world: World, process: Process): Talos {
     shutdown: (address) => on(address, 'shutdown', (vm) => world.truth.shutDown(process, vm), write),
     pullImage: (address) => on(address, 'image pull', () => undefined, write),
     upgrade: (address, image) =>
-      on(address, 'upgrade', (vm) => world.truth.reboot(process, vm, image.split(':').at(-1)), write),
+      on(
+        address,
+        'upgrade',
+        (vm) => {
+          const schematic = /installer\/(\w+):/.exec(image)?.[1];
+          if (schematic !== undefined) vm.release = { ...vm.release, schematic };
+          world.truth.reboot(process, vm, image.split(':').at(-1));
+        },
+        write,
+      ),
     kubeconfig: () => Promise.resolve(''),
     ...{ specs: (address: string, kind: string) => on(address, `get ${kind}`, () => []) },
     volumes: (address) => on(address, 'get volumes', volumesOf),
@@ -242,6 +252,18 @@ function linstorOf(world: World, process: Process): Linstor {
   return Object.fromEntries(asked) as Linstor;
 }
 
+/** The configuration of a VM as Proxmox shows it. */
+function optionsOf(inputs: object): Record<string, string> {
+  const options = Object.entries(plannedOptions(inputs)).map(([option, { interface: slot = option, ...parts }]) => {
+    if (option === 'tags') return [option, Object.keys(parts).join(';')];
+    const { storage, size, ...others } = parts;
+    const volume = size === undefined ? [] : [`${storage}:disk`, `size=${size}G`];
+    const texts = Object.entries(others).map(([part, value]) => (part === '' ? value : `${part}=${value}`));
+    return [slot, [...volume, ...texts].join(',')];
+  });
+  return Object.fromEntries(options.filter(([, text]) => text !== '')) as Record<string, string>;
+}
+
 function proxmoxOf(world: World, process: Process): Proxmox {
   const { machines } = world;
   const refused = (why: string): Error => new ProxmoxError(`Proxmox did not answer ${why}`);
@@ -256,8 +278,14 @@ function proxmoxOf(world: World, process: Process): Proxmox {
       askAbout(vmId, `GET VM ${vmId}`, () => {
         const vm = machines.vms.get(vmId);
         const { lock, hotplug } = vm ?? {};
-        const config = { ...(lock !== undefined && { lock }), ...(hotplug !== undefined && { hotplug }) };
-        const options = (lock ?? hotplug) !== undefined && { config };
+        const memory = world.settings.of(vm)?.configuredMemory;
+        const config = {
+          ...(memory !== undefined && { memory }),
+          ...(vm?.inputs && optionsOf(vm.inputs)),
+          ...(lock !== undefined && { lock }),
+          ...(hotplug !== undefined && { hotplug }),
+        };
+        const options = (lock ?? hotplug ?? vm?.inputs) !== undefined && { config };
         return vm && { vmid: vmId, name: vm.name, host: vm.host, uuid: vm.uuid, ...options };
       }),
     isOff: (vmId) => askAbout(vmId, `GET VM ${vmId} status`, () => machines.vms.get(vmId)?.running !== true),

@@ -25,6 +25,10 @@ export class ProxmoxTasks {
     );
   }
 
+  list(): Promise<unknown> {
+    return this.call('GET', '/cluster/resources');
+  }
+
   async untilUnlocked(path: string): Promise<void> {
     while ((await this.ask(`GET ${path}`, () => this.guestAt(path)?.lock)) !== undefined)
       await this.world.clock.delay(LOOKS_EVERY);
@@ -64,7 +68,9 @@ export class ProxmoxTasks {
   private answer(path: string): unknown {
     const vms = [...this.world.machines.vms.values()];
     if (path.startsWith('/cluster/resources'))
-      return vms.map(({ vmId, host, tags = '' }) => ({ vmid: vmId, node: host, type: 'qemu', tags }));
+      return vms.map(({ vmId, host, name, running, tags = '' }) => {
+        return { vmid: vmId, node: host, name, type: 'qemu', tags, status: running ? 'running' : 'stopped' };
+      });
     if (path === '/storage') return [{ storage: 'ceph', shared: 1 }];
     // No room to copy a system disk before the drain: the model of the engine has no hook that would hand it over.
     if (/^\/nodes\/[^/]+\/storage$/.test(path)) return [{ storage: 'ceph', avail: 0 }];

@@ -6,12 +6,24 @@ import type { Machines } from './machines';
 import type { Vm } from './vm';
 
 /** The parts of a machine configuration that the simulation changes. `machine.env` needs a reboot. */
-export function configurationOf({ talos }: StackConfig, { role, release }: NodePlan): string {
-  const kubelet = { image: `ghcr.io/siderolabs/kubelet:${release.kubernetes}`, extraArgs: talos.kubelet.extraArgs };
-  const patches = talos.patches.cluster.map((patch) => patch['machine'] as object);
+export function configurationOf({ talos }: StackConfig, node: NodePlan): string {
+  const { role, release, labels: nodeLabels } = node;
+  const image = `ghcr.io/siderolabs/kubelet:${node.kubelet ?? release.kubernetes}`;
+  const own = { type: role, kubelet: { image, extraArgs: talos.kubelet.extraArgs }, nodeLabels };
+  const patches = [...talos.patches.cluster, ...node.patches].map((patch) => patch['machine'] as object);
+  const server =
+    role === 'controlplane' ? { apiServer: { image: `registry.k8s.io/kube-apiserver:${release.kubernetes}` } } : {};
   const cluster = talos.patches[role].map((patch) => patch['cluster'] as object);
-  const merged = (parts: object[]) => JSON.stringify(Object.assign({}, ...parts));
-  return `machine: ${merged([{ type: role, kubelet }, ...patches])}\ncluster: ${merged(cluster)}\n`;
+  const text = (parts: object[]): string => JSON.stringify(parts.reduce(merged));
+  return `machine: ${text([own, ...patches])}\ncluster: ${text([server, ...cluster])}\n`;
+}
+
+function merged(base: object, patch: object): object {
+  const entries = Object.entries(patch).map(([key, value]: [string, unknown]) => {
+    const old = (base as Record<string, object | undefined>)[key];
+    return [key, old && typeof value === 'object' && !Array.isArray(value) ? merged(old, value as object) : value];
+  });
+  return { ...base, ...(Object.fromEntries(entries) as object) };
 }
 
 interface MachineSettings {
@@ -72,7 +84,11 @@ export class Settings {
   isNews(vm: Vm, change: { configuration: string } | { memory: number }): boolean {
     const { active, first, configuredMemory } = this.all.get(vm)!;
     if ('memory' in change) return change.memory !== configuredMemory && !first.endsWith(` ${change.memory}`);
-    return change.configuration !== active && !first.startsWith(change.configuration);
+    // All nodes may get labels at once.
+    const [next = '', now, original] = [change.configuration, active, first].map((text) =>
+      text.replace(/"nodeLabels":\{.*?\}/, ''),
+    );
+    return next !== now && !original?.startsWith(next);
   }
 
   apply(vm: Vm, text: string, mode: string, seconds = 60): void {
@@ -93,6 +109,8 @@ export class Settings {
     const settings = this.all.get(vm)!;
     const [, pods] = settings.active.split('\n');
     settings.active = text;
+    const kubelet = /kubelet:(v[\d.]+)/.exec(text)?.[1];
+    if (vm.inputs && kubelet && !vm.apiServer) this.machines.setKubernetes(vm, '', kubelet);
     if (vm.stage !== 'running' || !this.noteDefect(vm)) return;
     if (pods !== text.split('\n')[1]) this.machines.controlPlanes.restartApiServer(vm);
     this.machines.restartKubelet(vm);

@@ -25,6 +25,8 @@ export interface Vm {
   tags?: string;
   /** Its data disk: `scsi1` of a node's VM, `unused0` of the holder, which owns the disk. */
   disks?: { scsi1?: string; unused0?: string };
+  /** The arguments of the provider that its options in Proxmox follow. Only if the world `showsOptions`. */
+  inputs?: Record<string, unknown>;
   lock?: string;
   /** The devices that Proxmox may change while it runs. */
   hotplug?: string;

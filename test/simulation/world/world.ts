@@ -37,6 +37,8 @@ export class World implements Surroundings {
   readonly processes = new Map<number, Process>();
   /** What happened, for the reader of a failure. Undefined: not recorded. */
   story: string[] | undefined;
+  /** Proxmox shows the options of the VMs, and all machines have a configuration. Only histories need that. */
+  showsOptions = false;
   /** Decides what goes wrong with a request. */
   trouble: (call: Call) => Trouble = () => NO_TROUBLE;
   /** May change the answers that a process gets from its clients. */
@@ -122,8 +124,9 @@ export class World implements Surroundings {
   }
 
   /** As operations/src/dataDisk/holder.ts creates it. @returns the volume. */
-  private addHolder({ name, vmId, host }: NodePlan): string {
+  addHolder({ name, vmId, host }: NodePlan): string {
     const id = HOLDERS + vmId;
+    if (this.machines.vms.has(id)) return volumeOf(vmId);
     const release = { talos: '', kubernetes: '', schematic: '' };
     const holder = this.machines.clone({ vmId: id, name: `${name}-data`, host, address: '', release });
     holder.tags = `prox-ops;simulated;data-of-${name}`;
@@ -153,7 +156,7 @@ export class World implements Surroundings {
   }
 
   site(): ProxmoxSite {
-    const storage = { kind: 'rbd', shared: true, available: true, content: ['images'], free: 2 ** 42 };
+    const storage = { kind: 'rbd', shared: true, available: true, content: ['images', 'import'], free: 2 ** 42 };
     return {
       quorate: true,
       hosts: this.hosts.map((name) => ({ name, online: true, memory: 512 * GIB, memoryUsed: 64 * GIB })),

@@ -1,0 +1,224 @@
+import { createHash } from 'node:crypto';
+import { leave, type LifecycleInputs, type LifecycleStep, removeNode, runContext } from '@prox-ops/operations';
+
+import type { ClusterPlan } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import type { Site } from '../ports';
+import type { Process } from '../process';
+import { product } from '../product';
+import { stepPortsOf } from '../world/stepPorts';
+import { PREFIX } from './backend';
+import { type EngineModel, type Entry, type Goal, type Provider, type Step, UNKNOWN } from './model';
+import { describeNodes, NODE_TYPE, planFor, VM_TYPE } from './program';
+import { vmProvider } from './providers';
+import { deletions, refuseBrokenState, refuseTargets } from './targets';
+
+const { describeImage } = product('build/config/plan');
+const { schematicText } = product('build/config/nodes/variants');
+
+const CLUSTER = 'prox-ops:cluster:Cluster';
+const SCHEMATIC = 'talos:imageFactory/schematic:Schematic';
+const IMAGE = 'proxmoxve:download/file:File';
+const BOOTSTRAP = 'talos:machine/bootstrap:Bootstrap';
+const ADD_ON = 'kubernetes:rbac.authorization.k8s.io/v1:ClusterRole';
+
+/** A state has each resource behind its dependencies. In this order of types, it does. */
+const ORDER = [
+  'Schematic',
+  'File',
+  'template',
+  'TalosNode',
+  'NodeIdentity',
+  'VmLegacy',
+  'ConfigurationApply',
+  'Bootstrap',
+].concat(['NodeReady', 'EtcdMembership', 'LinstorEvacuation', 'NodeDrain', 'HealthGate', 'ClusterRole']);
+
+const urnOf = (type: string, name: string): string => `${PREFIX}::${CLUSTER}$prox-ops:shared:Shared$${type}::${name}`;
+const idOf = (text: string): string => createHash('sha256').update(text).digest('hex');
+
+/**
+ * The program with everything that nodes share, and with the dependencies of components/. It describes all nodes, also added
+ * and removed ones. The other simulations have only the resources of the nodes that they change, which is faster.
+ */
+export class WholeStack {
+  readonly shared: Goal[];
+  readonly nodes: Goal[][];
+
+  /** @param targets undefined: all resources. @param isPreview it does not know the id of a new schematic. */
+  constructor(
+    private readonly site: Site,
+    private readonly process: Process,
+    env: Process['env'],
+    private readonly targets: string[] | undefined,
+    { replace = [], isPreview = false }: { replace?: string[] | undefined; isPreview?: boolean },
+  ) {
+    const { world, file, backend } = site;
+    const { onlyNodes = [], ...run } = runContext(env);
+    const { config, plan } = planFor(file.read().config, run);
+    const text = schematicText(config, 'standard');
+    const built = backend.entries.find((entry) => entry.type === SCHEMATIC && !entry.delete);
+    const isNew =
+      built?.inputs['schematic'] !== text && (targets?.includes(urnOf(SCHEMATIC, 'schematic-standard')) ?? true);
+    const schematic = isNew ? (isPreview ? UNKNOWN : idOf(text)) : built!.id;
+    // As config/run/narrowing.ts.
+    const isNarrowed = targets !== undefined && onlyNodes.length > 0 && !onlyNodes.includes(plan.first.name);
+    const nodes = plan.nodes.filter(({ name }) => !isNarrowed || name === plan.first.name || onlyNodes.includes(name));
+    const templates = plan.templates.filter(({ key }) => !isNarrowed || nodes.some(({ template }) => template === key));
+    const names = nodes.map(({ name }) => name);
+    const goals = describeNodes({ world, process, env, replace, schematic }, file.read().config, {
+      ...run,
+      onlyNodes: names,
+    });
+    this.nodes = nodes.map((node) => withDependencies(goals.get(node.name)!, node));
+    const first = goals.get(plan.first.name)!.find(({ urn }) => urn.endsWith('-config'))!;
+    this.shared = [
+      plain(SCHEMATIC, 'schematic-standard', { schematic: text }, [], idOf(text)),
+      ...this.templates(templates, schematic),
+      plain(BOOTSTRAP, 'bootstrap', {}, [first.urn]),
+      ...(config.addons.driverAccess && !isNarrowed
+        ? [plain(ADD_ON, 'access', {}, [urnOf(BOOTSTRAP, 'bootstrap')])]
+        : []),
+    ];
+  }
+
+  private get goals(): Goal[] {
+    return [...this.shared, ...this.nodes.flat()];
+  }
+
+  /** @param ofNodes the steps of the nodes that the program describes. */
+  preview(model: EngineModel, ofNodes: Step[]): Step[] {
+    const gone = deletions(model.entries, model.entries, this.goals, undefined);
+    const deleted = gone.map((old): Step => ({
+      op: old.delete ? 'delete-replaced' : 'delete',
+      urn: old.urn,
+      type: old.type,
+      old,
+    }));
+    return [...this.shared.flatMap((goal) => model.preview([goal])), ...ofNodes, ...deleted];
+  }
+
+  /** @param updateNodes runs the chains of the nodes. @throws the error of the engine. */
+  async update(model: EngineModel, updateNodes: () => Promise<void>): Promise<void> {
+    const { targets, goals } = this;
+    const before = inOrder(model.entries);
+    const isTarget = ({ urn }: Goal): boolean => targets?.includes(urn) ?? true;
+    if (targets) refuseTargets(before, goals, targets);
+    try {
+      for (const goal of this.shared.filter(isTarget)) await model.update([goal]);
+      await updateNodes();
+      for (const old of deletions(before, inOrder(model.entries), goals, targets))
+        await model.remove(old, this.providerOf(old));
+      refuseBrokenState(model.entries);
+    } finally {
+      model.entries = inOrder(model.entries);
+    }
+  }
+
+  /** The state after a first build, whose templates and VMs the world has already. */
+  built(): Entry[] {
+    const idOfGoal = ({ type, inputs, urn }: Goal): string =>
+      type === VM_TYPE ? String(inputs['vmId']) : type === SCHEMATIC ? idOf(String(inputs['schematic'])) : urn;
+    const entries = this.goals.map((goal): Entry => {
+      const { urn, type, parent, dependencies = [], ids = {} } = goal;
+      const known = Object.entries(ids).map(([key, of]) => [key, idOfGoal(this.goals.find((one) => one.urn === of)!)]);
+      const inputs = { ...goal.inputs, ...Object.fromEntries(known) };
+      return {
+        urn,
+        type,
+        id: idOfGoal(goal),
+        ...(parent !== undefined && { parent }),
+        inputs,
+        outputs: inputs,
+        dependencies,
+      };
+    });
+    return inOrder(entries);
+  }
+
+  private templates(templates: ClusterPlan['templates'], schematic: string): Goal[] {
+    const made = urnOf(SCHEMATIC, 'schematic-standard');
+    const goals = templates.flatMap(({ key, vmId, host, name, release }): Goal[] => {
+      const fileName = `talos-${release.talos}-${schematic}`;
+      const image = plain(IMAGE, `image-${host}-standard-${release.talos}`, { nodeName: host, fileName }, [made]);
+      const inputs = {
+        vmId,
+        name,
+        nodeName: host,
+        template: true,
+        description: describeImage(release.talos, schematic),
+      };
+      const provider = this.templateProvider({ ...release, schematic });
+      return [
+        image,
+        { urn: urnOf(VM_TYPE, `template-${key}`), type: VM_TYPE, inputs, provider, dependencies: [made, image.urn] },
+      ];
+    });
+    return [...new Map(goals.map((goal) => [goal.urn, goal])).values()];
+  }
+
+  private templateProvider(release = { talos: '', kubernetes: '', schematic: '' }): Provider {
+    const { machines } = this.site.world;
+    return {
+      diff: (olds, news) => (olds['description'] === news['description'] ? 'same' : 'replace'),
+      create: (inputs) => {
+        const { vmId, name, nodeName: host } = inputs as { vmId: number; name: string; nodeName: string };
+        if (machines.vms.has(vmId)) return Promise.reject(new Error(`${name} cannot get the VM id ${vmId}`));
+        machines.clone({ vmId, name, host, address: '', release }).template = true;
+        return Promise.resolve({ id: String(vmId) });
+      },
+      delete: ({ vmId }) => Promise.resolve(void machines.vms.delete(Number(vmId))),
+    };
+  }
+
+  /** For a resource that only the state has. */
+  private providerOf({ urn, type, inputs }: Entry): Pick<Provider, 'delete'> {
+    const { world } = this.site;
+    const { clock, deps } = stepPortsOf(world, this.process);
+    const ctx = { clock, report: (line: string) => world.tell(line) };
+    if (type === VM_TYPE)
+      return inputs['template'] ? this.templateProvider() : vmProvider(world, this.process, undefined as never, false);
+    const identity = inputs as unknown as LifecycleInputs;
+    if (type.endsWith('NodeIdentity'))
+      return { delete: () => removeNode(identity, ctx, deps).then(() => world.truth.noteRemoved(identity.node.name)) };
+    if (!type.startsWith('pulumi-nodejs:')) return { delete: () => Promise.resolve() };
+    // Each update has a new process, which has not seen the successor of a removed node.
+    const step = urn.split('-').at(-1) as LifecycleStep;
+    return {
+      delete: (outputs) => leave(step, outputs as unknown as LifecycleInputs, { ...ctx, successor: null }, deps),
+    };
+  }
+}
+
+/** A resource that is nothing but its entry. A new one is created before the old one is deleted. */
+function plain(type: string, name: string, inputs: Goal['inputs'], dependencies: string[], id = name): Goal {
+  const provider: Provider = {
+    diff: (olds, news) => (JSON.stringify(olds) === JSON.stringify(news) ? 'same' : 'replace'),
+    create: () => Promise.resolve({ id }),
+    delete: () => Promise.resolve(),
+  };
+  return { urn: urnOf(type, name), type, inputs, dependencies, provider, createsFirst: true };
+}
+
+/** As components/talosNode.ts. */
+function withDependencies(goals: Goal[], node: ClusterPlan['nodes'][number]): Goal[] {
+  const component = { ...plain(NODE_TYPE, node.name, {}, []), urn: goals[0]!.parent! };
+  const schematic = node.inPlace?.release ? [] : [urnOf(SCHEMATIC, 'schematic-standard')];
+  const template = node.kept || node.inPlace ? [] : [urnOf(VM_TYPE, `template-${node.template}`)];
+  const chain = goals.map((goal, index): Goal => {
+    const own = goal.type === VM_TYPE ? template : goal.urn.endsWith('-gate') ? [urnOf(BOOTSTRAP, 'bootstrap')] : [];
+    return { ...goal, dependencies: index === 0 ? [] : [goals[index - 1]!.urn, ...schematic, ...own] };
+  });
+  return [component, ...chain];
+}
+
+function inOrder(entries: Entry[]): Entry[] {
+  const rank = ({ type, inputs }: Entry): number =>
+    ORDER.indexOf(inputs['template'] ? 'template' : type.split(':').at(-1)!);
+  return entries.toSorted((left, right) => rank(left) - rank(right));
+}
+
+/** The id that the factory gives the schematic of this stack file. */
+export function schematicIdOf(config: StackConfig): string {
+  return idOf(schematicText(config, 'standard'));
+}

@@ -1,0 +1,67 @@
+import { Random } from '../random';
+import { editNames, type EditName } from './edits';
+import type { ByHand } from './site';
+
+/** What an owner does. Each step has its own seed, so it stays the same when a shrunk history leaves out another one. */
+export type Step = { seed: number } & (
+  | { does: 'edit'; kinds: EditName[] }
+  /** The last edit. */
+  | { does: 'take back' }
+  /** `roll --max-nodes 1`, or `--nodes` with one node. */
+  | { does: 'partial run' }
+  /** Perhaps followed by `abort`. */
+  | { does: 'killed run' }
+  | { does: 'rollback' }
+  | { does: 'by hand'; what: ByHand['what'] }
+  /** Does what prox-ops advises, until the cluster matches the stack file. */
+  | { does: 'settle' }
+);
+
+const BY_HAND: ByHand['what'][] = ['upgrade', 'kubelet', 'patch', 'memory', 'migrate', 'stop'];
+const RELEASES: EditName[] = ['Talos patch', 'Talos minor', 'Kubernetes patch', 'merged release'];
+
+/** A history of at least `length` steps, which ends with a settled cluster. */
+export function historyOf(seed: number, length: number, isLab = false): Step[] {
+  const random = new Random(seed);
+  const steps: Step[] = [];
+  const add = (step: object): void => void steps.push({ ...step, seed: random.below(2 ** 31) } as Step);
+  const kinds = (): EditName[] =>
+    Array.from({ length: 1 + random.below(3) }, () => random.pick(random.chance(0.25) ? RELEASES : editNames(isLab)));
+  while (steps.length < length) {
+    // With the real engine, settling takes minutes.
+    const between = Array.from({ length: isLab ? 3 + random.below(6) : 1 + random.below(5) }, () => random.next());
+    for (const [index, chance] of between.entries()) {
+      if (chance < 0.25) add({ does: 'by hand', what: random.pick(BY_HAND) });
+      else if (chance < 0.6 || index === 0) add({ does: 'edit', kinds: kinds() });
+      else
+        add({ does: random.pick(['take back', 'partial run', 'partial run', 'killed run', 'killed run', 'rollback']) });
+    }
+    add({ does: 'settle' });
+  }
+  return steps;
+}
+
+/** Each two kinds of edit at once. */
+export function pairHistories(): Step[][] {
+  const names = editNames(false);
+  return names.flatMap((first, index) =>
+    names.slice(index).map((second, more): Step[] => {
+      const seed = 100 * index + more;
+      return [
+        { does: 'edit', kinds: [first, second], seed },
+        { does: 'settle', seed },
+      ];
+    }),
+  );
+}
+
+/** Leaves out every step and every edit that the failure does not need. */
+export async function shrunk(history: Step[], fails: (steps: Step[]) => Promise<boolean>): Promise<Step[]> {
+  const smaller = history.flatMap((step, index): Step[][] => {
+    const kinds = step.does === 'edit' && step.kinds.length > 1 ? step.kinds : [];
+    const fewer = kinds.map((_, left) => history.with(index, { ...step, kinds: kinds.toSpliced(left, 1) } as Step));
+    return [history.toSpliced(index, 1), ...fewer];
+  });
+  for (const candidate of smaller) if (await fails(candidate)) return shrunk(candidate, fails);
+  return history;
+}

@@ -1,0 +1,234 @@
+import type { WayOut } from '@prox-ops/operations/runtime/finding';
+import { Random } from '../random';
+import type { Step } from './draw';
+import { edited, EDITS, type EditKind, otherPatch, StackView } from './edits';
+import type { Blocker, ByHand, Ended, HistorySite, Status, TrueNode } from './site';
+
+/** A history has broken I13 or I14 of docs/guarantees.md, or a safety rule. */
+export class Broken extends Error {}
+
+const BLOCKED = 2;
+/** Each change by hand and each refused edit may need a round. */
+const ROUNDS = 25;
+
+/** Lives through a history. To get anywhere, it has only the exit codes and the JSON of prox-ops. */
+export class Owner {
+  /** The stack file before each edit since the cluster last matched it. */
+  private earlier: string[] = [];
+  /** By node: the release that it ran before its current one. */
+  private readonly ranBefore = new Map<string, string>();
+  /** The codes of the blockers for which edits were taken back. */
+  readonly refusals = new Set<string>();
+
+  constructor(
+    private readonly site: HistorySite,
+    private readonly tell: (line: string) => void,
+  ) {}
+
+  /** @throws Broken. */
+  async take(step: Step): Promise<void> {
+    this.tell(`--- ${step.does}`);
+    const random = new Random(step.seed);
+    if (step.does === 'edit') for (const kind of step.kinds) await this.edit(kind, new Random(step.seed + kind.length));
+    else if (step.does === 'take back') this.takeBack();
+    else if (step.does === 'by hand') await this.byHand(step.what, random);
+    else if (step.does === 'partial run') await this.partialRun(random);
+    else if (step.does === 'killed run') await this.killedRun(random);
+    else if (step.does === 'rollback') await this.rollback(random);
+    else await this.settle(random);
+    const violations = this.site.violations();
+    if (violations.length > 0) throw new Broken(violations.join('; '));
+  }
+
+  private get stack(): StackView {
+    return new StackView(this.site.text);
+  }
+
+  private async edit(kind: keyof typeof EDITS, random: Random): Promise<void> {
+    const before = this.site.text;
+    const drawn = (EDITS[kind] as EditKind).draw(this.stack, random);
+    this.tell(`${kind}: ${JSON.stringify(drawn)}`);
+    if ('release' in drawn) await this.run(['release', ...drawn.release]);
+    else this.site.text = edited(before, drawn);
+    if (this.site.text !== before) this.earlier.push(before);
+  }
+
+  private takeBack(): boolean {
+    const text = this.earlier.pop();
+    if (text === undefined) return false;
+    this.tell('the last edit is taken back');
+    this.site.text = text;
+    return true;
+  }
+
+  private async byHand(what: ByHand['what'], random: Random): Promise<void> {
+    const nodes = await this.site.nodes();
+    const status = await this.site.status().catch(() => undefined);
+    // A machine that a run has left half changed, or a second one that is down, is a fault from outside.
+    if (!status || status.isUnfinished || Object.values(nodes).some(({ runs }) => !runs)) return;
+    const names = this.stack
+      .names(what === 'stop' || what === 'kubelet' ? 'worker' : undefined)
+      .filter((name) => name in nodes);
+    if (names.length === 0) return;
+    const node = random.pick(names);
+    const { talos, kubernetes, memory, host } = nodes[node]!;
+    if (!talos) return;
+    const changes: Record<ByHand['what'], ByHand> = {
+      upgrade: { what: 'upgrade', talos: otherPatch(talos, random) },
+      kubelet: { what: 'kubelet', version: otherPatch(kubernetes, random) },
+      patch: { what: 'patch', sysctl: 'vm.swappiness', value: String(1 + random.below(90)) },
+      memory: { what: 'memory', memory: memory + 512 },
+      migrate: { what: 'migrate', host: random.pick(this.stack.hosts.filter((one) => one !== host)) },
+      stop: { what: 'stop' },
+    };
+    this.tell(`${node}: ${JSON.stringify(changes[what])}`);
+    await this.site.byHand(node, changes[what]);
+    this.ranBefore.delete(node);
+  }
+
+  private async partialRun(random: Random): Promise<void> {
+    await this.roll(random.chance(0.5) ? ['--max-nodes', '1'] : ['--nodes', random.pick(this.stack.names())]);
+  }
+
+  private async killedRun(random: Random): Promise<void> {
+    const { exitCode } = await this.roll([], 1 + random.below(14));
+    this.ranBefore.clear();
+    if (exitCode === 'killed' && random.chance(0.4)) await this.run(['abort']);
+  }
+
+  /** The way back is what the node ran. */
+  private async rollback(random: Random): Promise<void> {
+    const [stack, nodes] = [this.stack, await this.site.nodes()];
+    const wanted = (name: string): boolean =>
+      name in stack.nodes && releaseOf(stack.release(name)) === releaseOf(nodes[name]);
+    const names = [...this.ranBefore.keys()].filter(wanted);
+    if (names.length === 0) return;
+    const node = random.pick(names);
+    const before = this.ranBefore.get(node);
+    const ended = await this.run(['rollback', node]);
+    if (ended.exitCode === BLOCKED) return;
+    if (ended.exitCode !== 0) throw new Broken(`the rollback of ${node} ended with ${ended.exitCode}\n${ended.output}`);
+    const now = releaseOf((await this.site.nodes())[node]);
+    if (now !== before) throw new Broken(`${node} was rolled back to ${now}, but it ran ${before}`);
+    this.ranBefore.delete(node);
+    this.earlier = [];
+  }
+
+  private async settle(random: Random): Promise<void> {
+    for (let round = 1; round <= ROUNDS; round++) {
+      const status = await this.site.status().catch(() => undefined);
+      const ways = status?.differences.filter((one) => one.ways).sort(stoppedFirst)[0]?.ways;
+      const way = ways && (ways.keep?.command && random.chance(0.5) ? ways.keep : ways.undo);
+      const isOnly = status?.differences.length === 1 && !status.isUnfinished;
+      const ended =
+        way && !status?.isUnfinished ? await this.follow(way, way === ways.keep && isOnly) : await this.roll([]);
+      if (status && matches(status) && ended.begun.length > 0)
+        throw new Broken(`status calls all nodes up to date, but roll changes ${ended.begun.join(', ')}`);
+      if (ended.exitCode !== 0) await this.getPast(ended, random);
+      else if (await this.isSettled(way === undefined)) return;
+    }
+    throw new Broken(`the advice goes in circles: ${JSON.stringify(await this.site.status())}`);
+  }
+
+  /** @param mustNotRestart it keeps the only difference of the cluster. */
+  private async follow({ text, edits = [], command }: WayOut, mustNotRestart: boolean): Promise<Ended> {
+    this.tell(text);
+    if (!command) throw new Broken(`a script cannot follow this advice: ${text}`);
+    const boots = async (): Promise<string> =>
+      JSON.stringify(Object.values(await this.site.nodes()).map(({ boot }) => boot));
+    const [before, [program, ...args]] = [await boots(), command];
+    this.site.text = edited(this.site.text, edits);
+    if (program === 'qm') {
+      const node = this.stack.names().find((name) => String(this.stack.nodes[name]!.vmId) === args[1]);
+      await this.site.byHand(node ?? args[1]!, { what: 'migrate', host: args[2]! });
+      return { exitCode: 0, begun: [], output: '' };
+    }
+    const ended = args[0] === 'roll' ? await this.roll(args.slice(1)) : await this.run(args);
+    if (args[0] === 'start' && ended.exitCode !== 0) throw new Broken(`this advice fails: ${text}\n${ended.output}`);
+    if (mustNotRestart && (await boots()) !== before) throw new Broken(`a node was restarted for this advice: ${text}`);
+    return ended;
+  }
+
+  /** A blocker either has its ways out, or it refuses an edit. */
+  private async getPast({ blockers = [], output }: Ended, random: Random): Promise<void> {
+    const ways = blockers.find((one) => one.ways)?.ways;
+    if (ways) return void (await this.follow(ways.keep?.command && random.chance(0.5) ? ways.keep : ways.undo, false));
+    for (const { code } of blockers.length > 0 ? blockers : [{ code: 'no plan' }]) this.refusals.add(code ?? '');
+    if (this.takeBack() || (await this.clearRollback())) return;
+    throw new Broken(`a dead end: ${blockers.map(({ code }: Blocker) => code).join(', ')}\n${output}`);
+  }
+
+  /** `status` advises this for every node that the stack file keeps on the other slot. */
+  private async clearRollback(): Promise<boolean> {
+    const node = this.stack.names().find((name) => this.stack.nodes[name]!.release !== undefined);
+    return node !== undefined && (await this.run(['rollback', node, '--clear'])).exitCode === 0;
+  }
+
+  /** @param hasRolled a whole `roll` has just succeeded. */
+  private async isSettled(hasRolled: boolean): Promise<boolean> {
+    const status = await this.site.status();
+    const edits = status.differences.filter(({ ways }) => !ways);
+    if (hasRolled && edits.length > 0)
+      throw new Broken(`roll has succeeded, but status still advises it for ${JSON.stringify(edits)}`);
+    if (!matches(status)) return false;
+    const plan = await this.site.plan();
+    const found = plan && [...plan.nodes, ...plan.blockers, ...plan.warnings.filter(({ ways }) => ways)];
+    if (found?.length !== 0)
+      throw new Broken(`status calls all nodes up to date, but plan has ${JSON.stringify(found)}`);
+    const wrong = await this.untruths();
+    if (wrong.length > 0) throw new Broken(`status calls all nodes up to date, but ${wrong.join('; ')}`);
+    this.earlier = [];
+    return true;
+  }
+
+  /** How the world differs from the stack file. */
+  private async untruths(): Promise<string[]> {
+    const [stack, nodes] = [this.stack, await this.site.nodes()];
+    return [...new Set([...stack.names(), ...Object.keys(nodes)])].flatMap((name) => {
+      const { talos, kubernetes, host, memory, runs } = nodes[name] ?? {};
+      const node = stack.nodes[name];
+      const wanted = node && {
+        ...stack.release(name),
+        host: node.host,
+        memory: stack.size(name, 'memory'),
+        runs: true,
+      };
+      const [is, should] = [{ talos, kubernetes, host, memory, runs }, wanted].map((one) => JSON.stringify(one));
+      return is === should ? [] : `${name} is ${is}, not ${should}`;
+    });
+  }
+
+  /** I13: a plan without blockers runs to its end. */
+  private async roll(flags: string[], killedAt?: number): Promise<Ended> {
+    const before = await this.site.nodes();
+    const ended = await this.run(['roll', ...flags], killedAt);
+    for (const [name, now] of Object.entries(await this.site.nodes()))
+      if (before[name]?.runs && now.runs && releaseOf(before[name]) !== releaseOf(now))
+        this.ranBefore.set(name, releaseOf(before[name]));
+    if (ended.blockers?.length === 0 && ended.exitCode !== 0 && ended.exitCode !== 'killed')
+      throw new Broken(`the plan had no blocker, but roll ended with ${ended.exitCode}\n${ended.output}`);
+    return ended;
+  }
+
+  private async run(args: string[], killedAt?: number): Promise<Ended> {
+    const ended = await this.site.run(args, killedAt);
+    const codes = ended.blockers?.map(({ code }) => code).join(', ');
+    this.tell(
+      `prox-ops ${args.join(' ')}: ${ended.exitCode}${codes ? ` (${codes})` : ''} ${[...new Set(ended.begun)].join(' ')}`,
+    );
+    return ended;
+  }
+}
+
+function matches({ differences, unread, isUnfinished }: Status): boolean {
+  return differences.length + unread.length === 0 && !isUnfinished;
+}
+
+/** `status` names a node that is down first, and no other advice until it runs. */
+function stoppedFirst(left: Status['differences'][number], right: Status['differences'][number]): number {
+  return Number(left.ways?.keep !== undefined) - Number(right.ways?.keep !== undefined);
+}
+
+function releaseOf(node: Pick<TrueNode, 'talos' | 'kubernetes'> | undefined): string {
+  return `${node?.talos} ${node?.kubernetes}`;
+}

@@ -1,0 +1,192 @@
+import assert from 'node:assert/strict';
+import type { StackEdit, WayOut } from '@prox-ops/operations/runtime/finding';
+import { edited, StackView } from './edits';
+import { SimulatedHistory } from './simulatedSite';
+import type { ByHand } from './site';
+
+describe("an owner's cluster", () => {
+  let site: SimulatedHistory;
+
+  beforeEach(() => void (site = new SimulatedHistory(true)));
+  afterEach(() => assert.deepEqual(site.violations(), []));
+
+  const set = (key: string, value?: unknown) => void (site.text = edited(site.text, [{ key, value }]));
+  const talosOf = async (node: string) => (await site.nodes())[node]?.talos;
+  const differing = async () => (await site.status()).differences.map(({ node, text }) => `${node}: ${text}`);
+  const boots = async () => Object.values(await site.nodes()).map(({ boot }) => boot);
+
+  async function ops(...args: string[]) {
+    const ended = await site.run(args);
+    assert.equal(ended.exitCode, 0, ended.output);
+    return ended;
+  }
+
+  async function assertSettles() {
+    await ops('roll');
+    assert.deepEqual([await differing(), (await site.plan())?.nodes], [[], []]);
+  }
+
+  /** As a pull request sets it, which cannot see what the nodes run. */
+  function merge(talos: string, kubernetes = 'v1.34.1') {
+    const slot = new StackView(site.text).at('releases.active') === 'a' ? 'b' : 'a';
+    set(`releases.${slot}`, { talos, kubernetes });
+    set('releases.active', slot);
+  }
+
+  describe('with two edits at once', () => {
+    it('gets a release and loses a worker', async () => {
+      set('nodes.w4');
+      merge('v1.12.5');
+      await assertSettles();
+    });
+
+    it('gets a release that overwrites a slot, with a new extension', async () => {
+      set('talos.extensions.standard', ['siderolabs/drbd', 'siderolabs/iscsi-tools']);
+      merge('v1.13.1');
+      await assertSettles();
+    });
+
+    it('changes only the first control plane, although a worker was removed', async () => {
+      set('nodes.w4');
+      merge('v1.12.5');
+      assert.deepEqual((await ops('roll', '--nodes', 'c1')).begun, ['c1']);
+      assert.ok('w4' in (await site.nodes()));
+    });
+
+    it('exchanges its first control plane during a release', async () => {
+      set('nodes.c4', { role: 'controlplane', vmId: 104, host: 'odin', address: '127.251.0.4' });
+      set('nodes.c1');
+      merge('v1.12.4', 'v1.34.2');
+      await assertSettles();
+    });
+
+    it('starts a stopped VM, although a new node is not built yet', async () => {
+      set('nodes.w5', { role: 'worker', vmId: 115, host: 'odin', address: '127.251.0.15' });
+      await site.byHand('w2', { what: 'stop' });
+      await ops('start');
+    });
+
+    it('returns a node to service after a killed run, although no slot has its release any more', async () => {
+      merge('v1.13.1');
+      assert.equal((await site.run(['roll', '--nodes', 'w1'], 2)).exitCode, 'killed');
+      merge('v1.13.2');
+      await ops('abort');
+      assert.deepEqual([await talosOf('w1'), (await site.status()).isUnfinished], ['v1.12.4', false]);
+    });
+  });
+
+  describe('after two releases without a rollout', () => {
+    it('keeps the slot that its nodes run', async () => {
+      await ops('release', 'v1.13.1', '--kubernetes', 'v1.34.1');
+      await ops('release', 'v1.13.1', '--kubernetes', 'v1.34.2');
+      assert.equal(new StackView(site.text).at('releases.a.talos'), 'v1.12.4');
+    });
+
+    it('rolls a node back to what it ran, also if both were merged', async () => {
+      merge('v1.13.1');
+      merge('v1.13.1', 'v1.34.2');
+      await ops('roll', '--nodes', 'c1');
+      await ops('rollback', 'c1');
+      const { talos, kubernetes } = (await site.nodes())['c1']!;
+      assert.deepEqual([talos, kubernetes], ['v1.12.4', 'v1.34.1']);
+      assert.ok(!(await site.plan())?.nodes.some(({ name }) => name === 'c1'));
+    });
+
+    it('does that automatically if the new machine fails', async () => {
+      merge('v1.13.1');
+      merge('v1.13.2');
+      site.spoilNextMachine();
+      assert.equal((await site.run(['roll', '--nodes', 'w1'])).exitCode, 3);
+      assert.deepEqual([await talosOf('w1'), new StackView(site.text).release('w1').talos], ['v1.12.4', 'v1.12.4']);
+    });
+  });
+
+  describe('with an edit that no rollout has made', () => {
+    const EDITS: [StackEdit, string][] = [
+      [{ key: 'nodes.w1.hardware.memory', value: 9216 }, 'w1: memory 8192, wanted 9216'],
+      [{ key: 'nodes.w1.host', value: 'thor' }, 'w1: host odin, wanted thor'],
+      [{ key: 'nodes.w1.labels', value: { rack: 'two' } }, 'w1: other machine.nodeLabels.rack'],
+      [{ key: 'nodes.w4', value: undefined }, 'w4: no longer in the stack file'],
+    ];
+    for (const [{ key, value }, text] of EDITS)
+      it(`has a status that names ${key}`, async () => {
+        set(key, value);
+        assert.deepEqual(await differing(), [text]);
+      });
+  });
+
+  const CHANGES: ByHand[] = [
+    { what: 'upgrade', talos: 'v1.12.8' },
+    { what: 'upgrade', talos: 'v1.13.1' },
+    { what: 'kubelet', version: 'v1.34.4' },
+    { what: 'patch', sysctl: 'vm.swappiness', value: '5' },
+    { what: 'memory', memory: 9216 },
+    { what: 'migrate', host: 'thor' },
+  ];
+  for (const change of CHANGES)
+    describe(`after the change by hand ${Object.values(change).join(' ')}`, () => {
+      async function ways() {
+        await site.byHand('w1', change);
+        const [difference, ...others] = (await site.status()).differences;
+        assert.deepEqual(others, []);
+        assert.deepEqual(
+          (await site.plan())?.warnings.flatMap((one) => one.ways ?? []),
+          [difference?.ways],
+        );
+        return difference!.ways!;
+      }
+
+      async function follow({ edits = [], command: [program, ...args] = [] }: WayOut) {
+        site.text = edited(site.text, edits);
+        await (program === 'qm' ? site.byHand('w1', { what: 'migrate', host: args[2]! }) : ops(...args));
+      }
+
+      it('leaves it alone in a plain roll, and keeps it without a restart', async () => {
+        const { keep } = await ways();
+        const [nodes, before] = [await site.nodes(), await boots()];
+        assert.deepEqual((await ops('roll')).begun, []);
+        await follow(keep!);
+        assert.deepEqual([await differing(), await site.nodes(), await boots()], [[], nodes, before]);
+      });
+
+      it('undoes it as advised', async () => {
+        const { talos, memory, host } = (await site.nodes())['w1']!;
+        await follow((await ways()).undo);
+        const now = (await site.nodes())['w1']!;
+        assert.deepEqual([await differing(), now.talos, now.memory, now.host], [[], talos, memory, host]);
+      });
+    });
+
+  describe('with a VM that Proxmox has migrated', () => {
+    beforeEach(() => site.byHand('w1', { what: 'migrate', host: 'thor' }));
+
+    it('upgrades it where it is', async () => {
+      merge('v1.12.5');
+      await ops('roll');
+      assert.deepEqual([await talosOf('w1'), (await site.nodes())['w1']?.host], ['v1.12.5', 'thor']);
+    });
+
+    it('replaces it on the host of the stack file', async () => {
+      merge('v1.13.1');
+      await assertSettles();
+    });
+  });
+
+  it('blocks a release that would downgrade a node that was upgraded by hand', async () => {
+    await site.byHand('w1', { what: 'upgrade', talos: 'v1.12.8' });
+    merge('v1.12.5');
+    const { blockers = [] } = await site.run(['roll']);
+    assert.deepEqual([blockers.map(({ code }) => code), await talosOf('c1')], [['changed-by-hand'], 'v1.12.4']);
+  });
+
+  it('blocks a resize of a VM whose size was changed by hand', async () => {
+    await site.byHand('w1', { what: 'memory', memory: 16384 });
+    for (const hardware of [{ memory: 9216 }, { cores: 6 }]) {
+      set('nodes.w1.hardware', hardware);
+      assert.deepEqual(
+        (await site.plan())?.blockers.map(({ code }) => code),
+        ['changed-by-hand'],
+      );
+    }
+  });
+});

@@ -1,0 +1,190 @@
+import { parseArgs } from 'node:util';
+import { readNodes } from '@prox-ops/operations/node/status';
+import { parseDocument } from 'yaml';
+import { product } from '../product';
+import { type Options, type Run, SimulatedSite } from '../site';
+import { sessionOf } from '../world/clients';
+import { edited } from './edits';
+import type { ByHand, Ended, HistorySite, Plan, Status, TrueNode } from './site';
+
+const { roll } = product('build/driver/rollout/commands/roll');
+const { withPlanOptions } = product('build/driver/cli/commands/planOptions');
+const { planRoll } = product('build/driver/plan/plan');
+const { readPlan } = product('build/driver/plan/readPlan');
+const { preflightReport } = product('build/driver/plan/preflightReport');
+const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
+const { compareCluster } = product('build/driver/plan/drift/compare');
+const { readState } = product('build/driver/engine/state');
+const { releaseEdits } = product('build/driver/stack/stackFile');
+
+const MINUTE = 60_000;
+/** Only a rollout has to report that a killed run has left Flux suspended. */
+const NO_ROLLOUT = 'suspended or not';
+const FLAGS = {
+  nodes: { type: 'string', multiple: true },
+  replace: { type: 'string', multiple: true },
+  set: { type: 'string', multiple: true },
+  'max-nodes': { type: 'string' },
+  kubernetes: { type: 'string' },
+  clear: { type: 'boolean' },
+} as const;
+
+/** The commands of prox-ops with the simulated world, whose engine has the whole stack. */
+export class SimulatedHistory implements HistorySite {
+  private readonly site: SimulatedSite;
+
+  /** @param keepsDisks see `RollRequest`. */
+  constructor(keepsDisks: boolean, story?: string[]) {
+    this.site = new SimulatedSite({ nodes: [], method: 'history', ...(keepsDisks && { keepsDisks }) });
+    this.site.world.story = story;
+    this.site.world.truth.rollback = 'requested';
+  }
+
+  get text(): string {
+    return this.site.file.text;
+  }
+
+  set text(text: string) {
+    this.site.file.text = text;
+  }
+
+  async run(args: string[], killedAt?: number): Promise<Ended> {
+    const { site } = this;
+    const { values, positionals } = parseArgs({ args, options: FLAGS, allowPositionals: true });
+    const [command = '', operand = ''] = positionals;
+    const first = site.events.length;
+    let phases = 0;
+    const start = (): Run => {
+      if (command === 'abort') return site.abort();
+      if (command === 'start') return site.start();
+      if (command === 'rollback' && !values.clear) return site.rollback(operand);
+      return site.run('laptop', command, async (options) => {
+        if (command === 'release') await this.release(options, operand, values.kubernetes ?? '');
+        else if (values.clear) this.text = edited(this.text, [{ key: `nodes.${operand}.release`, value: undefined }]);
+        if (command !== 'roll') return `exit code 0, ${NO_ROLLOUT}`;
+        const maxNodes = values['max-nodes'] !== undefined && { maxNodes: Number(values['max-nodes']) };
+        const flags = withPlanOptions(options.stack, { ...values, ...maxNodes });
+        return `exit code ${await roll({ ...options, ...flags, confirm: () => Promise.resolve(true) })}`;
+      });
+    };
+    site.onEvent = (event, process) => {
+      if (event.type === 'phase.started' && ++phases === killedAt) site.kill(process, 'both');
+    };
+    const result = await this.ended(start);
+    const events = site.events.slice(first);
+    const preflights = events.filter((event) => event.type === 'preflight');
+    const blockers = preflights.length > 0 && preflights.flatMap((event) => event.blockers);
+    const code = /^exit code (\d+)/.exec(result)?.[1];
+    return {
+      exitCode: result === 'killed' ? result : Number(code ?? site.errorCode),
+      ...(blockers && { blockers: blockers }),
+      begun: events.flatMap((event) => (event.type === 'node.started' ? event.node : [])),
+      output: `${result}\n${site.message}`,
+    };
+  }
+
+  status(): Promise<Status> {
+    return this.read('status', async ({ stack, process }) => {
+      const { config } = this.site.file.read();
+      const cluster = await readNodes(sessionOf(this.site.world, process).kubernetes, config.rollout);
+      const state = await readState(stack);
+      const { drifts, unread } = await compareCluster(stack, { config, state, cluster }, 'all');
+      const isUnfinished = (cluster.lease?.inProgress.length ?? 0) + state.halfReplacedNodes().length > 0;
+      return { differences: drifts, unread, isUnfinished };
+    });
+  }
+
+  plan(): Promise<Plan | undefined> {
+    const plan = this.read('plan', async ({ stack }) => {
+      const context = await compareMachines(stack, await readRolloutContext(stack));
+      const planned = await readPlan(stack, await planRoll(stack), context, {});
+      return {
+        nodes: planned.nodes.map(({ name, action }) => ({ name, action })),
+        ...(await preflightReport(stack, planned, context)),
+      };
+    });
+    return plan.catch(() => undefined);
+  }
+
+  async byHand(node: string, change: ByHand): Promise<void> {
+    const { machines, settings } = this.site.world;
+    const vm = machines.of(node)!;
+    const own = settings.of(vm)!;
+    if (change.what === 'upgrade') machines.upgrade(vm, change.talos);
+    else if (change.what === 'migrate') vm.host = change.host;
+    else if (change.what === 'stop') machines.stop(vm);
+    else if (change.what === 'memory') {
+      own.configuredMemory = change.memory;
+      vm.inputs = { ...vm.inputs, memory: { ...(vm.inputs?.['memory'] as object), dedicated: change.memory } };
+    } else {
+      const [machine = '', ...others] = own.active.split('\n');
+      const document = parseDocument(machine);
+      if (change.what === 'patch') document.setIn(['machine', 'sysctls', change.sysctl], change.value);
+      else document.setIn(['machine', 'kubelet', 'image'], `ghcr.io/siderolabs/kubelet:${change.version}`);
+      settings.apply(
+        vm,
+        [`machine: ${JSON.stringify((document.toJS() as { machine: object }).machine)}`, ...others].join('\n'),
+        'auto',
+      );
+    }
+    await this.wait();
+  }
+
+  async nodes(): Promise<Record<string, TrueNode>> {
+    const { machines, settings } = this.site.world;
+    const vms = [...machines.vms.values()].filter(({ node }) => node);
+    return Object.fromEntries(
+      vms.map((vm) => {
+        const { name, release, host, running: runs, bootId: boot } = vm;
+        const memory = settings.of(vm)?.configuredMemory ?? 0;
+        return [name, { talos: release.talos, kubernetes: release.kubernetes, host, memory, runs, boot }];
+      }),
+    );
+  }
+
+  /** The kubelet of the next new machine never reports. */
+  spoilNextMachine(): void {
+    const { machines } = this.site.world;
+    const { onBoot } = machines;
+    machines.onBoot = (vm) => {
+      machines.onBoot = onBoot;
+      machines.nextDefect = 'kubelet';
+      machines.spoil(vm);
+    };
+  }
+
+  violations(): string[] {
+    return this.site.world.truth.violations;
+  }
+
+  private async release({ stack }: Options, talos: string, kubernetes: string): Promise<void> {
+    const [state, { file }] = [await readState(stack), this.site];
+    const running = state.joinedNodes().flatMap(({ name }) => state.releaseOf(name) ?? []);
+    file.write(releaseEdits(file.read().config, { talos, kubernetes }, undefined, running).edits);
+  }
+
+  /** @throws Error if the command fails. */
+  private async read<T>(command: string, act: (options: Options) => Promise<T>): Promise<T> {
+    let found: T | undefined;
+    const result = await this.ended(() =>
+      this.site.run('laptop', command, async (options) => {
+        found = await act(options);
+        return NO_ROLLOUT;
+      }),
+    );
+    if (found === undefined) throw new Error(`${command}: ${result}`);
+    return found;
+  }
+
+  private async ended(start: () => Run): Promise<string> {
+    await this.wait();
+    const { result, process } = start();
+    return this.site.world.clock.run(Promise.race([result, process.ended.then(() => 'killed')]), 48 * 60 * MINUTE);
+  }
+
+  /** People do not type at once. */
+  private wait(): Promise<void> {
+    const { clock } = this.site.world;
+    return clock.run(clock.delay(2 * MINUTE), 60 * MINUTE);
+  }
+}

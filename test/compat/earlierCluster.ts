@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parseDocument } from 'yaml';
@@ -25,13 +26,12 @@ export class EarlierCluster {
     private readonly earlier: string,
   ) {}
 
-  static async start(release: Release): Promise<EarlierCluster> {
+  static async start(release: Release, { base = 230 + release.format, hosts = 1 } = {}): Promise<EarlierCluster> {
     const { format } = release;
     const earlier = await checkoutOf(release);
     // The lab adds its workloads once these nodes exist.
     const nodes = ['a node that is never built'];
-    const base = 230 + format;
-    const inventory = { hosts: productionInventory(testNetwork(base)).hosts.slice(0, 1) };
+    const inventory = { hosts: productionInventory(testNetwork(base)).hosts.slice(0, hosts) };
     const engine = await EngineLab.start({ base, nodes, inventory, withoutStackFile: true });
     // The earlier release must not build its own tools.
     engine.environment.PROX_OPS_TOOLS_FROM_PATH = '1';
@@ -57,8 +57,8 @@ export class EarlierCluster {
     environment.PATH = [...own, lab.processEnvironment().PATH].join(delimiter);
   }
 
-  /** Writes the stack file of one control plane and the workers, each with a data disk. Format 1 has no `init`. */
-  async describe(): Promise<void> {
+  /** Writes the stack file of the control planes and the workers, each with a data disk. Format 1 has no `init`. */
+  async describe({ controlPlanes = 1, workers = WORKERS.length } = {}): Promise<void> {
     const { lab, project, stackFile } = this.engine;
     const { network } = lab.world;
     if (this.format === 1) {
@@ -70,7 +70,14 @@ export class EarlierCluster {
       writeFileSync(join(project, 'token'), token, { mode: 0o600 });
       await this.succeeds(
         ...['init', '--yes', '--fingerprint', fingerprint256, '--token-file', 'token'],
-        ...['--image-factory', network.imageFactoryUrl, '--control-planes', '1', '--workers', `${WORKERS.length}`],
+        ...[
+          '--image-factory',
+          network.imageFactoryUrl,
+          '--control-planes',
+          `${controlPlanes}`,
+          '--workers',
+          `${workers}`,
+        ],
       );
     }
     this.set(['roles', 'worker', 'dataDisk'], 20);
@@ -93,6 +100,14 @@ export class EarlierCluster {
   /** Runs `prox-ops` of the installed release. */
   proxOps(...args: string[]): Promise<Finished> {
     return this.run(process.execPath, join(this.installed, 'driver/bin/prox-ops.js'), ...args);
+  }
+
+  /** Starts `prox-ops` of the current release, and does not wait for it. */
+  begin(...args: string[]): ChildProcess {
+    return this.engine.beginWith(
+      Object.fromEntries(SAVED_VARIABLES.map((name) => [name, undefined as never])),
+      ...args,
+    );
   }
 
   async succeeds(...args: string[]): Promise<string> {

@@ -19,11 +19,13 @@ export async function rebootCommand(name: string, options: RebootCommandOptions)
   const project = projectFrom(options);
   const stack = await openToChange(project);
   if (options.set) overrideSettings(stack, settingsFrom(options.set));
-  const node = await runningNode(stack, name);
+  // Refuses a node that cannot be rebooted, before the question.
+  await runningNode(stack, name);
   if (!(await confirmed(`Drain ${name}, reboot it and uncordon it?`, 'yes', options.yes === true)))
     return ExitCode.interrupted;
   return inSession({ project, stack, command: 'reboot', arguments: [name], options }, async (session) => {
     await reconcileFirst(stack, session, options.yes);
-    return rebootNode({ stack, ...session }, node, options);
+    // The state now has the host to which the VM may have been migrated.
+    return rebootNode({ stack, ...session }, await runningNode(stack, name), options);
   });
 }

@@ -1,21 +1,24 @@
 import { readLeaseRecord } from '@prox-ops/operations/lease/leaseRecord';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import type { StepInputs } from '@prox-ops/operations/step/step';
 import { HostDrain } from '@prox-ops/operations/methods/power/hostDrain';
 import { planHostDrain, type HostPlan } from '@prox-ops/operations/preflight/host';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { cephBeforeHostDrain, hasNoout } from '@prox-ops/operations/preflight/hostCeph';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { planCluster, targetOf } from '../../../config/plan';
+import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { connectCluster, proxmoxToken } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
+import { readState } from '../../engine/state';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { readClusterSnapshot } from '../../plan/rolloutContext';
 import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
 import { isActive, isInUse, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
 import { stepOptions } from '../../rollout/node/procedureRun';
-import { nodeInputs } from '../../rollout/node/runningNode';
+import { inputsFromState, nodeInputs } from '../../rollout/node/runningNode';
 import type { ChangeOptions } from '../../rollout/common/update';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import { blockerLines, refusalText, warningLines } from '../../show/findings';
@@ -32,10 +35,12 @@ export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan
   if ('unbuilt' in snapshot) throw new Blocked(snapshot.unbuilt);
   const { deps } = clusterPorts(stack);
   const request = preflightRequest({ nodes: [], prepare: [] }, config);
+  const planned = planCluster(config).nodes.map(targetOf);
+  const built = (await readState(stack)).builtNodes().toSorted(replacementOrder);
   const plan = planHostDrain(snapshot, {
     ...request,
     host,
-    nodes: planCluster(config).nodes.map(targetOf),
+    nodes: built.map((node) => planned.find((one) => isSameMachine(one, node)) ?? node),
     gone: (holder) => deps.processes.gone(holder),
   });
   if (plan.findings.some(({ topic }) => topic === 'lock' || topic === 'reachability')) return plan;
@@ -135,6 +140,11 @@ async function giveUp({ log }: ChangeOptions, method: HostDrain): Promise<ExitCo
   return ExitCode.ok;
 }
 
+/** The stack file may have edits that no rollout has made yet, but a host has the machines that were built. */
+function isSameMachine(a: NodeTarget, b: NodeTarget): boolean {
+  return a.name === b.name && a.vmId === b.vmId && a.address === b.address && a.role === b.role;
+}
+
 function refuseUnknownHost({ proxmox: { hosts } }: StackConfig, host: string): void {
   const names = hosts.map(({ name }) => name);
   if (names.length === 0)
@@ -151,12 +161,19 @@ async function unitOf(
   names: string[],
 ): Promise<{ method: HostDrain; unit: Unit }> {
   const { stack } = run;
-  const known = await Promise.all(names.map((name) => nodeInputs(stack, name)));
+  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const planned = planCluster(config).nodes.map(targetOf);
+  const inputsOf = async (name: string): Promise<StepInputs> => {
+    const built = state.builtNodes().find((node) => node.name === name);
+    const isEdited = built !== undefined && !planned.some((one) => isSameMachine(one, built));
+    return isEdited ? inputsFromState(stack, state, built) : (await nodeInputs(stack, name, state)).inputs;
+  };
+  const known = await Promise.all(names.map(inputsOf));
   const method = new HostDrain(
     host,
-    known.map(({ inputs }) => ({ inputs, options: stepOptions(run, inputs.node.name) })),
+    known.map((inputs) => ({ inputs, options: stepOptions(run, inputs.node.name) })),
   );
-  const nodes = known.map(({ planned: { name, role, release } }) => ({ name, role, talos: release.talos }));
+  const nodes = known.map(({ node: { name, role } }) => ({ name, role, talos: state.releaseOf(name)?.talos ?? '' }));
   const isLocked = async (): Promise<boolean> => isInUse(run, await tryReadLease(stack));
   return { method, unit: { command, stack: stack.name, nodes, isLocked } };
 }

@@ -29,7 +29,7 @@ const { blocker, warning } = findingsAbout('storage');
 
 export interface HostRequest extends Pick<PreflightRequest, 'settings' | 'linstorController'> {
   host: string;
-  /** All nodes of the stack file. */
+  /** All nodes that have a machine. */
   nodes: NodeTarget[];
   gone: Processes['gone'];
 }
@@ -72,7 +72,6 @@ export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPla
   };
   const findings = distinct([
     ...unreachable(snapshot),
-    ...misplaced(nodes, host),
     ...names.flatMap((name) => nextBootFindings(name, snapshot.atBoot?.[name] ?? [], 'all disks', request.settings)),
     ...nodes.flatMap((node, index) =>
       preconditions(facts, { ...intent, changes: [changeOf(node)], away: names.slice(0, index) }),
@@ -113,20 +112,6 @@ function leaseProblems({ lease }: KubernetesState, now: number, { gone }: HostRe
   if (!lease?.inProgress.length) return findings.filter(({ severity }) => severity === 'blocker');
   const isOfOtherRun = findings.some(({ severity }) => severity === 'blocker');
   return isOfOtherRun ? findings : findings.map((finding) => ({ ...finding, severity: 'blocker', topic: 'node' }));
-}
-
-function misplaced(nodes: NodeTarget[], host: string): Finding[] {
-  return nodes
-    .filter((node) => node.host !== host)
-    .map(({ name, vmId, host: planned }) =>
-      blocker('vm-of-other-host', {
-        topic: 'proxmox',
-        node: name,
-        object: `VM ${vmId}`,
-        message: `${host} cannot be drained, because it has VM ${vmId} of ${name}, which the stack file puts on ${planned}.`,
-        advice: `Move the VM back to ${planned} in Proxmox.`,
-      }),
-    );
 }
 
 function volumeFindings(drain: Drain, names: string[], { storage }: KubernetesState, settings: Settings): Finding[] {

@@ -55,10 +55,8 @@ describe('the plan for the drain of a host', () => {
     assert.match(found.map(({ message }) => message).join('\n'), /^w1 will not boot again: EPHEMERAL .*$/);
   });
 
-  it('blocks a VM that was moved to the host by hand', async () => {
-    assert.match(
-      blockers((await plan(['w1', 'w2'], ['w2'])).findings).join(),
-      /^proxmox VM \d+: vm-of-other-host: pve2 [^:]*pve1\.$/,
-    );
+  it('includes a VM that was migrated to the host', async () => {
+    const { nodes, findings } = await plan(['w1', 'w2'], ['w2']);
+    assert.deepEqual([nodes.map(({ name }) => name), blockers(findings)], [['w1', 'w2'], []]);
   });
 });

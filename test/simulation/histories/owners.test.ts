@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { StackEdit, WayOut } from '@prox-ops/operations/runtime/finding';
+import { HOST } from '../stackFile';
 import { edited, StackView } from './edits';
 import { SimulatedHistory } from './simulatedSite';
 import type { ByHand } from './site';
@@ -65,6 +66,21 @@ describe("an owner's cluster", () => {
       await site.byHand('w2', { what: 'stop' });
       await ops('start');
     });
+
+    for (const [what, edit] of [
+      ['was migrated to it', () => undefined],
+      ['the stack file no longer has', () => set('nodes.w4')],
+    ] as const)
+      it(`drains a host with a node that ${what}`, async () => {
+        const hosts = new StackView(site.text).at('proxmox.hosts') as object[];
+        set('proxmox.hosts', [...hosts, { ...hosts.at(-1), name: HOST }]);
+        await site.byHand('w4', { what: 'migrate', host: HOST });
+        edit();
+        await ops('host', 'drain');
+        assert.equal((await site.nodes())['w4']?.runs, false);
+        await ops('host', 'resume');
+        assert.equal((await site.nodes())['w4']?.runs, true);
+      });
 
     it('returns a node to service after a killed run, although no slot has its release any more', async () => {
       merge('v1.13.1');

@@ -3,6 +3,7 @@ import { readNodes } from '@prox-ops/operations/node/status';
 import { parseDocument } from 'yaml';
 import { product } from '../product';
 import { type Options, type Run, SimulatedSite } from '../site';
+import { HOST } from '../stackFile';
 import { sessionOf } from '../world/clients';
 import { edited } from './edits';
 import type { ByHand, Ended, HistorySite, Plan, Status, TrueNode } from './site';
@@ -57,6 +58,7 @@ export class SimulatedHistory implements HistorySite {
     const start = (): Run => {
       if (command === 'abort') return site.abort();
       if (command === 'start') return site.start();
+      if (command === 'host') return operand === 'drain' ? this.drain() : site.resume();
       if (command === 'rollback' && !values.clear) return site.rollback(operand);
       return site.run('laptop', command, async (options) => {
         if (command === 'release') await this.release(options, operand, values.kubernetes ?? '');
@@ -155,6 +157,13 @@ export class SimulatedHistory implements HistorySite {
 
   violations(): string[] {
     return this.site.world.truth.violations;
+  }
+
+  private drain(): Run {
+    const { machines, truth, hosts } = this.site.world;
+    hosts.push(HOST);
+    truth.batch = [...machines.vms.values()].filter(({ host }) => host === HOST).map(({ name }) => name);
+    return this.site.drain();
   }
 
   private async release({ stack }: Options, talos: string, kubernetes: string): Promise<void> {

@@ -54,7 +54,7 @@ async function talosToSet(project: Project, pinned: string): Promise<string> {
   const { releases } = await readStackFile(project.stackFile);
   const current = releases[releases.active]?.talos ?? pinned;
   if (current === pinned || !process.stdin.isTTY || !process.stdout.isTTY) return pinned;
-  const question = `Also move Talos from ${current} to the pinned ${pinned}? Any other answer changes only Kubernetes.`;
+  const question = `Also move Talos from ${current} to the pinned ${pinned}? With no, only Kubernetes changes.`;
   return (await confirmed(question, 'yes', false)) ? pinned : current;
 }
 

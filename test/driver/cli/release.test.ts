@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { knownPins } from '../../../driver/stack/pins';
+import { readStackFile } from '../../../driver/stack/stackFile';
+import { REPOSITORY } from '../../support/stack-files';
+import { atTerminal } from '../../support/terminal';
+
+const COMMAND = [join(REPOSITORY, 'driver/bin/prox-ops.js'), 'release', '--stack', 'lab', '--kubernetes', 'v1.36.4'];
+
+describe('release with only --kubernetes', function () {
+  this.timeout(120_000);
+  let cwd: string;
+  let current: string | undefined;
+
+  async function active() {
+    const { releases } = await readStackFile(join(cwd, 'Pulumi.lab.yaml'));
+    return releases[releases.active];
+  }
+
+  beforeEach(async () => {
+    cwd = mkdtempSync(join(tmpdir(), 'prox-ops-release-'));
+    for (const file of ['Pulumi.yaml', 'Pulumi.lab.yaml', 'cilium.yaml', 'lab/charts'])
+      cpSync(join(REPOSITORY, file), join(cwd, file), { recursive: true });
+    current = (await active())?.talos;
+    assert.notEqual(current, knownPins().release.talos);
+  });
+  afterEach(() => rmSync(cwd, { recursive: true }));
+
+  it('also sets the pinned Talos in a script, and names both versions', async () => {
+    const output = execFileSync(process.execPath, COMMAND, { cwd, encoding: 'utf8' });
+    const { talos } = knownPins().release;
+    assert.deepEqual(await active(), { talos, kubernetes: 'v1.36.4' });
+    assert.ok(output.includes(talos) && output.includes('v1.36.4'), output);
+  });
+
+  for (const answer of ['yes', 'no'])
+    it(`asks at a terminal whether Talos moves too, and follows the answer ${answer}`, async () => {
+      const command = [process.execPath, ...COMMAND].join(' ');
+      const { code, output } = await atTerminal(command, { cwd, env: process.env }, [[/'yes': $/, answer]]);
+      assert.equal(code, 0, output);
+      const talos = answer === 'yes' ? knownPins().release.talos : current;
+      assert.deepEqual(await active(), { talos, kubernetes: 'v1.36.4' });
+    });
+});

@@ -1,3 +1,5 @@
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { readLeaseRecord } from '@prox-ops/operations/lease/leaseRecord';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
@@ -168,7 +170,15 @@ async function unitOf(
     const isEdited = built !== undefined && !planned.some((one) => isSameMachine(one, built));
     return isEdited ? inputsFromState(stack, state, built) : (await nodeInputs(stack, name, state)).inputs;
   };
-  const known = await Promise.all(names.map(inputsOf));
+  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  // The steps report a Proxmox that does not answer.
+  const rows = await proxmox.list().catch(onError([ProxmoxError], () => []));
+  // The state learns of a migration only with the next command that may change it.
+  const onItsHost = ({ node, ...inputs }: StepInputs): StepInputs => ({
+    ...inputs,
+    node: { ...node, host: rows.find(({ vmid }) => vmid === node.vmId)?.node ?? node.host },
+  });
+  const known = (await Promise.all(names.map(inputsOf))).map(onItsHost);
   const method = new HostDrain(
     host,
     known.map((inputs) => ({ inputs, options: stepOptions(run, inputs.node.name) })),

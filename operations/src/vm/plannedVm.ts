@@ -21,8 +21,7 @@ export async function plannedVm(step: Step): Promise<boolean> {
   }
 
   const same = vm.name === name && vm.uuid === uuid.toLowerCase();
-  // The drain of a host only switches the VM off and on, wherever it is. No update looks for it on the host of the state.
-  if (same && (vm.host === host || step.ctx.host !== undefined)) return true;
+  if (same && vm.host === host) return true;
   if (same)
     throw new PreconditionFailed({
       message: `VM ${vmId} (${name}) was moved from ${host} to ${vm.host}.`,

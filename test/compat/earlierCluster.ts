@@ -16,6 +16,8 @@ export const SAVED = '.prox-ops/stacks/lab';
 /** Who has run `init` does not set these. */
 const SAVED_VARIABLES = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'PROXMOX_VE_API_TOKEN'];
 
+type Size = Partial<Record<'controlPlanes' | 'workers', number>>;
+
 /** A project in the current lab, in which either an earlier release is installed, or this one. */
 export class EarlierCluster {
   private installed = REPOSITORY;
@@ -58,7 +60,7 @@ export class EarlierCluster {
   }
 
   /** Writes the stack file of the control planes and the workers, each with a data disk. Format 1 has no `init`. */
-  async describe({ controlPlanes = 1, workers = WORKERS.length } = {}): Promise<void> {
+  async describe({ controlPlanes = 1, workers = WORKERS.length }: Size = {}): Promise<void> {
     const { lab, project, stackFile } = this.engine;
     const { network } = lab.world;
     if (this.format === 1) {

@@ -3,7 +3,7 @@ import * as pulumi from '@pulumi/pulumi';
 import type { StateEntry } from '../../driver/engine/deployment';
 import { targetedUpdate, withLoosened } from '../../driver/engine/targets';
 import { Engine } from '../lab/plugins/engine';
-import type { Goal } from '../simulation/engine/model';
+import type { Entry, Goal } from '../simulation/engine/model';
 import { deletions, refuseTargets } from '../simulation/engine/targets';
 
 /** By name: what each resource depends on. */
@@ -20,7 +20,7 @@ describe('a targeted update', function () {
   this.timeout(120_000);
   let engine: Engine;
 
-  const entries = async () => (await engine.stack.exportStack()).deployment.resources as StateEntry[];
+  const entries = async () => (await engine.stack.exportStack()).deployment.resources as (StateEntry & Entry)[];
   const urnOf = (name: string) => `urn:pulumi:${engine.stack.name}::${project}::${TYPE}::${name}`;
   let project = '';
 

@@ -44,8 +44,8 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
   await changeState(stack, { report, signal }, async (exported) => {
     const moved = await followMovedChart(stack, exported);
     const found = await readVms(stack, new StackState(exported));
-    const { deployment }: Deployment = exported;
-    const migrated = found !== undefined && (await followMovedVms(deployment.resources ?? [], found, report));
+    const { resources = [] } = exported.deployment as Deployment['deployment'];
+    const migrated = found !== undefined && (await followMovedVms(resources, found, report));
     const state = new StackState(exported);
     if (found) await refuseOtherProxmox(stack, state, found);
     const halfMade = await halfMadeVms(stack, state, { destroys });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import semver from 'semver';
 import { bootConfiguration } from '../../config/nodes/bootConfiguration';
 import { parsePins } from '../../config/shapes/pins';
 import { planCluster } from '../../config/plan';
@@ -21,7 +22,7 @@ for (const [version, { commit, format }] of Object.entries(RELEASES))
       const then = {
         ...earlier(`build/driver/${format === 1 ? '' : 'stack/'}stackDocument`),
         ...earlier('build/config/plan'),
-        ...earlier('build/config/bootConfiguration'),
+        ...earlier(`build/config/${semver.lt(version, '0.5.0') ? '' : 'nodes/'}bootConfiguration`),
       };
       const now = { checkStackText, planCluster, bootConfiguration };
       const machines = (release: typeof now, file: string) => {

@@ -77,7 +77,7 @@ export function createDefinition(model: Model, body: DefinitionBody): Entry[] {
 }
 
 /**
- * PUT resource-definitions/{rsc}: changes properties and group. Tie breakers and quorum follow. @throws ApiError 404.
+ * PUT resource-definitions/{rsc}: changes properties and group. Tie breakers and quorum follow their own properties. @throws ApiError 404.
  */
 export function modifyDefinition(
   model: Model,
@@ -88,10 +88,17 @@ export function modifyDefinition(
   const replies = model.replies(context(OP.modify, definition.name));
   if (body.resource_group !== undefined) definition.group = findGroup(model, body.resource_group, replies.context);
   if (body.drbd_port !== undefined) definition.port = body.drbd_port;
+  const changesProperty =
+    Object.entries(body.override_props ?? {}).some(([key, value]) => definition.props[key] !== value) ||
+    (body.delete_props ?? []).some((key) => key in definition.props);
+  const known = [...definition.replicas.values()].filter(({ untold }) => untold !== true);
   applyProps(definition.props, body);
   const details = `Resource definition '${definition.name}' UUID is: ${definition.uuid}`;
   replies.add('success', CODE.modified, `Resource definition '${definition.name}' modified.`, { details });
-  updateTieBreaker(model, replies, definition);
+  const keys = [...Object.keys(body.override_props ?? {}), ...(body.delete_props ?? [])];
+  if (keys.some((key) => /\/(auto-add-quorum-tiebreaker|quorum)$/.test(key)))
+    updateTieBreaker(model, replies, definition);
+  for (const replica of definition.replicas.values()) replica.untold = !changesProperty && !known.includes(replica);
   return replies.entries;
 }
 

@@ -26,7 +26,7 @@ export function peersOf(replica: Replica): Replica[] {
 
 /** Whether DRBD runs: the satellite is online and the replica is not disabled by an eviction. */
 export function isRunning(replica: Replica): boolean {
-  return replica.node.online && !replica.flags.has('INACTIVE');
+  return replica.node.online && !replica.flags.has('INACTIVE') && replica.untold !== true;
 }
 
 export function connected(a: Replica, b: Replica): boolean {

@@ -100,6 +100,11 @@ export class Model implements ReplicaStore {
     this.cluster.migrations = this.cluster.migrations.filter(({ from, to }) => from !== replica && to !== replica);
   }
 
+  /** Whenever a satellite connects, the controller looks at the tie breakers of all resources. */
+  afterFullSync(): void {
+    for (const definition of this.cluster.definitions.values()) updateTieBreaker(this, this.replies(), definition);
+  }
+
   /** When a satellite disconnects, the controller forgets its migrations for good. */
   dropMigrations(node: LinstorNode): void {
     this.cluster.migrations = this.cluster.migrations.filter(({ from, to }) => from.node !== node && to.node !== node);

@@ -163,6 +163,7 @@ export function reconnectNode(model: Model, name: string): Entry[] {
     return replies.add('warning', CODE.warnEvicted, message).entries;
   }
   model.dropMigrations(node);
+  if (node.online) model.afterFullSync();
   return replies.add('success', 0, `Nodes [${name}] will be reconnected.`).entries;
 }
 

@@ -47,11 +47,13 @@ export function connect(model: Model, node: LinstorNode, host: SatelliteHost): v
   for (const replica of model.cluster.replicasOn(node)) {
     if (replica.flags.has('DELETE')) model.forget(replica);
     replica.stalePeers.clear();
+    replica.untold = false;
     if (isDiskless(replica)) continue;
     if (emptied) invalidate(replica, sizeOf(replica.definition));
     else if (!node.online) catchUp(replica, node.offlineSince);
   }
   node.online = true;
+  model.afterFullSync();
 }
 
 /**

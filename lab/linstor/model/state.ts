@@ -129,6 +129,8 @@ export interface Replica {
   primary: boolean;
   /** The fault resource-faulty keeps it Inconsistent and disconnected. */
   broken: boolean;
+  /** The controller has created it, and has not told its satellite. */
+  untold?: boolean;
   /** Deleted peers that the satellite still reports. */
   stalePeers: Set<string>;
 }

@@ -316,6 +316,7 @@ export class Truth {
         ? []
         : [`etcd has ${voters} voters of ${members.length} members`]),
       ...linstor.closedNodes().map((name) => `LINSTOR places no replica on ${name}`),
+      ...linstor.withoutQuorum().map((name) => `${name} has lost its quorum`),
       ...(api.at(KUSTOMIZATION).spec.suspend === true ? ['Flux is suspended'] : []),
       ...[...linstor.shortOfCopies(), ...machines.storage.flatMap((one) => one.incomplete())].map(
         (name) => `${name} has lost a copy`,

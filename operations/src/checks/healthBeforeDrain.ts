@@ -7,7 +7,7 @@ import { gpuCheck } from './gpu.js';
 import { longhornCheck } from './longhorn.js';
 import { podsBeforeCheck } from './pods.js';
 import { runChecks, type CheckReport, type HealthReport } from './runner.js';
-import { csiBeforeCheck } from './storage.js';
+import { storageBeforeCheck } from './storage.js';
 import type { Step } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
 import { type Mismatch, mismatchText } from '../runtime/errors.js';
@@ -19,7 +19,7 @@ import { type Mismatch, mismatchText } from '../runtime/errors.js';
 export const BEFORE_CHECKS: readonly Check[] = [
   podsBeforeCheck,
   cephCheck,
-  csiBeforeCheck,
+  storageBeforeCheck,
   longhornCheck,
   fluxBeforeCheck(),
   dnsCheck,

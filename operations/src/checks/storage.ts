@@ -5,6 +5,10 @@ import { subjectOf } from '../workloads/accepted.js';
 import { cephProblems } from './ceph.js';
 import { isChecked, skipped, verdict, type Check, type CheckContext, type Symptom, symptom } from '../cluster/check.js';
 import { faults, leftToSync, nodeFaults } from '../storage/linstor/rules.js';
+import { LinstorUnreachable } from '../clients/linstor/client.js';
+import { onError } from '../runtime/errors.js';
+import { readView } from '../storage/linstor/placement.js';
+import { missingProtection } from '../storage/linstor/protection.js';
 import { counted } from '../runtime/words.js';
 
 /** CSI drivers have no common label, so their pods are found by name. */
@@ -12,8 +16,8 @@ const CSI_POD = /(^|-)csi(-|$)/;
 
 export const storageCheck: Check = {
   id: 'storage',
-  describe: 'LINSTOR has no faulty resources and all satellites are online, Ceph is healthy, CSI pods are Ready',
-  how: 'LINSTOR: /v1/view/resources and /v1/nodes; Kubernetes: CephClusters and CSI pods',
+  describe: 'LINSTOR has no faults and lacks no replica, tie breaker or pool, Ceph is healthy, CSI pods are Ready',
+  how: 'LINSTOR: nodes, resources, pools and snapshots; Kubernetes: CephClusters and CSI pods',
   excusable: true,
   run: async (ctx) => {
     const parts = await Promise.all([linstorPart(ctx), cephPart(ctx), csiPart(ctx)]);
@@ -28,15 +32,20 @@ export const storageCheck: Check = {
   },
 };
 
-/** Before a drain. It has the same id, so that the check afterwards ignores these pods, but never LINSTOR or Ceph. */
-export const csiBeforeCheck: Check = {
+/** Before a drain. It has the same id, so that the check afterwards ignores what is missing now, but never a fault. */
+export const storageBeforeCheck: Check = {
   id: storageCheck.id,
-  describe: 'CSI pods are Ready',
-  how: 'Kubernetes: CSI pods',
+  describe: 'LINSTOR lacks no replica, tie breaker or pool, CSI pods are Ready',
+  how: 'LINSTOR: nodes, resources, pools and snapshots; Kubernetes: CSI pods',
   excusable: true,
   run: async (ctx) => {
+    const { linstor } = ctx.session;
+    // The storage guard reports a controller that does not answer.
+    const view = linstor && (await readView(linstor).catch(onError([LinstorUnreachable], () => undefined)));
     const part = await csiPart(ctx);
-    return part ? verdict(part.problems, 'CSI pods that are Ready', part.name) : skipped('no CSI driver');
+    if (!view && !part) return skipped('no CSI driver');
+    const problems = [...(view ? missingProtection(view, ctx.excused) : []), ...(part?.problems ?? [])];
+    return verdict(problems, 'complete storage, and CSI pods that are Ready', part?.name ?? 'LINSTOR');
   },
 };
 
@@ -47,7 +56,8 @@ interface Part {
 
 async function linstorPart({ session, excused = [], away }: CheckContext): Promise<Part | undefined> {
   if (!session.linstor) return undefined;
-  const [resources, nodes] = await Promise.all([session.linstor.resources(), session.linstor.nodes()]);
+  const view = await readView(session.linstor);
+  const { resources, nodes } = view;
   const left = leftToSync(resources);
   return {
     name: `LINSTOR (${counted(nodes.length, 'node')})`,
@@ -57,6 +67,7 @@ async function linstorPart({ session, excused = [], away }: CheckContext): Promi
         left,
       })),
       ...nodeFaults(nodes, excused).map((text) => symptom(text, `LINSTOR cannot use its ${text}.`)),
+      ...missingProtection(view, excused),
     ],
   };
 }

@@ -25,7 +25,7 @@ export interface NodeInProgress {
   evacuated: boolean;
   /** Diskful replicas of each LINSTOR resource before the first change. */
   places: Record<string, number>;
-  /** LINSTOR snapshots that only this node had, and that its evacuation copies. */
+  /** Only in a lease of an earlier release: LINSTOR snapshots that only this node had. */
   snapshots?: string[];
   /** LINSTOR storage pools whose empty entry was deleted. They must exist again before the join is complete. */
   pools?: string[];

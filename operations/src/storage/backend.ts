@@ -167,6 +167,8 @@ export interface StorageSystem {
 /** Reads and writes the settings of one storage system. */
 export interface SettingStore {
   name: string;
+  /** The system may set a value back when one of its pods starts. */
+  restoresItself?: true;
   /** The present value; null if there is none, undefined if its object does not exist. */
   readSetting: (session: StorageSession, setting: Setting) => Promise<string | null | undefined>;
   writeSetting: (session: StorageSession, setting: Setting, value: string | null) => Promise<void>;

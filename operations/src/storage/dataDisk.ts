@@ -115,6 +115,6 @@ export function staysOnDataDisk(system: StorageSystem, node: string, places: Kep
 }
 
 /** Whether the directory is where Talos mounts user volumes. Only the machine knows on which disk they are. */
-export function mayBeOnDataDisk({ place }: LastCopy): boolean {
+export function mayBeOnDataDisk({ place }: Pick<LastCopy, 'place'>): boolean {
   return typeof place !== 'string' && place.path.startsWith(USER_VOLUMES);
 }

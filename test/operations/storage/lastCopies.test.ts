@@ -57,27 +57,50 @@ describe('a node with LINSTOR data', () => {
         { name: 'daily', resource_name: 'pvc-1', snapshots: nodes.map((node_name) => ({ node_name })) },
       ]);
 
-    it('is copied before the step ends', async () => {
+    const holders = () => world.linstor.snapshotsList[0]?.snapshots?.map(({ node_name }) => node_name);
+
+    for (const others of [[], ['w2']])
+      it(`is copied before the replicas move, with ${others.length} other copies, and the evacuation leaves it alone`, async () => {
+        snapshot('w1', ...others);
+        await evacuate();
+        const target = others.length > 0 ? 'w3' : 'w2';
+        assert.deepEqual(world.linstor.writes, [`copy daily to ${target}`, 'evacuate w1', 'delete daily on w1']);
+        assert.deepEqual([holders(), world.linstor.snapshotsList[0]?.flags], [[...others, target], undefined]);
+      });
+
+    it('is not copied twice after a killed run', async () => {
       snapshot('w1');
-      world.clock.after(30_000, () => snapshot('w1', 'w3'));
-      world.clock.after(90_000, () => snapshot('w3'));
-      const start = world.clock.now();
+      leave('evacuation', world.inputs('w1'), run.ctx, run.deps).catch(() => undefined);
+      await world.clock.pass(10_000);
+      world.proofs.set('run-1', true);
+      run = world.run('run-2');
       await evacuate();
-      assert.ok(world.clock.now() - start >= 90_000);
-      assert.match(world.log, /snapshots to copy: pvc-1\/daily/);
+      assert.deepEqual(holders(), ['w2']);
+    });
+
+    it('stays on the node if its copy fails, although LINSTOR lists that copy', async () => {
+      snapshot('w1');
+      world.linstor.shipping.status = 'Failed';
+      await expectStepError(evacuate(), /pvc-1\/daily/);
+      await expectStepError(evacuate(), /pvc-1\/daily/);
+      assert.deepEqual(world.linstor.writes, ['copy daily to w2']);
+    });
+
+    it('is not deleted with the VM after the evacuation of an earlier release has damaged it', async () => {
+      snapshot('w1', 'w3');
+      world.linstor.snapshotsList[0]!.flags = ['DELETE', 'FAILED_DEPLOYMENT'];
+      world.linstor.list = [];
+      const gate = leave('gate', world.inputs('w1'), run.ctx, run.deps);
+      await expectStepError(world.clock.run(gate), /snapshot pvc-1\/daily/);
     });
 
     it('prevents the replacement if LINSTOR does not copy snapshots', async () => {
       snapshot('w1');
       world.linstor.rest = '1.26.0';
-      await expectStepError(
-        evacuate(),
-        /pvc-1\/daily would be lost, because only w1 has it/,
-        /Update LINSTOR to 1\.33/,
-        /LINSTOR was not changed/,
-      );
+      await expectStepError(evacuate(), /pvc-1\/daily would be lost/, /1\.33/, /LINSTOR was not changed/);
       snapshot('w1', 'w2');
       await evacuate();
+      assert.deepEqual(holders(), ['w2'], 'the next evacuation must not count the copy on the deleted disk');
     });
 
     it('is not deleted with the VM', async () => {

@@ -156,6 +156,46 @@ export class FakeLinstor implements Linstor {
     return [];
   }
 
+  async setDefinitionProperties(resource: string): Promise<LinstorEntry[]> {
+    this.writes.push(`modify ${resource}`);
+    return this.reply([]);
+  }
+
+  async addOwnRemote(): Promise<void> {
+    await this.reply(undefined);
+  }
+
+  /** Milliseconds for the copy of a snapshot, and how its sender then ends. */
+  shipping = { time: 30_000, status: 'Success' };
+
+  async copySnapshot(
+    remote: string,
+    { name }: LinstorSnapshot,
+    { from, to }: Record<string, string>,
+  ): Promise<LinstorEntry[]> {
+    this.writes.push(`copy ${name} to ${to}`);
+    const snapshot = this.snapshotsList.find((one) => one.name === name)!;
+    const report = (sent: string, received: string) =>
+      (snapshot.props = {
+        [`BackupShipping/Source/${remote}/SrcNode`]: from!,
+        [`BackupShipping/Source/${remote}/ShippingStatus`]: sent,
+        'BackupShipping/Target/DstNode': to!,
+        'BackupShipping/Target/ShippingStatus': received,
+      });
+    report('Shipping', 'Shipping');
+    snapshot.snapshots?.push({ node_name: to! });
+    const { time, status } = this.shipping;
+    this.clock.after(time, () => report(status, status === 'Success' ? status : 'Shipping'));
+    return this.reply([]);
+  }
+
+  async deleteSnapshotCopy({ name }: LinstorSnapshot, node: string): Promise<LinstorEntry[]> {
+    this.writes.push(`delete ${name} on ${node}`);
+    const snapshot = this.snapshotsList.find((one) => one.name === name)!;
+    snapshot.snapshots = snapshot.snapshots!.filter(({ node_name }) => node_name !== node);
+    return this.reply([]);
+  }
+
   async lose(node: string): Promise<LinstorEntry[]> {
     await this.reply(undefined);
     this.writes.push(`lose ${node}`);
@@ -185,13 +225,24 @@ export class FakeLinstor implements Linstor {
       if (!target) continue;
       const copy = diskful(replica.name, target.name, 1, 'SyncTarget(10.00%)');
       this.list.push(copy);
+      this.damageSnapshots(replica, target.name);
       if (this.syncTime < Infinity) this.clock.after(this.syncTime, () => this.finishSync(replica, copy));
     }
   }
 
+  /** An evacuation copies them at once, and aborts because the new replica is not UpToDate. */
+  private damageSnapshots({ name, node_name: node }: LinstorResource, target: string): void {
+    if (this.find(node).props?.['CopyAllSnapsOnEvacuate'] === 'false' || this.rest < '1.27') return;
+    for (const snapshot of this.snapshotsList.filter(({ resource_name }) => resource_name === name)) {
+      snapshot.flags = ['DELETE', 'FAILED_DEPLOYMENT'];
+      snapshot.snapshots?.push({ node_name: target });
+    }
+  }
+
   private finishSync(old: LinstorResource, copy: LinstorResource): void {
+    old.flags = ['DELETE'];
     const index = this.list.indexOf(copy);
-    this.list[index] = { ...old, node_name: copy.node_name, state: { in_use: false } };
+    this.list[index] = { ...old, flags: [], node_name: copy.node_name, state: { in_use: false } };
     this.clock.after(this.deleteTime, () => (this.list = this.list.filter((replica) => replica !== old)));
   }
 

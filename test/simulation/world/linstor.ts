@@ -1,6 +1,7 @@
 import { LinstorUnreachable, type Linstor } from '@prox-ops/operations';
 import { definitionView, groupView, nodeView, poolView } from '../../../lab/linstor/http/views.js';
 import { resourceView } from '../../../lab/linstor/http/resource-view.js';
+import { modifyDefinition } from '../../../lab/linstor/model/definitions.js';
 import { evacuate } from '../../../lab/linstor/model/evacuate.js';
 import { Model } from '../../../lab/linstor/model/model.js';
 import { loseNode, modifyNode } from '../../../lab/linstor/model/nodes.js';
@@ -85,6 +86,17 @@ export class LinstorWorld {
       ({ props, flags }) => props['AutoplaceTarget'] !== undefined || flags.size > 0,
     );
     return closed.map(({ name }) => name);
+  }
+
+  /** Resources whose quorum is off, although there is a satellite for a tie breaker. */
+  withoutQuorum(): string[] {
+    const { definitions, nodes } = this.model.cluster;
+    const online = [...nodes.values()].filter((node) => node.online).length;
+    return [...definitions.values()]
+      .filter(
+        ({ props, replicas }) => props['DrbdOptions/Resource/quorum'] === 'off' && replicas.size === 2 && online > 2,
+      )
+      .map(({ name }) => name);
   }
 
   /** Settings that only hold while a node is away. */
@@ -189,6 +201,9 @@ function linstorClient(world: LinstorWorld): Linstor {
         [...model.cluster.definitions.values()].map((definition) => definitionView(definition, false)),
       ),
     snapshots: () => Promise.resolve([]),
+    addOwnRemote: noSnapshots,
+    copySnapshot: noSnapshots,
+    deleteSnapshotCopy: noSnapshots,
     restVersion: () => Promise.resolve('1.27.0'),
     controllerProperties: () => Promise.resolve({ ...model.cluster.props }),
     setControllerProperties: (change) =>
@@ -200,9 +215,14 @@ function linstorClient(world: LinstorWorld): Linstor {
     evacuate: (name) => world.change(() => evacuate(model, name, {})),
     restore: (name) => world.change(() => restore(model, name, {})),
     setProperties: (name, change) => world.change(() => modifyNode(model, name, change)),
+    setDefinitionProperties: (name, change) => world.change(() => modifyDefinition(model, name, change)),
     lose: (name) => world.change(() => loseNode(model, name)),
     deletePool: (name, pool) => world.change(() => deletePool(model, name, pool)),
   };
+}
+
+function noSnapshots(): never {
+  throw new Error('The thick pools of the simulation have no snapshots.');
 }
 
 /** The size of a diskless pool does not fit in a number. The client rounds it. */

@@ -112,6 +112,11 @@ export class LinstorClient {
     return this.write('PUT', `/v1/nodes/${encodeURIComponent(node)}`, change);
   }
 
+  /** Changes properties of a resource definition. */
+  async setDefinitionProperties(resource: string, change: LinstorProperties): Promise<LinstorEntry[]> {
+    return this.write('PUT', `/v1/resource-definitions/${encodeURIComponent(resource)}`, change);
+  }
+
   /** Contains passwords: never print it. */
   async controllerProperties(): Promise<Record<string, string>> {
     const path = '/v1/controller/properties';
@@ -134,6 +139,30 @@ export class LinstorClient {
   /** Deletes the entry of a storage pool. LINSTOR refuses this while the pool has a replica or snapshot. */
   async deletePool(node: string, pool: string): Promise<LinstorEntry[]> {
     return this.write('DELETE', `/v1/nodes/${encodeURIComponent(node)}/storage-pools/${encodeURIComponent(pool)}`);
+  }
+
+  /** Lets the controller send snapshots to its own cluster, as it does by itself in an evacuation. Safe to repeat. */
+  async addOwnRemote(name: string, clusterId: string): Promise<void> {
+    const known = await this.readArray<{ remote_name: string }>('/v1/remotes/linstor');
+    if (known.some(({ remote_name: other }) => other === name)) return;
+    await this.write('POST', '/v1/remotes/linstor', { remote_name: name, url: 'localhost', cluster_id: clusterId });
+  }
+
+  /** Returns when the copy has begun. If its receiver fails, LINSTOR deletes the snapshot on all nodes. */
+  async copySnapshot(
+    remote: string,
+    { resource_name: resource, name }: LinstorSnapshot,
+    { from, to, pool }: Record<'from' | 'to' | 'pool', string>,
+  ): Promise<LinstorEntry[]> {
+    const source = { src_rsc_name: resource, src_snap_name: name, src_node_name: from };
+    const target = { dst_rsc_name: resource, dst_node_name: to, dst_stor_pool: pool, download_only: true };
+    return this.write('POST', `/v1/remotes/${encodeURIComponent(remote)}/backups/ship`, { ...source, ...target });
+  }
+
+  /** Deletes a snapshot on one node. */
+  async deleteSnapshotCopy({ resource_name: resource, name }: LinstorSnapshot, node: string): Promise<LinstorEntry[]> {
+    const path = `/v1/resource-definitions/${encodeURIComponent(resource)}/snapshots/${encodeURIComponent(name)}`;
+    return this.write('DELETE', `${path}?nodes=${encodeURIComponent(node)}`);
   }
 
   private async readArray<T>(path: string): Promise<T[]> {

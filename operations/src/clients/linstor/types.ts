@@ -67,6 +67,9 @@ export interface LinstorPool {
 export interface LinstorSnapshot {
   name: string;
   resource_name: string;
+  /** These two apply to all its copies. */
+  flags?: string[];
+  props?: Record<string, string>;
   /** Its copy on each node. */
   snapshots?: { node_name: string; flags?: string[] }[];
 }

@@ -6,7 +6,7 @@ import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';
 import { gib, placementTogether, type LinstorView } from './placement.js';
 import { faults, hasFlag, isDiskful, nodeFaults, replicasToMove, sameName, sizeOf } from './rules.js';
-import { copiesSnapshots, lastSnapshots } from './snapshots.js';
+import { copyOf, isDamaged, lastSnapshots, snapshotName, snapshotsOn, WAY_OUT_OF_DAMAGE } from './snapshots.js';
 import { counted, named } from '../../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -47,7 +47,7 @@ export function evacuationOf(view: LinstorView): Evacuation {
       kept ? [ownFlags(view, node), autoDiskful(view)].flat() : evacuationFindings(view, node, settings),
     left: (node, settings) => [
       ...replicasToMove(view, node, guardedPools(settings)).map(({ name }) => name),
-      ...lastSnapshots(view, node).map((snapshot) => `snapshot ${snapshot}`),
+      ...lastSnapshots(view, node).map((snapshot) => `snapshot ${snapshotName(snapshot)}`),
     ],
   };
 }
@@ -63,7 +63,7 @@ export function evacuationFindings(
     ownFlags(view, node),
     placement(view, node, settings, apart),
     onlyCopies(view, node, settings),
-    onlySnapshots(view, node),
+    snapshots(view, node, apart),
   ].flat();
 }
 
@@ -150,16 +150,23 @@ function onlyCopies(view: LinstorView, node: string, settings: Settings): Findin
     );
 }
 
-function onlySnapshots(view: LinstorView, node: string): Finding[] {
-  const copied = copiesSnapshots(view.restVersion);
-  return lastSnapshots(view, node).map((snapshot) =>
-    (copied ? warning : blocker)('linstor-only-snapshot', {
-      node,
-      object: `LINSTOR snapshot ${snapshot}`,
-      message: `The LINSTOR snapshot ${snapshot} ${copied ? 'needs another copy' : 'would be lost'}, because only ${node} has it.`,
-      remedy: copied
-        ? 'it is copied to another node before the VM is deleted'
-        : 'update LINSTOR to 1.33, whose evacuation copies snapshots, or delete the snapshot',
-    }),
-  );
+function snapshots(view: LinstorView, node: string, apart: readonly string[]): Finding[] {
+  const last = lastSnapshots(view, node);
+  return snapshotsOn(view.snapshots, node).map((snapshot) => {
+    const name = snapshotName(snapshot);
+    const about = { node, object: `LINSTOR snapshot ${name}` };
+    const copy = copyOf(view, snapshot, node, apart);
+    const isLast = last.includes(snapshot);
+    const isLost = isLast && typeof copy === 'string';
+    const message =
+      typeof copy !== 'string'
+        ? `The LINSTOR snapshot ${name} will be copied from ${node} to another node. If that copy is interrupted, LINSTOR deletes the snapshot on all nodes.`
+        : isLast
+          ? `The LINSTOR snapshot ${name} would be lost, because only ${node} is known to have it, and ${copy}.`
+          : `The LINSTOR snapshot ${name} will have one copy less, because ${copy}.`;
+    const wayOut = isDamaged(snapshot) ? `${WAY_OUT_OF_DAMAGE}.` : 'Remove the cause, or delete the snapshot.';
+    const told = { ...about, message, advice: isLost ? wayOut : 'Consider a backup first.' };
+    if (!isLast) return warning('linstor-snapshot-moves', told);
+    return (isLost ? blocker : warning)('linstor-only-snapshot', told);
+  });
 }

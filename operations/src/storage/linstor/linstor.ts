@@ -6,6 +6,7 @@ import {
   hasFlag,
   isDiskful,
   isDrbd,
+  isSatellite,
   isUpToDate,
   lastCopies,
   leftToSync,
@@ -23,6 +24,7 @@ import type {
   Evacuation,
   LastCopy,
   NextAbsence,
+  Notice,
   Obstacle,
   Place,
   Rebuild,
@@ -38,6 +40,8 @@ import type { Left } from '../../runtime/waiting.js';
 import type { Finding } from '../../runtime/finding.js';
 import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
 import { batchRulesOf } from './batches.js';
+import { counted } from '../../runtime/words.js';
+import { isUnusable, QUORUM } from './protection.js';
 import { removalBy } from './satelliteRemoval.js';
 import { isSilent, OUT_OF_SERVICE } from '../../cluster/silentNodes.js';
 
@@ -48,7 +52,6 @@ const CONTROLLER = 'controller';
 const BALANCE = 'BalanceResourcesEnabled';
 /** After an hour, LINSTOR gives up an offline node and copies its data elsewhere. */
 const EVICT = 'DrbdOptions/AutoEvictAllowEviction';
-const QUORUM = 'DrbdOptions/Resource/quorum';
 /** These pools keep their volumes in a directory, StorPoolName. */
 const IN_FILES = /^FILE/;
 
@@ -174,6 +177,22 @@ export class LinstorSystem implements StorageSystem {
       );
   }
 
+  /** A resource with two replicas needs a third satellite for its quorum. */
+  notices(node: string, { returns }: Departure): Notice[] {
+    const satellites = this.view.nodes.filter(({ type }) => isSatellite(type));
+    const guarded = this.view.definitions.filter(({ props }) => (props?.[QUORUM] ?? 'off') !== 'off').length;
+    const isThird = satellites.length === 3 && satellites.some(({ name }) => sameName(name, node));
+    if (returns || !isThird || guarded === 0) return [];
+    return [
+      {
+        code: 'linstor-quorum-ends',
+        object: 'LINSTOR',
+        message: `DRBD's quorum will no longer protect ${counted(guarded, 'LINSTOR resource')} from a split brain, because only two satellites are left without ${node}.`,
+        advice: 'Run a satellite on a third node. It needs no disk.',
+      },
+    ];
+  }
+
   private unavailable(node: string, { others, drained }: Absence): Obstacle[] {
     const last = this.lastCopies(node, others).map(({ object }) => object);
     return this.on(node).flatMap((replica): Obstacle[] => {
@@ -239,9 +258,7 @@ export class LinstorSystem implements StorageSystem {
     if (satellite?.connection_status !== 'ONLINE')
       return [{ copy: `satellite ${node}`, state: satellite?.connection_status ?? 'not registered', bytes: 0 }];
     const empty = this.view.pools
-      .filter(
-        (pool) => sameName(pool.node_name, node) && pool.total_capacity === 0 && pool.provider_kind !== 'DISKLESS',
-      )
+      .filter((pool) => sameName(pool.node_name, node) && isUnusable(pool))
       .map((pool) => ({ copy: `storage pool ${pool.storage_pool_name}`, state: 'has no capacity', bytes: 0 }));
     return [...empty, ...this.on(node).flatMap(rebuildOf)];
   }

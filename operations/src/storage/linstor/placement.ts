@@ -97,11 +97,19 @@ function openRooms({ nodes, pools }: LinstorView, closed: readonly string[]): Ro
 }
 
 /** How many diskful replicas a resource should have; undefined if not known. */
-export function wantedPlaces(view: LinstorView, resource: string): number | undefined {
+export function wantedPlaces(view: Pick<LinstorView, 'groups' | 'definitions'>, resource: string): number | undefined {
   return groupOf(view, resource)?.select_filter?.place_count;
 }
 
-function groupOf({ groups, definitions }: LinstorView, resource: string): LinstorGroup | undefined {
+/** A property of a resource: its own, otherwise that of its group, otherwise the controller's. */
+export function propertyOf(view: LinstorView, definition: LinstorDefinition, key: string): string | undefined {
+  return definition.props?.[key] ?? groupOf(view, definition.name)?.props?.[key] ?? view.props[key];
+}
+
+function groupOf(
+  { groups, definitions }: Pick<LinstorView, 'groups' | 'definitions'>,
+  resource: string,
+): LinstorGroup | undefined {
   const definition = definitions.find((candidate) => sameName(candidate.name, resource));
   return groups.find(
     (group) => definition?.resource_group_name !== undefined && sameName(group.name, definition.resource_group_name),

@@ -217,6 +217,15 @@ export function nodeFaults(nodes: LinstorNode[], except: string | readonly strin
     });
 }
 
-function isSatellite(type: string): boolean {
+/** LINSTOR places nothing new on a node when this is False, not even a tie breaker. */
+export const TARGET = 'AutoplaceTarget';
+
+/** Whether LINSTOR may place something new on the node. */
+export function isOpen(node: LinstorNode): boolean {
+  const isClosed = hasFlag(node, 'EVACUATE', 'EVICTED', 'DELETE') || node.props?.[TARGET]?.toLowerCase() === 'false';
+  return isSatellite(node.type) && node.connection_status === 'ONLINE' && !isClosed;
+}
+
+export function isSatellite(type: string): boolean {
   return ['SATELLITE', 'COMBINED'].includes(type.toUpperCase());
 }

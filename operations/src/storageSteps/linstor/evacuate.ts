@@ -1,8 +1,8 @@
 import { describe, type Linstor } from '../../clients/linstor/client.js';
 import { LINSTOR_CODES } from '../../clients/linstor/types.js';
 import type { LinstorView } from '../../storage/linstor/placement.js';
-import { placeCounts, replicasToMove, sameName } from '../../storage/linstor/rules.js';
-import { lastSnapshots } from '../../storage/linstor/snapshots.js';
+import { isDiskful, placeCounts, replicasToMove, sameName } from '../../storage/linstor/rules.js';
+import { copySnapshots, dropSnapshots } from './snapshots.js';
 import { guardedPools } from '../../runtime/settings.js';
 import { PreconditionFailed } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
@@ -39,7 +39,9 @@ export async function evacuateNode(step: Step): Promise<void> {
     // The data disk outlives the VM, so LINSTOR only has to release its replicas.
     await waitUntilUnused(step, linstor);
     await recordProgress(step, { places: placeCounts(view.resources) });
-    return step.report('its replicas stay on its data disk, so there is nothing to move');
+    const hasReplicas = view.resources.some((one) => sameName(one.node_name, node.name) && isDiskful(one));
+    const why = hasReplicas ? 'its replicas stay on its data disk' : 'it has no replicas';
+    return step.report(`${why}, so there is nothing to move`);
   }
   const { progress } = await requireLease(step);
   // Trust the lease, not the flag: the Piraeus operator clears the flag of an online node while LINSTOR keeps evacuating.
@@ -47,6 +49,7 @@ export async function evacuateNode(step: Step): Promise<void> {
   else await startEvacuation(step, linstor, view);
   await waitUntilEvacuated(step, linstor);
   await waitUntilSettled(step, linstor, 'after the evacuation');
+  await dropSnapshots(step, linstor);
   if (batchOf(step).length > 0) await assertNothingLeft(step, linstor);
   step.report(
     `evacuated: no replica left in ${guardedPools(step.settings).join(', ')}, no last copy in any pool, no faults`,
@@ -75,9 +78,9 @@ async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView):
     [...faultFindings(view, next), ...evacuationFindings(view, next.node, step.settings, batchOf(step))],
     { or: 'abort' },
   );
-  const snapshots = lastSnapshots(view, step.node.name);
+  await copySnapshots(step, linstor, view);
   // Recorded before the request: after a crash this proves that the flag is ours.
-  await recordProgress(step, { evacuated: true, places: placeCounts(view.resources), snapshots });
+  await recordProgress(step, { evacuated: true, places: placeCounts(view.resources) });
   const node = view.nodes.find(({ name }) => sameName(name, step.node.name));
   if (node) await closeToReplicas(step, linstor, node);
   await askToEvacuate(step, linstor);

@@ -1,9 +1,10 @@
 import { describe, LinstorUnreachable, type Linstor } from '../../clients/linstor/client.js';
-import type { LinstorEntry, LinstorResource, LinstorSnapshot } from '../../clients/linstor/types.js';
-import { gib } from '../../storage/linstor/placement.js';
+import type { LinstorEntry, LinstorResource } from '../../clients/linstor/types.js';
+import { gib, wantedPlaces } from '../../storage/linstor/placement.js';
 import {
   hasFlag,
   isDiskful,
+  isUpToDate,
   leftToSync,
   received,
   replicasToMove,
@@ -11,7 +12,6 @@ import {
   sizeOf,
   syncing,
 } from '../../storage/linstor/rules.js';
-import { snapshotsOn } from '../../storage/linstor/snapshots.js';
 import { guardedPools } from '../../runtime/settings.js';
 import { listed, messageOf } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
@@ -26,8 +26,7 @@ const ASK_AGAIN = 2;
 /** Milliseconds without any change before the request is repeated, for replicas that have no new copy yet. */
 const STALLED = 20_000;
 /**
- * The same when the new copies exist. LINSTOR then deletes the old replicas one after the other, and another request
- * could create one more copy.
+ * The same while LINSTOR deletes the old replicas, or when a new copy exists and another request would create one more.
  */
 const STALLED_AFTER_COPY = 10 * 60_000;
 /** Progress is reported in steps of this many percent. */
@@ -50,17 +49,19 @@ export async function requestEvacuation(step: Step, linstor: Linstor): Promise<L
 /** Follows an evacuation: reports progress, and repeats the request when it has stalled. */
 export class EvacuationWatch {
   private total: number | undefined;
+  /** In percent. DRBD reports no share for a moment when a sync begins or ends. */
+  private done = 0;
   /** When LINSTOR last answered a request or changed anything. */
   private movedAt: number;
   private seen = '';
   private askedAgain = 0;
   private flagged = true;
 
-  /** @param before replica counts and snapshots from before the evacuation, as recorded in the lease. */
+  /** @param before replica counts from before the evacuation, as recorded in the lease. */
   constructor(
     private readonly step: Step,
     private readonly linstor: Linstor,
-    private readonly before: Pick<NodeInProgress, 'places' | 'snapshots'>,
+    private readonly before: Pick<NodeInProgress, 'places'>,
   ) {
     this.movedAt = step.ctx.clock.elapsed();
   }
@@ -70,21 +71,12 @@ export class EvacuationWatch {
     const { linstor } = this;
     const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);
     const left = replicasToMove({ nodes, resources }, node.name, guardedPools(settings));
-    if (left.length === 0) return this.copied(await linstor.snapshots());
+    if (left.length === 0) return { done: undefined };
     const satellite = nodes.find(({ name }) => sameName(name, node.name));
     if (satellite) refuseEvicted(satellite);
     this.noteFlag(satellite !== undefined && hasFlag(satellite, 'EVACUATE'));
     await this.askAgainWhenStalled(resources, left);
     return { waiting: this.progress(resources, left), left: { replicas: left.length, ...leftToSync(resources) } };
-  }
-
-  /** LINSTOR deletes a snapshot from the node when its copy is complete. */
-  private copied(snapshots: LinstorSnapshot[]): Look<void> {
-    const here = snapshotsOn(snapshots, this.step.node.name);
-    const left = here.filter((name) => this.before.snapshots?.includes(name));
-    return left.length === 0
-      ? { done: undefined }
-      : { waiting: `snapshots to copy: ${listed(left)}`, left: { replicas: 0, snapshots: left.length } };
   }
 
   /** A cleared flag does not end the evacuation: LINSTOR still moves the replicas that it has started to move. */
@@ -96,12 +88,12 @@ export class EvacuationWatch {
   }
 
   private progress(resources: LinstorResource[], left: LinstorResource[]): string {
-    const remaining = left.reduce((sum, replica) => sum + sizeOf(replica) * (1 - share(resources, replica)), 0);
+    const remaining = left.reduce((sum, replica) => sum + sizeOf(replica) * (1 - this.share(resources, replica)), 0);
     this.total ??= left.reduce((sum, replica) => sum + sizeOf(replica), 0);
     const percent = this.total > 0 ? (100 * (this.total - remaining)) / this.total : 0;
-    const done = Math.max(0, Math.floor(percent / PERCENT_STEP) * PERCENT_STEP);
+    this.done = Math.max(this.done, Math.floor(percent / PERCENT_STEP) * PERCENT_STEP);
     const names = left.map(({ name }) => name);
-    return `${counted(left.length, 'replica')} to move: ${done} % of ${gib(this.total)} done (${listed(names)})`;
+    return `${counted(left.length, 'replica')} to move: ${this.done} % of ${gib(this.total)} done (${listed(names)})`;
   }
 
   private async askAgainWhenStalled(resources: LinstorResource[], left: LinstorResource[]): Promise<void> {
@@ -111,7 +103,8 @@ export class EvacuationWatch {
     this.seen = seen;
     const copied = left.some((replica) => this.hasNewCopy(resources, replica));
     const idle = clock.elapsed() - this.movedAt;
-    if (idle < (copied ? STALLED_AFTER_COPY : STALLED) || this.askedAgain >= ASK_AGAIN) return;
+    if (idle < STALLED || this.askedAgain >= ASK_AGAIN) return;
+    if (copied && idle < STALLED_AFTER_COPY && !(await this.areForgotten(resources, left))) return;
     this.askedAgain += 1;
     this.step.report('no replica moves: asking LINSTOR again to evacuate the node');
     const entries = (await requestEvacuation(this.step, this.linstor)) ?? [];
@@ -119,6 +112,21 @@ export class EvacuationWatch {
     this.movedAt = clock.elapsed();
     const trouble = entries.filter(({ severity }) => severity === 'error' || severity === 'warning');
     if (trouble.length > 0) this.step.report(`LINSTOR answered: ${describe(trouble)}`);
+  }
+
+  /** A controller that has restarted no longer deletes the old replicas. Another request does only that, if they are surplus. */
+  private async areForgotten(resources: LinstorResource[], left: LinstorResource[]): Promise<boolean> {
+    if (left.some((replica) => hasFlag(replica, 'DELETE', 'DRBD_DELETE'))) return false;
+    const [groups, definitions] = await Promise.all([this.linstor.groups(), this.linstor.definitions()]);
+    return left.every(
+      (replica) => goodCopies(resources, replica) >= (wantedPlaces({ groups, definitions }, replica.name) ?? Infinity),
+    );
+  }
+
+  /** How much of a replica has been copied to its new node, 0 to 1. */
+  private share(resources: LinstorResource[], replica: LinstorResource): number {
+    if (goodCopies(resources, replica) >= (this.before.places[replica.name] ?? Infinity)) return 1;
+    return Math.max(0, ...copiesOf(resources, replica).map((copy) => received(copy) ?? 0));
   }
 
   private hasNewCopy(resources: LinstorResource[], replica: LinstorResource): boolean {
@@ -143,7 +151,6 @@ function fingerprint(resources: LinstorResource[], left: LinstorResource[]): str
   );
 }
 
-/** How much of a replica has been copied to its new node, 0 to 1. */
-function share(resources: LinstorResource[], replica: LinstorResource): number {
-  return Math.max(0, ...copiesOf(resources, replica).map((copy) => received(copy) ?? 0));
+function goodCopies(resources: LinstorResource[], replica: LinstorResource): number {
+  return copiesOf(resources, replica).filter((copy) => isDiskful(copy) && isUpToDate(copy)).length;
 }

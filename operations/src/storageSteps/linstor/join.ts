@@ -8,6 +8,7 @@ import { waitForLinstor, guardedLinstor, reach, reachTimeout, refuseEvicted } fr
 import { LINSTOR } from '../../storage/linstor/linstor.js';
 import { waitForPools } from './pools.js';
 import { openToReplicas } from './target.js';
+import { returnTieBreakers } from './tieBreakers.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
 import { Downloads } from '../../node/downloads.js';
 import { fenced, otherMembersOut, requireLease, recordProgress } from '../../lease/rolloutLease.js';
@@ -66,6 +67,7 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
   if (flagged && progress.evacuated) await restoreNode(step, linstor);
   await waitForPools(step, linstor);
   await openToReplicas(step, linstor, node);
+  await returnTieBreakers(step, linstor);
   if (progress.keeps?.includes(LINSTOR)) {
     await assertReplicaCounts(step, linstor, progress.places);
     step.report('its data disk is back: the replicas receive what has changed');
@@ -129,6 +131,7 @@ export async function undoEvacuation(step: Step): Promise<string> {
     const node = await linstor.node(step.node.name);
     await openToReplicas(step, linstor, node);
     if (!node || !hasFlag(node, 'EVACUATE')) {
+      await returnTieBreakers(step, linstor);
       await recordProgress(step, { evacuated: false });
       return 'LINSTOR no longer evacuates the node, but replicas that already move will finish';
     }

@@ -1,10 +1,9 @@
 import { describe, type Linstor } from '../../clients/linstor/client.js';
 import type { LinstorNode, LinstorProperties } from '../../clients/linstor/types.js';
 import type { Step } from '../../step/step.js';
+import { TARGET } from '../../storage/linstor/rules.js';
 import { fenced } from '../../lease/rolloutLease.js';
 
-/** LINSTOR places no new replicas on a node when this is False. */
-const TARGET = 'AutoplaceTarget';
 /** Marks the value as ours, even when the lease is gone. */
 const MARK = 'Aux/prox-ops.io/leaving';
 

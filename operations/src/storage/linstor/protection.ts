@@ -1,0 +1,88 @@
+import type { LinstorDefinition, LinstorNode, LinstorPool, LinstorResource } from '../../clients/linstor/types.js';
+import type { Symptom } from '../../cluster/check.js';
+import { counted } from '../../runtime/words.js';
+import { propertyOf, wantedPlaces, type LinstorView } from './placement.js';
+import { hasFlag, isDiskful, isDrbd, isOpen, sameName } from './rules.js';
+import { isDamaged, snapshotName, WAY_OUT_OF_DAMAGE } from './snapshots.js';
+
+/* What protects the data besides its present replicas. LINSTOR reports none of this as a fault. */
+
+export const QUORUM = 'DrbdOptions/Resource/quorum';
+export const TIE_BREAKERS = 'DrbdOptions/auto-add-quorum-tiebreaker';
+/** It has the resources that were placed by hand, so its count says nothing. */
+const DEFAULT_GROUP = 'DfltRscGrp';
+
+/** Each problem lasts until someone repairs it. @param away nodes that are out of service. */
+export function missingProtection(view: LinstorView, away: readonly string[] = []): Symptom[] {
+  const present = view.nodes.filter(({ name }) => !away.some((other) => sameName(other, name)));
+  return [
+    ...view.pools
+      .filter((pool) => isUnusable(pool) && present.some(({ name }) => sameName(name, pool.node_name)))
+      .map(({ storage_pool_name: pool, node_name: node }) =>
+        lasting(
+          `storage pool ${pool} on ${node} has no capacity`,
+          pool,
+          `Find out why: linstor storage-pool list --nodes ${node}`,
+        ),
+      ),
+    ...view.definitions.flatMap(({ name }) => missingReplicas(view, name)),
+    ...view.definitions.flatMap((definition) => {
+      const [node] = placesForTieBreaker(view, definition, present);
+      // Rules for the placement may leave no node for it.
+      if (!node || hasPlacementRules(view, definition)) return [];
+      const harm = definition.props?.[QUORUM] === 'off' ? ", so DRBD's quorum is off" : '';
+      const repair = `Make LINSTOR create it: linstor node reconnect ${node.name}`;
+      return lasting(`resource ${definition.name} has no tie breaker${harm}`, definition.name, repair);
+    }),
+    ...view.snapshots
+      .filter(isDamaged)
+      .map((one) => lasting(`snapshot ${snapshotName(one)} has failed`, one.resource_name, `${WAY_OUT_OF_DAMAGE}.`)),
+  ];
+}
+
+function lasting(what: string, name: string, repair: string): Symptom {
+  const subject = `linstor/${name.toLowerCase().replaceAll('_', '-')}`;
+  return { key: what, text: `LINSTOR ${what} (${repair})`, message: `The LINSTOR ${what}. ${repair}\n`, subject };
+}
+
+/** Its volume group, thin pool or directory does not exist on the node. */
+export function isUnusable({ provider_kind: kind, total_capacity: total }: LinstorPool): boolean {
+  return kind !== 'DISKLESS' && total === 0;
+}
+
+function missingReplicas(view: LinstorView, resource: string): Symptom[] {
+  const group = view.definitions.find(({ name }) => name === resource)?.resource_group_name ?? DEFAULT_GROUP;
+  const count = votersOf(view, resource).filter(isDiskful).length;
+  const wanted = wantedPlaces(view, resource) ?? 0;
+  if (count === 0 || count >= wanted || sameName(group, DEFAULT_GROUP)) return [];
+  const repair = `Create the missing ones: linstor resource-group adjust ${group}`;
+  return [lasting(`resource ${resource} has ${count} of ${counted(wanted, 'replica')}`, resource, repair)];
+}
+
+/**
+ * The nodes that could take the tie breaker of a resource that lacks one. LINSTOR wants one for an even number of
+ * replicas without a diskless peer, unless the user has switched it off.
+ */
+export function placesForTieBreaker(
+  view: LinstorView,
+  definition: LinstorDefinition,
+  nodes: readonly LinstorNode[],
+): LinstorNode[] {
+  const is = (key: string, value: string): boolean => propertyOf(view, definition, key)?.toLowerCase() === value;
+  const isOwnChoice = is('Internal/Drbd/QuorumSetBy', 'user') || is('DrbdOptions/auto-quorum', 'disabled');
+  if (!is(TIE_BREAKERS, 'true') || (isOwnChoice && !is(QUORUM, 'majority'))) return [];
+  const voters = votersOf(view, definition.name);
+  if (voters.length === 0 || voters.length % 2 === 1 || !voters.every(isDiskful)) return [];
+  return nodes.filter((node) => isOpen(node) && !voters.some((voter) => sameName(voter.node_name, node.name)));
+}
+
+function votersOf({ resources }: LinstorView, resource: string): LinstorResource[] {
+  return resources.filter((one) => sameName(one.name, resource) && isDrbd(one) && !hasFlag(one, 'DELETE', 'INACTIVE'));
+}
+
+function hasPlacementRules({ groups }: LinstorView, { resource_group_name: group = '' }: LinstorDefinition): boolean {
+  const filter = groups.find(({ name }) => sameName(name, group))?.select_filter ?? {};
+  return Object.entries(filter).some(
+    ([key, rule]) => /replicas_on|not_place_with|node_name/.test(key) && Object.keys(rule).length > 0,
+  );
+}

@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import { join, leave, type LifecycleStep } from '../../../../operations/src/index';
+import { storageCheck } from '../../../../operations/src/checks/storage';
+import { LinstorWorld } from '../../../simulation/world/linstor';
+import { expectStepError } from '../../support/expectStepError';
+import { change, preflight } from '../../support/preflight';
+import { WORKERS, World, type Run } from '../../support/world';
+
+/** With the lab's model, which has tie breakers and passes the contract suite. */
+describe("what protects LINSTOR's data, on three workers", () => {
+  let world: World;
+  let linstor: LinstorWorld;
+  let run: Run;
+
+  beforeEach(() => {
+    world = new World();
+    world.set({ healthTimeout: 30, healthTries: 1 });
+    linstor = new LinstorWorld(world.clock as never);
+    for (const node of WORKERS) linstor.satelliteUp({ node, address: '', generation: 1, dataBytes: 2 ** 37 });
+    linstor.seed([
+      { name: 'photos', sizeGib: 8, placeCount: 2, nodes: ['w1', 'w2'] },
+      { name: 'mail', sizeGib: 1, placeCount: 2, nodes: ['w2', 'w3'] },
+    ]);
+    Object.assign(world, { linstor: { ...linstor.client, writes: [] } });
+    run = world.run('run-1');
+  });
+
+  const leaves = async (...steps: LifecycleStep[]) => {
+    for (const step of steps) await world.clock.run(leave(step, world.inputs('w1'), run.ctx, run.deps));
+  };
+  const returns = async (...steps: LifecycleStep[]) => {
+    for (const step of steps) await world.clock.run(join(step, world.inputs('w1'), run.ctx, run.deps));
+  };
+  const pool = (node: string) => linstor.model.cluster.node(node)!.pools.get('LVM-THICK')!;
+  const forget = (resource: string, node: string) => {
+    linstor.model.forget(linstor.model.cluster.replica(resource, node)!);
+    linstor.model.cluster.definition(resource)!.props['DrbdOptions/Resource/quorum'] = 'off';
+    linstor.update();
+  };
+
+  async function health(): Promise<string[]> {
+    const session = await run.deps.connect!(world.inputs('w1').access, world.clock);
+    const result = await storageCheck.run({ ...world.inputs('w1'), session, clock: world.clock });
+    return result.outcome === 'fail' ? (result.problems ?? []).map(({ key }) => key) : [];
+  }
+
+  it('is complete again after an evacuation whose flag the operator has cleared', async () => {
+    await leaves('turn', 'evacuation');
+    assert.deepEqual(linstor.withoutQuorum(), ['photos', 'mail']);
+    await returns('evacuation', 'turn');
+    assert.deepEqual([linstor.withoutQuorum(), await health()], [[], []]);
+  });
+
+  it('has its tie breakers again after an evacuation that has failed', async () => {
+    linstor.stuck = true;
+    await expectStepError(leaves('turn', 'evacuation'), /linstor\.evacuationTimeout/);
+    assert.deepEqual(linstor.withoutQuorum(), []);
+  });
+
+  it('lacks a tie breaker, a replica or a pool for `health`', async () => {
+    forget('mail', 'w1');
+    forget('photos', 'w2');
+    pool('w3').capacity = 0;
+    linstor.update();
+    assert.deepEqual(await health(), [
+      'storage pool lvm-thick on w3 has no capacity',
+      'resource photos has 1 of 2 replicas',
+      "resource mail has no tie breaker, so DRBD's quorum is off",
+    ]);
+  });
+
+  it('needs no tie breaker if the user has switched the quorum off, or no node may have one', async () => {
+    forget('mail', 'w1');
+    const { props } = linstor.model.cluster.definition('mail')!;
+    props['Internal/Drbd/QuorumSetBy'] = 'user';
+    linstor.update();
+    assert.deepEqual(await health(), []);
+    delete props['Internal/Drbd/QuorumSetBy'];
+    linstor.model.cluster.node('w1')!.props['AutoplaceTarget'] = 'false';
+    linstor.update();
+    assert.deepEqual(await health(), []);
+  });
+
+  it('stops the rollout for what was lost during the change, but not for what was missing before', async () => {
+    forget('photos', 'w3');
+    await leaves('turn');
+    await returns('turn');
+    await leaves('turn');
+    forget('mail', 'w3');
+    await expectStepError(returns('turn'), /resource-group adjust sc-r2/, /acceptMissing=linstor\/mail/);
+  });
+
+  it('ends with the removal of the third satellite, which the plan says', async () => {
+    const codes = async (more: object) =>
+      (await preflight(world, [{ ...change(world, 'w1'), ...more }])).map(({ code }) => code);
+    assert.ok((await codes({ action: 'remove' })).includes('linstor-quorum-ends'));
+    assert.ok(!(await codes({})).includes('linstor-quorum-ends'));
+  });
+
+  it('does not wait for a controller that has restarted, and forgotten the old replicas', async () => {
+    world.clock.after(5_000, () => (linstor.model.cluster.migrations = []));
+    await leaves('turn', 'evacuation');
+    assert.ok(world.clock.elapsed() < 60_000, `${world.clock.elapsed()} ms`);
+    const percents = [...world.log.matchAll(/to move: (\d+) %/g)].map(([, percent]) => Number(percent));
+    assert.deepEqual([percents, percents.at(-1)], [percents.toSorted((a, b) => a - b), 100]);
+  });
+});

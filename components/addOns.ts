@@ -3,6 +3,7 @@ import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
 import type { CiliumRelease } from '../config/addOns/ciliumRelease';
 import type { ClusterPlan } from '../config/plan';
+import { forThisRun } from '../config/run/overrides';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
 import { Automation, driverAccounts } from './automation';
@@ -42,7 +43,7 @@ export class AddOns extends Component<AddOnsArgs> {
     super('prox-ops:addons:AddOns', name, args, opts);
     const { config, plan, cluster, kubeconfig, cilium } = args;
     const { driverAccess, nvidiaRuntimeClass, linstorHostDevices, automation } = plan.addons;
-    this.guards = kubernetesGuards(kubeconfig, config.rollout.nodeReadyTimeout);
+    this.guards = kubernetesGuards(kubeconfig, forThisRun(config).rollout.nodeReadyTimeout);
     this.object = { provider: this.createProvider(name), deletedWith: cluster };
     if (plan.addons.cilium && cilium) {
       const options = { ...this.object, parent: this, hooks: this.guards.cni };
@@ -72,7 +73,7 @@ export class AddOns extends Component<AddOnsArgs> {
   }
 
   private createBootstrap(nodes: pulumi.Resource[], firstBuild: FirstBuild): Bootstrap {
-    const { bootstrap: entries = [], rollout } = this.args.config;
+    const { bootstrap: entries = [], rollout } = forThisRun(this.args.config);
     const args = {
       entries,
       firstBuild,

@@ -5,6 +5,7 @@ import * as talos from '@pulumiverse/talos';
 import type { CiliumRelease } from '../config/addOns/ciliumRelease';
 import { linstorAccess } from '../config/addOns/linstorAccess';
 import { targetOf, wantsAddOns, type ClusterPlan } from '../config/plan';
+import { forThisRun } from '../config/run/overrides';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
 import type { AddOns } from './addOns';
@@ -50,7 +51,7 @@ export class Cluster extends Component<ClusterArgs> {
       args.proxmoxToken,
       args.config.releases,
       async (access, inputs) =>
-        (await import('./replacementWarning.js')).replacementWarning(args.config, access, inputs),
+        (await import('./replacementWarning.js')).replacementWarning(forThisRun(args.config), access, inputs),
     );
     const templates = this.createTemplates(name);
     this.secrets = this.createSecrets(name);
@@ -107,7 +108,7 @@ export class Cluster extends Component<ClusterArgs> {
       secrets,
       access: this.access(),
       guards,
-      booted: bootWait(config.rollout.nodeReadyTimeout),
+      booted: bootWait(forThisRun(config).rollout.nodeReadyTimeout),
       proxmox,
       talos,
     };

@@ -139,7 +139,8 @@ const INSTALLATIONS: Record<GitOpsConfig['tool'], (config: GitOpsConfig, hasKey:
         project: 'default',
         source: { repoURL: url, targetRevision: branch, path },
         destination: { server: 'https://kubernetes.default.svc', namespace: 'argocd' },
-        syncPolicy: { automated: { prune: true, selfHeal: true } },
+        // By default, Argo CD gives up a commit after five tries. A first build may need more.
+        syncPolicy: { automated: { prune: true, selfHeal: true }, retry: { limit: -1 } },
       },
     },
   }),

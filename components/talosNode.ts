@@ -19,6 +19,7 @@ import { diskGuard } from './lifecycle/diskGuard';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { LifecycleResource } from './lifecycle/lifecycleResource';
 import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
+import { forThisRun } from '../config/run/overrides';
 import { permanentSettingsGuard } from './permanentSettings';
 import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
@@ -61,7 +62,7 @@ export class TalosNode extends pulumi.ComponentResource {
     this.identity = this.createIdentity();
     this.settingsGuards = this.createSettingsGuards();
     this.firewall = usesFirewall(args.node)
-      ? firewallHooks(args.node, args.access, args.config.rollout.leaseNamespace)
+      ? firewallHooks(args.node, args.access, forThisRun(args.config).rollout.leaseNamespace)
       : { beforeVm: [], beforeConfiguration: [] };
     this.vm = args.node.metal ? undefined : this.createVm();
     this.machineId = this.vm?.id ?? pulumi.output('metal');
@@ -157,7 +158,8 @@ export class TalosNode extends pulumi.ComponentResource {
   }
 
   private createSettingsGuards(): SettingsGuards {
-    const { node, config, access } = this.args;
+    const { node, access } = this.args;
+    const config = forThisRun(this.args.config);
     const inputs = { node: targetOf(node), settings: stepSettings(config) };
     return settingsGuards({ inputs, kind: `${node.role} ${node.variant}`, times: config.rollout }, access);
   }
@@ -197,7 +199,7 @@ export class TalosNode extends pulumi.ComponentResource {
     const { node, secrets } = this.args;
     // With an address that depends on the VM, the configuration is replaced together with the VM.
     const address = this.machineId.apply(() => node.address);
-    const { nodeReadyTimeout } = this.args.config.rollout;
+    const { nodeReadyTimeout } = forThisRun(this.args.config).rollout;
     const booted = this.vm ? this.args.booted : ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
     const disk = node.awaitsDisk ? [systemDiskHook(nextVmOf(node), this.proxmoxAccess())] : [];
     const permanent = permanentSettingsGuard(this.args.config, node, this.machine, secrets.talosconfig);

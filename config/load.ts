@@ -7,7 +7,7 @@ import { savedAccess } from './run/savedAccess';
 import type { StackConfig } from './schema';
 import { STACK_KEYS } from './schema';
 import { pastedToken, PROXMOX_TOKEN } from './values/secretKeys';
-import { inRun } from './run/overrides';
+import { forThisRun, inRun } from './run/overrides';
 import { ConfigError, Problem } from './problem';
 import { validate } from './validate';
 import { hasProxmox } from './nodes/metal';
@@ -51,7 +51,7 @@ function withRunError<T>(read: () => T): T {
  */
 export function loadConfig(): StackConfig | undefined {
   const raw = rawConfig(new pulumi.Config('prox-ops'));
-  return Object.keys(raw).length === 0 ? undefined : withRunError(() => configFrom(raw));
+  return Object.keys(raw).length === 0 ? undefined : withRunError(() => forThisRun(configFrom(raw)));
 }
 
 /** Everything that `loadConfig` reads, as text. The same text gives the same configuration. */

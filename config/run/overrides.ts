@@ -1,4 +1,4 @@
-import type { RunContext } from '@prox-ops/operations/runtime/runContext';
+import { runContext, type RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { StackConfig } from '../schema';
 import { ConfigError, Problem } from '../problem';
 import { validate } from '../validate';
@@ -7,10 +7,13 @@ import { validate } from '../validate';
 export const SETTABLE = ['rollout', 'linstor'] as const;
 export type Settings = NonNullable<RunContext['overrides']>;
 
-/** The stack file's configuration, as this run changes it. @throws ConfigError */
+/**
+ * The stack file's configuration, as this run changes it. It has no settings of `--set`: whatever the program builds from
+ * it is stored or created in the cluster, and would outlast the run. @throws ConfigError
+ */
 export function inRun(config: StackConfig, run: RunContext): StackConfig {
-  const { overrides, slots, releases, importSecrets, replacedVms } = run;
-  const changed = withNewVms(withSlots(withSettings(config, overrides), slots, releases), replacedVms);
+  const { slots, releases, importSecrets, replacedVms } = run;
+  const changed = withNewVms(withSlots(config, slots, releases), replacedVms);
   return importSecrets === undefined ? changed : { ...changed, talos: { ...changed.talos, importSecrets } };
 }
 
@@ -20,6 +23,16 @@ function withNewVms(config: StackConfig, replaced: readonly string[] = []): Stac
   const nodes = Object.entries(config.adopted.nodes).filter(([name]) => !replaced.includes(name));
   return { ...config, adopted: { ...config.adopted, nodes: Object.fromEntries(nodes) } };
 }
+
+/** With the settings of `--set`, for hooks and policies. Steps get them from the driver. @throws ConfigError */
+export function forThisRun(config: StackConfig): StackConfig {
+  const known = forRuns.get(config) ?? withSettings(config, runContext().overrides);
+  forRuns.set(config, known);
+  return known;
+}
+
+/** Each node asks, and a validation takes as long as the stack file has nodes. */
+const forRuns = new WeakMap<StackConfig, StackConfig>();
 
 /** Overrides settings. @throws ConfigError for an unknown setting or an invalid value. */
 export function withSettings(config: StackConfig, settings: Settings | undefined): StackConfig {

@@ -10,7 +10,6 @@ import { planNextBatch } from '../../plan/batches';
 import type { PlannedNode } from '../../plan/plan';
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { CommandError, ExitCode } from '../../run/exit';
-import { settingsOf } from '../../stack/settings';
 import { changeBatch } from '../methods/changeBatch';
 import type { Deadline } from '../common/deadline';
 import { pullKubernetesImages } from '../methods/kubernetesImages';
@@ -114,10 +113,7 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
   return undefined;
 }
 
-/**
- * Applies changes that replace no node, and deletes templates that are no longer used, if no node is left to change.
- * Settings of only this run (`--set`) are in the state of the nodes that joined with them: the update removes them.
- */
+/** Applies changes that replace no node, and deletes templates that are no longer used, if no node is left to change. */
 async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout): Promise<Result | undefined> {
   const { stack, signal } = options;
   if (new Set(nodes.map(({ name }) => name)).size < plan.pending.length) return undefined;
@@ -126,8 +122,8 @@ async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout
     return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
   const message = 'prox-ops roll: apply remaining changes';
   // The state may have forgotten dependencies because of a removed node.
-  if (plan.remaining.length > 0 || settingsOf(stack) !== undefined || nodes.some(({ action }) => action === 'remove'))
-    await applyUpdate(options, { run: { overrides: undefined }, message, signal });
+  if (plan.remaining.length > 0 || nodes.some(({ action }) => action === 'remove'))
+    await applyUpdate(options, { message, signal });
   await options.afterLastUpdate?.(options);
   const failure = await updateComponents(options);
   return failure === undefined ? undefined : stopped(signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);

@@ -1,20 +1,41 @@
 import { leftToRebuild, usedVolumes, type UsedVolume } from '../storage/longhorn/longhorn.js';
 import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
+import type { Kubernetes } from '../clients/kubernetes.js';
 import { counted } from '../runtime/words.js';
+import { isReplaced, LONGHORN_API, type LonghornNode } from '../storage/longhorn/objects.js';
 
 /** After a node was replaced without its data disk, Longhorn copies its replicas again before the next node leaves. */
 export const longhornCheck: Check = {
   id: 'longhorn',
   describe: 'Longhorn has all replicas of the volumes that pods use',
-  how: 'Kubernetes: Longhorn volumes and engines',
+  how: 'Kubernetes: Longhorn volumes, engines and nodes',
   excusable: true,
   run: async ({ session }) => {
     const volumes = await usedVolumes(session.kubernetes);
     if (!volumes) return skipped('no Longhorn');
     const problems = volumes.filter(({ robustness }) => robustness !== 'healthy').flatMap(problemsOf);
-    return verdict(problems, 'healthy volumes', counted(volumes.length, 'volume'));
+    const disks = await replacedDisks(session.kubernetes);
+    return verdict([...disks, ...problems], 'healthy volumes', counted(volumes.length, 'volume'));
   },
 };
+
+/** Longhorn never uses such a disk again by itself, so volumes may stay degraded without another sign of the cause. */
+export async function replacedDisks(kubernetes: Kubernetes, only?: string): Promise<Symptom[]> {
+  const nodes = (await kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`)) ?? [];
+  return nodes.flatMap(({ metadata: { name: node }, spec, status }) =>
+    Object.entries(status?.diskStatus ?? {})
+      .filter(([, disk]) => isReplaced(disk) && (only === undefined || only === node))
+      .map(([name]): Symptom => {
+        const disk = `the disk ${spec?.disks?.[name]?.path ?? name} of ${node}`;
+        return {
+          key: `disk ${name} of ${node}`,
+          text: `Longhorn does not use ${disk}`,
+          message: `Longhorn does not use ${disk}, because it is not the disk that Longhorn knows. If the old disk is gone, remove this one from the node in Longhorn, and add it again.`,
+          subject: `${node}:${name}`,
+        };
+      }),
+  );
+}
 
 /** One for each missing replica: a volume that has always lacked one must still get back the one that it loses now. */
 function problemsOf(volume: UsedVolume): Symptom[] {

@@ -38,12 +38,14 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   let isOnlyControlPlane = false;
   let isShutDown = false;
   if (vm && node) await assertDrained(step, node);
+  // A run that was killed after it had deleted the VM has noted them already.
+  if (!vm && !(await requireLease(step)).progress.longhornDisks) await noteDeletedDisks(step, node);
   if (vm) {
     // First, because it may take minutes, in which the node can get a volume.
     if (keepsDataDisk(step)) await waitUntilDispensable(step, true);
     const storage = await trustedStorage(step);
     await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage), checkKeys(step)]);
-    if (node) await noteDeletedDisks(step, node);
+    await noteDeletedDisks(step, node);
     await refuseAbsentDevices(step);
     await refuseWeakCeph(step);
     if (await endMemberships(step)) return checkBeforeDelete(step);

@@ -2,6 +2,7 @@ import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import { afterChange } from '../checks/workloads.js';
 import { CHECKS, type HealthReport, ownFaults, healthText, passedText } from '../checks/runner.js';
+import { replacedDisks } from '../checks/longhorn.js';
 import { awaitLastingHealth } from '../checks/watch.js';
 import { rejoinLinstor, undoEvacuation } from '../storageSteps/linstor/join.js';
 import { cordonedByUs } from '../cluster/nodes.js';
@@ -26,12 +27,13 @@ import { checkBeforeDrain } from './checkBeforeDrain.js';
 import { forgetRemembered, type Remembered } from './forgetOrphan.js';
 import { forgetNode } from './removeNode.js';
 import { expectedBack, releaseWithRecord } from '../node/servedRecords.js';
-import { restoreSettings } from '../storageSteps/storageSettings.js';
+import { keepHolding, restoreSettings } from '../storageSteps/storageSettings.js';
 import { setTaints, type TaintedInputs } from '../node/taints.js';
 import { ORPHAN_STEP } from '../lease/leaseDecision.js';
 import {
   acquireLease,
   assertNotRestored,
+  fenced,
   type HeldLease,
   otherMembersOut,
   readRolloutLease,
@@ -197,6 +199,7 @@ export async function join(
         return { run: 'left to the run' };
       }
       if (USES_DATA.includes(stepName)) await waitForData(step, boots);
+      if (USES_DATA.includes(stepName)) await keepHolding(step);
       return ACTIONS[stepName].join(step, true);
     };
 
@@ -350,6 +353,9 @@ async function ownRecord(step: Step): Promise<NodeInProgress | undefined> {
 async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Promise<JoinResult> {
   if (!pendingRestore) {
     step.report('the node was not out of service, so there is no lease to release');
+    // Longhorn may remember an earlier node with this name.
+    const disks = await replacedDisks(step.session.kubernetes, step.node.name).catch(() => []);
+    for (const { text, message = text } of disks) step.report(message);
     return { checks: 'not due' };
   }
   await restoreAbandonedSteps(step);
@@ -367,7 +373,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const options = { checks, signal, report: step.report, baseline, node: step.node.name, watch };
   const downloads = new Downloads(step, settings.healthTimeout / settings.healthTries);
   const waiting = { left: () => downloads.left(), onRecovering: afterCtrlC(step) };
-  const health = await awaitLastingHealth(context, { ...options, ...waiting });
+  const health = await awaitLastingHealth(context, { ...options, ...waiting, write: (act) => fenced(step, act) });
   if (!health.ok) await unhealthy(step, health);
   step.report(passedText(health));
   await ownChecksAfter(step);

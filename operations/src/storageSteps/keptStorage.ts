@@ -8,7 +8,7 @@ import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { waitFor, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutLease.js';
-import { holdSettings } from './storageSettings.js';
+import { holdSettings, keepHolding } from './storageSettings.js';
 import { storageNow, trustedStorage } from './stepStorage.js';
 import { counted, ended } from '../runtime/words.js';
 import { adviceOf, firstMessages } from '../runtime/finding.js';
@@ -166,6 +166,7 @@ export async function waitUntilComplete(step: Step): Promise<number> {
   if (keeps.length === 0) return 0;
   const progress = new CopiedBytes();
   await waitWhileMoving(step, `The copies on ${step.node.name} are not complete`, async () => {
+    await keepHolding(step);
     const systems = (await storageNow(step)).systems.filter(({ name }) => keeps.includes(name));
     return [progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name) ?? [])), systems];
   });

@@ -2,12 +2,13 @@ import { KubernetesError } from '../clients/kubernetes.js';
 import type { Metadata, Node } from '../clients/kubernetesObjects.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
-import { isOnDataDisk } from '../storage/dataDisk.js';
+import type { Place } from '../storage/backend.js';
+import { isOnDataDisk, mayBeOnDataDisk } from '../storage/dataDisk.js';
 import { readObjects } from '../storage/guard.js';
 import {
-  DISK_REPLACED,
   identify,
   isGood,
+  isReplaced,
   LONGHORN_API,
   placeOfDisk,
   type DiskStatus,
@@ -29,23 +30,25 @@ const POLL = 5_000;
 /** Annotation while a disk is prepared for its removal: Longhorn may use it again afterwards. */
 const WAS_USED = 'prox-ops.io/disk-was-used';
 
-/** Call right before the VM is deleted. */
-export async function noteDeletedDisks(step: Step, node: Node): Promise<void> {
+/** Call right before the VM is deleted, and also if it is gone already. */
+export async function noteDeletedDisks(step: Step, node: Node | undefined): Promise<void> {
   const found = await readLonghornNode(step);
   if (!found) return;
   const kept = keepsDataDisk(step) ? await keptPlacesOf(step) : { paths: [] };
   // A dead machine does not say which directories are on its data disk: their replicas must not be removed.
-  if (keepsDataDisk(step) && !(await requireLease(step)).progress.dataDisk) return;
+  const isUnknown = keepsDataDisk(step) && !(await requireLease(step)).progress.dataDisk;
+  const stays = (place: Place): boolean =>
+    isUnknown ? typeof place === 'string' || mayBeOnDataDisk({ place }) : isOnDataDisk(place, kept);
   const uuids = Object.entries(found.status?.diskStatus ?? {})
-    .filter(([name]) => !isOnDataDisk(placeOfDisk(found.spec?.disks?.[name]?.path), kept))
+    .filter(([name]) => !stays(placeOfDisk(found.spec?.disks?.[name]?.path)))
     .flatMap(([, { diskUUID }]) => diskUUID ?? []);
-  const machineId = node.status?.nodeInfo?.machineID ?? '';
+  const machineId = node?.status?.nodeInfo?.machineID ?? '';
   if (uuids.length > 0) await recordProgress(step, { longhornDisks: { machineId, uuids } });
 }
 
 /**
- * Longhorn never uses a directory again whose disk was replaced by an empty one, until its entry is recreated. A timeout
- * is only reported: the node itself works. @throws PreconditionFailed, see `removeReplicas`.
+ * Longhorn never uses a directory again whose disk was replaced by an empty one, until its entry is recreated. After a
+ * timeout, the health check names the disk. @throws PreconditionFailed, see `removeReplicas`.
  */
 export async function renewDisks(step: Step): Promise<void> {
   const { longhornDisks: deleted } = (await requireLease(step)).progress;
@@ -62,7 +65,7 @@ async function renew(step: Step, uuids: string[]): Promise<Look<void>> {
   const old = Object.entries(node?.status?.diskStatus ?? {}).filter(([, { diskUUID = '' }]) =>
     uuids.includes(diskUUID),
   );
-  const [first] = old.filter(([, { conditions = [] }]) => conditions.some(({ reason }) => reason === DISK_REPLACED));
+  const [first] = old.filter(([, disk]) => isReplaced(disk));
   if (!node || old.length === 0) return { done: undefined };
   try {
     if (first) await renewDisk(step, node, first);

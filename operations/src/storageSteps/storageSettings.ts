@@ -23,6 +23,16 @@ export async function holdSettings(step: Step, wanted: readonly Setting[]): Prom
   step.report(`${counted(held.length, 'storage setting')} changed until its copies are complete again: ${names}`);
 }
 
+/** Changes the settings again that have their old value. Each manager of Longhorn that starts restores those from Helm. */
+export async function keepHolding(step: Step): Promise<void> {
+  for (const setting of (await requireLease(step)).progress.held ?? []) {
+    if (!storeOf(setting).restoresItself) continue;
+    const now = await storeOf(setting).readSetting(step.session, setting);
+    if (now === undefined || !equal(now, setting.was)) continue;
+    await fenced(step, () => storeOf(setting).writeSetting(step.session, setting, setting.away));
+  }
+}
+
 /** Restores the old values. A setting that someone has changed since stays as it is. */
 export async function restoreSettings(step: Step): Promise<void> {
   const { progress } = await requireLease(step);

@@ -412,6 +412,22 @@ describe('a node whose data disk outlives its VM', () => {
       assert.doesNotMatch(world.log, /attempt 2 of/);
     });
 
+    it('changes the settings again that a starting manager has restored from the values of Helm', async () => {
+      const fromHelm = (): void => {
+        const path = `${LONGHORN}/settings/replica-replenishment-wait-interval`;
+        world.kubernetes.put(path, { ...world.kubernetes.at(path), value: '600' });
+      };
+      await leaveBy('turn', 'drain', 'evacuation', 'gate');
+      replica('w1', { healthyAt: '', failedAt: NOW });
+      fromHelm();
+      await joinBy('evacuation', 'drain');
+      const seen = [settings()[0]];
+      world.clock.after(100_000, fromHelm);
+      world.clock.after(600_000, () => (seen.push(settings()[0]), replica('w1')));
+      await joinBy('turn');
+      assert.deepEqual([seen, settings()], [['3600', '3600'], USUAL]);
+    });
+
     it('keeps a value that someone else has set meanwhile', async () => {
       await leaveBy('turn', 'drain');
       const path = `${LONGHORN}/settings/replica-replenishment-wait-interval`;

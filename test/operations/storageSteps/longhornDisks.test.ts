@@ -86,6 +86,33 @@ describe("Longhorn's disks of a replaced node", () => {
     assert.match(world.log, /Longhorn can use the new disk in \/var\/lib\/longhorn/);
   });
 
+  it('are also recreated if the VM was gone before the run, as on a dead host', async () => {
+    world.proxmox.vms.delete(inputs().node.vmId);
+    world.ready('w1', false);
+    await leaves();
+    world.ready('w1', true);
+    machine('machine-2');
+    world.clock.after(30_000, longhorn);
+    await returns();
+    assert.deepEqual(Object.keys(disks()), ['default-new']);
+  });
+
+  it('are recreated on the system disk, even if a dead machine could not say what is on its data disk', async () => {
+    world.machine('w1').reachable = false;
+    await leaves({ keepsDataDisk: true });
+    world.machine('w1').reachable = true;
+    machine('machine-2');
+    world.clock.after(30_000, longhorn);
+    await returns({ keepsDataDisk: true });
+    assert.deepEqual(Object.keys(disks()), ['default-new']);
+  });
+
+  it('are named when a node with the name of a removed one joins', async () => {
+    longhorn();
+    await returns();
+    assert.match(world.log, /\/var\/lib\/longhorn of w1/);
+  });
+
   it('stay as they are if the VM was not deleted, or if they are on the data disk that it keeps', async () => {
     await leaves();
     await returns();

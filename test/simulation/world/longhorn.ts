@@ -1,5 +1,6 @@
 import { Longhorn } from '../../../lab/kubernetes/longhorn/manager.js';
 import { API, DRIVER, NAMESPACE, REBUILT_AT } from '../../../lab/kubernetes/longhorn/objects.js';
+import type { Condition } from '../../../operations/src/clients/kubernetesObjects.js';
 import type { VirtualClock } from '../clock';
 import type { ApiServer } from './apiServer';
 import { clusterView } from './clusterView';
@@ -32,7 +33,10 @@ export class LonghornWorld implements DiskStorage {
     const site = { clock, durations: { storageSecond: STORAGE_SECOND } };
     this.managers = new Longhorn(site, clusterView(api, workloads), runsOn(workloads));
     this.passes = new Passes(clock, () => this.pass());
-    for (const [name, value] of Object.entries(this.settings)) api.put(`${API}/settings/${name}`, { value });
+    const fromHelm = (): void => {
+      for (const [name, value] of Object.entries(this.settings)) api.put(`${API}/settings/${name}`, { value });
+    };
+    fromHelm();
     for (const name of nodes)
       api.put(`${API}/nodes/${name}`, {
         spec: { disks: { default: { path, allowScheduling: true } } },
@@ -41,8 +45,17 @@ export class LonghornWorld implements DiskStorage {
     workloads.add({ kind: 'DaemonSet', namespace: NAMESPACE, name: 'longhorn-manager' });
     for (const kind of [...WATCHED, '/api/v1/nodes', '/apis/storage.k8s.io/v1/volumeattachments'])
       api.follow(kind, () => this.update());
-    api.follow('/api/v1/pods', (_, { metadata }) => {
-      if (metadata.namespace === NAMESPACE) this.update();
+    const running = new Set<string>();
+    api.follow('/api/v1/pods', (path, { metadata, status }, gone) => {
+      if (metadata.namespace !== NAMESPACE) return;
+      const isReady = status?.conditions?.some((one: Condition) => one.type === 'Ready' && one.status === 'True');
+      if (gone || !isReady) running.delete(path);
+      else if (metadata.name.startsWith('longhorn-manager') && !running.has(path)) {
+        // Each manager that starts restores the settings from the values of Helm.
+        running.add(path);
+        fromHelm();
+      }
+      this.update();
     });
   }
 

@@ -60,6 +60,7 @@ export const longhorn: StorageBackend = {
     ]);
     return new Longhorn(cluster, { replicas, nodes, volumes, engines, settings, attachments });
   },
+  restoresItself: true,
   readSetting: async ({ kubernetes }, { object, key }) => {
     const [namespace = '', name = ''] = object.split('/');
     if (key === 'value') return (await kubernetes.get<SettingObject>(settingPath(namespace, name)))?.value;

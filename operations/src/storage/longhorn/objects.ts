@@ -5,7 +5,7 @@ import { type ClusterObjects, identityOf, withoutEndSlash, type Identity } from 
 export const DRIVER = 'driver.longhorn.io';
 export const LONGHORN_API = '/apis/longhorn.io/v1beta2';
 /** Longhorn's reason if a directory is on another disk than before: it does not use the directory any more. */
-export const DISK_REPLACED = 'DiskFilesystemChanged';
+const DISK_REPLACED = 'DiskFilesystemChanged';
 
 /** A time is an empty string until the event has happened. */
 export interface Replica extends KubeObject {
@@ -77,6 +77,10 @@ export interface DeletedDisks {
   /** The machine that had them: Talos creates this id on the system disk. */
   machineId: string;
   uuids: string[];
+}
+
+export function isReplaced({ conditions = [] }: DiskStatus): boolean {
+  return conditions.some(({ reason }) => reason === DISK_REPLACED);
 }
 
 export function placeOfDisk(path: string | undefined): Place {

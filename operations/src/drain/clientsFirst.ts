@@ -2,28 +2,41 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import { fullName, type Claim, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { readExposed } from '../clients/services.js';
 import { servedMounts, serverAddresses, type ServedMount } from '../preflight/volumeServers.js';
+import { METADATA_SERVER, MONITOR, OSD } from '../storage/rookCeph/daemons.js';
+import { isPrimary, switchoverHelpers } from '../workloads/cloudNativePg.js';
 import { podId } from '../workloads/replicas.js';
 
-/** The volumes that these pods serve to each other. */
-export async function mountsAmong(kubernetes: Kubernetes, pods: Pod[], claims: Claim[]): Promise<ServedMount[]> {
+/** Pods that `client` needs until it is gone. `service` says what they do for it. */
+export type Need = ServedMount & { service: string };
+
+/** What these pods need of each other. */
+export async function needsAmong(kubernetes: Kubernetes, pods: Pod[], claims: Claim[]): Promise<Need[]> {
   const volumes = (await kubernetes.list<Volume>('/api/v1/persistentvolumes')) ?? [];
-  if (pods.every((pod) => serverAddresses(pod, { claims, volumes }).length === 0)) return [];
+  const mayMatter = (pod: Pod): boolean =>
+    isPrimary(pod) ||
+    [OSD, MONITOR, METADATA_SERVER].includes(pod.metadata.labels?.['app'] ?? '') ||
+    serverAddresses(pod, { claims, volumes }).length > 0;
+  if (!pods.some(mayMatter)) return [];
   const [nodes = [], exposed] = await Promise.all([kubernetes.list<Node>('/api/v1/nodes'), readExposed(kubernetes)]);
-  return servedMounts({ nodes, pods, claims, volumes, exposed });
+  const servers = switchoverHelpers(pods, exposed.services);
+  return [
+    ...servedMounts({ nodes, pods, claims, volumes, exposed }).map((one) => ({ ...one, service: 'serves a volume' })),
+    ...pods.filter(isPrimary).map((client) => ({ client, servers, service: 'is needed for the switchover' })),
+  ];
 }
 
 /**
  * The ids of the servers that must stay for now, each with the reason. A client can write its last data and unmount only
  * while its server runs, and its pod is gone only after that.
  */
-export function heldServers(mounts: ServedMount[], left: Pod[]): [id: string, reason: string][] {
+export function heldServers(all: Need[], left: Pod[]): [id: string, reason: string][] {
   const ids = new Set(left.map(podId));
-  const open = mounts.filter(({ client }) => ids.has(podId(client)));
-  return open.flatMap(({ client, servers }) =>
+  const open = all.filter(({ client }) => ids.has(podId(client)));
+  return open.flatMap(({ client, servers, service }) =>
     servers
       // Pods that serve each other would wait for ever.
       .filter((server) => !needs(server, client, open))
-      .map((server): [string, string] => [podId(server), `serves a volume of ${fullName(client)}, which leaves first`]),
+      .map((server): [string, string] => [podId(server), `${service} of ${fullName(client)}, which leaves first`]),
   );
 }
 

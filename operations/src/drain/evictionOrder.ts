@@ -9,8 +9,7 @@ import { membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
 import { readNode } from '../node/cordon.js';
-import type { ServedMount } from '../preflight/volumeServers.js';
-import { heldServers, mountsAmong } from './clientsFirst.js';
+import { heldServers, needsAmong, type Need } from './clientsFirst.js';
 import { MemberOrder } from './memberOrder.js';
 import { requireLease } from '../lease/rolloutLease.js';
 import type { NextAction } from '../runtime/remedy.js';
@@ -30,7 +29,7 @@ export class EvictionOrder {
     private readonly claims: Claim[],
     private readonly guarded: Set<LastReplicas>,
     private members: MemberOrder[],
-    private readonly mounts: ServedMount[],
+    private readonly needs: Need[],
   ) {
     this.began = step.ctx.clock.elapsed();
   }
@@ -58,7 +57,7 @@ export class EvictionOrder {
       claims,
       new Set(guarded),
       members,
-      await mountsAmong(kubernetes, evict, claims),
+      await needsAmong(kubernetes, evict, claims),
     );
   }
 
@@ -89,7 +88,7 @@ export class EvictionOrder {
     const holds = new Map(this.members.map((one) => [one, one.held(pods, elapsed, this.successorWithin)]));
     // Its last pod on the node is evicted now.
     this.members = this.members.filter((one) => holds.get(one)?.length !== 0);
-    const held = new Map([...holds.values(), heldServers(this.mounts, left)].flat());
+    const held = new Map([...holds.values(), heldServers(this.needs, left)].flat());
     for (const last of this.guarded) {
       const { workload, ready } = last;
       const own = pods.filter((pod) => workloadOf(pod) === workload);

@@ -1,5 +1,6 @@
 import type { V1PersistentVolumeSpec } from '@kubernetes/client-node';
-import { fullName, type Pod } from '../clients/kubernetesObjects.js';
+import { daemonsServing } from '../storage/rookCeph/daemons.js';
+import { fullName, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { hasEnded, isServing } from '../clients/podLife.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
@@ -17,7 +18,7 @@ type Source = Pick<V1PersistentVolumeSpec, 'nfs' | 'iscsi' | 'mountOptions'> & {
 };
 type Address = { host: string; port: number };
 
-/** A volume of `client` that other pods serve over NFS, SMB or iSCSI. */
+/** A volume of `client` that other pods serve: over NFS, SMB or iSCSI, or as one kind of Ceph's daemons. */
 export interface ServedMount {
   client: Pod;
   servers: Pod[];
@@ -27,22 +28,29 @@ const PORTS = { nfs: 2049, smb: 445, iscsi: 3260 };
 
 export function servedMounts(cluster: Cluster): ServedMount[] {
   const pods = cluster.pods.filter((pod) => !hasEnded(pod) && pod.spec?.nodeName !== undefined);
+  const listening = (address: Address): Pod[] => {
+    const { node, backends = [] } = ownServer(address, { ...cluster, pods }) ?? {};
+    return [...backends.flat(), ...pods.filter((pod) => pod.spec?.nodeName === node && hasHostPort(pod, address.port))];
+  };
   return pods.flatMap((client) =>
-    serverAddresses(client, cluster).flatMap((address) => {
-      const { node, backends = [] } = ownServer(address, { ...cluster, pods }) ?? {};
-      const onHost = pods.filter((pod) => pod.spec?.nodeName === node && hasHostPort(pod, address.port));
-      const servers = [...backends.flat(), ...onHost].filter((pod) => pod !== client);
-      return servers.length > 0 ? [{ client, servers }] : [];
-    }),
+    [
+      ...serverAddresses(client, cluster).map(listening),
+      ...boundVolumes(client, cluster).flatMap((volume) => daemonsServing(volume, pods)),
+    ]
+      .map((servers) => ({ client, servers: servers.filter((pod) => pod !== client) }))
+      .filter(({ servers }) => servers.length > 0),
   );
 }
 
 /** Where the network volumes of a pod are mounted from. */
-export function serverAddresses(pod: Pod, { claims, volumes }: Pick<Cluster, 'claims' | 'volumes'>): Address[] {
-  const bound = boundClaims(pod, claims).flatMap(
-    ({ spec }) => volumes.find(({ metadata }) => metadata.name === spec?.volumeName)?.spec ?? [],
+export function serverAddresses(pod: Pod, cluster: Pick<Cluster, 'claims' | 'volumes'>): Address[] {
+  return [...(pod.spec?.volumes ?? []), ...boundVolumes(pod, cluster)].flatMap(addressesOf);
+}
+
+function boundVolumes(pod: Pod, cluster: Pick<Cluster, 'claims' | 'volumes'>): NonNullable<Volume['spec']>[] {
+  return boundClaims(pod, cluster.claims).flatMap(
+    ({ spec }) => cluster.volumes.find(({ metadata }) => metadata.name === spec?.volumeName)?.spec ?? [],
   );
-  return [...(pod.spec?.volumes ?? []), ...bound].flatMap(addressesOf);
 }
 
 /** Pods that keep running while the only server of one of their volumes is down. */

@@ -47,6 +47,42 @@ describe('a pod that serves volumes to other pods', () => {
       assert.equal(await leavesWithClient(), false);
     });
 
+  const label = (pod: string, labels: object, more: object = {}): void => {
+    const found = world.kubernetes.at(`${PODS}/${pod}`);
+    world.kubernetes.put(`${PODS}/${pod}`, { ...found, metadata: { ...found.metadata, labels, ...more } });
+  };
+
+  function cephClient(node: string, driver: string): void {
+    deploy(world, 'StatefulSet', 'photos', [node], claim(world, 'share'));
+    const csi = { driver: `default.${driver}.csi.ceph.com`, volumeAttributes: { clusterID: 'default' } };
+    world.kubernetes.put('/api/v1/persistentvolumes/pv-share', { spec: { csi } });
+  }
+
+  for (const [daemon, driver] of Object.entries({ osd: 'rbd', mon: 'rbd', mds: 'cephfs' }))
+    it(`is evicted only when its client is gone, if it is Ceph's ${daemon}`, async () => {
+      label('files-0', { app: `rook-ceph-${daemon}` });
+      cephClient('w1', driver);
+      assert.equal(await leavesWithClient(), false);
+    });
+
+  it("gets a warning for the clients on other nodes, if it is Ceph's only OSD", async () => {
+    label('files-0', { app: 'rook-ceph-osd' });
+    cephClient('w2', 'rbd');
+    assert.ok((await preflight(world, [change(world, 'w1')])).some(({ code }) => code === 'volume-server-down'));
+  });
+
+  for (const helper of ['plugin', 'operator'])
+    it(`is evicted only when the primary is gone, if it is the ${helper} of CloudNativePG`, async () => {
+      const service = '/api/v1/namespaces/default/services/files';
+      const metadata = { namespace: 'default', labels: { 'cnpg.io/pluginName': 'barman' } };
+      if (helper === 'plugin') world.kubernetes.put(service, { ...world.kubernetes.at(service), metadata });
+      else label('files-0', { 'app.kubernetes.io/name': 'cloudnative-pg' });
+      world.pod('photos-0', 'w1');
+      const ownerReferences = [{ kind: 'Cluster', name: 'photos', controller: true }];
+      label('photos-0', { 'cnpg.io/cluster': 'photos', 'cnpg.io/instanceRole': 'primary' }, { ownerReferences });
+      assert.equal(await leavesWithClient(), false);
+    });
+
   it('does not wait for the client of another server', async () => {
     deploy(world, 'StatefulSet', 'photos', ['w1'], nfs('192.0.2.9'));
     assert.equal(await leavesWithClient(), true);

@@ -281,6 +281,7 @@ describe('preflight of a rollout', () => {
 
   it('reports LINSTOR snapshots that only the replaced node has', async () => {
     world.linstor.snapshotsList = [{ name: 'daily', resource_name: 'db', snapshots: [{ node_name: 'w1' }] }];
+    world.linstor.replica('db', 'w1', 1);
     const severity = async (): Promise<string | undefined> =>
       (await preflight(world, [change(world, 'w1')])).find(({ object }) => object.includes('db/daily'))?.severity;
     assert.equal(await severity(), 'warning');

@@ -1,9 +1,10 @@
-import { fullName, holds, type Conditioned, type Pod } from '../../clients/kubernetesObjects.js';
+import { fullName, holds, type Conditioned, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
 import { hasEnded, isLiving } from '../../clients/podLife.js';
 import { type ClusterObjects, podsOf, workloadOf } from '../../workloads/objects.js';
 
 export const OSD = 'rook-ceph-osd';
 export const MONITOR = 'rook-ceph-mon';
+export const METADATA_SERVER = 'rook-ceph-mds';
 
 /** The node that is asked about, the cluster, and other nodes that are out of service. */
 export type Asked = [node: string, cluster: Pick<ClusterObjects, 'nodes' | 'pods'>, away: readonly string[]];
@@ -16,6 +17,15 @@ export function daemonsOf(app: string, ceph: Conditioned, pods: readonly Pod[]):
   );
   const living = new Set(all.filter(isLiving).map(workloadOf));
   return all.filter((pod) => isLiving(pod) || !living.has(workloadOf(pod)));
+}
+
+/** The daemons that a volume of Ceph's CSI drivers needs, by kind. Rook's id of a cluster is its namespace. */
+export function daemonsServing({ csi }: NonNullable<Volume['spec']>, pods: readonly Pod[]): Pod[][] {
+  const kind = /(rbd|cephfs)\.csi\.ceph\.com$/.exec(csi?.driver ?? '')?.[1];
+  if (kind === undefined) return [];
+  const own = pods.filter(({ metadata }) => metadata.namespace === csi?.volumeAttributes?.['clusterID']);
+  const apps = [MONITOR, OSD, ...(kind === 'cephfs' ? [METADATA_SERVER] : [])];
+  return apps.map((app) => own.filter(({ metadata }) => metadata.labels?.['app'] === app));
 }
 
 /** Pods of one kind of Ceph daemon, on the node and on all others that are in service. */

@@ -43,7 +43,13 @@ interface Pool {
 }
 
 /** CephBlockPool, CephFilesystem or CephObjectStore. */
-type PoolOwner = KubeObject<Pool & { metadataPool?: Pool; dataPool?: Pool; dataPools?: Pool[] }>;
+type PoolOwner = KubeObject<Pool & { metadataPool?: Pool; dataPool?: Pool; dataPools?: Pool[] } & OtherPools>;
+
+/** An object store with one of these keeps its data in the pools of other objects. */
+interface OtherPools {
+  sharedPools?: { dataPoolName?: string; poolPlacements?: object[] };
+  zone?: { name?: string };
+}
 
 /** Ceph's own statistics: it recreates this pool. */
 const INTERNAL_POOL = '.mgr';
@@ -278,7 +284,8 @@ function whyIncomplete(ceph: CephCluster, { here, elsewhere }: Daemons): string 
 }
 
 function unsafePool(node: string, owner: PoolOwner, cluster: ClusterObjects): LastCopy[] {
-  const { metadataPool, dataPool, dataPools = [], ...own } = owner.spec ?? {};
+  const { metadataPool, dataPool, dataPools = [], sharedPools, zone, ...own } = owner.spec ?? {};
+  if (sharedPools?.dataPoolName || sharedPools?.poolPlacements?.length || zone?.name) return [];
   const parts = [metadataPool, dataPool, ...dataPools].filter((pool) => pool !== undefined);
   const why = (parts.length > 0 ? parts : [own]).map(weakness).find((found) => found !== undefined);
   if (why === undefined || own.name === INTERNAL_POOL) return [];

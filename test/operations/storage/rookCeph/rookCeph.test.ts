@@ -45,6 +45,12 @@ describe('storage guard: Rook-Ceph', () => {
       },
     });
 
+  for (const spec of [{ sharedPools: { dataPoolName: 'replicapool' } }, { zone: { name: 'a' }, dataPool: {} }])
+    it(`does not take an object store with ${Object.keys(spec)[0]} for a pool with one copy`, async () => {
+      world.kubernetes.put(`${ROOK}/cephobjectstores/store`, { metadata: { namespace: 'rook-ceph' }, spec });
+      assert.deepEqual(await world.lost('w1'), []);
+    });
+
   it('accepts the loss of an OSD if other hosts have all of its data', async () => {
     volumeOfPool();
     assert.deepEqual(await world.lost('w1'), []);

@@ -250,6 +250,13 @@ describe('add-ons on the real engine and API server', () => {
       await kubernetes.delete(`${path}/replicas/pvc-double-r-${one}`);
     });
 
+    it('allow reading the applications of Argo CD', async () => {
+      await define({ plural: 'applications', kind: 'Application', group: 'argoproj.io', scope: 'Namespaced' });
+      const { kubernetes } = await connect(inputs.access, realClock);
+      assert.deepEqual((await kubernetes.list('/apis/argoproj.io/v1alpha1/applications')) ?? [], []);
+      await requested(['list applications']);
+    });
+
     it('allow reading the databases of CloudNativePG', async () => {
       await define({ plural: 'clusters', kind: 'Cluster', group: 'postgresql.cnpg.io', scope: 'Namespaced' });
       const { kubernetes } = await connect(inputs.access, realClock);

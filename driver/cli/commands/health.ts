@@ -1,6 +1,8 @@
 import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
 import { failingLogs, type LogEnd } from '@prox-ops/operations/checks/nodeLogs';
 import { ownChecks } from '@prox-ops/operations/checks/own/ownChecks';
+import { awaitRestored } from '@prox-ops/operations/checks/restores';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { awaitHealthy, CHECKS, runChecks, type HealthReport } from '@prox-ops/operations/checks/runner';
 import { kubernetesNodesCheck, nodesCheck } from '@prox-ops/operations/cluster/nodes';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
@@ -37,7 +39,7 @@ export async function healthCommand(
 }
 
 export interface HealthOptions {
-  /** Repeat the checks until they pass, for at most rollout.healthTimeout. */
+  /** Repeat the checks until they pass and VolSync has restored all volumes, or nothing advances any more. */
   wait?: boolean;
   /** Also test the network of one worker with a Job. */
   probe?: boolean;
@@ -72,7 +74,9 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
     check === nodesCheck && planned?.role === 'worker' ? kubernetesNodesCheck : check,
   );
   const checks = [...builtIn, userVolumesCheck, ...ownChecks(context.settings)];
-  const report = await (wait ? awaitHealthy(context, { signal, checks, report: warn }) : runChecks(context, checks));
+  const waiting = { signal, checks, report: warn, talos: new TalosCli(access.talosconfig) };
+  const awaitIt = planned ? awaitHealthy : awaitRestored;
+  const report = await (wait ? awaitIt(context, waiting) : runChecks(context, checks));
   if (!planned) return report;
   const logs = report.ok ? [] : secrets.clean(await failingLogs(context, planned.name, planned.address));
   return { ...report, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs };

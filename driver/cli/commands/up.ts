@@ -7,7 +7,9 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { RunBackups } from '../../features/backup/automatic';
-import { proxmoxToken } from '../../engine/access';
+import { reportBuilt } from '@prox-ops/operations/lease/rolloutStatus';
+import { connectKubernetes, proxmoxToken } from '../../engine/access';
+import { bestEffort } from '../../rollout/common/bestEffort';
 import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { update } from '../../engine/engine';
@@ -68,6 +70,10 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(run);
     const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
     const hasChanged = seen.hasChanged || changes.length > 0;
+    if (seen.hasChanged && config.addons.driverAccess)
+      await bestEffort(session.log, 'condition', async () =>
+        reportBuilt(await connectKubernetes(stack, config), Date.now()),
+      );
     await new RunBackups(project, stack, session.log).after();
     for (const { name } of plan.nodes.filter(({ differences }) => ofKind(differences, 'larger disk').length > 0))
       session.log.emit({ type: 'notice', subject: name, message: `${NEXT_REBOOT}: ${proxOps(`reboot ${name}`)}` });

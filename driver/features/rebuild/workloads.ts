@@ -1,5 +1,7 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { applicationsCheck } from '@prox-ops/operations/checks/applications';
+import { reportBuilt } from '@prox-ops/operations/lease/rolloutStatus';
 import { followFlux } from '@prox-ops/operations/checks/flux';
 import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
 import { awaitRestored } from '@prox-ops/operations/checks/restores';
@@ -11,7 +13,7 @@ import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { readKeptPlaces } from '@prox-ops/operations/storage/dataDisk';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { healthText } from '@prox-ops/operations/checks/runner';
+import { CHECKS, healthText } from '@prox-ops/operations/checks/runner';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import type { Session } from '../../run/session';
@@ -19,7 +21,7 @@ import { messageOf } from '../../run/exit';
 import type { RebuildRecord } from './record';
 
 /**
- * Waits until Flux and the operators have restored the workloads. Runs the same health checks as after a replacement,
+ * Waits until the GitOps tool and the operators have restored the workloads. Runs the same health checks as after a replacement,
  * follows the restores of VolSync, and logs the progress of Flux. @returns whether all checks pass.
  */
 export async function awaitWorkloads(access: ClusterAccess, config: StackConfig, session: Session): Promise<boolean> {
@@ -35,11 +37,13 @@ export async function awaitWorkloads(access: ClusterAccess, config: StackConfig,
   const probe = probeOnRequest(cluster, access, signal);
   const context = { session: cluster, access, settings: stepSettings(config), clock: realClock, probe };
   try {
+    await reportBuilt(cluster.kubernetes, realClock.now());
     const health = await awaitRestored(context, {
       signal,
       report: log.progress,
       talos: new TalosCli(access.talosconfig),
-      expectsFlux: config.gitops?.tool === 'flux',
+      checks: [applicationsCheck(config.gitops?.tool), ...CHECKS],
+      write: (act) => act(),
     });
     log.emit({ type: health.ok ? 'progress' : 'notice', subject: 'health', message: healthText(health) });
     return health.ok;

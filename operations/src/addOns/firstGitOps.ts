@@ -41,7 +41,7 @@ export interface ClusterContents {
 
 /**
  * Call before a GitOps tool is installed.
- * @throws Error if no node can run it, or if the cluster already has applications of this tool.
+ * @throws Error if no node can run it, or if the cluster already has applications of either tool.
  */
 export async function prepareFirstGitOps(tool: GitOpsTool, contents: ClusterContents): Promise<void> {
   const { product } = FIRST_GITOPS[tool];
@@ -50,12 +50,14 @@ export async function prepareFirstGitOps(tool: GitOpsTool, contents: ClusterCont
       `${product} needs a Ready node, and there is none. The cluster is built, but has no network yet: install your CNI ` +
         `(${packagePath('docs/gitops.md#the-pod-network')}), then run the same command again.`,
     );
-  for (const kind of INSTALLED_BY[tool]) {
-    const [first] = await contents.objects(kind);
-    if (first === undefined) continue;
-    const found = `${kind.plural}.${kind.group} ${first}`;
-    throw new Error(`${product} already runs in this cluster (${found}), and prox-ops does not change it. ${REMOVE}`);
-  }
+  for (const [other, kinds] of Object.entries(INSTALLED_BY) as [GitOpsTool, Kind[]][])
+    for (const kind of kinds) {
+      const [first] = await contents.objects(kind);
+      if (first === undefined) continue;
+      const found = `${FIRST_GITOPS[other].product} already runs in this cluster (${kind.plural}.${kind.group} ${first})`;
+      const why = other === tool ? 'prox-ops does not change it' : `${product} would compete with it for its objects`;
+      throw new Error(`${found}, and ${why}. ${REMOVE}`);
+    }
 }
 
 /** Gives a CNI that was just installed the time to start. @param timeout in seconds. After it, this returns, too. */

@@ -3,7 +3,8 @@ import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clie
 import type { Clock } from '../runtime/contract.js';
 import { until, type Look, type Watcher } from '../runtime/waiting.js';
 import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
-import { conditionOf, fluxStateOf, type Reconciled } from './fluxState.js';
+import { readRolloutStatus } from '../lease/rolloutStatus.js';
+import { checksOurNamespace, conditionOf, fluxStateOf, nextTryOf, type Reconciled } from './fluxState.js';
 import { onError } from '../runtime/errors.js';
 import { counted, ended } from '../runtime/words.js';
 
@@ -112,15 +113,26 @@ export async function fluxProblems(
     ((await kubernetes.list<Reconciled>(path)) ?? []).map((object) => ({ ...object, kind })),
   );
   const all = (await Promise.all(lists)).flat();
+  const rollout = all.some(checksOurNamespace) ? await readRolloutStatus(kubernetes) : undefined;
   const problems = all.flatMap((object): FluxSymptom[] => {
-    const state = fluxStateOf(object, all, now);
+    const state = fluxStateOf(object, { all, now, rollout });
     if (state !== 'failed' && state !== 'at work') return [];
     const subject = fullName(object);
     const key = `${object.kind} ${subject}`;
     const message = `The ${key} ${state === 'failed' ? 'has failed' : 'is not Ready yet'}: ${ended(reason(object))}`;
-    return [{ key, subject, message, text: `${key}: ${reason(object)}`, atWork: state === 'at work' }];
+    const at = state === 'failed' && object.kind === 'Kustomization' ? nextTryOf(object) : undefined;
+    const retry = at === undefined ? {} : { retry: { at, ask: () => askToRetry(kubernetes, object, now) } };
+    return [{ key, subject, message, text: `${key}: ${reason(object)}`, atWork: state === 'at work', ...retry }];
   });
   return { problems, count: all.length };
+}
+
+/** As `flux reconcile` does. A driver in the cluster may not: whoever can change any Kustomization controls the cluster. */
+async function askToRetry(kubernetes: Kubernetes, { metadata }: Reconciled, now: number): Promise<boolean> {
+  const annotations = { 'reconcile.fluxcd.io/requestedAt': new Date(now).toISOString() };
+  const path = `/apis/${KUSTOMIZE}/namespaces/${metadata.namespace ?? ''}/kustomizations/${metadata.name}` as const;
+  const refused = onError([KubernetesError, KubernetesUnreachable], () => false);
+  return kubernetes.patch(path, { metadata: { annotations } }).then(() => true, refused);
 }
 
 export const fluxCheck = fluxCheckOf(() => true);

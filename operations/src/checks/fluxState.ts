@@ -1,5 +1,6 @@
 import { fullName, holds, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
 import { STATUS_NAMESPACE } from '../clients/permissions.js';
+import { secondsOf } from '../runtime/values.js';
 import { STARTS_WITHIN } from '../workloads/podState.js';
 
 interface Reference {
@@ -10,6 +11,9 @@ interface Reference {
 
 interface Spec {
   suspend?: boolean;
+  interval?: string;
+  /** After a failure; by default `interval`. */
+  retryInterval?: string;
   dependsOn?: Reference[];
   /** Whether the health checks cover everything that the Kustomization applies. */
   wait?: boolean;
@@ -24,13 +28,23 @@ export type FluxState = 'ready' | 'suspended' | 'paused' | 'at work' | 'failed';
 
 const APPLIED_BY = 'kustomize.toolkit.fluxcd.io';
 
-/** @param all the objects that it may wait for. @param path those that wait for it, to end a circle. */
-export function fluxStateOf(object: Reconciled, all: Reconciled[], now: number, path: Reconciled[] = []): FluxState {
+/** What the state of an object depends on. */
+export interface Surroundings {
+  /** The objects that it may wait for. */
+  all: Reconciled[];
+  now: number;
+  /** The condition with which rollouts close the gate. Absent: none has ever closed it. */
+  rollout: Condition | undefined;
+}
+
+/** @param path the objects that wait for it, to end a circle. */
+export function fluxStateOf(object: Reconciled, around: Surroundings, path: Reconciled[] = []): FluxState {
+  const { all, now, rollout } = around;
   if (object.spec?.suspend === true) return 'suspended';
   if (holds(object, 'Ready')) return 'ready';
   if (path.includes(object)) return 'failed';
   const stateOf = (other: Reconciled | undefined): FluxState =>
-    other ? fluxStateOf(other, all, now, [...path, object]) : 'failed';
+    other ? fluxStateOf(other, around, [...path, object]) : 'failed';
   const { reason, message = '' } = conditionOf(object, 'Ready') ?? {};
   if (reason === 'DependencyNotReady') {
     const states = (object.spec?.dependsOn ?? []).map((one) =>
@@ -42,7 +56,7 @@ export function fluxStateOf(object: Reconciled, all: Reconciled[], now: number, 
   const own = isAtWork(object, now) ? 'at work' : 'failed';
   if (own === 'failed' && reason !== 'HealthCheckFailed') return own;
   const paused = [
-    ...(checksOurNamespace(object) ? [`Namespace/${STATUS_NAMESPACE} `] : []),
+    ...(checksOurNamespace(object) && metClosedGate(object, rollout) ? [`Namespace/${STATUS_NAMESPACE} `] : []),
     ...all
       .filter((other) => checksHealthOf(object, other) && stateOf(other) === 'paused')
       .map((other) => `${other.kind}/${fullName(other)} `),
@@ -67,7 +81,23 @@ function isAtWork(object: Reconciled, now: number): boolean {
   return ready ? ready.status === 'Unknown' : now - Date.parse(object.metadata.creationTimestamp ?? '') < STARTS_WITHIN;
 }
 
-function checksOurNamespace({ spec }: Reconciled): boolean {
+/** After the end of a rollout, an object stays as it is until its next try. */
+function metClosedGate(object: Reconciled, rollout: Condition | undefined): boolean {
+  if (!rollout) return false;
+  const since = conditionOf(object, 'Ready')?.lastTransitionTime;
+  return rollout.status === 'True' || Date.parse(since ?? '') <= Date.parse(rollout.lastTransitionTime ?? '');
+}
+
+/** When Flux tries a failed object again, in milliseconds since the epoch; undefined if it has no such plan. */
+export function nextTryOf(object: Reconciled): number | undefined {
+  const { reason, lastTransitionTime = '' } = conditionOf(object, 'Ready') ?? {};
+  if (reason === 'DependencyNotReady' || holds(object, 'Stalled')) return undefined;
+  const seconds = secondsOf(object.spec?.retryInterval ?? object.spec?.interval ?? '');
+  const at = Date.parse(lastTransitionTime) + (seconds ?? NaN) * 1000;
+  return Number.isNaN(at) ? undefined : at;
+}
+
+export function checksOurNamespace({ spec }: Reconciled): boolean {
   return spec?.healthChecks?.some(({ kind, name }) => kind === 'Namespace' && name === STATUS_NAMESPACE) === true;
 }
 

@@ -12,7 +12,9 @@ import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { skipped, verdict, type Check, type CheckContext, symptom } from '../cluster/check.js';
 import { onError } from '../runtime/errors.js';
 import type { Left } from '../runtime/waiting.js';
+import { installedByArgo } from './applications.js';
 import { fluxObjects } from './flux.js';
+import type { Writer } from './retries.js';
 import { awaitHealthy, CHECKS, type HealthReport } from './runner.js';
 
 type Destination = KubeObject<{ paused?: boolean; trigger?: { manual?: string } }, { lastManualSync?: string }>;
@@ -27,19 +29,18 @@ interface RestoreWait {
   signal: AbortSignal;
   report: (message: string) => void;
   talos: Pick<TalosCli, 'usedBytes'>;
-  /** Flux was just installed. Before it has read its repository, an empty cluster would pass every check. */
-  expectsFlux: boolean;
   checks?: readonly Check[];
+  /** Allows requests to Flux to try again. */
+  write?: Writer;
 }
 
-/** Waits until a rebuilt cluster is healthy and VolSync has restored its volumes, for as long as anything advances. */
+/** Waits until a cluster is healthy and VolSync has restored its volumes, for as long as anything advances. */
 export function awaitRestored(ctx: CheckContext, options: RestoreWait): Promise<HealthReport> {
-  const { signal, report, talos, expectsFlux, checks = CHECKS } = options;
+  const { talos, checks = CHECKS, ...wait } = options;
   const restores = new Restores(ctx, talos);
   return awaitHealthy(ctx, {
-    signal,
-    report,
-    checks: [restoresCheck, ...(expectsFlux ? [repositoryCheck] : []), ...checks],
+    ...wait,
+    checks: [...checks, restoresCheck],
     left: () => restores.left(),
     isRecovering: () => restores.isCopying,
   });
@@ -59,16 +60,6 @@ const restoresCheck: Check = {
   },
 };
 
-const repositoryCheck: Check = {
-  id: 'repository',
-  describe: 'Flux has begun to install the repository',
-  how: 'Kubernetes: Kustomizations and HelmReleases',
-  run: async ({ session }) => {
-    const problems = (await fluxObjects(session.kubernetes)).length > 0 ? [] : ['Flux has no Kustomization yet'];
-    return verdict(problems, 'a Kustomization', 'Flux has begun');
-  },
-};
-
 /** A destination without a manual trigger is a replica that is copied again and again. */
 async function restoresIn({ session }: CheckContext): Promise<Destination[]> {
   const all = await session.kubernetes.list<Destination>('/apis/volsync.backube/v1alpha1/replicationdestinations');
@@ -85,7 +76,7 @@ class Restores {
   isCopying = false;
   /** The largest size of each volume so far. A restore that starts again advances only once it gets further. */
   private readonly sizes = new Map<string, number>();
-  private totals: Left = { restores: 0, 'restored data': 0, 'Flux objects': 0 };
+  private totals: Left = { restores: 0, 'restored data': 0, 'Flux objects': 0, applications: 0 };
   private due = 0;
 
   constructor(
@@ -111,6 +102,7 @@ class Restores {
       restores: -restores.filter(isDone).length,
       'restored data': -Math.floor([...this.sizes.values()].reduce((sum, size) => sum + size, 0) / MIB),
       'Flux objects': -flux.filter(({ ready }) => ready).length,
+      applications: -(await installedByArgo(session.kubernetes)),
     };
   }
 

@@ -9,6 +9,7 @@ import { longhornCheck } from './longhorn.js';
 import { networkCheck } from './network.js';
 import { nodesCheck } from '../cluster/nodes.js';
 import { podsCheck } from './pods.js';
+import { Retries, type Writer } from './retries.js';
 import { storageCheck } from './storage.js';
 import { counted, ended, named } from '../runtime/words.js';
 
@@ -139,6 +140,8 @@ interface HealthWait {
   isRecovering?: () => boolean;
   /** Called in each round while storage recovers. It may throw. */
   onRecovering?: (waiting: string) => void;
+  /** Allows requests to Flux to try again. */
+  write?: Writer;
 }
 
 /**
@@ -166,6 +169,9 @@ export async function awaitHealthy(ctx: CheckContext, options: HealthWait): Prom
       if (round.recovers()) {
         options.report(`waiting for storage to recover: ${error.waiting}`);
         attempt--;
+      } else if (round.awaitsTry()) {
+        options.report(`waiting for the next try of Flux: ${error.waiting}`);
+        attempt--;
       } else if (hasAdvanced) options.report(`waiting while the cluster makes progress: ${error.waiting}`);
       else options.report(`try ${attempt} of ${healthTries}: ${error.waiting}`);
       if (hasAdvanced) attempt = 0;
@@ -178,6 +184,7 @@ class Rounds {
   private last: HealthReport | undefined;
   private lastFailed: HealthReport | undefined;
   private passes = 0;
+  private readonly retries: Retries;
   readonly progress: Progress;
 
   constructor(
@@ -185,6 +192,11 @@ class Rounds {
     private readonly options: HealthWait,
   ) {
     this.progress = new Progress(ctx.clock, STUCK_AFTER);
+    this.retries = new Retries(ctx.clock, options.write);
+  }
+
+  awaitsTry(): boolean {
+    return this.retries.awaitsTry(this.problems()) && this.ctx.clock.elapsed() - this.progress.since < STUCK_AFTER;
   }
 
   /** Whether the only problem is recovering storage that is not stuck. */
@@ -204,6 +216,7 @@ class Rounds {
 
   private async measure(summary: string): Promise<void> {
     const problems = this.problems();
+    await this.retries.note(problems);
     const left = Object.fromEntries(problems.flatMap((problem) => Object.entries(problem.left ?? {})));
     this.progress.note({ ...left, ...(await this.options.left?.()), problems: problems.length });
     if (problems.some((problem) => Object.keys(problem.left ?? {}).length > 0)) this.options.onRecovering?.(summary);

@@ -70,6 +70,8 @@ const TABLE = [
   ['suspended', '/apis/kustomize.toolkit.fluxcd.io/v1', 'kustomizations', 'get patch'],
   // Health of Flux. Rebuild: progress.
   ['everywhere', '/apis/helm.toolkit.fluxcd.io/v2', 'helmreleases', 'list watch'],
+  // Rebuild: whether Argo CD has installed the applications.
+  ['everywhere', '/apis/argoproj.io/v1alpha1', 'applications', 'list'],
   // Rebuild: state of the Flux sources.
   ['everywhere', '/apis/source.toolkit.fluxcd.io/v1', 'gitrepositories', 'list watch'],
   ['everywhere', '/apis/source.toolkit.fluxcd.io/v1', 'ocirepositories', 'list watch'],

@@ -51,6 +51,8 @@ export interface Symptom {
   occasional?: true;
   /** Storage that copies data: it only needs time. */
   recovering?: true;
+  /** Its controller tries again `at` this time, in milliseconds since the epoch. `ask` returns false if that is forbidden. */
+  retry?: { at: number; ask: () => Promise<boolean> };
   /** How far it is from being solved, if that can be measured. */
   left?: Left;
   /** The broken node that causes it. It does not stop the replacement of that node. */

@@ -1,6 +1,6 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { KubernetesError } from '../clients/kubernetes.js';
-import type { Node } from '../clients/kubernetesObjects.js';
+import type { Condition, Conditioned, Node } from '../clients/kubernetesObjects.js';
 import { STATUS_NAMESPACE } from '../clients/permissions.js';
 
 /**
@@ -36,6 +36,19 @@ export async function reportRolloutStatus(
     if (error instanceof KubernetesError && error.status === 404) return false;
     throw error;
   }
+}
+
+/** The condition of the driver's namespace; undefined if it has none. */
+export async function readRolloutStatus(kubernetes: Kubernetes): Promise<Condition | undefined> {
+  const all = (await kubernetes.list<Conditioned>('/api/v1/namespaces')) ?? [];
+  const own = all.find(({ metadata }) => metadata.name === STATUS_NAMESPACE);
+  return own?.status?.conditions?.find(({ type }) => type === IN_PROGRESS);
+}
+
+/** Gives a new namespace the condition. Flux takes a missing field for an error, so its gate would never open. */
+export async function reportBuilt(kubernetes: Kubernetes, now: number): Promise<void> {
+  if (await readRolloutStatus(kubernetes)) return;
+  await reportRolloutStatus(kubernetes, { inProgress: false, reason: 'Done', message: 'no rollout yet', since: now });
 }
 
 /** Keeps drivers off a node until it is replaced. @returns false when the node had the label already. */

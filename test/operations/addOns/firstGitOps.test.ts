@@ -10,9 +10,10 @@ describe('before a GitOps tool is installed', () => {
     });
   }
 
-  it('accepts a new cluster, also with the applications of the other tool', async () => {
+  it('accepts a new cluster, but none with the applications of the other tool, which also prunes', async () => {
     await prepare('flux');
-    await prepare('argocd', { kustomizations: ['apps'] });
+    await assert.rejects(prepare('argocd', { kustomizations: ['apps'] }), /Flux already runs/);
+    await assert.rejects(prepare('flux', { applications: ['apps'] }), /Argo CD already runs/);
   });
 
   it('refuses a cluster whose applications another path could delete', async () => {

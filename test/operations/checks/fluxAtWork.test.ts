@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { join, leave } from '../../../operations/src/index';
+import { fluxProblems } from '../../../operations/src/checks/flux';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
 
@@ -42,6 +43,23 @@ describe('Flux during a rollout', () => {
       });
   const release = put('/apis/helm.toolkit.fluxcd.io/v2/namespaces/flux/helmreleases');
   const kustomization = put('/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux/kustomizations');
+
+  const gate = (status: string, lastTransitionTime = '2026-11-21T12:00:00Z') =>
+    world.kubernetes.put('/api/v1/namespaces/prox-ops', {
+      status: { conditions: [{ type: 'RolloutInProgress', status, lastTransitionTime }] },
+    });
+
+  it('has failed at a gate that no rollout has closed, and also after its first try since the last rollout', async () => {
+    const failedAt = (lastTransitionTime: string) =>
+      kustomization('gate', [{ ...late('Namespace/prox-ops')[0], lastTransitionTime }], AFTER_ROLLOUT);
+    const failed = async () => (await fluxProblems(world.kubernetes, 0)).problems.map(({ key }) => key);
+    failedAt('2026-11-21T11:59:00Z');
+    assert.deepEqual(await failed(), ['Kustomization flux/gate']);
+    gate('False');
+    assert.deepEqual(await failed(), []);
+    failedAt('2026-11-21T12:09:00Z');
+    assert.deepEqual(await failed(), ['Kustomization flux/gate']);
+  });
 
   it('finishes its work before the node leaves, and a later failure is new', async () => {
     release('photos', AT_WORK);
@@ -122,6 +140,7 @@ describe('Flux during a rollout', () => {
         kustomization('more', DEPENDENT, { dependsOn: [{ name: 'apps', namespace: 'flux' }] });
       };
       await begin();
+      gate('True');
       pause();
       await finish();
       await begin();
@@ -139,6 +158,7 @@ describe('Flux during a rollout', () => {
   for (const conditions of [late('Namespace/prox-ops', 'Deployment/shop/web'), [ready('False', 'BuildFailed')]])
     it(`stops the rollout if a Kustomization that waits for it has another problem: ${conditions[0]?.reason}`, async () => {
       await begin();
+      gate('True');
       kustomization('gate', conditions, AFTER_ROLLOUT);
       await expectStepError(finish(), /Kustomization flux\/gate/);
     });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { applicationsCheck } from '../../../operations/src/checks/applications';
 import { awaitRestored } from '../../../operations/src/checks/restores';
 import { TalosError } from '../../../operations/src/clients/talos';
 import { verdict, type Check } from '../../../operations/src/cluster/check';
@@ -35,7 +36,7 @@ describe('the wait of a rebuild', () => {
   /** @param megabytes of the restored volume after some minutes. @param pending whether a pod waits for its volume. */
   async function wait(
     megabytes: (minutes: number) => number,
-    { expectsFlux = false, pending = (): boolean => false } = {},
+    { tool = undefined as 'flux' | 'argocd' | undefined, pending = (): boolean => false } = {},
   ) {
     const { kubernetes, talos, proxmox, clock } = world;
     const { settings, access } = world.inputs('w1');
@@ -54,8 +55,7 @@ describe('the wait of a rebuild', () => {
       signal: new AbortController().signal,
       report: () => undefined,
       talos: { usedBytes },
-      expectsFlux,
-      checks: [pods],
+      checks: [applicationsCheck(tool), pods],
     };
     const { ok, summary } = await clock.run(awaitRestored(context, options));
     return { ok, summary, minutes: Math.round(clock.elapsed() / MINUTE) };
@@ -108,7 +108,29 @@ describe('the wait of a rebuild', () => {
   it('does not take a cluster for complete in which Flux has not begun', async () => {
     const path = '/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/apps';
     world.clock.after(3 * MINUTE, () => world.kubernetes.put(path, {}));
-    const { ok, minutes } = await wait(() => 0, { expectsFlux: true });
+    const { ok, minutes } = await wait(() => 0, { tool: 'flux' });
     assert.deepEqual([ok, minutes], [true, 3]);
+  });
+
+  it('expects the applications of a Flux that prox-ops:bootstrap has installed', async () => {
+    world.pod('operator', 'w1', { metadata: { labels: { 'app.kubernetes.io/name': 'flux-operator' } } });
+    assert.equal((await wait(() => 0)).ok, false);
+  });
+
+  it('follows the applications of Argo CD, except those that only a person syncs', async () => {
+    const application = (name: string, sync: string, health: string, syncPolicy: object = { automated: {} }) =>
+      world.kubernetes.put(`/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/${name}`, {
+        spec: { syncPolicy },
+        status: { sync: { status: sync }, health: { status: health } },
+      });
+    world.clock.after(MINUTE, () => application('root', 'OutOfSync', 'Missing'));
+    world.clock.after(4 * MINUTE, () => {
+      application('root', 'Synced', 'Healthy');
+      application('photos', 'Synced', 'Progressing');
+      application('by-hand', 'OutOfSync', 'Missing', {});
+    });
+    world.clock.after(8 * MINUTE, () => application('photos', 'Synced', 'Healthy'));
+    const { ok, minutes } = await wait(() => 0, { tool: 'argocd' });
+    assert.deepEqual([ok, minutes], [true, 8]);
   });
 });

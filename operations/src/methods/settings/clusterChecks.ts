@@ -9,6 +9,7 @@ import { awaitLastingHealth } from '../../checks/watch.js';
 import { afterChange } from '../../checks/workloads.js';
 import type { Pod } from '../../clients/kubernetesObjects.js';
 import type { NamePath } from '../../lease/leaseRecord.js';
+import { fenced } from '../../lease/rolloutLease.js';
 import { readNode } from '../../node/cordon.js';
 import { readServed } from '../../node/servedRecords.js';
 import type { Watch } from '../../runtime/contract.js';
@@ -61,7 +62,8 @@ export class ClusterChecks {
   async awaitHealthy(step: Step, watch?: Watch): Promise<void> {
     const { checks, baseline } = this;
     const options = { checks, baseline, signal: step.ctx.signal, report: step.report, node: step.node.name, watch };
-    const health = await awaitLastingHealth(contextOf(step, this.pullsImage, this.namePaths), options);
+    const context = contextOf(step, this.pullsImage, this.namePaths);
+    const health = await awaitLastingHealth(context, { ...options, write: (act) => fenced(step, act) });
     if (!health.ok) throw new Error(`The cluster is not healthy. ${healthText(health)}`);
     step.report(passedText(health));
     if (this.hasOwnChecks) await ownChecksAfter(step);

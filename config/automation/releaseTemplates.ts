@@ -3,6 +3,7 @@ import type { ClusterPlan, NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
 import { optionalDevices } from '../nodes/adopted';
 import { extensionsOf } from '../nodes/variants';
+import { machineDigest } from './wantedMachine';
 
 /** Label of the ConfigMaps with the desired machines. */
 export const TEMPLATE_LABEL = 'prox-ops.io/template';
@@ -71,6 +72,8 @@ function machines(config: StackConfig, plan: ClusterPlan, role: NodePlan['role']
       ...hardware,
       devices,
       ...(boot !== undefined && { boot }),
+      // Without windows, a run applies everything at once. No further change may start one.
+      ...(config.rollout.windows.length > 0 && { digest: machineDigest(config, node) }),
     };
     return [node.name, JSON.stringify(sorted(machine))];
   });

@@ -8,6 +8,10 @@ export const WORKFLOW = 'prox-ops-rollout';
 export const DRIVER_SECRET = 'prox-ops-driver';
 /** Entrypoint for runs that no person has started. */
 export const UNATTENDED = 'unattended';
+/** Entrypoint for the hourly run. */
+export const SCHEDULED = 'scheduled';
+/** The value of a setting that no one has submitted. A stored copy of the real value would override a later merge. */
+export const FROM_STACK_FILE = 'as in the stack file';
 /** Variable with the name of the cluster that a run is meant for. `roll` refuses a stack that describes another one. */
 export const CLUSTER_VARIABLE = 'PROX_OPS_CLUSTER';
 
@@ -23,11 +27,8 @@ interface Parameter {
   description: string;
 }
 
-/**
- * Parameters of a submission, with the names of the orchestrator that prox-ops replaced. Defaults come from
- * the stack file, so that this rollout does the same as one from elsewhere.
- */
-export function rolloutParameters({ cluster, linstor, nodes, rollout }: StackConfig): Parameter[] {
+/** Parameters of a submission, with the names of the orchestrator that prox-ops replaced. */
+export function rolloutParameters({ cluster, linstor, nodes }: StackConfig): Parameter[] {
   const timeFor = (role: string, least: number): string =>
     `${Math.max(least, MINUTES_PER_NODE * Object.values(nodes).filter((node) => node.role === role).length)}m`;
   const settings: [string, string, string][] = [
@@ -40,42 +41,35 @@ export function rolloutParameters({ cluster, linstor, nodes, rollout }: StackCon
     ],
     ['controlPlaneTimeout', timeFor('controlplane', 45), 'Time limit for the control planes. No node is interrupted.'],
     ['workersTimeout', timeFor('worker', 60), 'Time limit for the workers. No node is interrupted.'],
-    ['maxRemediations', `${rollout.maxRemediations}`, 'Most reboots of a new machine that does not become Ready.'],
-    ['rebootMode', rollout.rebootMode, 'Reboot mode of Talos.'],
   ];
-  const storage: [string, string, string][] = linstor
-    ? [
-        [
-          'linstorGuardEnabled',
-          `${linstor.guardEnabled}`,
-          'Do not replace a node while LINSTOR has a faulty resource.',
-        ],
-        ['linstorNamespace', linstor.namespace, 'Namespace of the controller.'],
-        ['linstorControllerSelector', linstor.controllerSelector, 'Label selector of the controller.'],
-        ['linstorStoragePool', linstor.storagePool, 'Storage pool whose replicas move before their disk is deleted.'],
-        ['linstorEvacuationTimeout', duration(linstor.evacuationTimeout), 'Timeout to move the replicas of a node.'],
-        ['linstorSettleTimeout', duration(linstor.settleTimeout), 'Timeout until all replicas are up to date again.'],
-      ]
-    : [];
-  return [...settings, ...storage].map(([name, value, description]) => ({ name, value, description }));
-}
-
-/** `45m`, or `90s` if it is not a whole number of minutes. */
-function duration(seconds: number): string {
-  return seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;
+  const overrides = Object.entries(SETTINGS)
+    .filter(([, [key]]) => linstor !== undefined || !key.startsWith('linstor.'))
+    .map(([name, [, description]]): [string, string, string] => [name, FROM_STACK_FILE, description]);
+  return [...settings, ...overrides].map(([name, value, description]) => ({ name, value, description }));
 }
 
 /** Settings of the stack file that parameters override. */
-const SETTINGS: Record<string, string> = {
-  maxRemediations: 'rollout.maxRemediations',
-  rebootMode: 'rollout.rebootMode',
-  linstorGuardEnabled: 'linstor.guardEnabled',
-  linstorNamespace: 'linstor.namespace',
-  linstorControllerSelector: 'linstor.controllerSelector',
-  linstorStoragePool: 'linstor.storagePool',
-  linstorEvacuationTimeout: 'linstor.evacuationTimeout',
-  linstorSettleTimeout: 'linstor.settleTimeout',
+const SETTINGS: Record<string, [key: string, description: string]> = {
+  maxRemediations: ['rollout.maxRemediations', 'Most reboots of a new machine that does not become Ready.'],
+  rebootMode: ['rollout.rebootMode', 'Reboot mode of Talos.'],
+  linstorGuardEnabled: ['linstor.guardEnabled', 'Do not replace a node while LINSTOR has a faulty resource.'],
+  linstorNamespace: ['linstor.namespace', 'Namespace of the controller.'],
+  linstorControllerSelector: ['linstor.controllerSelector', 'Label selector of the controller.'],
+  linstorStoragePool: ['linstor.storagePool', 'Storage pool whose replicas move before their disk is deleted.'],
+  linstorEvacuationTimeout: ['linstor.evacuationTimeout', 'Timeout to move the replicas of a node.'],
+  linstorSettleTimeout: ['linstor.settleTimeout', 'Timeout until all replicas are up to date again.'],
 };
+
+/**
+ * Whether these are the `--set` of a template from release 0.5.0 or earlier, which passes its own copy of every setting. A
+ * later one passes a value only if a person has submitted it.
+ */
+export function areStoredSettings(given: readonly string[]): boolean {
+  const keys = Object.values(SETTINGS).map(([key]) => key);
+  const isCopy = (text: string, index: number): boolean =>
+    text.startsWith(`${keys[index]}=`) && !text.endsWith(`=${FROM_STACK_FILE}`);
+  return [2, keys.length].includes(given.length) && given.every(isCopy);
+}
 
 /** Exit codes after which another pod repeats the command: another run holds the lease; handed over (docs/commands.md). */
 const RETRIED = [5, 6];
@@ -101,7 +95,7 @@ export function rolloutWorkflow(config: StackConfig, trigger: Trigger, account: 
     ...(trigger.managementCluster !== true && { affinity: driverAffinity(config) }),
     podSpecPatch: JSON.stringify({ terminationGracePeriodSeconds: GRACE_PERIOD }),
     volumes: [scratch('work', '4Gi'), scratch('tmp', '2Gi')],
-    templates: [steps('rollout'), steps(UNATTENDED), roll(parameters, trigger)],
+    templates: [steps('rollout'), steps(UNATTENDED), scheduled(), roll(parameters, trigger)],
   };
 }
 
@@ -130,10 +124,27 @@ function steps(entrypoint: string) {
   };
 }
 
+/** One pod, because most of these runs find no open window. */
+function scheduled(): object {
+  const parameters = [
+    { name: 'nodes', value: '--only-in-windows' },
+    { name: 'time', value: '--unattended' },
+  ];
+  return {
+    name: SCHEDULED,
+    steps: [[{ name: 'nodes', template: 'roll', arguments: { parameters } }]],
+    outputs: {
+      parameters: [{ name: 'summary', valueFrom: { expression: "steps['nodes'].outputs.parameters.summary" } }],
+    },
+  };
+}
+
 function roll(parameters: Parameter[], trigger: Trigger) {
   const { image, stack, repository, revision, path, managementCluster } = trigger;
-  const given = parameters.filter(({ name }) => SETTINGS[name] !== undefined);
-  const settings = given.flatMap(({ name }) => ['--set', `${SETTINGS[name]}={{workflow.parameters.${name}}}`]);
+  const settings = parameters.flatMap(({ name }) => {
+    const [key] = SETTINGS[name] ?? [];
+    return key === undefined ? [] : ['--set', `${key}={{workflow.parameters.${name}}}`];
+  });
   // In a management cluster, the pod's account and its node are not those of the cluster that is rolled.
   const ownCluster =
     managementCluster === true ? [] : [{ name: 'PROX_OPS_KUBECONFIG', value: 'in-cluster' }, NODE_NAME];

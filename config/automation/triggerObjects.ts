@@ -4,7 +4,7 @@ import type { StackConfig } from '../schema';
 import type { MaintenanceWindow } from '../releases/windows';
 import { EXTERNAL_SECRET, externalSecretSpec } from './externalSecret';
 import { CONTAINER_SECURITY, POD_SECURITY, resources } from './pods';
-import { DRIVER_SECRET, rolloutWorkflow, type Trigger, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
+import { DRIVER_SECRET, rolloutWorkflow, SCHEDULED, type Trigger, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
 
 /** Service account of the workflow's pods, with the driver's roles and the permissions of Argo's executor. */
 export const ROLLOUT_ACCOUNT = 'prox-ops-rollout';
@@ -59,7 +59,7 @@ export function triggerObjects(config: StackConfig, trigger: Trigger): TriggerOb
     argo('workflow', 'WorkflowTemplate', WORKFLOW, rolloutWorkflow(config, trigger, ROLLOUT_ACCOUNT)),
     eventSource(namespace),
     sensor(),
-    ...config.rollout.windows.map(schedule),
+    schedule(config.rollout.windows),
   ];
 }
 
@@ -91,11 +91,21 @@ function argo(id: string, kind: string, name: string, spec: object, after: strin
   return { id, name, content: { apiVersion: ARGO, kind, spec }, after };
 }
 
-/** A change usually arrives outside the maintenance windows, where its run ends at once. */
-function schedule(window: MaintenanceWindow, index: number): TriggerObject {
-  const id = `window-${index + 1}`;
-  const spec = { ...scheduleOf(window), workflowSpec: UNATTENDED_RUN };
-  return argo(id, 'CronWorkflow', `${WORKFLOW}-${id}`, spec, ['workflow']);
+/**
+ * Starts a run every hour, which reads the windows from the stack file that it has checked out. A copy of them here would
+ * miss a window that was moved or added since. Only their minutes are copied, so that a run starts when a window opens.
+ */
+function schedule(windows: readonly MaintenanceWindow[]): TriggerObject {
+  const minutes = windows.map(({ cron }) => /^\d+(?=\s)/.exec(cron.trim())?.[0] ?? '0');
+  const spec = {
+    schedules: [...new Set(minutes.length > 0 ? minutes : ['0'])].map((minute) => `${minute} * * * *`),
+    timezone: windows[0]?.timeZone ?? 'UTC',
+    concurrencyPolicy: 'Forbid',
+    startingDeadlineSeconds: 1800,
+    workflowSpec: { ...UNATTENDED_RUN, entrypoint: SCHEDULED },
+  };
+  // With another name, a schedule that the user has suspended would run again.
+  return argo('window-1', 'CronWorkflow', `${WORKFLOW}-window-1`, spec, ['workflow']);
 }
 
 function eventSource(namespace: string): TriggerObject {
@@ -156,33 +166,5 @@ function podTemplate(serviceAccountName: string) {
       securityContext: CONTAINER_SECURITY,
       resources: resources('20m', '64Mi', { cpu: '200m', memory: '256Mi' }),
     },
-  };
-}
-
-/** Argo's cron has no last or nearest day, no nth weekday, and no 7 for Sunday. */
-const DAYS_OF_ARGO = /^[\d*?,/-]+ [\d*?,/-]+ [0-6*?,/-]+$/;
-const WEEKDAYS = 'sun mon tue wed thu fri sat'.split(' ');
-const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
-
-/** The CustomResourceDefinition of Argo 4 refuses names of days and months. */
-function withNumbers(cron: string): string {
-  if (cron.startsWith('@')) return cron;
-  return cron.replaceAll('-sun', '-7').replaceAll(/[a-z]{3}/g, (name) => {
-    if (WEEKDAYS.includes(name)) return `${WEEKDAYS.indexOf(name)}`;
-    return MONTHS.includes(name) ? `${MONTHS.indexOf(name) + 1}` : name;
-  });
-}
-
-/** The schedule of a CronWorkflow that starts a run whenever the window opens. */
-function scheduleOf({ cron, duration, timeZone }: MaintenanceWindow): object {
-  const numeric = withNumbers(cron.trim().toLowerCase());
-  const [minute, hour, ...days] = numeric.split(/\s+/);
-  const isKnown = hour === undefined || DAYS_OF_ARGO.test(days.join(' '));
-  return {
-    // On the other days, the run finds no open window and ends.
-    schedules: [isKnown ? numeric : `${minute} ${hour} * * *`],
-    timezone: timeZone,
-    concurrencyPolicy: 'Forbid',
-    startingDeadlineSeconds: duration,
   };
 }

@@ -115,6 +115,7 @@ function rollouts(program: Command): void {
   confirmable(withPlanFlags(withDeadline(withPolicies(audited(program.command('roll').alias('resume'))))))
     .description('change every node that differs from the stack file, one at a time, or finish an interrupted rollout')
     .option('--suspend-flux <names...>', 'Flux Kustomizations to suspend during the rollout, as NAME or NAMESPACE/NAME')
+    .option('--only-in-windows', 'like --unattended, but without rollout.windows it only reports what waits')
     .option('--skip-backup', 'save no archive to backup.destination')
     .action(run(async () => (await import('./commands/roll.js')).rollCommand));
   confirmable(withPolicies(audited(program.command('upgrade [nodes...]'))))

@@ -1,21 +1,62 @@
+import { resolve } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { z } from 'zod';
 import { nextWindow, type NextWindow } from '../../config/releases/windows';
 import { say, warn } from '../../tools/print';
-import type { Project } from '../engine/project';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import type { StackConfig } from '../../config/schema';
+import { readableStack, type Project } from '../engine/project';
+import { stackStatus } from '../plan/stackStatus';
+import { causeOf, clearAlarm, raiseAlarm } from './alarms';
+import { missedWindow, waitingText } from './waiting';
 import { StackNote } from '../engine/stackNote';
 import { isActive, tryReadLease } from '../rollout/common/lease';
 import { type Pause, pauseText, readPause } from '../rollout/guards/pause';
 import { newRunId } from '../run/actor';
 import { EVENT_VERSION, type Recorded } from '../run/events';
-import { ExitCode, messageOf } from '../run/exit';
+import { CommandError, ExitCode, messageOf } from '../run/exit';
 import type { Session } from '../run/session';
 import { isUndelivered } from '../show/notify/notifier';
 import { writeAtomically } from '../show/report/files';
 import { readStackFile } from '../stack/stackFile';
-import type { RunOptions } from './commands/options';
+import { projectFrom, type RunOptions } from './commands/options';
 
 const DAY = 86_400_000;
+
+/** The errors that a run has sent as its ending. */
+const notified = new WeakSet<object>();
+
+/** Runs an unattended command. If it fails before it has an event log, that is sent as a notification. */
+export async function withAlarm<T>(options: RunOptions, act: (project: Project) => Promise<T>): Promise<T> {
+  let project: Project | undefined;
+  try {
+    project = projectFrom(options);
+    return await act(project);
+  } catch (error) {
+    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
+    if (!notified.has(Object(error) as object))
+      await raiseAlarm(project ?? askedFor(options), 'cannot-start', finished('failed', exitCode, messageOf(error)));
+    notified.add(Object(error) as object);
+    throw error;
+  }
+}
+
+/** A project whose folder or stack file is missing. */
+function askedFor({ cwd = '.', stack = process.env.PULUMI_STACK ?? 'prox-ops' }: RunOptions): Project {
+  const stackName = stack.replaceAll(/[^\w.-]/g, '-');
+  return { directory: resolve(cwd), stackName, stackFile: resolve(cwd, `Pulumi.${stackName}.yaml`) };
+}
+
+function finished(outcome: Finished['outcome'], exitCode: ExitCode, message: string): Finished {
+  const envelope = { v: EVENT_VERSION, run: newRunId(), at: new Date().toISOString() } as const;
+  return { ...envelope, type: 'run.finished', outcome, ms: 0, exitCode, message };
+}
+
+/** Sends what waits for a person, once. @param text undefined if nothing does. */
+export function reportWaiting(project: Project, text: string | undefined): Promise<void> {
+  if (text === undefined) return clearAlarm(project, 'waiting');
+  return raiseAlarm(project, 'waiting', finished('paused', ExitCode.ok, text));
+}
 
 const shape = z.object({
   /** Id of a run that has begun to change the cluster, and has not ended its rollout. */
@@ -28,20 +69,28 @@ type Finished = Extract<Recorded, { type: 'run.finished' }>;
 
 /** What runs of `roll --unattended` know of each other. Each may be on another machine, so it is kept next to the state. */
 export class UnattendedRun {
+  private readonly window: NextWindow | undefined;
+  private hasEnded = false;
+
   private constructor(
+    private readonly project: Project,
     private readonly note: StackNote<Memory>,
     private readonly memory: Memory,
-    private readonly window: NextWindow | undefined,
+    /** Undefined if the stack file is invalid. */
+    private readonly config: StackConfig | undefined,
     private readonly now: number,
     private readonly pause: Pause | undefined,
-  ) {}
+    private readonly onlyInWindows: boolean,
+  ) {
+    this.window = nextWindow(config?.rollout.windows ?? [], now);
+  }
 
   /** The run itself reports an invalid stack file or a state that does not answer, and sends a notification then. */
-  static async read(project: Project, now = Date.now()): Promise<UnattendedRun> {
+  static async read(project: Project, now = Date.now(), onlyInWindows = false): Promise<UnattendedRun> {
     const note = new StackNote(project, 'unattended', shape);
     const config = await readStackFile(project.stackFile).catch(() => undefined);
     const [memory, pause] = await Promise.all([note.read(), readPause(project)]).catch(() => []);
-    return new UnattendedRun(note, memory ?? {}, nextWindow(config?.rollout.windows ?? [], now), now, pause);
+    return new UnattendedRun(project, note, memory ?? {}, config, now, pause, onlyInWindows);
   }
 
   /**
@@ -62,8 +111,40 @@ export class UnattendedRun {
 
   private reasonToWait(): string | undefined {
     if (this.pause) return `Nothing was changed, because ${pauseText(this.pause)}`;
+    if (this.onlyInWindows && this.config && !this.window)
+      return 'Nothing was changed, because the stack file has no maintenance window.';
     if (!this.window || this.window.open) return undefined;
     return `No maintenance window is open, so nothing was changed. ${this.window.text}`;
+  }
+
+  /**
+   * Ends a run that does not start, and reports the changes that no later one may apply either.
+   * @param hasOldSchedule Argo has started it with the objects of release 0.5.0 or earlier, which have a copy of the windows.
+   */
+  async skip(reason: string, options: RunOptions, hasOldSchedule: boolean): Promise<ExitCode> {
+    if (this.pause) return skipRun(reason, options);
+    const old = `Argo may never start a run in a maintenance window, because its schedule is from an earlier release of prox-ops. To renew it: ${proxOps('up')}`;
+    // The run in a window reports a cluster that does not answer.
+    const waiting = hasOldSchedule ? { text: old } : await this.waiting().catch(() => undefined);
+    if (waiting) await reportWaiting(this.project, waiting.text);
+    return skipRun([reason, waiting?.text ?? []].flat().join('\n'), options);
+  }
+
+  /** Undefined before the window of the last commit: then the cluster is not asked. */
+  private async waiting(): Promise<{ text: string | undefined } | undefined> {
+    const { project, config } = this;
+    if (!config || (this.window && !(await missedWindow(project, config.rollout.windows)))) return undefined;
+    return { text: await waitingText(project, config, (await stackStatus(readableStack(project))).drifts) };
+  }
+
+  /** Follows the run. Once that has an event log, it sends its own ending. */
+  async started(run: Promise<ExitCode>): Promise<ExitCode> {
+    try {
+      return await run;
+    } catch (error) {
+      if (this.hasEnded) notified.add(Object(error) as object);
+      throw error;
+    }
   }
 
   /** Call it before the first change. */
@@ -82,6 +163,8 @@ export class UnattendedRun {
     const { events } = session.log;
     const event = events.findLast((one) => one.type === 'run.finished');
     if (!event) return;
+    this.hasEnded = true;
+    await clearAlarm(this.project, 'cannot-start');
     const changes: Memory = {};
     if (event.exitCode !== ExitCode.handedOver && event.exitCode !== ExitCode.held) changes.running = undefined;
     if (!this.isRepeat(event)) {
@@ -112,14 +195,13 @@ export class UnattendedRun {
   }
 }
 
-function endingOf({ outcome, exitCode }: Finished): string {
-  return `${outcome} ${exitCode}`;
+function endingOf({ outcome, exitCode, message }: Finished): string {
+  return `${outcome} ${exitCode}${outcome === 'failed' ? ` ${causeOf(message ?? '')}` : ''}`;
 }
 
 /** Ends a run that has not started. It leaves no event log and no metrics, which would hide those of the last rollout. */
-export function skipRun(message: string, { json, summaryFile }: RunOptions): ExitCode {
-  const envelope = { v: EVENT_VERSION, run: newRunId(), at: new Date().toISOString() } as const;
-  const event: Recorded = { ...envelope, type: 'run.finished', outcome: 'paused', ms: 0, exitCode: 0, message };
+function skipRun(message: string, { json, summaryFile }: RunOptions): ExitCode {
+  const event = finished('paused', ExitCode.ok, message);
   if (json === true) process.stdout.write(`${JSON.stringify(event)}\n`);
   else say(message);
   try {

@@ -1,5 +1,6 @@
 import { runContext, type RunContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { FROM_STACK_FILE } from '../../config/automation/rolloutWorkflow';
 import { SETTABLE, type Settings } from '../../config/run/overrides';
 import { rollout } from '../../config/shapes/rollout';
 import { CommandError } from '../run/exit';
@@ -24,6 +25,7 @@ export function settingsFrom(given: string[]): Settings {
     const known = SETTABLE.find((name) => name === section);
     if (known === undefined)
       throw new CommandError(`--set: expected SECTION.KEY=VALUE (sections: ${SECTIONS}), found ${text}`);
+    if (value === FROM_STACK_FILE) continue;
     const before = settings[known]?.[key];
     const adds = typeof before === 'string' && known === 'rollout' && isList(key);
     settings[known] = { ...settings[known], [key]: adds ? `${before},${value}` : valueOf(value) };

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { planCluster } from '../../config/plan';
-import { schematicText } from '../../config/nodes/variants';
 import { reasonToRoll } from '../../driver/cli/ci/dueRollout';
 import { repositoryFrom } from '../../driver/cli/ci/github';
 import { requireSafeSettings } from '../../driver/cli/ci/guard';
 import { moveProposedRelease } from '../../driver/cli/ci/proposedRelease';
-import { SCHEMATIC_TYPE } from '../../driver/engine/state';
+import { driftOf } from '../../driver/plan/drift/drift';
 import { readStackFile, setRelease } from '../../driver/stack/stackFile';
 import { AWS, ciProject } from '../support/ciProject';
 import { GitHub } from '../support/github';
@@ -99,33 +98,27 @@ describe('a release that a pull request writes into the active slot', () => {
   });
 });
 
-describe('an unattended rollout', () => {
-  const built = ['standard', 'gpu'].map((variant) => ({
-    type: SCHEMATIC_TYPE,
-    urn: `urn:pulumi:prod::prox-ops::${SCHEMATIC_TYPE}::schematic-${variant}`,
-    inputs: { schematic: schematicText(production(), variant) },
-  }));
-
-  function reason({ config = production(), stale = {}, down = '', lease = undefined as object | undefined }) {
-    const { nodes } = planCluster(config);
+describe('an unattended rollout without maintenance windows', () => {
+  function reason(drifts: object[], { down = '', lease = undefined as object | undefined } = {}) {
+    const { nodes } = planCluster(production());
     const state = { lease, nodes: nodes.map(({ name }) => ({ name, ready: name !== down })) };
-    return reasonToRoll(config, { nodes, stale, state } as never, { resources: () => built });
+    return reasonToRoll({ nodes, drifts, state } as never);
   }
 
   it('is due while a node has another release or is in progress, but not because one is down', () => {
-    const stale = { 'k8s-work-1': ['Talos v1.11.2, wanted v1.11.3'] };
-    assert.equal(reason({ stale }), 'k8s-work-1: Talos v1.11.2, wanted v1.11.3');
-    assert.equal(reason({ stale, down: 'k8s-work-1' }), undefined);
+    const release = driftOf({ node: 'k8s-work-1', of: 'release', setting: 'talos' }, 'v1.11.2', 'v1.11.3');
+    assert.equal(reason([release]), 'k8s-work-1: Talos v1.11.2, wanted v1.11.3');
+    assert.equal(reason([release], { down: 'k8s-work-1' }), undefined);
+    assert.equal(reason([{ ...release, ways: {} }]), undefined);
     const lease = { inProgress: [{ node: 'k8s-work-1', step: 'drain' }] };
-    assert.equal(reason({ lease }), 'k8s-work-1 is out of service');
+    assert.equal(reason([], { lease }), 'k8s-work-1 is out of service');
   });
 
-  it('is due for new extensions of the control planes, but not for changes of only the workers', () => {
-    const config = production();
-    config.roles.worker.memory = 65_536;
-    config.talos.extensions.gpu.push('siderolabs/zfs');
-    assert.equal(reason({ config }), undefined);
-    config.talos.extensions.standard.push('siderolabs/zfs');
-    assert.equal(reason({ config }), 'k8s-ctrl-1: new schematic');
+  it('is due for new extensions of the control planes, but not for those of the workers or for other changes', () => {
+    const extensions = (node: string) => ({ node, of: 'image', text: 'other extensions' });
+    const others = ['hardware', 'configuration'].map((of) => ({ node: 'k8s-ctrl-1', of, found: '1', wanted: '2' }));
+    const slot = driftOf({ node: 'k8s-ctrl-1', of: 'release', setting: 'slot' }, 'a', 'a');
+    assert.equal(reason([extensions('k8s-work-1'), ...others, slot]), undefined);
+    assert.equal(reason([extensions('k8s-ctrl-1')]), 'k8s-ctrl-1: other extensions');
   });
 });

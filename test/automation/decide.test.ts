@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { releaseTemplates } from '../../config/automation/releaseTemplates';
+import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { decide } from '../../driver/cli/ci/decide';
 import { production } from '../support/stack-files';
@@ -44,37 +46,43 @@ describe('a change that starts a rollout automatically', () => {
     assert.equal(decided(turned).roll, false);
   });
 
-  it('is no change of only workers', () => {
-    const changes: ((config: StackConfig) => void)[] = [
-      ({ talos }) => talos.extensions.gpu.push('siderolabs/zfs'),
-      ({ roles }) => Object.assign(roles.worker, { memory: 65_536 }),
-      ({ nodes }) => Object.assign(nodes['k8s-work-1'] ?? {}, { host: 'odin' }),
-      ({ nodes }) => void delete nodes['k8s-work-16'],
-      (config) => {
-        // The other slot is filled, and one worker follows it.
-        config.releases.b = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
-        Object.assign(config.nodes['k8s-work-1'] ?? {}, { release: 'b' });
-      },
-    ];
-    for (const change of changes) {
+  const OTHERS: Record<string, (config: StackConfig) => unknown> = {
+    "a worker's extension": ({ talos }) => talos.extensions.gpu.push('siderolabs/zfs'),
+    memory: ({ roles }) => Object.assign(roles.controlplane, { memory: 65_536 }),
+    'a patch': ({ talos }) => talos.patches.controlplane.push({ machine: { sysctls: { 'vm.swappiness': '1' } } }),
+    'name servers': ({ cluster }) => (cluster.nameservers = ['192.0.2.53']),
+    'Secure Boot': ({ talos }) => Object.assign(talos, { secureBoot: { standard: true } }),
+    'another host': ({ nodes }) => Object.assign(nodes['k8s-work-1'] ?? {}, { host: 'odin' }),
+    'a removed worker': ({ nodes }) => delete nodes['k8s-work-16'],
+  };
+  for (const [title, change] of Object.entries(OTHERS))
+    it(`is ${title} only if there are maintenance windows`, () => {
       const after = production();
       change(after);
-      assert.deepEqual(decided(after), {
-        roll: false,
-        why: 'the releases and schematics of the control planes are unchanged',
-        difference: 'none',
-        major: false,
-      });
-    }
-  });
+      assert.deepEqual([decided(after).roll, decided(after).why === decided(production()).why], [false, false]);
+      after.rollout.windows = [{ cron: '0 2 * * SUN', duration: 7200, timeZone: 'UTC' }];
+      assert.equal(decided(after).roll, true);
+    });
 
-  it('is no release that no control plane uses', () => {
+  it('is a release that only the workers use, as the workflow starts for that, too', () => {
     const after = released('v1.12.4');
     for (const node of Object.values(after.nodes)) if (node.role === 'controlplane') node.release = 'a';
-    assert.equal(decided(after).roll, false);
+    assert.deepEqual([decided(after).roll, decided(after).difference], [true, 'none']);
   });
 
-  it('is no added or removed control plane, which needs `up`', () => {
+  it("changes the object that Argo's trigger watches for every change of a control plane, if there are windows", () => {
+    const watched = (windows: number, title = '') => {
+      const config = production();
+      config.rollout.windows = Array(windows).fill({ cron: '0 2 * * SUN', duration: 7200, timeZone: 'UTC' });
+      OTHERS[title]?.(config);
+      return JSON.stringify(releaseTemplates(config, planCluster(config), 'argo').at(-1));
+    };
+    const starting = (windows: number) =>
+      Object.keys(OTHERS).filter((title) => watched(windows, title) !== watched(windows));
+    assert.deepEqual([starting(0), starting(1)], [['memory'], ['memory', 'a patch', 'name servers', 'Secure Boot']]);
+  });
+
+  it('is no added or removed control plane without windows', () => {
     const after = production();
     delete after.nodes['k8s-ctrl-3'];
     assert.equal(decided(after).roll, false);

@@ -44,7 +44,7 @@ describe('the trigger of Argo', () => {
     assert.match(text, /"limit":"10"/);
     assert.deepEqual(
       [...new Set(objects.map(({ kind }) => kind))].join(' '),
-      'ExternalSecret ServiceAccount Role RoleBinding WorkflowTemplate EventSource Sensor ConfigMap',
+      'ExternalSecret ServiceAccount Role RoleBinding WorkflowTemplate EventSource Sensor CronWorkflow ConfigMap',
     );
     assert.deepEqual(new Set(text.match(/"namespace":"\w+"/g)), new Set(['"namespace":"home"']));
   });

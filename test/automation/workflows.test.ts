@@ -9,7 +9,7 @@ const OURS = 'example/cluster';
 
 const site = { root: '/', folder: '.', repository: OURS, branch: 'main', stack: 'home', runner: 'prox-ops' };
 const bucket = { url: undefined, region: 'eu-central-1', endpoint: undefined };
-const files = generatedFiles({ ...site, stackFile: 'Pulumi.home.yaml', patchFiles: [], bucket, hasStateCa: false });
+const files = generatedFiles({ ...site, stackFile: 'Pulumi.home.yaml', bucket, hasStateCa: false });
 
 /** The workflows of `ci init` for AWS. test/e2e/workflows.test.ts runs those for another server. */
 const generated: Record<string, Workflow> = Object.fromEntries(
@@ -37,6 +37,11 @@ describe('the workflows of this repository', () => {
     assert.match(scripts(workflows().ci?.jobs.gate), / bash \.ci\/run$/m);
     assert.match(scripts(workflows().nightly?.jobs.slow), / npm run test:slow$/m);
   });
+
+  it('fetch the earlier releases, which those tests check out', () => {
+    for (const job of [workflows().ci?.jobs.gate, workflows().nightly?.jobs.slow])
+      assert.equal(job?.steps.find(({ uses }) => uses?.startsWith('actions/checkout@'))?.with?.['fetch-depth'], 0);
+  });
 });
 
 describe('the workflows of `ci init`', () => {
@@ -48,7 +53,12 @@ describe('the workflows of `ci init`', () => {
   });
 
   /** The jobs of all workflows that start, if each of them succeeds. */
-  function started({ isPrivate = true, ref = 'refs/heads/main', from = OURS, outputs = {} }): string[] {
+  function started({
+    isPrivate = true,
+    ref = 'refs/heads/main',
+    from = OURS,
+    outputs = { 'changes-plan': 'true' } as object,
+  }): string[] {
     const event = { repository: { private: isPrivate }, pull_request: { head: { repo: { full_name: from } } } };
     return Object.entries(generated).flatMap(([file, { jobs }]) => {
       const needs: Record<string, { result: string; outputs: object }> = {};
@@ -72,14 +82,16 @@ describe('the workflows of `ci init`', () => {
     assert.deepEqual(started({ isPrivate: false }), ['plan public', 'rollout public', 'checks public']);
     assert.deepEqual(started({ ref: 'refs/heads/other' }), []);
     assert.deepEqual(started({ from: 'someone/cluster' }), others);
+    assert.deepEqual(started({ outputs: { 'changes-plan': 'false' } }), ['plan release', ...others]);
   });
 
   it('take their own text and all code from the default branch', () => {
     for (const [name, { on }] of Object.entries(generated)) assert.ok(!('pull_request' in on), name);
     for (const [where, { steps }] of jobsOf(generated))
       for (const { uses = '', with: inputs = {}, run = '' } of steps) {
+        const source = Object.fromEntries(Object.entries(inputs).filter(([key]) => key !== 'fetch-depth'));
         if (uses.startsWith('actions/checkout@') && inputs.path !== '.proposed')
-          assert.deepEqual(inputs, { ref: 'refs/heads/main', 'persist-credentials': false }, where);
+          assert.deepEqual(source, { ref: 'refs/heads/main', 'persist-credentials': false }, where);
         assert.doesNotMatch(run, /\$\{\{/, `${where}: an expression in a script`);
       }
   });

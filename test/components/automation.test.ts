@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { areStoredSettings } from '../../config/automation/rolloutWorkflow';
+import { settingsFrom } from '../../driver/stack/settings';
 import { planCluster, wantsAddOns } from '../../config/plan';
 import { pinnedImage } from '../../config/shapes/pins';
 import type { StackConfig } from '../../config/schema';
@@ -118,7 +120,7 @@ describe('Automation', () => {
     );
     assert.deepEqual(
       found.flatMap(({ name }) => /^prod-automation-trigger-(.*)/.exec(name)?.[1] ?? []),
-      ['credentials', ...accounts, 'workflow', 'releases', 'sensor'],
+      ['credentials', ...accounts, 'workflow', 'releases', 'sensor', 'window-1'],
     );
     const binding = only(found, 'RoleBinding', 'prox-ops-rollout');
     assert.equal(binding.type, 'kubernetes:rbac.authorization.k8s.io/v1:RoleBinding');
@@ -288,26 +290,28 @@ describe('Automation', () => {
         pollInterval: '30s',
         controlPlaneTimeout: '45m',
         workersTimeout: '180m',
-        maxRemediations: '2',
-        rebootMode: 'powercycle',
-        linstorGuardEnabled: 'true',
-        linstorNamespace: 'piraeus-datastore',
-        linstorControllerSelector: 'app.kubernetes.io/component=linstor-controller',
-        linstorStoragePool: 'lvm-thick',
-        linstorEvacuationTimeout: '45m',
-        linstorSettleTimeout: '30m',
+        ...Object.fromEntries(
+          ['maxRemediations', 'rebootMode', 'linstorGuardEnabled', 'linstorNamespace', 'linstorControllerSelector']
+            .concat('linstorStoragePool', 'linstorEvacuationTimeout', 'linstorSettleTimeout')
+            .map((name) => [name, 'as in the stack file']),
+        ),
       });
     });
 
-    it('has defaults from the stack file, and no LINSTOR parameters without LINSTOR', async () => {
+    it('overrides only the settings that a person has submitted', () => {
+      const template = structuredClone(spec<WorkflowSpec>(only(found, 'WorkflowTemplate', 'prox-ops-rollout')));
+      const given = () => containerOfStep(template, 'workers').args.filter((_, at, all) => all[at - 1] === '--set');
+      assert.deepEqual(settingsFrom(given()), {});
+      template.arguments.parameters.find(({ name }) => name === 'linstorGuardEnabled')!.value = 'false';
+      assert.deepEqual(settingsFrom(given()), { linstor: { guardEnabled: false } });
+      assert.equal(areStoredSettings(given()), false);
+    });
+
+    it('has no LINSTOR parameters without LINSTOR', async () => {
       const values = async (change: (config: StackConfig) => void) => {
         const changed = spec<Workflow>(only(await build(change), 'WorkflowTemplate', 'prox-ops-rollout'));
         return Object.fromEntries(changed.arguments.parameters.map(({ name, value }) => [name, value]));
       };
-      const slower = await values(({ linstor }) => {
-        if (linstor) linstor.evacuationTimeout = 3601;
-      });
-      assert.equal(slower.linstorEvacuationTimeout, '3601s');
       const without = await values((config) => {
         delete config.linstor;
       });
@@ -347,26 +351,17 @@ describe('Automation', () => {
         );
     });
 
-    it('starts an unattended run when a maintenance window opens, with a schedule that Argo can read', async () => {
-      const crons = [
-        '0 2 * * WED,SUN',
-        '@weekly',
-        '30 1 * * SUN#1',
-        '0 3 L * *',
-        '0 4 * * 7',
-        '0 5 * Mar-OCT mon-FRI',
-        '0 6 * * FRI-SUN',
-      ];
+    it('starts a run every hour, also without windows, which keeps to those of its checkout', async () => {
       const changed = await build(({ rollout }) => {
+        const crons = ['0 2 * * WED,SUN', '@weekly', '30 1 * * SUN#1'];
         rollout.windows = crons.map((cron) => ({ cron, duration: 7200, timeZone: 'Europe/Berlin' }));
       });
-      const schedules = (objects: Registration[]) =>
-        objects.filter(({ type }) => type.endsWith(':CronWorkflow')).map(spec<{ schedules: string[] }>);
-      assert.deepEqual(schedules(found), []);
-      assert.deepEqual(
-        schedules(changed).flatMap((one) => one.schedules),
-        ['0 2 * * 3,0', '@weekly', '30 1 * * *', '0 3 * * *', '0 4 * * *', '0 5 * 3-10 1-5', '0 6 * * *'],
+      type Cron = { schedules: string[]; workflowSpec: { entrypoint: string } };
+      const [first, second] = [found, changed].map((all) =>
+        spec<Cron>(only(all, 'CronWorkflow', 'prox-ops-rollout-window-1')),
       );
+      assert.deepEqual([first?.schedules, second?.schedules], [['0 * * * *'], ['0 * * * *', '30 * * * *']]);
+      assert.ok(argsOf('nodes', first?.workflowSpec.entrypoint).includes('--only-in-windows'));
     });
 
     it('uses every parameter', () => {

@@ -120,15 +120,13 @@ export class ActionsRunner {
 
   /** @returns its outputs. */
   private action({ uses = '', with: given }: Step, context: Context, workspace: string): object {
-    const { name = '', path = '.', ref = 'main' } = this.values(given, context);
+    const { name = '', path = '.', ref = 'refs/heads/main' } = this.values(given, context);
     const [place, artifact] = [join(workspace, path), join(this.artifacts, name)];
     switch (uses.split('@')[0]) {
       case 'actions/setup-node':
         return {};
       case 'actions/checkout':
-        git(workspace, 'clone', '--quiet', this.setup.origin, place);
-        git(place, 'checkout', '--quiet', '--detach', ref);
-        if (given?.['persist-credentials'] === false) git(place, 'remote', 'remove', 'origin');
+        checkOut(this.setup.origin, place, { ...given, ref });
         return {};
       case 'actions/upload-artifact':
         if (!existsSync(place)) return {};
@@ -148,6 +146,19 @@ export class ActionsRunner {
     const entries = Object.entries(templates ?? {});
     return Object.fromEntries(entries.map(([key, text]) => [key, this.setup.evaluate.text(String(text), context)]));
   }
+}
+
+/** As actions/checkout: one commit and no tags, unless `fetch-depth` is 0. Without credentials, the remote does not answer. */
+export function checkOut(origin: string, place: string, given: Record<string, unknown>): void {
+  const { ref = 'refs/heads/main', 'fetch-depth': depth = 1, 'persist-credentials': mayPush = true } = given;
+  mkdirSync(place, { recursive: true });
+  git(place, 'init', '--quiet');
+  git(place, 'remote', 'add', 'origin', `file://${origin}`);
+  if (depth === 0) git(place, 'fetch', '--quiet', '--tags', 'origin');
+  git(place, 'fetch', '--quiet', '--no-tags', ...(depth === 0 ? [] : [`--depth=${depth}`]), 'origin', String(ref));
+  const branch = /^refs\/heads\/(.+)/.exec(String(ref))?.[1];
+  git(place, 'checkout', '--quiet', ...(branch ? ['-B', branch] : ['--detach']), 'FETCH_HEAD');
+  if (mayPush === false) git(place, 'remote', 'set-url', 'origin', 'file:///without-credentials');
 }
 
 export function git(cwd: string, ...args: string[]): string {

@@ -1,16 +1,17 @@
 import { z } from 'zod';
-import { schematicText } from '../../../config/nodes/variants';
-import type { StackConfig } from '../../../config/schema';
 import { readableStack, type Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
-import { readState, SCHEMATIC_TYPE, type StackState } from '../../engine/state';
-import { isByHand } from '../../plan/drift/drift';
-import { outdatedNodes, stackStatus, type StackStatus } from '../../plan/stackStatus';
+import { readState } from '../../engine/state';
+import { stackStatus, type StackStatus } from '../../plan/stackStatus';
 import { namesInProgress } from '../../rollout/methods/nodesInProgress';
 import { runEvents, runIds } from '../../run/eventLog';
 import { ExitCode } from '../../run/exit';
-import { splitUrn } from '../../run/urn';
 import { readStackFile } from '../../stack/stackFile';
+import { warn } from '../../../tools/print';
+import { markdownBlock } from '../../show/markdown';
+import { reportWaiting } from '../unattended';
+import { startsWithoutWindow, waitingText } from '../waiting';
+import { addSummary } from './job';
 
 const shape = z.object({
   /** The reason of a rollout that has not finished. */
@@ -20,7 +21,7 @@ const shape = z.object({
 });
 
 /**
- * Runs an unattended rollout if one is due, or if an earlier one has begun a node and not finished: that may have left
+ * For a stack file without windows. Runs an unattended rollout if one is due, or if an earlier one has begun a node and not finished: that may have left
  * changes that no node shows. @returns undefined if there was no reason to roll.
  */
 export async function rollIfDue(
@@ -55,32 +56,29 @@ async function reasonIn(project: Project): Promise<string | undefined> {
   const [halfReplaced] = state.halfReplacedNodes();
   if (halfReplaced !== undefined) return `${halfReplaced} is out of service`;
   const status = await stackStatus(stack);
-  // A rollout leaves a change by hand as it is.
-  const stale = outdatedNodes(status.drifts.filter((drift) => !isByHand(drift)));
-  return reasonToRoll(config, { ...status, stale }, state);
+  const reason = reasonToRoll(status);
+  if (reason !== undefined) return reason;
+  const waiting = await waitingText(project, config, status.drifts);
+  await reportWaiting(project, waiting);
+  if (waiting !== undefined) {
+    addSummary(markdownBlock(waiting));
+    warn(waiting);
+  }
+  return undefined;
 }
 
-/**
- * A rollout is due if a node runs another release or image than the stack file has, or if the control planes get other
- * extensions or kernel arguments. Other changes, like the size of workers or a new node, wait for it or for a person.
- */
-export function reasonToRoll(
-  config: StackConfig,
-  { nodes, stale, state: cluster }: Pick<StackStatus, 'nodes' | 'state'> & { stale: Record<string, string[]> },
-  state: Pick<StackState, 'resources'>,
-): string | undefined {
-  const [inProgress] = namesInProgress(cluster.lease);
+export function reasonToRoll({
+  nodes,
+  drifts,
+  state,
+}: Pick<StackStatus, 'nodes' | 'drifts' | 'state'>): string | undefined {
+  const [inProgress] = namesInProgress(state.lease);
   if (inProgress !== undefined) return `${inProgress} is out of service`;
-  // A node that is down, or not built yet, has unknown versions.
-  const outdated = cluster.nodes.find(({ name, ready }) => ready && name in stale)?.name;
-  if (outdated !== undefined) return `${outdated}: ${stale[outdated]?.join('; ') ?? ''}`;
-  const isBuilt = (variant: string): boolean =>
-    state
-      .resources()
-      .filter(({ type, urn }) => type === SCHEMATIC_TYPE && splitUrn(urn).name === `schematic-${variant}`)
-      .some(({ inputs }) => inputs.schematic === schematicText(config, variant));
-  const changed = nodes.find(
-    ({ role, variant, installer }) => role === 'controlplane' && installer === undefined && !isBuilt(variant),
-  );
-  return changed && `${changed.name}: new schematic`;
+  // A node that is down has unknown versions.
+  const ready = nodes.filter(({ name }) => state.nodes.some((node) => node.name === name && node.ready));
+  const reasons = ready.flatMap(({ name, role }) => {
+    const due = drifts.filter((drift) => drift.node === name && startsWithoutWindow(drift, role));
+    return due.length > 0 ? [`${name}: ${due.map(({ text }) => text).join('; ')}`] : [];
+  });
+  return reasons[0];
 }

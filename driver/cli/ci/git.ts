@@ -1,13 +1,21 @@
 import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Project } from '../../engine/project';
 import { CommandError } from '../../run/exit';
 
 /** Runs git in a folder. @returns what it prints. @throws CommandError if it fails. */
-export async function git(directory: string, ...args: string[]): Promise<string> {
+export function git(directory: string, ...args: string[]): Promise<string> {
+  return gitWith({}, directory, args);
+}
+
+async function gitWith(variables: NodeJS.ProcessEnv, cwd: string, args: string[]): Promise<string> {
   try {
-    return (await promisify(execFile)('git', args, { cwd: directory, maxBuffer: 16 << 20 })).stdout;
+    const env = { ...process.env, ...variables };
+    return (await promisify(execFile)('git', args, { cwd, env, maxBuffer: 16 << 20 })).stdout;
   } catch (error) {
     // The message repeats the command.
     const { stderr, message } = error as Error & { stderr?: string };
@@ -21,6 +29,29 @@ export function requireCommit(revision: string): string {
   throw new CommandError(
     `There is nothing to compare with, because '${revision}' is not the id of a commit. To roll out without a comparison: ${proxOps('roll')}`,
   );
+}
+
+/**
+ * Gives `use` the stack file of a commit, in a temporary copy of the whole repository, because a stack file can name files
+ * outside the project. @throws CommandError if git does not have it.
+ */
+export async function withProjectAt<T>(
+  project: Project,
+  revision: string,
+  use: (file: string) => Promise<T>,
+): Promise<T> {
+  await stackFileAt(project, revision);
+  const paths = await git(project.directory, 'rev-parse', '--show-toplevel', '--show-prefix');
+  const [root = '', prefix = ''] = paths.split('\n');
+  const folder = await mkdtemp(join(tmpdir(), 'prox-ops-commit-'));
+  try {
+    const [index, files] = [{ GIT_INDEX_FILE: join(folder, 'index') }, join(folder, 'files/')];
+    await gitWith(index, root, ['read-tree', revision]);
+    await gitWith(index, root, ['checkout-index', '--all', `--prefix=${files}`]);
+    return await use(join(files, prefix, basename(project.stackFile)));
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
 }
 
 /** Reads the stack file of a commit. @throws CommandError if git does not have it. */

@@ -2,6 +2,7 @@ import type { HealthReport } from '@prox-ops/operations/checks/runner';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
+import type { Drift } from '../../plan/drift/drift';
 import { outdatedNodes, stackStatus } from '../../plan/stackStatus';
 import { messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
@@ -9,31 +10,42 @@ import { agesOf, type SecretAge } from '../../features/secrets/ages';
 import { checksText } from '../../show/checks';
 import { markdownBlock, markdownText } from '../../show/markdown';
 import { hasOwnPins, knownPins } from '../../stack/pins';
-import { stackConfig } from '../../stack/stackFile';
+import { stackConfig, stackFileOf } from '../../stack/stackFile';
 import { compareVersions, type Versions } from '../../stack/versions';
 import { healthOf } from '../commands/health';
 import { agesText, requireSecrets } from '../commands/secrets';
 import { installedVersions } from '../commands/versions';
+import { waitingText } from '../waiting';
 import type { ScheduledResult } from './issues';
 
 /** Runs the scheduled checks. A check that cannot run counts as failed; the others still run. */
 export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[]> {
-  const [health, versions, ages] = [
+  let reading: ReturnType<typeof stackStatus> | undefined;
+  const drifts = async (): Promise<Drift[]> => (await (reading ??= stackStatus(stack))).drifts;
+  const files = { directory: stack.workspace.workDir, stackFile: stackFileOf(stack) };
+  const [health, versions, ages, waiting] = [
     await attempt(async () => {
       const report = await healthOf(stack);
       return { report, text: checksText(report) };
     }),
     await attempt(async () => ({
       versions: await versionsOf(stack),
-      stale: outdatedNodes((await stackStatus(stack)).drifts),
+      stale: outdatedNodes(await drifts()),
     })),
     await attempt(async () => {
       const held = await requireSecrets(stack);
       const found = agesOf(held, new Date());
       return { ages: found, text: agesText(held, found) };
     }),
+    await attempt(async () => waitingText(files, await stackConfig(stack), await drifts())),
   ];
-  return findingsOf(stack.name, { health, versions, secrets: ages });
+  return [
+    ...findingsOf(stack.name, { health, versions, secrets: ages }),
+    toFinding('waiting', `${stack.name}: a merged change is waiting`, waiting, (text) => ({
+      ok: text === undefined,
+      text: text === undefined ? 'No change has missed its maintenance window.' : markdownBlock(text),
+    })),
+  ];
 }
 
 async function attempt<T>(check: () => Promise<T>): Promise<CheckResult<T>> {

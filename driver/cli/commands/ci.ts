@@ -1,16 +1,20 @@
 import { renamedVariable } from '@prox-ops/operations/migrations/variables';
-import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { z } from 'zod';
 import { PINS_FILE } from '../../../config/shapes/pins';
+import { readPatchFile } from '../../../config/reading/patchFiles';
 import { contentOf } from '../../../config/reading/yaml';
 import { say, sayResult } from '../../../tools/print';
 import { marker, upsertComment } from '../ci/comment';
 import { decide } from '../ci/decide';
 import { rollIfDue } from '../ci/dueRollout';
-import { git, requireCommit, stackFileAt } from '../ci/git';
+import { git, requireCommit, stackFileAt, withProjectAt } from '../ci/git';
+import { changedInputs, policyFileOf } from '../ci/planInputs';
+import { withAlarm } from '../unattended';
 import { repositoryFrom } from '../ci/github';
 import { requireSafeSettings, TRUST_BRANCHES } from '../ci/guard';
 import { wasPublic, writeFiles } from '../ci/init/files';
@@ -26,7 +30,7 @@ import { rollInputs } from '../ci/rollInputs';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { jobAddress } from '../../run/actor';
 import { tryReadLease } from '../../rollout/common/lease';
-import { openStack } from '../../engine/project';
+import { openStack, type Project } from '../../engine/project';
 import { hasOwnPins } from '../../stack/pins';
 import { checkStackText } from '../../stack/stackDocument';
 import { checkStackFile, encryptedFilesOf, readStackFile, requireValid } from '../../stack/stackFile';
@@ -75,12 +79,23 @@ export async function ciReleaseCommand(target: string, options: CommonOptions): 
   const base = (await git(project.directory, 'merge-base', 'HEAD', requireCommit(target))).trim();
   const before = requireValid(checkStackText(await stackFileAt(project, base)), `${project.stackFile} of ${base}`);
   const moved = await moveProposedRelease(project.stackFile, before.releases);
-  setOutputs({ moved: `${moved !== undefined}` });
+  const { data, others } = await changedInputs(project, base);
+  setOutputs({
+    moved: `${moved !== undefined}`,
+    'changes-plan': `${data.length + others.length > 0}`,
+    'not-planned': others.length > 0 ? notPlanned(others) : '',
+  });
   const text = moved
     ? `Slot ${moved.slot} is now active, with Talos ${moved.talos} and Kubernetes ${moved.kubernetes}.`
     : 'The active slot was not edited.';
   sayResult(options, { moved: moved ?? null }, text);
   return ExitCode.ok;
+}
+
+function notPlanned(files: string[]): string {
+  return markdownText(
+    `The plan does not show what the changes of ${named(files)} do, because it runs the program of the default branch. Review them, and then run on this branch: ${proxOps('plan')}`,
+  );
 }
 
 /** `prox-ops ci comment NAME FILE`: creates or updates a pull request comment from a file. */
@@ -121,8 +136,12 @@ export async function ciIssuesCommand(file: string | undefined, options: IssuesO
 export async function ciDecideCommand(before: string, options: CommonOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const after = await readStackFile(project.stackFile);
-  const checked = checkStackText(await stackFileAt(project, before));
-  const { roll, why, difference, major } = decide(requireValid(checked, `${project.stackFile} of ${before}`), after);
+  const encrypted = async (file: string): Promise<string> =>
+    (await Promise.all(encryptedFilesOf(file).map((patch) => textOf(join(dirname(file), patch))))).join('\0');
+  const { roll, why, difference, major } = await withProjectAt(project, before, async (file) => {
+    const old = requireValid(await checkStackFile(file), `${project.stackFile} of ${before}`);
+    return decide(old, after, (await encrypted(file)) !== (await encrypted(project.stackFile)));
+  });
   setOutputs({ roll: `${roll}`, major: `${major}`, difference, why });
   const text = roll ? `A rollout starts: ${why}` : `No rollout starts: ${why}`;
   addSummary(`### ${markdownText(text)}\n\n${major ? 'This is another major release: a person must approve it.' : ''}`);
@@ -130,7 +149,7 @@ export async function ciDecideCommand(before: string, options: CommonOptions): P
   return ExitCode.ok;
 }
 
-/** `prox-ops ci take DIRECTORY`: copies the stack file and versions.yaml of a pull request here, to plan them. */
+/** `prox-ops ci take DIRECTORY`: copies the stack file, its patches and policies, and versions.yaml of a pull request here, to plan them. */
 export async function ciTakeCommand(directory: string, options: CommonOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const name = `Pulumi.${project.stackName}.yaml`;
@@ -147,6 +166,10 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
     project.stackFile,
     await takePatchFiles(await textOf(proposed), directory, project.directory, encrypted),
   );
+  const [policies, taken] = [join(directory, policyFileOf(project)), join(project.directory, policyFileOf(project))];
+  // A link could lead to a secret, which an error would then quote.
+  if (existsSync(policies)) await writeFile(taken, readPatchFile(directory, policyFileOf(project)));
+  else await rm(taken, { force: true });
   const hasPins = hasOwnPins(project.directory);
   if (hasPins) await writeFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
   say(`Copied ${name}${hasPins ? ` and ${PINS_FILE}` : ''} from ${directory}.`);
@@ -159,9 +182,12 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
  */
 export async function ciRollCommand(options: RunOptions): Promise<ExitCode> {
   const asked = { ...options, ...rollInputs() };
-  const exitCode = await (asked.unattended === true
-    ? rollIfDue(projectFrom(options), (reason) => rollCommand({ reason, ...asked }))
-    : rollCommand(asked));
+  const unattended = async (project: Project): Promise<ExitCode | undefined> => {
+    const { windows } = (await readStackFile(project.stackFile)).rollout;
+    if (windows.length > 0) return rollCommand({ reason: 'maintenance window', ...asked });
+    return rollIfDue(project, (reason) => rollCommand({ reason, ...asked }));
+  };
+  const exitCode = await (asked.unattended === true ? withAlarm(options, unattended) : rollCommand(asked));
   if (exitCode === undefined) {
     const text = 'No rollout is due: no node needs another release. To apply other changes, run this workflow by hand.';
     addSummary(text);

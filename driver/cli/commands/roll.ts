@@ -9,11 +9,12 @@ import type { FailedRelease } from '../../rollout/common/failedReleases';
 import { noteFullUpdate } from '../../rollout/common/lastUpdate';
 import { refuseOtherCluster } from '../../rollout/guards/otherCluster';
 import { watchPause } from '../../rollout/guards/pause';
-import { openToChange } from '../../engine/project';
+import { openToChange, type Project } from '../../engine/project';
 import { roll } from '../../rollout/commands/roll';
 import { inSession } from '../inSession';
 import { rollQuestion } from '../questions';
-import { skipRun, UnattendedRun } from '../unattended';
+import { UnattendedRun, withAlarm } from '../unattended';
+import { areStoredSettings, CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
 import { withPlanOptions, type PlanFlags } from './planOptions';
 import { planText } from '../../show/plan';
 import { projectFrom, type RunOptions } from './options';
@@ -24,6 +25,8 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, PlanFlags
   skipBackup?: boolean;
   /** Ask nothing, keep to the maintenance windows, and try no release again that was rolled back. */
   unattended?: boolean;
+  /** The same, but a stack file without windows gets no rollout. */
+  onlyInWindows?: boolean;
   /** Seconds. */
   timeLimit?: number;
   yes?: boolean;
@@ -35,13 +38,31 @@ export async function rollCommand(
   command = 'roll',
   previewed?: RollOptions['previewed'],
 ): Promise<ExitCode> {
-  const project = projectFrom(given);
-  await refuseOtherCluster(project);
-  const unattended = given.unattended === true ? await UnattendedRun.read(project) : undefined;
+  if (given.unattended !== true && given.onlyInWindows !== true)
+    return rollNow({ project: projectFrom(given), given, command, previewed });
+  const { set = [], ...others } = given;
+  const isStored = process.env[CLUSTER_VARIABLE] !== undefined && areStoredSettings(set);
+  const own = { ...(isStored ? others : given), unattended: true };
+  return withAlarm(given, async (project) => {
+    await refuseOtherCluster(project);
+    const unattended = await UnattendedRun.read(project, Date.now(), given.onlyInWindows);
+    const notNow = await unattended.whyNotNow(() => openToChange(project));
+    if (notNow !== undefined) return unattended.skip(notNow, own, isStored);
+    return unattended.started(rollNow({ project, given: own, command, previewed, unattended }));
+  });
+}
+
+interface Request extends Pick<RollOptions, 'previewed'> {
+  project: Project;
+  given: RollCommandOptions;
+  command: string;
+  unattended?: UnattendedRun;
+}
+
+async function rollNow({ project, given, command, previewed, unattended }: Request): Promise<ExitCode> {
+  if (!unattended) await refuseOtherCluster(project);
   const options = unattended ? { ...given, yes: true } : given;
   requireTerminal(options.yes === true);
-  const notNow = await unattended?.whyNotNow(() => openToChange(project));
-  if (notNow !== undefined) return skipRun(notNow, options);
   const stack = await openToChange(project);
   const planned = withPlanOptions(stack, options);
   const isTemporary = unattended !== undefined || isTemporaryRun();

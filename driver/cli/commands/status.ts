@@ -15,6 +15,7 @@ import { pauseText, readPause } from '../../rollout/guards/pause';
 import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';
 import { readSituation, type Situation, situationText } from '../situation/read';
+import { whyWaiting } from '../waiting';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { type Drift, isByHand } from '../../plan/drift/drift';
@@ -29,13 +30,16 @@ export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
   const status = situation && !situation.answers ? undefined : await stackStatus(stack);
   const [backup, pause] = [await lastBackup(project).read(), await readPause(project)];
   const shown = situation && { kind: situation.kind, message: situationText(situation) };
+  const config = status && (await stackConfig(stack));
+  // Without windows, the advice to run `roll` says it all.
+  const waiting = config?.rollout.windows.length ? await whyWaiting(project, config, status?.drifts ?? []) : undefined;
   if (options.json === true) {
-    const json = { ...statusJson(status ?? (await withoutAnswer(stack))), backup, pause, situation: shown };
+    const json = { ...statusJson(status ?? (await withoutAnswer(stack))), backup, pause, situation: shown, waiting };
     process.stdout.write(`${JSON.stringify(json, null, 2)}\n`);
   } else {
     // Without a cluster that answers, the advice to save a backup could not be followed.
     const notes = [...(pause ? [pauseText(pause)] : []), ...(status || backup ? [lastBackupText(backup)] : [])];
-    const lines = status ? [statusText(status, situation), ...notes] : [...notes, shown?.message];
+    const lines = status ? [statusText(status, situation, waiting), ...notes] : [...notes, shown?.message];
     say(lines.join('\n'));
   }
   return status ? ExitCode.ok : ExitCode.error;
@@ -72,7 +76,8 @@ function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nod
   return state.nodes.find((node) => node.name === name);
 }
 
-export function statusText(status: StackStatus, situation: Situation | undefined): string {
+/** @param waiting why the edits have not been applied. */
+export function statusText(status: StackStatus, situation: Situation | undefined, waiting?: string): string {
   const { nodes, state, drifts } = status;
   const stopped = stoppedLines(drifts);
   const rows = nodes.map((node) => {
@@ -90,6 +95,7 @@ export function statusText(status: StackStatus, situation: Situation | undefined
     table,
     ...stopped,
     ...staleLines(status, situation),
+    ...(waiting === undefined ? [] : [waiting]),
     ...next,
     ...byHand,
     ...kept,

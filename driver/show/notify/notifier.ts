@@ -6,7 +6,7 @@ import { send, type SendOptions } from './send';
 import { TARGET_KINDS, type Target } from './targets';
 
 /** Milliseconds. */
-const LIMITS = { timeout: 5_000, longestPause: 30_000 };
+export const LIMITS = { timeout: 5_000, longestPause: 30_000 };
 
 export interface NotifierOptions extends SendOptions {
   /** Whether an earlier run has sent this ending. Asked only of a run that has changed nothing. */

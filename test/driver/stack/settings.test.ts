@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { withSettings } from '../../../config/run/overrides';
+import { inRun, withSettings } from '../../../config/run/overrides';
 import { settingsFrom } from '../../../driver/stack/settings';
 import { production } from '../../support/stack-files';
 
@@ -18,6 +18,11 @@ describe('driver/stack/settings: settings of one run (--set)', () => {
     assert.deepEqual([linstor?.evacuationTimeout, linstor?.settleTimeout, linstor?.guardEnabled], [2700, 90, false]);
     assert.equal(linstor?.controllerSelector, 'app.kubernetes.io/component=linstor-controller');
     assert.deepEqual([rollout.rebootMode, rollout.nodeReadyTimeout], ['force', 3600]);
+  });
+
+  it('do not reach what the program builds, such as the storage pools of Piraeus', () => {
+    const overrides = settingsFrom(['linstor.storagePool=other', 'rollout.leaseNamespace=other']);
+    assert.deepEqual(inRun(production(), { overrides }), production());
   });
 
   it('do not change other settings', () => {

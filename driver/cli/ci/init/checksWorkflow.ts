@@ -16,7 +16,7 @@ const MINUTES = 30;
 
 /** Watches the cluster between rollouts. */
 export function checksWorkflow(facts: CiFacts): string {
-  return `# Checks health, versions and the age of secrets. Opens an issue for each failed check, and closes it when it passes.
+  return `# Checks health, versions, waiting changes and the age of secrets. Opens an issue for each failed check, and closes it when it passes.
 name: prox-ops checks
 on:
   schedule:
@@ -32,7 +32,7 @@ ${preamble(facts)}
     if: ${trusted(facts)}
     ${clusterJob(facts, 'plan', MINUTES)}
     steps:
-      ${install(facts)}
+      ${install(facts, true)}
       ${signIn(facts, 'plan', MINUTES)}
       - run: ${PROX_OPS} ci checks results.json
         env:

@@ -6,7 +6,7 @@ import { namedBackend, projectBackend, shownBackend } from '../../../engine/back
 import { stateLocation } from '../../../engine/locks/location';
 import type { Project } from '../../../engine/project';
 import { Blocked } from '../../../run/exit';
-import { encryptedFilesOf, patchFilesOf, readStackFile } from '../../../stack/stackFile';
+import { encryptedFilesOf, readStackFile } from '../../../stack/stackFile';
 import { git } from '../git';
 
 /** The certificate authority of an S3 server, if the user has put it there. */
@@ -23,7 +23,6 @@ export interface RepositoryFacts {
   branch: string;
   stack: string;
   stackFile: string;
-  patchFiles: string[];
   /** The jobs need the key of sops. */
   hasEncryptedPatches?: boolean;
 }
@@ -95,7 +94,6 @@ export async function readRepository(project: Project): Promise<RepositoryFacts>
     branch: plain('default branch', branch ?? ''),
     stack: plain('stack', stackName),
     stackFile: posix.join(folder, `Pulumi.${stackName}.yaml`),
-    patchFiles: patchFilesOf(project.stackFile).map((file) => posix.join(folder, file)),
     hasEncryptedPatches: encryptedFilesOf(project.stackFile).length > 0,
   };
 }

@@ -8,6 +8,7 @@ import {
   install,
   lines,
   preamble,
+  projectPaths,
   PROX_OPS,
   signIn,
   trusted,
@@ -20,14 +21,13 @@ export const BOT_EMAIL = '41898282+github-actions[bot]@users.noreply.github.com'
 
 /** Plans a pull request against the cluster, and posts the plan as a comment. */
 export function planWorkflow(facts: CiFacts): string {
-  const paths = [facts.stackFile, ...facts.patchFiles].map((path) => JSON.stringify(path));
   return `# Plans a pull request against the cluster. With pull_request_target, this file and all code come from ${facts.branch}, so a
 # branch cannot rewrite the job that has the secrets. Never run anything from .proposed/.
 name: prox-ops plan
 on:
   pull_request_target: # zizmor: ignore[dangerous-triggers]
     branches: ['${facts.branch}']
-    paths: [${paths.join(', ')}]
+    paths: ${projectPaths(facts)}
 concurrency:
   group: prox-ops-plan-${expression('github.event.pull_request.number')}
   cancel-in-progress: true
@@ -38,6 +38,7 @@ ${preamble(facts)}
   plan:
     name: plan
     needs: release
+    if: needs.release.outputs.changes-plan == 'true'
     ${clusterJob(facts, 'plan', MINUTES)}
     outputs:
       reports: ${expression('steps.reports.outputs.artifact-id')}
@@ -61,6 +62,10 @@ ${preamble(facts)}
         run: ${PROX_OPS} check --roll --out .reports/policies.md
         env:
           ${credentials(facts)}
+      - if: ${expression("!cancelled() && steps.take.outcome == 'success' && needs.release.outputs.not-planned != ''")}
+        run: printf '\\n%s\\n' "$NOT_PLANNED" >> .reports/plan.md
+        env:
+          NOT_PLANNED: ${expression('needs.release.outputs.not-planned')}
       - id: reports
         if: ${expression('!cancelled()')}
         uses: ${ACTIONS.upload}
@@ -114,6 +119,8 @@ export function releaseJob(facts: RepositoryFacts, condition?: string): string {
       contents: write # To add a commit to the pull request.
     outputs:
       commit: ${expression('steps.push.outputs.commit || github.event.pull_request.head.sha')}
+      changes-plan: ${expression('steps.release.outputs.changes-plan')}
+      not-planned: ${expression('steps.release.outputs.not-planned')}
     steps:
       ${install(facts)}
       - uses: ${ACTIONS.checkout}

@@ -1,19 +1,18 @@
 import type { RepositoryFacts } from './facts';
 import { releaseJob } from './planWorkflow';
-import { ACTIONS, defaults, expression, inProject, NODE, PROX_OPS } from './steps';
+import { ACTIONS, defaults, expression, NODE, projectPaths, PROX_OPS } from './steps';
 
 export const PUBLIC_WORKFLOW = '.github/workflows/prox-ops-pull-request.yaml';
 
 /** The only workflow of a public repository. It has no secret and no way to the cluster. */
 export function publicWorkflow(facts: RepositoryFacts): string {
-  const paths = [facts.stackFile, ...facts.patchFiles, inProject(facts, 'package-lock.json')];
   return `# Checks the stack file of a pull request on GitHub's runners, without credentials. The cluster pulls what is merged.
 # Never give this repository a self-hosted runner: a fork can send its own workflow to it.
 name: prox-ops pull request
 on:
   pull_request:
     branches: ['${facts.branch}']
-    paths: [${paths.map((path) => JSON.stringify(path)).join(', ')}]
+    paths: ${projectPaths(facts)}
 concurrency:
   group: prox-ops-pull-request-${expression('github.event.pull_request.number')}
   cancel-in-progress: true

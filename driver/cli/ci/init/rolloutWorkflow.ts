@@ -7,6 +7,7 @@ import {
   inProject,
   install,
   preamble,
+  projectPaths,
   PROX_OPS,
   signIn,
   trusted,
@@ -26,13 +27,13 @@ export const NOTIFICATIONS = [
 
 /** Rolls out what was merged. */
 export function rolloutWorkflow(facts: CiFacts): string {
-  return `# Rolls out a merged release, inside the maintenance windows of the stack file. The schedule starts or continues it when a
+  return `# Rolls out what was merged, inside the maintenance windows of the stack file. The schedule starts or continues it when a
 # window opens. A run by hand applies every change at once. To stop all rollouts, disable this workflow.
 name: prox-ops rollout
 on:
   push:
     branches: ['${facts.branch}']
-    paths: ['${facts.stackFile}']
+    paths: ${projectPaths(facts)}
   schedule:
     - cron: '7 * * * *'
   workflow_dispatch:

@@ -86,12 +86,17 @@ export const NODE = `- uses: ${ACTIONS.node}
           node-version: 22
       - run: npm ci --no-audit --no-fund`;
 
-/** Steps that install the default branch. */
-export function install({ branch }: RepositoryFacts): string {
+/** The files that start a workflow. Not a list of the project's files: that would lack those that are added later. */
+export function projectPaths({ folder }: RepositoryFacts): string {
+  return `['${posix.join(folder, '**')}']`;
+}
+
+/** Steps that install the default branch. @param withHistory by default, the checkout has one commit. */
+export function install({ branch }: RepositoryFacts, withHistory = false): string {
   // The newest commit: a run that waited, or is repeated later, must not bring back an older release.
   return `- uses: ${ACTIONS.checkout}
         with:
-          ref: refs/heads/${branch}
+          ${lines(10, `ref: refs/heads/${branch}`, withHistory && 'fetch-depth: 0 # To see since when a change has waited.')}
           persist-credentials: false
       ${NODE}`;
 }

@@ -1,0 +1,23 @@
+import { createHash } from 'node:crypto';
+import { machinePatches } from '../machines/machinePatches';
+import { vmHardware } from '../machines/vmHardware';
+import { hasSecureBoot } from '../nodes/images';
+import { schematicText } from '../nodes/variants';
+import type { NodePlan } from '../plan';
+import type { StackConfig } from '../schema';
+
+/**
+ * A digest of what the program builds a node from, which is what the planner compares with the state. It lets two stack
+ * files be compared without a state. The template is left out: its id changes with the slot, and the node need not.
+ */
+export function machineDigest(config: StackConfig, node: NodePlan): string {
+  const { release, host, vmId, pool, taints, dataDisks, installer, variant } = node;
+  const parts = [
+    { release, host, vmId, pool, taints, dataDisks },
+    installer ?? schematicText(config, variant),
+    hasSecureBoot(config, variant),
+    machinePatches(config, node, ''),
+    node.metal ? undefined : vmHardware(config, node),
+  ];
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 12);
+}

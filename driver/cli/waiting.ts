@@ -1,0 +1,64 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { type Opening, openingsFrom, openingText, type MaintenanceWindow } from '../../config/releases/windows';
+import type { Role, StackConfig } from '../../config/schema';
+import type { Project } from '../engine/project';
+import { type Drift, isByHand } from '../plan/drift/drift';
+import { editLines } from '../plan/drift/findings';
+import { patchFilesOf } from '../stack/stackFile';
+import { git } from './ci/git';
+
+/* Changes that were merged, and have not reached their nodes. */
+
+type Files = Pick<Project, 'directory' | 'stackFile'>;
+
+/**
+ * In a maintenance window, every change is applied. Without windows, the workflow on GitHub starts only for another release
+ * or installer, or for another schematic of a control plane: no one has chosen a time for the other changes.
+ */
+export function startsWithoutWindow(drift: Drift, role: Role | undefined): boolean {
+  const { of, found, wanted } = drift;
+  if (isByHand(drift) || (of !== 'release' && of !== 'image')) return false;
+  return found !== wanted || (wanted === undefined && role === 'controlplane');
+}
+
+/** The first window that has opened and closed since the stack file was committed; undefined if Git does not show one. */
+export async function missedWindow(
+  { directory, stackFile }: Files,
+  windows: readonly MaintenanceWindow[],
+  now = Date.now(),
+): Promise<Opening | undefined> {
+  if (windows.length === 0) return undefined;
+  const ask = (...args: string[]): Promise<string> =>
+    git(directory, '--literal-pathspecs', ...args, '--', stackFile, ...patchFilesOf(stackFile)).catch(() => '');
+  if ((await ask('status', '--porcelain')) !== '') return undefined;
+  const committed = Number(await ask('log', '-1', '--first-parent', '--format=%ct')) * 1000;
+  if (committed === 0) return undefined;
+  const [first] = openingsFrom(windows, committed);
+  // The run of a window that was open may have planned before the commit.
+  const [next] = first && first.start < committed ? openingsFrom(windows, first.end + 1000) : [first];
+  return next && next.end <= now ? next : undefined;
+}
+
+/** Why the edits of the stack file wait for a person; undefined if there are none, or their window is still to come. */
+export async function whyWaiting(
+  project: Files,
+  { rollout: { windows } }: StackConfig,
+  drifts: readonly Drift[],
+): Promise<string | undefined> {
+  if (drifts.every(isByHand)) return undefined;
+  if (windows.length === 0)
+    return `These changes wait for a person, because the stack file has no maintenance window. To apply them: ${proxOps('roll')}`;
+  const missed = await missedWindow(project, windows);
+  return (
+    missed &&
+    `These changes still wait, although they were committed before the maintenance window ${openingText(missed)}. To see what blocks them: ${proxOps('plan')}`
+  );
+}
+
+/** The same with the changes, one node in a line. */
+export async function waitingText(
+  ...[project, config, drifts]: Parameters<typeof whyWaiting>
+): Promise<string | undefined> {
+  const why = await whyWaiting(project, config, drifts);
+  return why && [why, ...editLines([...drifts]).map((line) => `  ${line}`)].join('\n');
+}

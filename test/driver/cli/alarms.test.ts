@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { execFile, execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { areStoredSettings } from '../../../config/automation/rolloutWorkflow';
+import { changedInputs } from '../../../driver/cli/ci/planInputs';
+import { missedWindow } from '../../../driver/cli/waiting';
+import { git } from '../../support/actionsRunner';
+import { REPOSITORY } from '../../support/stack-files';
+import { describeCluster, emptyProject } from '../features/backup/sample';
+
+describe('a run that no one watches', function () {
+  this.timeout(120_000);
+  const project = emptyProject();
+  let server: Server;
+  let received: { title: string; text: string }[];
+
+  beforeEach(async () => {
+    received = [];
+    server = createServer((request, response) => {
+      void json(request).then((body) => response.end(String(received.push(body as never))));
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+  });
+  afterEach(() => void server.close());
+
+  /** @returns its exit code. */
+  function proxOps(args: string[], more: object = {}): Promise<unknown> {
+    const PROX_OPS_WEBHOOK = `http://127.0.0.1:${(server.address() as AddressInfo).port}/secret-path`;
+    const options = { cwd: project.directory, env: { ...process.env, PROX_OPS_WEBHOOK, ...more } };
+    const command = [join(REPOSITORY, 'driver/bin/prox-ops.js'), ...args, '-s', 'home'];
+    return new Promise((done) => execFile(process.execPath, command, options, (error) => done(error?.code ?? 0)));
+  }
+
+  it('notifies once for each reason why it cannot start, even without files of earlier runs', async () => {
+    const job = () => proxOps(['ci', 'roll'], { ROLL_UNATTENDED: 'true' });
+    describeCluster(project, '  prox-ops:rollout: { drainTimout: 1 }\n');
+    assert.notEqual(await job(), 0);
+    rmSync(join(project.directory, '.prox-ops'), { recursive: true });
+    await job();
+    writeFileSync(project.stackFile, 'config: [');
+    await job();
+    assert.deepEqual(
+      received.map(({ text }) => text.includes('drainTimout')),
+      [true, false],
+    );
+  });
+
+  it('notifies once if it cannot read its state', async () => {
+    describeCluster(project);
+    const lost = { PULUMI_BACKEND_URL: `file://${project.stackFile}/state` };
+    for (const attempt of [1, 2]) assert.notEqual(await proxOps(['roll', '--unattended'], lost), 0, `run ${attempt}`);
+    assert.equal(received.length, 1);
+  });
+
+  it("says that Argo's schedule from an earlier release may miss the windows", async () => {
+    const month = ((new Date().getUTCMonth() + 6) % 12) + 1;
+    describeCluster(
+      project,
+      `  prox-ops:rollout: { windows: [{ cron: 0 2 1 ${month} *, duration: 4h, timeZone: UTC }] }\n`,
+    );
+    const stored = ['rollout.maxRemediations=2', 'rollout.rebootMode=force'];
+    assert.deepEqual([stored, stored.slice(1), [...stored, 'rollout.acceptMissing=a/b']].map(areStoredSettings), [
+      true,
+      false,
+      false,
+    ]);
+    const args = ['roll', '--unattended', ...stored.flatMap((text) => ['--set', text])];
+    assert.equal(await proxOps(args, { PROX_OPS_CLUSTER: 'lab' }), 0);
+    assert.match(received[0]?.text ?? '', /prox-ops up/);
+  });
+});
+
+describe('the commits of a project', () => {
+  const project = emptyProject();
+  const windows = [{ cron: '0 2 * * SUN', duration: 4 * 3600, timeZone: 'UTC' }];
+
+  function commit(date: string): string {
+    git(project.directory, 'add', '--all');
+    const who = ['-c', 'user.name=test', '-c', 'user.email=test@example.net'];
+    const env = { ...process.env, GIT_COMMITTER_DATE: `2026-11-${date}:00Z` };
+    execFileSync('git', [...who, 'commit', '--quiet', '--message', 'A change'], { cwd: project.directory, env });
+    return git(project.directory, 'rev-parse', 'HEAD');
+  }
+
+  beforeEach(() => {
+    describeCluster(project);
+    git(project.directory, 'init', '--quiet');
+  });
+
+  it('show that a change has missed a window that began after it', async () => {
+    const missed = async (now: string) =>
+      (await missedWindow(project, windows, Date.parse(`2026-11-${now}Z`))) !== undefined;
+    commit('22T03:00');
+    writeFileSync(join(project.directory, 'notes.md'), 'Other files do not count.');
+    commit('29T07:00');
+    assert.deepEqual(
+      [await missed('23T12:00'), await missed('29T05:00'), await missed('29T08:00')],
+      [false, false, true],
+    );
+    appendFileSync(project.stackFile, '# Not merged.\n');
+    assert.equal(await missed('29T08:00'), false);
+  });
+
+  it('show which files of a pull request can change the plan', async () => {
+    const base = commit('22T03:00');
+    for (const file of ['index.ts', 'Pulumi.home.policies.json', 'README.md'])
+      writeFileSync(join(project.directory, file), '{}');
+    commit('23T03:00');
+    assert.deepEqual(await changedInputs(project, base), { data: ['Pulumi.home.policies.json'], others: ['index.ts'] });
+  });
+});

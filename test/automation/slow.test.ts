@@ -36,7 +36,9 @@ describe('npm run test:slow', () => {
 
   it('runs every suite once, and only one with real machines at a time', () => {
     const { status, stdout } = slow({});
-    const all = [...suites, 'vm', 'mutations', 'proxmox'];
+    const { scripts } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'));
+    const notInGate = /\{(.*)\}/.exec(scripts['test:compat:ends'])![1]!.split(',');
+    const all = [...suites, ...notInGate.map((name) => `compat/${name}`), 'vm', 'mutations', 'proxmox'];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);

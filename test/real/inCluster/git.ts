@@ -1,9 +1,9 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { GATEWAY } from '../../../lab/real/site';
 import { createAuthority, issue } from '../../../lab/world/certificates';
+import { uploadPack } from '../../support/gitServer';
 
 const PORT = 9443;
 
@@ -12,15 +12,7 @@ async function main([directory = '', authorityFile = '']: string[]): Promise<voi
   const authority = await createAuthority({ commonName: 'lab-git', algorithm: 'ecdsa' });
   writeFileSync(authorityFile, authority.crt);
   const { crt: cert, key } = await issue(authority, { commonName: 'git', ips: [GATEWAY] });
-  const server = createServer({ cert, key }, (request, response) => {
-    const listsRefs = request.method === 'GET';
-    response.setHeader('content-type', `application/x-git-upload-pack-${listsRefs ? 'advertisement' : 'result'}`);
-    if (listsRefs) response.write('001e# service=git-upload-pack\n0000');
-    const args = ['upload-pack', '--stateless-rpc', ...(listsRefs ? ['--advertise-refs'] : []), directory];
-    const git = spawn('git', args, { stdio: ['pipe', 'pipe', 'inherit'] });
-    request.pipe(git.stdin);
-    git.stdout.pipe(response);
-  });
+  const server = createServer({ cert, key }, uploadPack(directory));
   await once(server.listen(PORT, GATEWAY), 'listening');
   process.stdin.resume().once('end', () => server.close().closeAllConnections());
   console.log(`https://${GATEWAY}:${PORT}/cluster.git`);

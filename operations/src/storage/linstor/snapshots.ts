@@ -92,6 +92,7 @@ export function copyOf(
   if (!sender || pool === undefined) return 'no node has both the snapshot and a replica of its volume';
   const taken = [node, ...apart, ...(snapshot.snapshots ?? []).map(({ node_name: name }) => name)];
   const open = view.nodes.filter((other) => isOpen(other) && !taken.some((name) => sameName(name, other.name)));
+  if (open.length === 0) return 'no further node can take it';
   // An evacuation prefers a diskless peer, too. The snapshot should stay beside a replica.
   const isPeer = (name: string): number => Number(replicas.some((one) => sameName(one.node_name, name)));
   const [target] = view.pools

@@ -88,8 +88,12 @@ function problemOf(volume: TalosVolume, next: Settings, active: Settings): BootP
 
 /** Talos tries each key only on its own slot, and writes new keys after an old one has opened the volume. */
 function opens(keys: VolumeKey[], found: NonNullable<TalosVolume['encryption']>, active: VolumeKey[]): boolean {
+  // Talos lists the kind of a key even if it could not write it.
+  const failed = found.unwritten.map((message) => Number(/(?:adding|updating) key slot (\d+)/.exec(message)?.[1]));
   const mayBeWritten = ({ kind, slot, lockedToState }: VolumeKey): boolean =>
-    found.keys.includes(kind) && (slot !== found.slot || lockedToState === found.lockedToState);
+    found.keys.includes(kind) &&
+    !failed.includes(slot) &&
+    (slot !== found.slot || lockedToState === found.lockedToState);
   const known = active.filter(mayBeWritten);
   return keys
     .filter(mayBeWritten)

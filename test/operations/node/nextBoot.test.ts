@@ -75,6 +75,15 @@ describe('the next boot of a machine', () => {
     assert.equal(await causes(volume('STATE', 'static'), system('STATE', NODE_ID)), 'no-key');
   });
 
+  it('counts no key that Talos could not write', async () => {
+    const kms = { slot: 1, kms: { endpoint: 'https://kms.example.net' } };
+    const has = volume('EPHEMERAL', 'nodeID', 'kms');
+    const withoutOld = () => causes(has, system('EPHEMERAL', NODE_ID, kms), { next: system('EPHEMERAL', kms) });
+    assert.equal(await withoutOld(), '');
+    has.encryption!.unwritten = ['error adding key slot 1 *keys.KMSKeyHandler: context deadline exceeded'];
+    assert.equal(await withoutOld(), 'no-key');
+  });
+
   it('lacks a user volume whose encryption or file system has changed', async () => {
     assert.equal(await causes(volume('u-photos'), photos()), '');
     assert.equal(await causes(volume('u-photos'), photos({ filesystem: { type: 'ext4' } })), 'filesystem');

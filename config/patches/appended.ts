@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { areSameSubnets } from '@prox-ops/operations/methods/settings/subnets';
 import { Problem } from '../problem';
 import { isMapping, mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
@@ -42,7 +43,8 @@ function appendedIn(layers: Layer[]): Problem[] {
 function joinedList(at: PropertyKey[], name: string, ours: unknown[], theirs: unknown[]): Problem[] {
   // An entry with ! excludes addresses from our subnet.
   const added = theirs.filter((entry) => !String(entry).startsWith('!'));
-  if (added.length === 0 || isDeepStrictEqual(added.slice(0, ours.length), ours)) return [];
+  const first = added.slice(0, ours.length);
+  if (added.length === 0 || isDeepStrictEqual(first, ours) || areSameSubnets(first, ours)) return [];
   const key = KEYS.find(([setting]) => setting.test(name))?.[1];
   const entries = ours.map(String).join(', ');
   const source = key === undefined ? 'prox-ops writes' : `comes from ${key}`;

@@ -59,7 +59,8 @@ export const SAMPLES: Record<Exclude<keyof typeof TABLE, 'unknown'>, Sample> = {
   loadedModules: { before: module('nbds_max=8'), after: module('nbds_max=16') },
   firstAddress: { before: ipv6('fd00:1::11/64'), after: ipv6('fd00:1::1/64') },
   registration: { after: machine({ kubelet: { registerWithFQDN: true } }) },
-  firewall: { role: 'controlplane', after: document('NetworkDefaultActionConfig', { ingress: 'accept' }) },
+  kubeletState: { after: machine({ kubelet: { extraArgs: { 'cpu-manager-policy': 'static' } } }) },
+  firewall: { after: document('NetworkDefaultActionConfig', { ingress: 'accept' }) },
   extension: { before: document('ExtensionServiceConfig', { name: 'agent', environment: ['A=b'] }), after: [] },
   upstreams: {
     before: OWN_UPSTREAMS,

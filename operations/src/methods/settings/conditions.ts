@@ -26,10 +26,7 @@ const listOf = (value: unknown): unknown[] => [value ?? []].flat();
 const hasAny = (some: unknown[], others: unknown[]): boolean =>
   some.some((one) => others.some((other) => isDeepStrictEqual(one, other)));
 
-export const ofControlPlane: Condition = {
-  text: 'on a control plane',
-  holds: ({ next }) => at(next.get(''), 'machine.type') !== 'worker',
-};
+const isOfControlPlane = ({ next }: Values): boolean => at(next.get(''), 'machine.type') !== 'worker';
 
 /** `init` is the older name of a control plane. */
 export const otherRole: Condition = {
@@ -44,7 +41,7 @@ export const replacedValue: Condition = {
     const { before, after } = values;
     const needed = (value: unknown): unknown => at(value, 'crt') ?? value;
     if (before === undefined) return false;
-    return ofControlPlane.holds(values) || (after !== undefined && needed(before) !== needed(after));
+    return isOfControlPlane(values) || (after !== undefined && needed(before) !== needed(after));
   },
 };
 
@@ -64,12 +61,14 @@ export function tokenFlags(documents: Documents): Mapping {
 export const lostIssuer: Condition = {
   text: 'without the previous issuer and audience',
   holds: (values) => {
-    const [[issuers = [], audiences = []] = [], [nextIssuers = [], nextAudiences = []] = []] = [values.old, values.next]
-      .map(tokenFlags)
-      .map((flags) => Object.values(flags).map((value) => String(value).split(',')));
+    const [old, next] = [tokenFlags(values.old), tokenFlags(values.next)];
+    // Kubernetes splits only the audiences at commas.
+    const issuers = (flags: Mapping): unknown[] => listOf(flags['service-account-issuer']);
+    const audiences = (flags: Mapping): string[] => String(flags['api-audiences']).split(',');
     // A token has the first issuer, and all audiences.
-    const isAccepted = hasAny(issuers.slice(0, 1), nextIssuers) && hasAny(audiences, nextAudiences);
-    return ofControlPlane.holds(values) && !isAccepted;
+    const keepsIssuer =
+      isDeepStrictEqual(issuers(old), issuers(next)) || hasAny(issuers(old).slice(0, 1), issuers(next));
+    return isOfControlPlane(values) && !(keepsIssuer && hasAny(audiences(old), audiences(next)));
   },
 };
 
@@ -98,6 +97,11 @@ export const otherVolume: Condition = {
     const differs = ([before, after]: unknown[]): boolean => before !== after;
     const [keys = [], nextKeys = []] = both('encryption.keys').map(listOf);
     const disks = both('provisioning.diskSelector.match', 'system_disk');
+    // Talos finds such a partition by its label, so another selector among the data disks moves nothing.
+    const isFoundByLabel =
+      !document.startsWith('VolumeConfig') &&
+      both('volumeType', 'partition')[0] === 'partition' &&
+      !disks.some((match) => /(?<!!\s*)\bsystem_disk\b/.test(String(match)));
     const sizes = both('provisioning.maxSize');
     const [size = 0, nextSize = 0] = sizes.map((one) => (one === undefined ? Infinity : bytesOf(one)));
     const [, grows] = both('provisioning.grow', document === 'VolumeConfig EPHEMERAL');
@@ -105,7 +109,7 @@ export const otherVolume: Condition = {
       Object.entries(FORMAT).some(([path, absent]) => differs(both(path, absent))) ||
       (keys.length > 0 && !hasAny(keys, nextKeys)) ||
       // The name of a device may change at any boot, so it must be possible to describe that disk better.
-      (differs(disks) && !String(disks[0]).includes('dev_path')) ||
+      (differs(disks) && !isFoundByLabel && !String(disks[0]).includes('dev_path')) ||
       (differs(sizes) && !(size > 0 && (nextSize === size || (nextSize > size && grows === true))))
     );
   },

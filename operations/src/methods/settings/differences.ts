@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { parseAllDocuments, visit, type Document } from 'yaml';
 import { isMapping, mapping, valueAt, type Mapping } from '../../runtime/values.js';
 import type { Documents } from './conditions.js';
+import { areSameSubnets } from './subnets.js';
 import { isStaged, rowsBelow, rowsOf, TABLE, type Effect, type Row } from './table.js';
 
 /** A setting that differs between two machine configurations. It has no secret. */
@@ -56,6 +57,15 @@ export function takesEffect(...effects: Effect[]): (change: SettingChange) => bo
   return ({ effect }) => effects.includes(effect);
 }
 
+const SELECTS_ADDRESSES = /^(validSubnets|advertisedSubnets|listenSubnets)$/;
+
+function meansTheSame(key: string, before: unknown, after: unknown): boolean {
+  if (isDeepStrictEqual(before, after) || (isEmpty(before) && isEmpty(after))) return true;
+  if (key === 'nodeIP' && isMapping(before) && isMapping(after))
+    return Object.keys({ ...before, ...after }).every((field) => meansTheSame(field, before[field], after[field]));
+  return SELECTS_ADDRESSES.test(key) && areSameSubnets(before, after);
+}
+
 /** Goes as deep as the table does. A key that has no row belongs to the nearest parent that has one. */
 function differingFields(
   path: string[],
@@ -63,7 +73,7 @@ function differingFields(
   after: unknown,
 ): { path: string[]; before?: unknown; after?: unknown }[] {
   const name = path.join('.');
-  if (isDeepStrictEqual(before, after) || (isEmpty(before) && isEmpty(after))) return [];
+  if (meansTheSame(path.at(-1) ?? '', before, after)) return [];
   if (name !== '' && rowsBelow(name).length === 0) return [{ path, before, after }];
   return Object.keys({ ...mapping(before), ...mapping(after) })
     .flatMap((key) => differingFields([...path, key], mapping(before)[key], mapping(after)[key]))

@@ -1,3 +1,4 @@
+import { bytesOf, valueAt } from '../../runtime/values.js';
 import * as is from './conditions.js';
 
 /** When a changed setting takes effect, from the gentlest on, and what a running node therefore needs. */
@@ -44,9 +45,13 @@ const ALL_OF_DATA = { ...OF_DATA, ...OF_MOUNTS, UserVolumeConfig: `${OF_DATA.Use
 const LINK = 'up mtu addresses routes multicast';
 const POD = 'image extraArgs extraVolumes env resources';
 const NAME_SERVERS = { 'machine.network': 'nameservers', ResolverConfig: 'nameservers' };
-const FIREWALL = { NetworkDefaultActionConfig: 'ingress', NetworkRuleConfig: 'portSelector ingress' };
 
 const anotherVolume = (): string => 'add a volume with another name, and move the data there';
+
+function growOrMove({ before, after }: is.Values): string {
+  const [size, nextSize] = [before, after].map((one) => bytesOf(valueAt(one, ['maxSize']) ?? ''));
+  return Number(nextSize) > Number(size) ? 'add grow: true beside its larger maxSize' : anotherVolume();
+}
 
 /**
  * Every setting of Talos 1.10 to 1.13, whose form later releases read, too. The facts are from Talos' controllers and
@@ -69,6 +74,7 @@ export const TABLE = {
     effect: 'new cluster',
     when: is.otherPodNetwork,
     because: 'running pods stay in the network of the CNI that has started them',
+    instead: () => 'migrate by hand: change the CNI and the nodes with talosctl first, and the stack file afterwards',
     settings: { 'cluster.network.cni': 'name' },
   },
   identity: {
@@ -115,7 +121,7 @@ export const TABLE = {
     effect: 'new volume',
     when: is.otherVolume,
     because: 'Talos does not convert an existing volume, and may not mount it after the next boot',
-    instead: anotherVolume,
+    instead: growOrMove,
     settings: OF_DATA,
   },
   partitions: {
@@ -138,6 +144,14 @@ export const TABLE = {
     when: is.otherVolume,
     because: 'Talos encrypts and lays out a volume only when it creates it',
     settings: { VolumeConfig: LAYOUT },
+  },
+  kubeletState: {
+    effect: 'new disk',
+    because: 'the kubelet does not start with the state file of another policy, and Talos does not delete it',
+    settings: {
+      'machine.kubelet.extraArgs': 'cpu-manager-policy memory-manager-policy',
+      'machine.kubelet.extraConfig': 'memoryManagerPolicy',
+    },
   },
   openVolume: {
     effect: 'next boot',
@@ -199,9 +213,8 @@ export const TABLE = {
   },
   firewall: {
     effect: 'unproven',
-    when: is.ofControlPlane,
-    because: 'the open connections of etcd hide a closed port until the next boot',
-    settings: FIREWALL,
+    because: 'the open connections of etcd and storage hide a closed port until the next boot',
+    settings: { NetworkDefaultActionConfig: 'ingress', NetworkRuleConfig: 'portSelector ingress' },
   },
   extension: {
     effect: 'unproven',
@@ -222,8 +235,8 @@ export const TABLE = {
       'machine.features.hostDNS': 'enabled forwardKubeDNSToHost',
       'machine.network': 'searchDomains disableSearchDomain',
       'machine.kubelet': 'defaultRuntimeSeccompProfileEnabled',
-      'machine.kubelet.extraArgs': 'resolv-conf cpu-manager-policy memory-manager-policy',
-      'machine.kubelet.extraConfig': 'resolvConf cpuManagerPolicy memoryManagerPolicy',
+      'machine.kubelet.extraArgs': 'resolv-conf',
+      'machine.kubelet.extraConfig': 'resolvConf cpuManagerPolicy',
       ResolverConfig: 'searchDomains',
     },
   },
@@ -273,7 +286,6 @@ export const TABLE = {
     because: 'Talos changes the network while it runs',
     settings: {
       ...NAME_SERVERS,
-      ...FIREWALL,
       'machine.network': 'hostname interfaces nameservers extraHostEntries kubespan',
       'machine.features.hostDNS': 'resolveMemberNames',
       ...each('DHCPv4Config DHCPv6Config', 'routeMetric ignoreHostname clientIdentifier duidRaw'),

@@ -36,6 +36,22 @@ cluster: {apiServer: {extraArgs: {v: "2"}}}
     );
   });
 
+  it('leave out lists that select the same addresses', () => {
+    const [A, B] = ['10.0.0.0/24', 'fd00::/64'];
+    for (const write of [
+      (validSubnets: string[]) => JSON.stringify({ machine: { kubelet: { nodeIP: { validSubnets } } } }),
+      (advertisedSubnets: string[]) => JSON.stringify({ cluster: { etcd: { advertisedSubnets } } }),
+    ]) {
+      const differs = (before: string[], after: string[]) => changes(write(after), write(before)).length > 0;
+      assert.equal(differs([A], [A, A]), false);
+      assert.equal(differs([A, B], ['10.0.0.1/24', 'fd00:0::5/64', A]), false);
+      assert.equal(differs([A, '!10.0.0.9/32'], [A, A, '!10.0.0.9/32']), false);
+      for (const after of [[B, A], ['10.0.0.0/25', B], ['10.0.1.0/24', B], ['10.0.0.0/99', B], [A]])
+        assert.equal(differs([A, B], after), true, after.join());
+      assert.equal(differs([A, '!10.0.0.9/32'], [A, '!10.0.0.9/32', A]), true);
+    }
+  });
+
   it('need a reboot for what Talos refuses while it runs, and for what it reads only at boot', () => {
     const atBoot = [
       'machine: {env: {A: b}}',

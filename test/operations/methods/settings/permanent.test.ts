@@ -45,6 +45,24 @@ describe('what a cluster or a disk keeps from its first day', () => {
     assert.equal(change(on("disk.dev_path == '/dev/sdb'"), on('!system_disk')), 'next boot');
   });
 
+  it('lets the selector of a partition be narrowed to its data disk, and names grow for a larger one', () => {
+    const on = (match: string, more = {}) => data({ provisioning: { diskSelector: { match } }, ...more });
+    const narrow = "disk.symlinks.exists(link, link.endsWith('-scsi1'))";
+    assert.deepEqual(effects(on("disk.transport == 'virtio' && !system_disk"), on(narrow)), ['next boot']);
+    const whole = { volumeType: 'disk' };
+    assert.deepEqual(effects(on('!system_disk', whole), on(narrow, whole)), ['new volume']);
+    const sized = (maxSize: string) => data({ provisioning: { maxSize } });
+    assert.match(riskyChanges(sized('10GB'), sized('20GB'))[0]?.instead ?? '', /grow: true/);
+    assert.doesNotMatch(riskyChanges(sized('10GB'), sized('5GB'))[0]?.instead ?? 'grow', /grow/);
+  });
+
+  it('takes two issuers with a comma for one, as Kubernetes does', () => {
+    const issuer = (value: unknown) =>
+      text({ cluster: { apiServer: { extraArgs: { 'service-account-issuer': value, 'api-audiences': 'a' } } } });
+    assert.deepEqual(effects(issuer('old'), issuer('new,old')), ['new cluster']);
+    assert.deepEqual(effects(issuer('old'), issuer(['new', 'old'])), ['at once']);
+  });
+
   it('includes the subnets and their order, but not whether a default is written down', () => {
     for (const next of [subnets(V6, V4), subnets(V4)])
       assert.deepEqual(effects(subnets(V4, V6), next), ['new cluster']);

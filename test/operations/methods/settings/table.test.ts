@@ -80,7 +80,10 @@ describe('the table of Talos settings', () => {
     const [file, script] = [join(REPOSITORY, 'docs/config-changes.md'), 'docs:talos-settings'];
     const namesOf = (row: Row) =>
       Object.entries(row.settings).map(([parent, fields]) => {
-        const isWhole = parent !== '' && rowsBelow(parent).every((other) => other.settings[parent] === fields);
+        const isWhole =
+          parent !== '' &&
+          rowsOf(parent).length === 0 &&
+          rowsBelow(parent).every((other) => other.settings[parent] === fields);
         const keys = fields.split(/\s+/);
         return `\`${isWhole ? parent : [parent, keys.length > 1 ? `{${keys.join(', ')}}` : fields].filter(Boolean).join('.')}\``;
       });

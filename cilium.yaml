@@ -12,7 +12,7 @@ kubeProxyReplacement: true
 k8sServiceHost: localhost
 k8sServicePort: 7445
 
-# Talos has mounted cgroups and allows no other mount.
+# Talos has mounted cgroups already.
 cgroup:
   autoMount:
     enabled: false

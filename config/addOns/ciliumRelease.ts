@@ -42,11 +42,6 @@ const NEEDED: Needed[] = [
     expected: '7445 (KubePrism)',
     isRight: (value) => value !== undefined && value !== '',
   },
-  {
-    path: 'cgroup.autoMount.enabled',
-    expected: 'false, because Talos has mounted cgroups and allows no other mount',
-    isRight: (value) => value === false || value === 'false',
-  },
   { path: 'cgroup.hostRoot', expected: '/sys/fs/cgroup', isRight: (value) => value === '/sys/fs/cgroup' },
   ...['ciliumAgent', 'cleanCiliumState'].map((container) => ({
     path: `securityContext.capabilities.${container}`,

@@ -17,13 +17,13 @@ export function masqueradingRule(
   const at = controlPlane && placeOfBpfRouting(controlPlane, directory, running);
   if (!at) return () => [];
   const failure: Failure = {
-    // Another CoreDNS than that of Talos can have its own upstream servers.
-    certain: controlPlane.setting('cluster.coreDNS.disabled') === true ? 'never' : 'in a new cluster',
+    // Talos' guide reports it for Cilium 1.16. Clusters with later releases and socketLB are known to work.
+    certain: 'never',
     at,
     expected: 'bpf.hostLegacyRouting: true, or forwardKubeDNSToHost: false',
     found: 'bpf.masquerade: true',
     message: (nodes) =>
-      `Pods would resolve no outside name, because Cilium's bpf.masquerade keeps CoreDNS from the resolver of Talos on ${nodes}.`,
+      `Pods may resolve no outside name, because Cilium's bpf.masquerade can keep CoreDNS from the resolver of Talos on ${nodes}.`,
     remedy:
       'Set bpf.hostLegacyRouting: true for Cilium, or machine.features.hostDNS.forwardKubeDNSToHost: false in a patch.',
   };

@@ -23,7 +23,7 @@ export async function failureFindings(
   }: {
     config: StackConfig;
     snapshot?: RolloutContext['snapshot'];
-    state: Pick<StackState, 'joinedNodes' | 'isBootstrapped'>;
+    state: Pick<StackState, 'joinedNodes'>;
   },
   planned: Pick<PlannedNode, 'name' | 'action'>[] = [],
 ): Promise<Finding[]> {
@@ -33,7 +33,6 @@ export async function failureFindings(
     always: () => true,
     'unless it has booted': (node) => !joined.has(node),
     'on a new disk': (node) => !joined.has(node) || replaced.has(node),
-    'in a new cluster': () => !state.isBootstrapped(),
     never: () => false,
   };
   const readable = isEncrypted(config) ? withPlaintexts(config, await nestedSecrets(stack)) : config;

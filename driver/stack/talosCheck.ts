@@ -10,7 +10,7 @@ const OWN_SETTINGS: [inMessage: RegExp, instead: string][] = [
   [/nameservers/i, 'Use cluster.nameservers'],
   [/SearchDomain/i, 'Use cluster.nameservers, and patch machine.network.searchDomains'],
   [/time/i, 'Use cluster.timeServers'],
-  [/hostname/i, 'The name of a node is its hostname'],
+  [/hostname/i, 'Remove that line, because the name of a node is its hostname'],
 ];
 
 /** Whether a patch has a value that only the program can decrypt. */

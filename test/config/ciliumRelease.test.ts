@@ -37,6 +37,10 @@ describe('config: the files of the first Cilium', () => {
     assert.deepEqual(problemsWith('# nothing'), [`${at} Helm values, found cilium.yaml without any`]);
   });
 
+  it("accepts the chart's own mount of cgroups, which finds that of Talos and does nothing", () => {
+    assert.deepEqual(problemsWith(shipped.replace('autoMount', 'automount')), []);
+  });
+
   it('requires the address families that the cluster has', () => {
     const enable = (ipv4: boolean, ipv6: boolean) => `${shipped}\nipv4: {enabled: ${ipv4}}\nipv6: {enabled: ${ipv6}}\n`;
     const dual = production();
@@ -63,7 +67,6 @@ describe('config: the files of the first Cilium', () => {
     ],
     ['k8sServiceHost', undefined, /does not set k8sServiceHost\. .* localhost \(KubePrism\)/],
     ['k8sServicePort', undefined, /does not set k8sServicePort\. .* 7445 \(KubePrism\)/],
-    ['cgroup.autoMount.enabled', true, /cgroup\.autoMount\.enabled to true\. .* allows no other mount/],
     ['cgroup.hostRoot', '/run/cilium/cgroupv2', /cgroup\.hostRoot to "\/run.* \/sys\/fs\/cgroup/],
     [
       'securityContext.capabilities.ciliumAgent',

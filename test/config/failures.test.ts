@@ -156,7 +156,7 @@ describe('what fails on a machine', () => {
       { all: [{ cluster: { inlineManifests: [{ name: 'cni', contents: manifest }] } }] },
     ];
     for (const parts of [own, ...others])
-      assert.match(failures({ cluster: { cni: 'none' }, ...parts }, wrong), /^in a new cluster.*hostLegacyRouting/);
+      assert.match(failures({ cluster: { cni: 'none' }, ...parts }, wrong), /^never.*hostLegacyRouting/);
     assert.equal(failures(own, right), '');
     const direct = { machine: { features: { hostDNS: { forwardKubeDNSToHost: false } } } };
     assert.equal(failures({ ...own, all: [direct] }, wrong), '');

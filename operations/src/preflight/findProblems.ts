@@ -127,10 +127,17 @@ function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlP
     keeps: (system) => first !== undefined && stays(system, first, snapshot),
   });
   if (!first) return found;
+  // The flags and the new replicas of such a node are our own.
+  const isEvacuating = ({ name }: NodeChange): boolean =>
+    state?.lease?.inProgress.some(({ node, evacuated }) => node === name && evacuated) === true;
   return [
     ...found,
     ...(state ? earlierNodeFindings(state, request, snapshot.at) : []),
-    ...evacuationFindings(leaving(changes), snapshot, settings),
+    ...evacuationFindings(
+      leaving(changes).filter((change) => !isEvacuating(change)),
+      snapshot,
+      settings,
+    ),
     ...storageWarnings(snapshot),
     ...ownCheckFindings(snapshot, changes),
   ];

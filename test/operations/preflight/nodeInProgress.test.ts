@@ -20,6 +20,15 @@ describe('preflight with a node in progress', () => {
     assert.deepEqual(await aboutPods(), ['pod default/bare']);
   });
 
+  it('does not take its own evacuation for that of someone else', async () => {
+    const flagged = async () =>
+      (await preflight(world, [change(world, 'w1'), change(world, 'w2')]))
+        .filter(({ code }) => code === 'linstor-satellite-flagged')
+        .map(({ node }) => node);
+    for (const node of ['w1', 'w2']) world.linstor.find(node).flags = ['EVACUATE'];
+    assert.deepEqual(await flagged(), ['w2']);
+  });
+
   it('says nothing about the drain of a node that is not Ready', async () => {
     world.ready('w1', false);
     assert.deepEqual(await aboutPods(), []);

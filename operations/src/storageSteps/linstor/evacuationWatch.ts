@@ -2,6 +2,7 @@ import { describe, LinstorUnreachable, type Linstor } from '../../clients/linsto
 import type { LinstorEntry, LinstorResource } from '../../clients/linstor/types.js';
 import { gib, wantedPlaces } from '../../storage/linstor/placement.js';
 import {
+  faults,
   hasFlag,
   isDiskful,
   isUpToDate,
@@ -48,7 +49,8 @@ export async function requestEvacuation(step: Step, linstor: Linstor): Promise<L
 
 /** Follows an evacuation: reports progress, and repeats the request when it has stalled. */
 export class EvacuationWatch {
-  private total: number | undefined;
+  /** A controller that has just started knows no sizes yet. */
+  private total = 0;
   /** In percent. DRBD reports no share for a moment when a sync begins or ends. */
   private done = 0;
   /** When LINSTOR last answered a request or changed anything. */
@@ -89,11 +91,17 @@ export class EvacuationWatch {
 
   private progress(resources: LinstorResource[], left: LinstorResource[]): string {
     const remaining = left.reduce((sum, replica) => sum + sizeOf(replica) * (1 - this.share(resources, replica)), 0);
-    this.total ??= left.reduce((sum, replica) => sum + sizeOf(replica), 0);
+    this.total = Math.max(
+      this.total,
+      left.reduce((sum, replica) => sum + sizeOf(replica), 0),
+    );
     const percent = this.total > 0 ? (100 * (this.total - remaining)) / this.total : 0;
     this.done = Math.max(this.done, Math.floor(percent / PERCENT_STEP) * PERCENT_STEP);
     const names = left.map(({ name }) => name);
-    return `${counted(left.length, 'replica')} to move: ${this.done} % of ${gib(this.total)} done (${listed(names)})`;
+    const isStalled = this.step.ctx.clock.elapsed() - this.movedAt >= STALLED;
+    const wrong = isStalled ? faults(resources.filter(({ name }) => names.includes(name))) : [];
+    const why = wrong.length > 0 ? `, and LINSTOR has faults: ${listed(wrong, 3)}` : '';
+    return `${counted(left.length, 'replica')} to move: ${this.done} % of ${gib(this.total)} done (${listed(names)})${why}`;
   }
 
   private async askAgainWhenStalled(resources: LinstorResource[], left: LinstorResource[]): Promise<void> {

@@ -164,6 +164,15 @@ describe('evacuation of LINSTOR replicas', () => {
     assert.deepEqual(flags(), []);
   });
 
+  it('names the faulty replica that keeps it from ending', async () => {
+    world.linstor.syncTime = Infinity;
+    world.clock.after(5_000, () => {
+      for (const { volumes: [volume] = [] } of world.linstor.list)
+        if (volume?.state?.disk_state?.startsWith('SyncTarget')) volume.state.disk_state = 'Outdated';
+    });
+    await expectStepError(evacuate(), /The evacuation did not finish/, /has faults: pvc-1 on \w+: Outdated/);
+  });
+
   it('reports that the node may still have the flag if restoring it has no effect', async () => {
     world.linstor.answers = [[entry('warning', 1020, "Resource 'pvc-1' cannot be evacuated")]];
     world.linstor.restores = false;

@@ -184,15 +184,16 @@ describe('the workflows of `ci init`, in a project that `init` made', function (
     const events = readdirSync(reports).find((name) => name.endsWith('.jsonl')) ?? '';
     const { options, reason } = JSON.parse(readFileSync(join(reports, events), 'utf8').split('\n')[0] ?? '');
     assert.deepEqual([options.unattended, options.timeLimit], [true, 4 * 3600]);
-    assert.match(reason, /Talos v1\.13\.8, wanted v1\.13\.9/);
+    assert.equal(reason, 'maintenance window');
     await run('checks', { name: 'schedule' }, { run: 'success', report: 'success' });
     assert.deepEqual(github.open(), []);
   });
 
-  it('leave a change of only the workers to a run by hand, which ignores the windows', async () => {
+  it('without windows, leave a change of the workers to a run by hand, which also ignores them', async () => {
     const before = generations(engine);
+    set(['prox-ops:rollout'], {});
     set(['prox-ops:roles', 'worker', 'cores'], 3);
-    assert.match(await run('rollout', { name: 'push' }, { roll: 'success' }), /No rollout is due/);
+    assert.match(await run('rollout', { name: 'push' }, { roll: 'success' }), /wait for a person[^]*No rollout is due/);
     assert.equal(existsSync(join(runner.artifacts, 'report-roll')), false);
     setWindow(12);
     const inputs = { strategy: 'as in the stack file', 'approve-major': false, reason: 'more cores; $(false)' };

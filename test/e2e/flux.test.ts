@@ -24,7 +24,7 @@ const GATE = parse(/```yaml\n(spec:\n[^`]*healthCheckExprs[^`]*)```/.exec(MANUAL
 /** As the manual of release 0.5.0 has it. Flux takes a namespace without conditions for an error. */
 const EARLIER_GATE = JSON.parse(JSON.stringify(GATE).replace('!has(status.conditions) || ', ''));
 
-/** With this interval, Flux does nothing by itself unless the repository changes. */
+/** With this interval, Flux does nothing unless the repository changes. */
 function kustomization(name: string, spec: object = {}) {
   const sourceRef = { kind: 'GitRepository', name: 'home' };
   return {

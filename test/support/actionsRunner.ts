@@ -155,7 +155,15 @@ export function checkOut(origin: string, place: string, given: Record<string, un
   git(place, 'init', '--quiet');
   git(place, 'remote', 'add', 'origin', `file://${origin}`);
   if (depth === 0) git(place, 'fetch', '--quiet', '--tags', 'origin');
-  git(place, 'fetch', '--quiet', '--no-tags', ...(depth === 0 ? [] : [`--depth=${depth}`]), 'origin', String(ref));
+  git(
+    place,
+    'fetch',
+    '--quiet',
+    '--no-tags',
+    ...(depth === 0 ? [] : [`--depth=${Number(depth)}`]),
+    'origin',
+    String(ref),
+  );
   const branch = /^refs\/heads\/(.+)/.exec(String(ref))?.[1];
   git(place, 'checkout', '--quiet', ...(branch ? ['-B', branch] : ['--detach']), 'FETCH_HEAD');
   if (mayPush === false) git(place, 'remote', 'set-url', 'origin', 'file:///without-credentials');

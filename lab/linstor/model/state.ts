@@ -129,7 +129,7 @@ export interface Replica {
   primary: boolean;
   /** The fault resource-faulty keeps it Inconsistent and disconnected. */
   broken: boolean;
-  /** The controller has created it, and has not told its satellite. */
+  /** The controller has created it, and has not updated its satellite. */
   untold?: boolean;
   /** Deleted peers that the satellite still reports. */
   stalePeers: Set<string>;

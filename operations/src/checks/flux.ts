@@ -127,7 +127,7 @@ export async function fluxProblems(
   return { problems, count: all.length };
 }
 
-/** As `flux reconcile` does. A driver in the cluster may not: whoever can change any Kustomization controls the cluster. */
+/** As `flux reconcile` does. A driver in the cluster may not: with that permission, it would control the cluster. */
 async function askToRetry(kubernetes: Kubernetes, { metadata }: Reconciled, now: number): Promise<boolean> {
   const annotations = { 'reconcile.fluxcd.io/requestedAt': new Date(now).toISOString() };
   const path = `/apis/${KUSTOMIZE}/namespaces/${metadata.namespace ?? ''}/kustomizations/${metadata.name}` as const;

@@ -19,7 +19,7 @@ export const longhornCheck: Check = {
   },
 };
 
-/** Longhorn never uses such a disk again by itself, so volumes may stay degraded without another sign of the cause. */
+/** Longhorn never uses such a disk again, so volumes may stay degraded without another sign of the cause. */
 export async function replacedDisks(kubernetes: Kubernetes, only?: string): Promise<Symptom[]> {
   const nodes = (await kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`)) ?? [];
   return nodes.flatMap(({ metadata: { name: node }, spec, status }) =>

@@ -107,7 +107,7 @@ describe(`what prox-ops assumes of LINSTOR, with ${OWN ? 'your' : "the lab's"} c
     assert.deepEqual([layout(view), missing(view)], [{ disks: [a, b], tieBreaker: c, quorum: 'majority' }, []]);
   });
 
-  it('knows no other node, restores no node without a flag, and keeps a pool that has a replica', async () => {
+  it('finds no other node, restores no node without a flag, and keeps a pool that has a replica', async () => {
     assert.equal(await linstor.node('no-such-node'), undefined);
     for (const entries of [await linstor.restore(a), await linstor.deletePool(a, POOL)])
       assert.ok(entries.some(({ severity }) => severity === 'error'));
@@ -134,7 +134,7 @@ describe(`what prox-ops assumes of LINSTOR, with ${OWN ? 'your' : "the lab's"} c
     const copy = copyOf(await settled(), snapshot, a);
     assert.deepEqual(copy, { from: a, to: c, pool: POOL });
     await linstor.addOwnRemote(OWN_CLUSTER, view.props['Cluster/LocalID'] ?? '');
-    await linstor.copySnapshot(OWN_CLUSTER, snapshot, copy as Exclude<typeof copy, string>);
+    await linstor.copySnapshot(OWN_CLUSTER, snapshot, copy);
     assert.ok(wasCopiedFrom((await settled()).snapshots[0] ?? assert.fail(), a));
     for (const node of [a, b]) await linstor.deleteSnapshotCopy(snapshot, node);
     assert.equal(lastSnapshots(await settled(), c).length, 1);
@@ -147,7 +147,7 @@ describe(`what prox-ops assumes of LINSTOR, with ${OWN ? 'your' : "the lab's"} c
     assert.deepEqual(missing(view), [`resource ${NAME} has no tie breaker, so DRBD's quorum is off`]);
   });
 
-  it('tells no satellite of the tie breaker if only the property for it is written, with its present value', async () => {
+  it('deploys no tie breaker if only the property for it is written, with its present value', async () => {
     await linstor.setDefinitionProperties(NAME, { delete_props: [TIE_BREAKERS] });
     await pass(10);
     const view = await readView(linstor);

@@ -141,7 +141,7 @@ export class LinstorClient {
     return this.write('DELETE', `/v1/nodes/${encodeURIComponent(node)}/storage-pools/${encodeURIComponent(pool)}`);
   }
 
-  /** Lets the controller send snapshots to its own cluster, as it does by itself in an evacuation. Safe to repeat. */
+  /** Lets the controller send snapshots to its own cluster, as it does in an evacuation. Safe to repeat. */
   async addOwnRemote(name: string, clusterId: string): Promise<void> {
     const known = await this.readArray<{ remote_name: string }>('/v1/remotes/linstor');
     if (known.some(({ remote_name: other }) => other === name)) return;

@@ -50,7 +50,7 @@ const anotherVolume = (): string => 'add a volume with another name, and move th
 
 function growOrMove({ before, after }: is.Values): string {
   const [size, nextSize] = [before, after].map((one) => bytesOf(valueAt(one, ['maxSize']) ?? ''));
-  return Number(nextSize) > Number(size) ? 'add grow: true beside its larger maxSize' : anotherVolume();
+  return Number(nextSize) > Number(size) ? 'add grow: true next to its larger maxSize' : anotherVolume();
 }
 
 /**

@@ -93,7 +93,7 @@ export function copyOf(
   const taken = [node, ...apart, ...(snapshot.snapshots ?? []).map(({ node_name: name }) => name)];
   const open = view.nodes.filter((other) => isOpen(other) && !taken.some((name) => sameName(name, other.name)));
   if (open.length === 0) return 'no further node can take it';
-  // An evacuation prefers a diskless peer, too. The snapshot should stay beside a replica.
+  // An evacuation prefers a diskless peer, too. The snapshot should stay next to a replica.
   const isPeer = (name: string): number => Number(replicas.some((one) => sameName(one.node_name, name)));
   const [target] = view.pools
     .filter((one) => sameName(one.storage_pool_name, pool) && open.some(({ name }) => sameName(name, one.node_name)))

@@ -49,7 +49,7 @@ export async function requestEvacuation(step: Step, linstor: Linstor): Promise<L
 
 /** Follows an evacuation: reports progress, and repeats the request when it has stalled. */
 export class EvacuationWatch {
-  /** A controller that has just started knows no sizes yet. */
+  /** A controller that has just started has no sizes yet. */
   private total = 0;
   /** In percent. DRBD reports no share for a moment when a sync begins or ends. */
   private done = 0;

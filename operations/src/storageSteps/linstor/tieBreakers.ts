@@ -12,7 +12,7 @@ const NUDGE = 'Aux/prox-ops.io/nudge';
 
 /**
  * A change that leaves the properties as they are, and makes LINSTOR look for a tie breaker. It looks when that property is
- * written, but tells the satellites only if another one has changed. It applies overrides before deletions.
+ * written, but updates the satellites only if another one has changed. It applies overrides before deletions.
  */
 export function searchForTieBreaker({ props }: LinstorDefinition): Parameters<Linstor['setDefinitionProperties']>[1] {
   const value = props?.[TIE_BREAKERS];

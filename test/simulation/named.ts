@@ -331,6 +331,12 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
       at('roll', 1, { kind: 'bad machine', how: 'memory' }),
     ],
   },
+  "a member of a batch does not wait for Longhorn's disk on the next one": {
+    nodes: ['w1', 'w2'],
+    parallel: 2,
+    longhorn: 'always-allow',
+    events: [at('roll', 11, { kind: 'old state', node: 'w2' })],
+  },
   'a second run does not record settings that the first one is trying': {
     nodes: ['c2'],
     method: 'apply',

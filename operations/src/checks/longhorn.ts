@@ -10,21 +10,22 @@ export const longhornCheck: Check = {
   describe: 'Longhorn has all replicas of the volumes that pods use',
   how: 'Kubernetes: Longhorn volumes, engines and nodes',
   excusable: true,
-  run: async ({ session }) => {
+  run: async ({ session, excused = [] }) => {
     const volumes = await usedVolumes(session.kubernetes);
     if (!volumes) return skipped('no Longhorn');
     const problems = volumes.filter(({ robustness }) => robustness !== 'healthy').flatMap(problemsOf);
-    const disks = await replacedDisks(session.kubernetes);
+    // Another member of a batch gets its disks back at its own turn.
+    const disks = await replacedDisks(session.kubernetes, (node) => !excused.includes(node));
     return verdict([...disks, ...problems], 'healthy volumes', counted(volumes.length, 'volume'));
   },
 };
 
 /** Longhorn never uses such a disk again, so volumes may stay degraded without another sign of the cause. */
-export async function replacedDisks(kubernetes: Kubernetes, only?: string): Promise<Symptom[]> {
+export async function replacedDisks(kubernetes: Kubernetes, counts: (node: string) => boolean): Promise<Symptom[]> {
   const nodes = (await kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`)) ?? [];
   return nodes.flatMap(({ metadata: { name: node }, spec, status }) =>
     Object.entries(status?.diskStatus ?? {})
-      .filter(([, disk]) => isReplaced(disk) && (only === undefined || only === node))
+      .filter(([, disk]) => isReplaced(disk) && counts(node))
       .map(([name]): Symptom => {
         const disk = `the disk ${spec?.disks?.[name]?.path ?? name} of ${node}`;
         return {

@@ -354,7 +354,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   if (!pendingRestore) {
     step.report('the node was not out of service, so there is no lease to release');
     // Longhorn may remember an earlier node with this name.
-    const disks = await replacedDisks(step.session.kubernetes, step.node.name).catch(() => []);
+    const disks = await replacedDisks(step.session.kubernetes, (node) => node === step.node.name).catch(() => []);
     for (const { text, message = text } of disks) step.report(message);
     return { checks: 'not due' };
   }

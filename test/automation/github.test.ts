@@ -243,7 +243,7 @@ describe('GitHub', () => {
         GITHUB_OUTPUT: output,
         GITHUB_STEP_SUMMARY: join(folder, 'summary.md'),
       });
-      assert.equal(same.text, 'No rollout starts: no node changes\n');
+      assert.equal(same.text, 'No rollout starts: no node changes.\n');
       assert.match(readFileSync(output, 'utf8'), /^roll<<(end-\S+)\nfalse\n\1\nmajor<</);
       assert.match(readFileSync(join(folder, 'summary.md'), 'utf8'), /^### No rollout starts/);
     });

@@ -198,8 +198,10 @@ export async function join(
         step.report('this follows later in the run, one node at a time');
         return { run: 'left to the run' };
       }
-      if (USES_DATA.includes(stepName)) await waitForData(step, boots);
-      if (USES_DATA.includes(stepName)) await keepHolding(step);
+      if (USES_DATA.includes(stepName)) {
+        await waitForData(step, boots);
+        await keepHolding(step);
+      }
       return ACTIONS[stepName].join(step, true);
     };
 

@@ -158,15 +158,16 @@ function snapshots(view: LinstorView, node: string, apart: readonly string[]): F
     const copy = copyOf(view, snapshot, node, apart);
     const isLast = last.includes(snapshot);
     const isLost = isLast && typeof copy === 'string';
+    const outcome = isLast
+      ? `would be lost, because only ${node} is known to have it, and`
+      : 'will have one copy less, because';
     const message =
-      typeof copy !== 'string'
-        ? `The LINSTOR snapshot ${name} will be copied from ${node} to another node. If that copy is interrupted, LINSTOR deletes the snapshot on all nodes.`
-        : isLast
-          ? `The LINSTOR snapshot ${name} would be lost, because only ${node} is known to have it, and ${copy}.`
-          : `The LINSTOR snapshot ${name} will have one copy less, because ${copy}.`;
+      typeof copy === 'string'
+        ? `The LINSTOR snapshot ${name} ${outcome} ${copy}.`
+        : `The LINSTOR snapshot ${name} will be copied from ${node} to another node. If that copy is interrupted, LINSTOR deletes the snapshot on all nodes.`;
     const wayOut = isDamaged(snapshot) ? `${WAY_OUT_OF_DAMAGE}.` : 'Remove the cause, or delete the snapshot.';
-    const told = { ...about, message, advice: isLost ? wayOut : 'Consider a backup first.' };
-    if (!isLast) return warning('linstor-snapshot-moves', told);
-    return (isLost ? blocker : warning)('linstor-only-snapshot', told);
+    const details = { ...about, message, advice: isLost ? wayOut : 'Consider a backup first.' };
+    if (!isLast) return warning('linstor-snapshot-moves', details);
+    return (isLost ? blocker : warning)('linstor-only-snapshot', details);
   });
 }

@@ -106,7 +106,7 @@ export function propertyOf(view: LinstorView, definition: LinstorDefinition, key
   return definition.props?.[key] ?? groupOf(view, definition.name)?.props?.[key] ?? view.props[key];
 }
 
-function groupOf(
+export function groupOf(
   { groups, definitions }: Pick<LinstorView, 'groups' | 'definitions'>,
   resource: string,
 ): LinstorGroup | undefined {

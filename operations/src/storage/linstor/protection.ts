@@ -1,7 +1,7 @@
 import type { LinstorDefinition, LinstorNode, LinstorPool, LinstorResource } from '../../clients/linstor/types.js';
 import type { Symptom } from '../../cluster/check.js';
 import { counted } from '../../runtime/words.js';
-import { propertyOf, wantedPlaces, type LinstorView } from './placement.js';
+import { groupOf, propertyOf, wantedPlaces, type LinstorView } from './placement.js';
 import { hasFlag, isDiskful, isDrbd, isOpen, sameName } from './rules.js';
 import { isDamaged, snapshotName, WAY_OUT_OF_DAMAGE } from './snapshots.js';
 
@@ -80,8 +80,8 @@ function votersOf({ resources }: LinstorView, resource: string): LinstorResource
   return resources.filter((one) => sameName(one.name, resource) && isDrbd(one) && !hasFlag(one, 'DELETE', 'INACTIVE'));
 }
 
-function hasPlacementRules({ groups }: LinstorView, { resource_group_name: group = '' }: LinstorDefinition): boolean {
-  const filter = groups.find(({ name }) => sameName(name, group))?.select_filter ?? {};
+function hasPlacementRules(view: LinstorView, { name }: LinstorDefinition): boolean {
+  const filter = groupOf(view, name)?.select_filter ?? {};
   return Object.entries(filter).some(
     ([key, rule]) => /replicas_on|not_place_with|node_name/.test(key) && Object.keys(rule).length > 0,
   );

@@ -4,7 +4,7 @@ import { parseDocument } from 'yaml';
 import { parseNetwork } from '../values/ip';
 import { ConfigError, Problem } from '../problem';
 import type { StackConfig } from '../schema';
-import { isMapping } from '../reading/values';
+import { isMapping, valueAt } from '../reading/values';
 import { readOldBooleans, yamlErrorText } from '../reading/yaml';
 
 type Values = Record<string, unknown>;
@@ -17,7 +17,7 @@ export interface CiliumRelease {
   values: Values;
 }
 
-/** A value without which Cilium does not start on Talos, or Kubernetes services do not work. */
+/** A value without which Cilium does not start on Talos. */
 interface Needed {
   path: string;
   expected: string;
@@ -28,11 +28,6 @@ const LOADS_MODULES = 'SYS_MODULE';
 
 const NEEDED: Needed[] = [
   {
-    path: 'kubeProxyReplacement',
-    expected: 'true, because kube-proxy is off',
-    isRight: (value) => value === true || value === 'true',
-  },
-  {
     path: 'k8sServiceHost',
     expected: 'localhost (KubePrism), because the API has no service address before Cilium runs',
     isRight: (value) => typeof value === 'string' && value !== '',
@@ -42,7 +37,6 @@ const NEEDED: Needed[] = [
     expected: '7445 (KubePrism)',
     isRight: (value) => value !== undefined && value !== '',
   },
-  { path: 'cgroup.hostRoot', expected: '/sys/fs/cgroup', isRight: (value) => value === '/sys/fs/cgroup' },
   ...['ciliumAgent', 'cleanCiliumState'].map((container) => ({
     path: `securityContext.capabilities.${container}`,
     expected: `a list without ${LOADS_MODULES}, because Talos lets no pod load kernel modules`,
@@ -50,16 +44,20 @@ const NEEDED: Needed[] = [
   })),
 ];
 
-/** Cilium waits until its node has a pod network of each family that is enabled. */
-function neededFamilies({ subnet, ipv6 }: StackConfig['cluster']): Needed[] {
+/** Whether the pods of a cluster have each address family, by its key in Cilium's values. */
+export function podFamilies({ subnet, ipv6 }: StackConfig['cluster']): Record<'ipv4' | 'ipv6', boolean> {
   const { family } = parseNetwork(subnet);
-  return [
-    { key: 'ipv4', enabled: family === 4, byDefault: true },
-    { key: 'ipv6', enabled: family === 6 || ipv6 !== undefined, byDefault: false },
-  ].map(({ key, enabled, byDefault }) => ({
+  return { ipv4: family === 4, ipv6: family === 6 || ipv6 !== undefined };
+}
+
+/** If Kubernetes assigns the pod networks, Cilium waits until its node has one of each family that is enabled. */
+function neededFamilies(cluster: StackConfig['cluster'], values: Values): Needed[] {
+  if (valueAt(values, ['ipam', 'mode']) !== 'kubernetes') return [];
+  const absent = Object.entries(podFamilies(cluster)).filter(([, has]) => !has);
+  return absent.map(([key]) => ({
     path: `${key}.enabled`,
-    expected: `${enabled}, as for the pods of this cluster`,
-    isRight: (value) => [enabled, String(enabled)].includes((value ?? byDefault) as boolean),
+    expected: 'false, as for the pods of this cluster',
+    isRight: (value = key === 'ipv4') => String(value) === 'false',
   }));
 }
 
@@ -96,8 +94,7 @@ function inspectFiles({ cluster, cilium }: StackConfig, directory: string): { va
   if (cluster.cni !== 'cilium' || !cilium) return { problems: [] };
   const missing = isPath(cilium.chart) && !existsSync(resolve(directory, cilium.chart));
   const problems = missing ? [new Problem(['cilium', 'chart'], 'a chart at this path', `no ${cilium.chart}`)] : [];
-  const needed = [...NEEDED, ...neededFamilies(cluster)];
-  const { values, problems: inValues } = inspectValues(cilium.values, directory, needed);
+  const { values, problems: inValues } = inspectValues(cilium.values, directory, cluster);
   return { ...(values && { values }), problems: [...problems, ...inValues] };
 }
 
@@ -105,7 +102,11 @@ export function isPath(chart: string): boolean {
   return !/^(oci|https?):/.test(chart);
 }
 
-function inspectValues(file: string, directory: string, needed: Needed[]): { values?: Values; problems: Problem[] } {
+function inspectValues(
+  file: string,
+  directory: string,
+  cluster: StackConfig['cluster'],
+): { values?: Values; problems: Problem[] } {
   const wrong = (expected: string, found: string) => ({
     problems: [new Problem(['cilium', 'values'], expected, found)],
   });
@@ -122,6 +123,7 @@ function inspectValues(file: string, directory: string, needed: Needed[]): { val
   readOldBooleans(document);
   const values: unknown = document.toJS();
   if (!isMapping(values)) return wrong('Helm values', `${file} without any`);
+  const needed = [...NEEDED, ...neededFamilies(cluster, values)];
   return { values, problems: needed.flatMap((one) => missingValue(one, values, file)) };
 }
 

@@ -3,6 +3,9 @@ import semver from 'semver';
 /** The first release with an installer image for the `nocloud` platform, which Proxmox VMs use. */
 export const OLDEST_TALOS = 'v1.10.0';
 
+/** The newest minor release that prox-ops is tested with. The table below also has the next one, from its pre-releases. */
+export const TESTED_TALOS = '1.14';
+
 /**
  * By Talos minor version: the first and last Kubernetes minor version that it supports (Talos' support matrix), and the
  * minor version of its etcd (`DefaultEtcdVersion` in its source).
@@ -33,7 +36,9 @@ export function isSupportedKubernetes(talos: string, kubernetes: string): Verdic
   const range = TALOS[minorOf(talos)]?.kubernetes;
   if (!range) {
     const known = Object.keys(TALOS).map((minor) => `v${minor}`);
-    return { ok: false, wrong: 'talos', expected: `a Talos release from ${known[0]} to ${known.at(-1)}`, found: talos };
+    const orUpdate = semver.gt(talos, `${known.at(-1)}.0`) ? ', or an update of prox-ops that knows this one' : '';
+    const expected = `a Talos release from ${known[0]} to ${known.at(-1)}${orUpdate}`;
+    return { ok: false, wrong: 'talos', expected, found: talos };
   }
   const minor = semver.minor(kubernetes);
   if (semver.major(kubernetes) === 1 && minor >= range[0] && minor <= range[1]) return { ok: true };

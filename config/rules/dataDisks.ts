@@ -7,7 +7,7 @@ import { Problem } from '../problem';
 import { mapping, valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
 import { scratchDisksOf } from '../nodes/scratchDisks';
-import { installDisk, vmArgumentsOf } from '../nodes/vmArguments';
+import { vmArgumentsOf } from '../nodes/vmArguments';
 import { rule, type Rule } from './rule';
 
 type Part = Pick<StackConfig, 'talos' | 'proxmox' | 'roles' | 'nodes'>;
@@ -26,7 +26,7 @@ export const DATA_DISK_RULES: Rule[] = [
         const sizes = dataDisksOf(config, node).map(({ size }) => size);
         if (sizes.length === 0)
           return tpmTrap(config, node, patch) ?? sizeTrap(name, node, patch, scratchSizes(config, node));
-        return dataDiskTrap(config, node, patch) ?? tpmTrap(config, node, patch) ?? sizeTrap(name, node, patch, sizes);
+        return dataDiskTrap(patch) ?? tpmTrap(config, node, patch) ?? sizeTrap(name, node, patch, sizes);
       });
       const trap = traps.find((one) => one !== undefined);
       return trap === undefined ? [] : [new Problem(at, ...trap)];
@@ -61,7 +61,7 @@ function scratchSizes(config: Part, node: NodeConfig): number[] {
   return scratchDisksOf({ vm: vmArgumentsOf(config, node), storage: '' }).map(({ size }) => size);
 }
 
-function dataDiskTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
+function dataDiskTrap(patch: Patch): Trap {
   const selector = selectorOf(patch);
   const name = String(patch['name']);
   if (patch['kind'] === 'VolumeConfig' && SYSTEM_VOLUMES.has(name) && ![undefined, 'system_disk'].includes(selector))
@@ -87,15 +87,6 @@ function dataDiskTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
             'to the old system disk. Add a key without lockToState in another slot, and keep the old key if the ' +
             'volume exists.',
         ];
-  const disk = valueAt(patch, ['machine', 'install', 'disk']);
-  const own = installDisk(vmArgumentsOf(config, node));
-  if (typeof disk === 'string' && disk !== own)
-    return [
-      `the system disk ${own}, because the installer wipes the disk`,
-      disk,
-      `The installer would wipe ${disk}, which is not the system disk of a node with a data disk. ` +
-        `Set machine.install.disk to ${own}, or remove it.`,
-    ];
   return undefined;
 }
 

@@ -194,7 +194,7 @@ function memoryOf(
         ['nodes', name, 'hardware', 'memory'],
         expected,
         `${memory} MiB`,
-        `${name} would not start, because it has ${memory} MiB of memory${origin(node, 'memory')} and ` +
+        `${name} does not fit, because it has ${memory} MiB of memory${origin(node, 'memory')} and ` +
           `${host.name} has only ${host.memory} MiB. Set a lower nodes.${name}.hardware.memory.`,
       );
     });

@@ -85,7 +85,7 @@ export const IMAGE_RULES: Rule[] = [
             ['nodes', name, 'vm', 'efiDisk', 'type'],
             `4m, ${because}`,
             '2m',
-            `${name} would not boot with an EFI disk of the type 2m, ${because}. Set the type to 4m.`,
+            `The firmware of ${name} would lack Secure Boot, because its EFI disk has the type 2m. Set the type to 4m.`,
           ),
         ];
       return [];

@@ -42,7 +42,7 @@ export const NETWORK_RULES: Rule[] = [
           ['nodes', name, 'mac'],
           expected,
           'none',
-          `${name} would not get the address ${address}, because cluster.dhcp is true and the node has no mac. ` +
+          `${name} needs a mac to get the address ${address}, because cluster.dhcp is true. ` +
             'Set the MAC address for which your DHCP server reserves that address.',
         );
       }),

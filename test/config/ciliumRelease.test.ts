@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { ciliumFileProblems, ciliumRelease } from '../../config/addOns/ciliumRelease';
+import { failuresOf } from '../../config/failures/index';
 import { production, REPOSITORY } from '../support/stack-files';
 
 describe('config: the files of the first Cilium', () => {
@@ -41,13 +42,15 @@ describe('config: the files of the first Cilium', () => {
     assert.deepEqual(problemsWith(shipped.replace('autoMount', 'automount')), []);
   });
 
-  it('requires the address families that the cluster has', () => {
+  it('refuses an address family for which Cilium would wait, and warns of a missing one', () => {
     const enable = (ipv4: boolean, ipv6: boolean) => `${shipped}\nipv4: {enabled: ${ipv4}}\nipv6: {enabled: ${ipv6}}\n`;
     const dual = production();
     dual.cluster.ipv6 = { subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112' };
     const single = production();
     single.cluster.subnet = 'fd00:1::/64';
-    assert.match(problemsWith(shipped, dual).join(), /cilium\.yaml does not set ipv6\.enabled\. Set it to true, /);
+    assert.deepEqual(problemsWith(shipped, dual), []);
+    assert.ok(failuresOf(dual, directory).some(({ expected }) => expected === 'ipv6.enabled: true'));
+    assert.deepEqual(problemsWith(enable(true, true).replace('mode: kubernetes', 'mode: cluster-pool')), []);
     assert.match(
       problemsWith(enable(true, true), single).join(),
       /cilium\.yaml sets ipv4\.enabled to true\. Set it to false, /,
@@ -59,15 +62,21 @@ describe('config: the files of the first Cilium', () => {
     assert.deepEqual([...problemsWith(enable(true, true), dual), ...problemsWith(enable(false, true), single)], []);
   });
 
+  it('only warns of values without which no failure is certain', () => {
+    const document = parseDocument(shipped);
+    document.set('kubeProxyReplacement', false);
+    document.deleteIn(['cgroup', 'hostRoot']);
+    assert.deepEqual(problemsWith(String(document)), []);
+    const warned = failuresOf(production(), directory).filter(({ at }) => at[0] === 'cilium');
+    assert.deepEqual(
+      warned.map(({ certain, expected }) => `${certain} ${expected}`),
+      ['never kubeProxyReplacement: true', 'never cgroup.hostRoot: /sys/fs/cgroup'],
+    );
+  });
+
   for (const [path, value, expected] of [
-    [
-      'kubeProxyReplacement',
-      false,
-      /cilium\.yaml sets kubeProxyReplacement to false\. Set it to true, because kube-proxy is off/,
-    ],
     ['k8sServiceHost', undefined, /does not set k8sServiceHost\. .* localhost \(KubePrism\)/],
     ['k8sServicePort', undefined, /does not set k8sServicePort\. .* 7445 \(KubePrism\)/],
-    ['cgroup.hostRoot', '/run/cilium/cgroupv2', /cgroup\.hostRoot to "\/run.* \/sys\/fs\/cgroup/],
     [
       'securityContext.capabilities.ciliumAgent',
       ['SYS_MODULE'],

@@ -36,11 +36,6 @@ const EDITS: Record<string, Record<string, string>> = {
   'cores-over-host': { 'address: 10.0.0.2': '$&, hardware: {cores: 6, sockets: 2}' },
   'cpu-type-too-old': { 'b: 9010}': '$&\n    cpuType: kvm64' },
   'cpu-type-unknown': { 'b: 9010}': '$&\n    cpuType: Xeon' },
-  'data-disk-installed': {
-    'gpu: []}': '$&\n    patches: {worker: [{machine: {install: {disk: /dev/sdb}}}]}',
-    'siderolabs/drbd': 'siderolabs/qemu-guest-agent',
-    'memory: 8192, disk: 20': '$&, dataDisk: 50',
-  },
   'data-disk-locked-to-state': {
     'gpu: []}':
       '$&\n    patches: {worker: [{apiVersion: v1alpha1, kind: UserVolumeConfig, name: data, encryption: {provider: luks2, keys: [{slot: 0, nodeID: {}, lockToState: true}]}}]}',

@@ -54,7 +54,7 @@ export const REFUSALS: Record<string, string> = {
   'pci-mapping-name-invalid':
     'line 8, prox-ops:proxmox.hosts.0.pci.0: expected the ID of a PCI mapping (a letter, then letters, digits and _-), found "gpu.0"',
   'dhcp-without-mac':
-    'line 22, prox-ops:nodes.work-1.mac: work-1 would not get the address 10.0.0.2, because cluster.dhcp is true and the node has no mac. Set the MAC address for which your DHCP server reserves that address.',
+    'line 22, prox-ops:nodes.work-1.mac: work-1 needs a mac to get the address 10.0.0.2, because cluster.dhcp is true. Set the MAC address for which your DHCP server reserves that address.',
   'duplicate-key': "line 23: The key 'work-1' occurs twice. Remove or rename one of them.",
   'endpoint-without-tls':
     'line 6, prox-ops:proxmox.endpoint: expected a URL with https, found "http://10.0.0.250:8006"',
@@ -67,8 +67,6 @@ export const REFUSALS: Record<string, string> = {
     'line 15, prox-ops:talos.extensions.gpu: Pods could not use the GPU of the gpu nodes, because this list lacks siderolabs/nvidia-container-toolkit-production. Use it instead of siderolabs/nvidia-container-toolkit-lts.',
   'gpu-without-drivers':
     'line 15, prox-ops:talos.extensions.gpu: Pods could not use the GPU of the gpu nodes, because this list lacks drivers of a GPU (NVIDIA, i915, xe or amdgpu). Add the extension.',
-  'data-disk-installed':
-    'line 16, prox-ops:talos.patches.worker.0: The installer would wipe /dev/sdb, which is not the system disk of a node with a data disk. Set machine.install.disk to /dev/sda, or remove it.',
   'data-disk-locked-to-state':
     'line 16, prox-ops:talos.patches.worker.0: After a replacement, the node could not open the volume data, because lockToState ties its key to the old system disk. Add a key without lockToState in another slot, and keep the old key if the volume exists.',
   'data-disk-with-ephemeral':
@@ -121,7 +119,7 @@ export const REFUSALS: Record<string, string> = {
   'mac-twice':
     'line 22, prox-ops:nodes.work-1.mac: BC:24:11:00:00:01 is already used by ctrl-1. Each MAC address may be used only once.',
   'memory-over-host':
-    'line 22, prox-ops:nodes.work-1.hardware.memory: work-1 would not start, because it has 32768 MiB of memory and odin has only 16384 MiB. Set a lower nodes.work-1.hardware.memory.',
+    'line 22, prox-ops:nodes.work-1.hardware.memory: work-1 does not fit, because it has 32768 MiB of memory and odin has only 16384 MiB. Set a lower nodes.work-1.hardware.memory.',
   'memory-sum-over-host':
     'line 8, prox-ops:proxmox.hosts.0.memory: odin has 16384 MiB of memory, but ctrl-1, work-1 and work-2 need 20480 MiB together. Give them less memory, or move a node to another host.',
   'missing-key':
@@ -177,7 +175,7 @@ export const REFUSALS: Record<string, string> = {
     'line 22, prox-ops:nodes.work-1.taints.dedicated: expected value:Effect with one of NoSchedule, PreferNoSchedule, NoExecute, found gpu',
   'talos-too-old':
     'line 16, prox-ops:releases.a.talos: expected Talos v1.10.0 or newer, which has installer images for Proxmox, found v1.9.6',
-  'talos-unknown': 'line 16, prox-ops:releases.a.talos: expected a Talos release from v1.10 to v1.15, found v1.99.0',
+  'talos-unknown': 'line 16, prox-ops:releases.a.talos: expected a Talos release from v1.10 to v1.15, or an update of prox-ops that knows this one, found v1.99.0',
   'template-slots-overlap':
     'line 13, prox-ops:proxmox.templateIds: The templates that start at 9000 and at 9001 would get the same VM ids. Choose numbers at least 2 apart: each host needs two.',
   'token-elsewhere':

@@ -4,7 +4,7 @@ import type { MachineConfiguration } from './configuration.js';
 
 /** Sysctls of Talos' kernel that the lab's host may lack, or hide in a container. */
 const ALWAYS =
-  /^(net\.core\.(bpf_jit_\w+|[rw]mem_(max|default)|netdev_max_backlog)|net\.(bridge|netfilter)\.|dev\.i915\.|vm\.nr_hugepages$)/;
+  /^(net\.core\.(bpf_jit_\w+|[rw]mem_(max|default)|netdev_max_backlog)|net\.(bridge|netfilter)\.|dev\.i915\.|sunrpc\.|vm\.nr_hugepages$)/;
 /** Milliseconds between restarts of a failed controller. */
 const BACKOFF = { first: 500, factor: 1.5, longest: 60_000 };
 

@@ -44,6 +44,12 @@ export async function drainNode(step: Step): Promise<void> {
   step.report('the node is drained');
 }
 
+function forLonghorn(waiting: string): { fix: string } | undefined {
+  const fix =
+    'in Longhorn, detach the volumes of this node, and give each of its replicas a healthy one on another node';
+  return waiting.includes('/instance-manager-') ? { fix } : undefined;
+}
+
 async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void> {
   const { drainAttempts, drainTimeout } = step.settings;
   for (let attempt = 1; ; attempt++) {
@@ -59,7 +65,7 @@ async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void>
       const stop = step.node.metal ? stopItsMachine(step.node.name) : STOP_ITS_VM;
       throw new PreconditionFailed({
         message: `Its pods did not leave within ${counted(drainAttempts, 'attempt')} of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout). ${ended(error.waiting)}`,
-        remedy: (await isKubeletSilent(step)) ? stop : order.wayOut,
+        remedy: (await isKubeletSilent(step)) ? stop : (order.wayOut ?? forLonghorn(error.waiting)),
       });
     }
   }

@@ -75,9 +75,16 @@ function imageProblems({ schematic, extensions }: ExpectedNode, found: Extension
   ];
 }
 
+/** The image factory installs these under their new names. */
+const RENAMED = new Map([
+  ['i915-ucode', 'i915'],
+  ['amdgpu-firmware', 'amdgpu'],
+]);
+
 /** Talos reports extensions without the publisher, and sometimes without the track (production or lts). */
 function extensionName(name: string): string {
-  return name.replace(/^.*\//, '').replace(/-(?:production|lts)$/, '');
+  const short = name.replace(/^.*\//, '').replace(/-(?:production|lts)$/, '');
+  return RENAMED.get(short) ?? short;
 }
 
 /** Milliseconds. etcd and certificates tolerate more, but then the node does not synchronise with its time server. */

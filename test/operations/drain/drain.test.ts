@@ -36,6 +36,13 @@ describe('drain', () => {
     assert.equal(world.kubernetes.watching, 0, 'all watches are closed');
   });
 
+  it('says what to do if Longhorn keeps the budget of its instance manager', async () => {
+    world.set({ drainAttempts: 1, drainTimeout: 60 });
+    world.pod('instance-manager-1', 'w1');
+    world.kubernetes.onEvict = budgetRefuses;
+    await assert.rejects(drain(), /in Longhorn, detach/i);
+  });
+
   it('only uses the eviction API, and never deletes a pod (I4)', async () => {
     world.pod('a', 'w1');
     await drain();

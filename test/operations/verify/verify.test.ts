@@ -170,6 +170,12 @@ describe('verification', () => {
       );
     });
 
+    it('accept an extension that the image factory has renamed', async () => {
+      node('w1').extensions = ['siderolabs/i915-ucode'];
+      machine('w1').extensions.push({ name: 'i915', version: '1' });
+      assert.match(await look('images'), /^pass/);
+    });
+
     it('accept an extension without its track', async () => {
       node('w1').extensions = ['siderolabs/nonfree-kmod-nvidia-production'];
       machine('w1').extensions.push({ name: 'nonfree-kmod-nvidia', version: '1' });

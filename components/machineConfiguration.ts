@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
+import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { local } from '@pulumi/command';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
@@ -8,7 +9,8 @@ import { contractOf } from '../config/releases/contract';
 import { installerImage, type NodePlan } from '../config/plan';
 import { withoutDecrypted } from '../config/reading/sops';
 import type { StackConfig } from '../config/schema';
-import { machinePatches } from '../config/machines/machinePatches';
+import { patchLayers } from '../config/machines/machinePatches';
+import { renderable, withNewParts } from '../config/machines/newDocuments';
 import type { NodeTemplates } from './nodeTemplates';
 import type { TalosSecrets } from './talosSecrets';
 
@@ -37,6 +39,7 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
     const { cluster } = (machineSecrets as Partial<talos.types.MachineSecrets> | undefined) ?? {};
     if (typeof cluster?.id !== 'string') return '';
     try {
+      const patches = patchLayers(config, node, installerImage(config, schematic, node.release.talos, node));
       const { machineConfiguration: rendered } = await talos.machine.getConfiguration(
         {
           clusterName: config.cluster.name,
@@ -45,14 +48,15 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
           machineSecrets,
           talosVersion: `${contractOf(config, node.release)}.0`,
           kubernetesVersion: node.release.kubernetes.replace(/^v/, ''),
-          configPatches: machinePatches(config, node, installerImage(config, schematic, node.release.talos, node)),
+          configPatches: renderable(patches),
           docs: false,
           examples: false,
         },
         { parent, provider },
       );
-      await validateOnce(rendered, args, parent);
-      return rendered;
+      const whole = withNewParts(rendered, patches, node.release.talos);
+      await validateOnce(whole, args, parent);
+      return whole;
     } catch (error) {
       throw invalid(node.name, error);
     }
@@ -87,7 +91,7 @@ async function validate(text: string, parent: pulumi.Resource): Promise<void> {
   if (pulumi.runtime.isDryRun() && runContext().planOnly !== true) return;
   // The pipe is needed because standard input is a socket, and talosctl cannot open /dev/stdin on one.
   const command = 'cat | "${PROX_OPS_TALOSCTL:-talosctl}" validate --mode cloud --config /dev/stdin';
-  const run = () => local.run({ command, stdin: text, logging: 'none' }, { parent });
+  const run = () => local.run({ command, stdin: forOlderTalos(text), logging: 'none' }, { parent });
   const before = validations.shift() ?? Promise.resolve();
   const validation = before.then(run);
   validations.push(validation.catch(() => undefined));

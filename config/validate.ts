@@ -10,7 +10,6 @@ import { decryptedValues } from './reading/sops';
 import { isMapping, mapping, valueAt } from './reading/values';
 import { RULES } from './rules/index';
 import { stackShape, STACK_KEYS, type NodeConfig, type StackConfig } from './schema';
-import { newFormProblems } from './releases/olderForm';
 import { secretShape } from './values/secretShapes';
 import { metalNodeShape, nodeShape } from './shapes/nodes';
 import { dnsLabel } from './shapes/scalars';
@@ -54,7 +53,7 @@ export function inspect(typed: Raw, directory?: string, options: Options = {}): 
   const patches = expandPatches(raw, directory, runsSops);
   const wasEncrypted = (at: PropertyKey[]): boolean => decrypted || decryptedValues().has(String(valueAt(raw, at)));
   const secrets = plainSecrets(raw, []).filter(({ at }) => !at.includes('patches') || !wasEncrypted(at));
-  const found = inspectClean(raw, [...secrets, ...newFormProblems(raw, decrypted)]);
+  const found = inspectClean(raw, secrets);
   const problems = found.problems.filter((problem) => !isCopy(problem, found.problems)).map(patches.asWritten);
   return { ...patches, ...found, problems: [...patches.problems, ...problems] };
 }

@@ -37,6 +37,20 @@ export function foreignDnsAddress({ config, setting, placeOf }: Machine): Failur
   ];
 }
 
+/** Talos skips such an entry without a word. */
+export function wrongNameServers({ setting, placeOf }: Machine): Failure[] {
+  const wrong = textsIn(setting('machine.network.nameservers')).filter((address) => isIP(address) === 0);
+  return wrong.map((address) => ({
+    certain: 'never',
+    at: placeOf(address, 'machine.network.nameservers'),
+    expected: 'an IP address',
+    found: withoutDecrypted(address),
+    message: (nodes) =>
+      `Talos ignores the name server ${withoutDecrypted(address)} on ${nodes}, because it is no IP address.`,
+    remedy: 'Correct it.',
+  }));
+}
+
 function isSubnet(text: string): boolean {
   return isIP(/^(.*)\/\d+$/.exec(text)?.[1] ?? '') !== 0;
 }

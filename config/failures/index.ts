@@ -2,12 +2,14 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { masqueradingRule } from './ciliumMasquerading';
+import { advisedCiliumValues } from './ciliumValues';
 import { disksByName } from './diskNames';
-import { foreignDnsAddress } from './dnsAddress';
+import { foreignDnsAddress, wrongNameServers } from './dnsAddress';
 import { waitingExtensions } from './extensions';
 import { refusedFiles } from './files';
 import { missingOptions } from './kubernetesOptions';
 import { machinesOf, type Failure } from './machine';
+import { unreadableDocuments, untestedTalos } from './newDocuments';
 
 /** A failure, with all nodes that have it. */
 export interface NodesFailure extends Failure {
@@ -21,7 +23,18 @@ export interface NodesFailure extends Failure {
 export function failuresOf(config: StackConfig, directory: string, cilium?: object): NodesFailure[] {
   const machines = machinesOf(config);
   const masquerading = masqueradingRule(machines, directory, cilium);
-  const rules = [refusedFiles, waitingExtensions, missingOptions, foreignDnsAddress, masquerading, disksByName];
+  const rules = [
+    refusedFiles,
+    waitingExtensions,
+    missingOptions,
+    foreignDnsAddress,
+    masquerading,
+    disksByName,
+    unreadableDocuments,
+    untestedTalos,
+    wrongNameServers,
+    advisedCiliumValues(machines, directory, cilium),
+  ];
   const all = new Map<string, NodesFailure>();
   for (const machine of machines)
     for (const failure of rules.flatMap((rule) => rule(machine))) {

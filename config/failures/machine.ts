@@ -1,3 +1,4 @@
+import { inOlderForm } from '@prox-ops/operations/talosForm/olderForm';
 import { patchLayers } from '../machines/machinePatches';
 import { patchPaths } from '../reading/expand';
 import { listOf } from '../patches/layers';
@@ -36,7 +37,7 @@ export function machinesOf(config: StackConfig): Machine[] {
   const paths = patchPaths(config);
   return planCluster(config).nodes.map((node) => {
     const patches = patchLayers(config, node, '');
-    const documents = mergedDocuments([GENERATED, ...patches]);
+    const documents = inOlderForm(mergedDocuments([GENERATED, ...patches]));
     const placeOf = (text: string, path?: string): PropertyKey[] => {
       const has = (patch: object): boolean =>
         JSON.stringify(valueAt(patch, path?.split('.') ?? []) ?? '').includes(text);

@@ -6,6 +6,7 @@ import type { StackConfig } from '../schema';
 import { taintsOf } from '../values/taints';
 import { hasNvidiaGpu } from '../nodes/variants';
 import { installDisk } from '../nodes/vmArguments';
+import { intoOwnDocuments } from './ownDocuments';
 
 /**
  * Patches of a machine configuration. Later ones win: cluster, role, variant, node, each followed by those of the stack
@@ -27,7 +28,7 @@ export function patchLayers(config: StackConfig, node: NodePlan, installer: stri
     hostnamePatch(config, node),
   ];
   // Talos parses an empty patch as a JSON patch and refuses it.
-  return patches.filter((patch) => Object.keys(patch).length > 0);
+  return [...patches.filter((patch) => Object.keys(patch).length > 0), ...intoOwnDocuments(patches)];
 }
 
 /** The same as YAML. */

@@ -2,9 +2,9 @@ import { isIP } from 'node:net';
 import { addressNumber, familyOf } from '../values/ip';
 import type { NodePlan } from '../plan';
 import { Problem } from '../problem';
-import { mapping, valueAt, type Mapping } from '../reading/values';
+import { isDeletion, mapping, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { inLayers, isDeletedAfter, isDeletion, listOf, type Layer } from './layers';
+import { inLayers, isDeletedAfter, listOf, type Layer } from './layers';
 
 const INTERFACES = ['machine', 'network', 'interfaces'];
 

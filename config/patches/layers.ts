@@ -1,7 +1,7 @@
 import { patchLayers } from '../machines/machinePatches';
 import { installerImage, planCluster, type NodePlan } from '../plan';
 import type { Problem } from '../problem';
-import { mapping, valueAt } from '../reading/values';
+import { isDeletion, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { patchPaths } from '../reading/expand';
 
@@ -30,10 +30,6 @@ export function isDeletedAfter(layers: Layer[], index: number, setting: string[]
   return layers
     .slice(index + 1)
     .some(({ patch }) => setting.some((_, last) => isDeletion(valueAt(patch, setting.slice(0, last + 1)))));
-}
-
-export function isDeletion(value: unknown): boolean {
-  return mapping(value).$patch === 'delete';
 }
 
 export function listOf(value: unknown): unknown[] {

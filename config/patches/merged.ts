@@ -1,8 +1,9 @@
-import { isMapping, mapping, type Mapping } from '../reading/values';
-import { isDeletion, listOf } from './layers';
+import { isDeletion, isMapping, mapping, type Mapping } from '../reading/values';
+import { listOf } from './layers';
 
 /** A later patch replaces these, instead of adding to them. */
-const REPLACED = /^\.cluster\.(network\.(pod|service)Subnets|apiServer\.auditPolicy)$|\.extraArgs\./;
+const REPLACED =
+  /^\.cluster\.(network\.(pod|service)Subnets|apiServer\.auditPolicy)$|^\.(configuration|pod)$|\.extraArgs\./;
 
 /**
  * The documents that Talos makes of these patches, without its defaults. It needs neither talosctl nor secrets.

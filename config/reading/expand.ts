@@ -1,3 +1,4 @@
+import { olderPatches } from '@prox-ops/operations/talosForm/olderForm';
 import { Problem } from '../problem';
 import { CannotDecrypt, decryptedText, isSopsText, withoutDecrypted } from './sops';
 import { Unreadable } from './textFile';
@@ -28,7 +29,7 @@ export function patchLists({ talos, nodes }: { talos?: unknown; nodes?: unknown 
 }
 
 /**
- * Replaces files and texts in the lists of patches by one mapping for each document.
+ * Replaces files and texts in the lists of patches by one mapping for each document, in its older form if it has one.
  * @param directory of the stack file. Without it, patch files are left out.
  * @param decrypts whether to run sops. If not, encrypted files are left out.
  */
@@ -58,9 +59,9 @@ export function expandPatches(stack: Mapping, directory: string | undefined, dec
         const documents = typeof content === 'string' ? documentsIn(content) : [content];
         const wasRead = file !== undefined && directory !== undefined && !encrypted.has(file);
         if (wasRead && documents.length === 0) empty.push(emptyFile([...at, index], file));
-        for (const document of documents) {
+        for (const patch of documents.map(patchFrom).flatMap(olderPatches)) {
           origins.set([...at, patches.length].join(' '), { index, file });
-          patches.push(patchFrom(document));
+          patches.push(canonical(patch) as Mapping);
         }
       } catch (error) {
         if (error instanceof CannotDecrypt) undecrypted.push(notDecrypted([...at, index], error));

@@ -3,7 +3,7 @@ import { dataDiskFindings, unreadable } from '@prox-ops/operations/preflight/dat
 import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
 import { haManagerFindings } from '@prox-ops/operations/preflight/haManager';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/hostCeph';
-import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
+import { systemsOf, type NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Replicas } from '@prox-ops/operations/storage/backend';
@@ -22,6 +22,7 @@ import { nextBoots } from './nextBoots';
 import type { RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
+import { removedVolumes } from './removedVolumes';
 import { offlineTargets } from './replication';
 import { unknownReleases } from './unknownReleases';
 import { staleFindings } from '../engine/repairs/staleState';
@@ -74,6 +75,7 @@ export async function preflightReport(
     ...(await staleState(stack, context, machines.findings)),
     ...(await unknownReleases(plan, context.config, planPorts(stack).factoryList)),
     ...(await failureFindings(stack, context, plan.nodes)),
+    ...removedVolumes(plan.nodes, 'unbuilt' in context.snapshot ? [] : systemsOf(context.snapshot)),
     ...missingFor(plan, context),
     ...etcdPath(plan, context),
     ...previousReleaseFindings(context.config, plan.nodes),

@@ -1,5 +1,6 @@
 import { takesEffect, type SettingChange } from '@prox-ops/operations/methods/settings/differences';
 import { changesOn, isPermanent } from '@prox-ops/operations/methods/settings/permanent';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { foundNode } from '../../config/nodes/adopted';
 import { replacementOrder } from '../../config/plan';
@@ -16,6 +17,7 @@ import { hasOtherSettings } from './drift/byHand';
 import type { Comparison } from './drift/compare';
 import { followMachine } from './drift/followMachines';
 import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
+import { refuseInvalid } from './dryRun';
 import { configurationsOf, type NextConfiguration } from './machines/render';
 import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './plan';
 import type { RolloutContext } from './rolloutContext';
@@ -103,11 +105,12 @@ function settingsReader(
     const stored = own ?? appliedConfiguration(state, joined.find(({ role }) => role === node.role)?.name ?? '');
     if (stored === undefined) return [];
     const { address } = joined.find((one) => one.name === name) ?? node;
-    const changes = await changesOn(
-      { talos, address, controlPlanes },
-      stored,
-      await render(name, releaseOf(resources, 'before')),
-    );
+    const release = releaseOf(resources, 'before');
+    const next = await render(name, release);
+    const getsNewForm =
+      release && !readsNewForm(release.talos) && readsNewForm(releaseOf(resources, 'after')?.talos ?? '');
+    await refuseInvalid(talos, state, { name, role: node.role }, getsNewForm ? await render(name) : next);
+    const changes = await changesOn({ talos, address, controlPlanes }, stored, next);
     if (own === undefined) return changes.filter(takesEffect('new cluster'));
     // No replacement ever ends the adoption of a node without a VM. Its first new release or boot patch does.
     return !node.metal && config.adopted.nodes[name]?.keepConfiguration ? changes.filter(isPermanent) : changes;

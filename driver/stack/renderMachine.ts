@@ -1,6 +1,7 @@
 import { withSecretPipe, withSecretPipes } from '@prox-ops/operations/clients/secretPipes';
+import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { contractOf } from '../../config/releases/contract';
-import { patchText } from '../../config/reading/patchText';
+import { renderable, withNewParts } from '../../config/machines/newDocuments';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { withoutDecrypted } from '../../config/reading/sops';
 import type { StackConfig } from '../../config/schema';
@@ -28,7 +29,7 @@ export async function renderMachine(
 ): Promise<string> {
   // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
   const patchFlag = role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
-  const rendered = await withSecretPipes([secrets, ...patches.map(patchText)], ([bundle = '', ...paths]) =>
+  const rendered = await withSecretPipes([secrets, ...renderable(patches)], ([bundle = '', ...paths]) =>
     talosctl([
       ...['gen', 'config', config.cluster.name, endpoint, '--with-secrets', bundle],
       ...['--talos-version', contractOf(config, release), '--kubernetes-version', release.kubernetes.slice(1)],
@@ -36,8 +37,10 @@ export async function renderMachine(
       ...paths.flatMap((path) => [patchFlag, `@${path}`]),
     ]),
   );
-  if (validate) await withSecretPipe(rendered, (path) => talosctl(['validate', '--mode', 'cloud', '--config', path]));
-  return rendered;
+  const whole = withNewParts(rendered, patches, release.talos);
+  if (validate)
+    await withSecretPipe(forOlderTalos(whole), (path) => talosctl(['validate', '--mode', 'cloud', '--config', path]));
+  return whole;
 }
 
 async function talosctl(args: string[]): Promise<string> {

@@ -102,6 +102,11 @@ describe('what fails on a machine', () => {
       /boot on w1, .* ExtensionServiceConfig named tailscale/,
     ],
     ['a disk by its name', { all: [volume('disk.dev_path == "/dev/sdb"')] }, /^never: .*cluster.0.*sdb.*'-scsi1'/],
+    [
+      'a mistyped name server',
+      { all: [{ machine: { network: { nameservers: ['192.0.2.53n'] } } }] },
+      /^never: .*cluster.0.*192.0.2.53n/,
+    ],
     ['a removed gate', { all: [gate('UserNamespacesPodSecurityStandards', true)] }, /^always.*1.35 has removed/],
     ['a gate of a later release', { all: [gate('AtomicFIFO', true)] }, /^always.*new in Kubernetes v1.36/],
     ['a locked gate', { all: [gate('SidecarContainers', false)] }, /^always.*locked to true/],

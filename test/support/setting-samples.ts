@@ -32,6 +32,7 @@ const OWN_UPSTREAMS = machine({ features: { hostDNS: { forwardKubeDNSToHost: fal
 export const SAMPLES: Record<Exclude<keyof typeof TABLE, 'unknown'>, Sample> = {
   subnets: { after: cluster({ network: { dnsDomain: 'home.arpa' } }) },
   cni: {
+    role: 'controlplane',
     before: cluster({ network: { cni: { name: 'none' } } }),
     after: cluster({ network: { cni: { name: 'flannel' } } }),
   },
@@ -39,6 +40,7 @@ export const SAMPLES: Record<Exclude<keyof typeof TABLE, 'unknown'>, Sample> = {
   storedObjects: apiFlags({ 'etcd-prefix': '/other' }),
   issuer: apiFlags({ 'service-account-issuer': 'https://issuer.example.org' }),
   role: { role: 'controlplane', after: machine({ type: 'worker' }) },
+  removedMount: { before: volume('photos'), after: [] },
   otherVolumes: { after: volume('added') },
   dataVolume: { before: volume('photos'), after: volume('photos', { filesystem: { type: 'ext4' } }) },
   partitions: { before: disk('1GB'), after: disk('2GB') },

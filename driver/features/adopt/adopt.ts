@@ -17,7 +17,6 @@ import type { Deployment } from '../../engine/deployment';
 import { describeMachines, type Described } from './describe';
 import { Findings } from './findings';
 import { readNodes, type LiveNode } from './liveCluster';
-import { checkForm } from './newForm';
 import { readLinstor } from './liveLinstor';
 import { pairNodes, type Pair } from './pairing';
 import { findPciMappings } from './pciAddresses';
@@ -116,8 +115,6 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const kubernetes = new KubernetesClient(kubeconfig, realClock);
   options.report('reading Kubernetes and Talos');
   const nodes = await readNodes(kubernetes, talos);
-  checkForm(nodes, findings);
-  refuse(findings);
   if (options.metal !== true) options.report(`reading Proxmox at ${endpoint}`);
   const client = new ProxmoxClient(endpoint, proxmoxToken);
   const proxmox = options.metal === true ? NO_HOSTS : await readDetails(client, await readInventory(client));

@@ -1,4 +1,4 @@
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { planCluster } from '../../../config/plan';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';

@@ -2,7 +2,7 @@ import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Link } from '@prox-ops/operations/clients/talosOutput';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { familyOf } from '../../../config/values/ip';
 import { valueAt, type Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';

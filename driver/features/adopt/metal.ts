@@ -1,5 +1,5 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { mainDocument } from '../../plan/machines/documents';
 import type { Findings } from './findings';
 import { at, text, type LiveNode } from './liveCluster';

@@ -1,5 +1,5 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { named } from '@prox-ops/operations/runtime/words';
 import { isFromGuest, propertyOf } from '../../../config/planner/vmProperties';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';

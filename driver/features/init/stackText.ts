@@ -2,6 +2,7 @@ import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
 import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { stringify } from 'yaml';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { newestContract } from '../../../config/releases/contract';
 import type { Release } from '../../../config/schema';
 import { range } from './addresses';
@@ -9,6 +10,12 @@ import { CONTROL_PLANE_MEMORY, type Placement } from './placement';
 import type { Network } from './facts';
 import type { Storages } from './storages';
 import { Refused } from './dialog';
+
+const TRIM = `
+    patches:
+      cluster:
+        # Each week, Talos returns the space of deleted files to a thin storage.
+        - { apiVersion: v1alpha1, kind: FilesystemTrimConfig, interval: 168h }`;
 
 /** Everything that a new stack file needs. */
 export interface NewStack {
@@ -66,13 +73,12 @@ ${hosts.map(hostText).join('\n')}
     templateIds: { a: ${ids.templates[0]}, b: ${ids.templates[1]} }
   prox-ops:talos:
     # The form of the machine configurations. Keep it when you upgrade Talos.
-    # Write patches as the manual of Talos ${newestContract(release.talos)} does, also for a newer release.
     contract: ${newestContract(release.talos)}
 ${imageFactory === undefined ? '' : `    imageFactory: ${imageFactory}\n`}    imageFormat: qcow2
     # System extensions: https://factory.talos.dev lists them.
     extensions:
       standard: [siderolabs/qemu-guest-agent]
-      gpu: [siderolabs/qemu-guest-agent]
+      gpu: [siderolabs/qemu-guest-agent]${readsNewForm(release.talos) ? TRIM : ''}
   # Nodes run the active slot. \`npx prox-ops release VERSION\` puts another release into the other one.
   prox-ops:releases:
     active: a

@@ -1,4 +1,4 @@
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import type { StackEdit, WayOut } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';

@@ -4,7 +4,7 @@ import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';

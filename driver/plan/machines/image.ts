@@ -1,6 +1,6 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { hasSecureBoot, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/nodes/images';
 import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';

@@ -5,7 +5,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { listed, onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { howToAccept } from '@prox-ops/operations/runtime/remedy';

@@ -2,11 +2,14 @@ import { Upgrade } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernetesInPlace';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { installerImage } from '../../../config/plan';
 import type { Release, Slot } from '../../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { stepOf } from '../../../config/planner/differences';
 import { whyOf } from '../../show/reasons';
+import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/plan';
 import { wantedSchematics } from '../../plan/schematics';
 import { CommandError } from '../../run/exit';
@@ -31,7 +34,12 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
   // A new Kubernetes follows as another change.
   const release = { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
   const image = installerImage(config, schematic, release.talos, planned);
-  const method: Method = new Upgrade({ ...inputs, release }, stepOptions(options, name), image);
+  const next =
+    readsNewForm(inputs.release.talos) || !readsNewForm(release.talos)
+      ? ''
+      : await configurationsOf(stack, config, state)(name, release);
+  const configuration = forOlderTalos(next) === next ? undefined : next;
+  const method: Method = new Upgrade({ ...inputs, release }, stepOptions(options, name), image, configuration);
   method.record = async () => {
     await recordInState(options, planned, node, {
       what: `Talos ${node.to}`,

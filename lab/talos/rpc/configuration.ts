@@ -2,7 +2,7 @@ import { whyReboot } from '../configuration-changes.js';
 import { MachineConfiguration } from '../configuration.js';
 import { atLeast } from '../factory/version.js';
 import { reboot } from '../sequences.js';
-import { ConfigurationRefused, validateConfiguration } from '../validation.js';
+import { ConfigurationRefused, validateConfiguration, withoutNewerDocuments } from '../validation.js';
 import type { CallContext, Methods, Guest, Boot } from '../context.js';
 import { ADMIN } from './roles.js';
 import { invalidArgument, permissionDenied, unimplemented } from './status.js';
@@ -61,7 +61,8 @@ async function apply(guest: Guest, request: ApplyRequest, { roles, signal }: Cal
 async function validate(boot: Boot, data: Buffer, signal: AbortSignal): Promise<string[]> {
   const { talosctl, world } = boot.fleet;
   try {
-    return await validateConfiguration(talosctl, data, world.directory, signal);
+    const known = atLeast(boot.system.version, 1, 14) ? withoutNewerDocuments(data) : data;
+    return await validateConfiguration(talosctl, known, world.directory, signal);
   } catch (error) {
     throw error instanceof ConfigurationRefused ? invalidArgument(error.message) : error;
   }

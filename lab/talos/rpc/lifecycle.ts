@@ -1,4 +1,6 @@
 import { preflight } from '../factory/preflight.js';
+import { atLeast } from '../factory/version.js';
+import { withoutNewerDocuments } from '../validation.js';
 import { afterUpgrade } from '../kernel-args.js';
 import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { RpcError, failedPrecondition, invalidArgument } from './status.js';
@@ -47,6 +49,11 @@ async function install(
     if (!fleet.images.knowsInstaller(image)) throw new RpcError(13, `upgrade failed: ${target.refused}`);
     await send({ message: `pre-flight checks failed: ${target.refused}` });
     return send({ exit_code: REFUSED });
+  }
+  const configuration = Buffer.from(boot.configuration?.text ?? '');
+  if (!atLeast(target.version, 1, 14) && withoutNewerDocuments(configuration) !== configuration) {
+    await send({ message: 'error loading machine configuration: a document is not registered' });
+    return send({ exit_code: 1 });
   }
   await fleet.world.clock.delay(fleet.world.durations.install, signal);
   disk.installed = afterUpgrade(boot, target);

@@ -4,6 +4,7 @@ import { startProgram } from '../runtime/startProgram.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { withSecretFile } from './secretFile.js';
 import { withSecretPipe } from './secretPipes.js';
+import { forOlderTalos } from '../talosForm/documents.js';
 import * as output from './talosOutput.js';
 import { volumeSettings } from './talosVolumeSettings.js';
 
@@ -11,7 +12,7 @@ export const TALOS_PORT = 50_000;
 
 export type RebootMode = 'default' | 'powercycle' | 'force';
 
-export type ApplyMode = 'no-reboot' | 'staged' | 'try';
+export type ApplyMode = 'no-reboot' | 'staged' | 'try' | 'dry-run';
 
 export type TalosTrouble =
   /** No connection, or no answer in time. */
@@ -232,13 +233,13 @@ export class TalosCli {
 
   /**
    * @param mode staged: it takes effect with the next boot. try: Talos takes it back after `seconds`, unless it is applied
-   * again in another mode.
+   * again in another mode. dry-run: Talos only validates it.
    */
   async applyConfiguration(address: string, text: string, mode: ApplyMode, seconds?: number): Promise<void> {
     const timeout = seconds === undefined ? [] : ['--timeout', `${seconds}s`];
-    await withSecretPipe(text, (path) =>
-      this.run(address, ['apply-config', '--mode', mode, ...timeout, '--file', path], SLOW),
-    );
+    // In any other mode, even a dry run would keep a configuration that is on trial.
+    const flags = mode === 'dry-run' ? ['--mode', 'try', '--dry-run'] : ['--mode', mode, ...timeout];
+    await withSecretPipe(text, (path) => this.run(address, ['apply-config', ...flags, '--file', path], SLOW));
   }
 
   /** The last lines of a service's log. @param source a service, or a container as NAMESPACE/POD:CONTAINER. */
@@ -308,7 +309,7 @@ export class TalosCli {
 
   /** Creates secrets.yaml from a control plane's machine configuration. Does not connect to a machine. */
   async secretsOf(configuration: string): Promise<string> {
-    return withSecretPipe(configuration, (path) =>
+    return withSecretPipe(forOlderTalos(configuration), (path) =>
       this.spawn(['gen', 'secrets', '--from-controlplane-config', path, '-o', '-'], QUICK),
     );
   }

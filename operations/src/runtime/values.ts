@@ -18,6 +18,23 @@ export function valueAt(value: unknown, at: readonly PropertyKey[]): unknown {
   );
 }
 
+/** A copy with one value set, or removed if it is undefined. */
+export function withValueAt(whole: unknown, [key, ...rest]: readonly string[], value: unknown): unknown {
+  if (key === undefined) return value;
+  const copy = { ...mapping(whole), [key]: withValueAt(mapping(whole)[key], rest, value) };
+  if (copy[key] === undefined) delete copy[key];
+  return copy;
+}
+
+export function isEmpty(value: unknown): boolean {
+  return value === undefined || value === null || (typeof value === 'object' && Object.keys(value).length === 0);
+}
+
+/** In a patch for Talos. */
+export function isDeletion(value: unknown): boolean {
+  return mapping(value).$patch === 'delete';
+}
+
 /** `10GB`, `1.5 TiB`, or a number of bytes. 0 for anything else, which talosctl validates later. */
 export function bytesOf(size: unknown): number {
   const [, number = '0', unit = '', binary] = /^([\d.]+) *(?:([kmgtp])(i)?)?b?$/i.exec(String(size)) ?? [];

@@ -16,6 +16,7 @@ import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { rebootMachine, upgradeMachine } from '../../node/reboots.js';
 import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
+import { addNewParts, prepareFor, readableBy } from './otherForm.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
 export abstract class InPlace implements Method {
@@ -102,10 +103,12 @@ export interface Installer {
 
 /** Installs the Talos of its inputs. */
 export class Upgrade extends InPlace {
+  /** @param configuration if it has parts that only the new release reads. A secret. */
   constructor(
     private readonly inputs: LifecycleInputs,
     private readonly stepOptions: InPlaceOptions,
     private readonly image: string,
+    private readonly configuration?: string,
   ) {
     super(inputs, stepOptions);
   }
@@ -117,25 +120,35 @@ export class Upgrade extends InPlace {
     if (await this.runs(this.inputs.release)) this.machine = 'changed';
     if (this.machine === 'changed' || steps.isStopped) return;
     // Before the cordon: a registry that does not answer must not keep a node out of the cluster.
-    const pull = (step: Step): Promise<void> =>
-      pullImage({ ...step, ctx: { ...step.ctx, signal: this.stepOptions.ctx?.signal ?? step.ctx.signal } }, image);
+    const pull = async (step: Step): Promise<void> => {
+      await readableBy(step, this.inputs.release.talos);
+      const signal = this.stepOptions.ctx?.signal ?? step.ctx.signal;
+      await pullImage({ ...step, ctx: { ...step.ctx, signal } }, image);
+    };
     await steps.phase('pull', () => steps.underLease('pull', pull));
     await this.drain();
   }
 
   async change(): Promise<void> {
-    if (this.machine === 'changed') return;
+    const { configuration } = this;
+    if (this.machine === 'changed' && configuration === undefined) return;
     const install = async (step: Step): Promise<void> => {
-      // An earlier run may have installed it.
-      const { installBoot = '' } = (await requireLease(step)).progress;
-      if (installBoot !== '') this.machine = 'changed';
-      await upgradeMachine(step, this.image, fenced, async (boot) => {
-        if (installBoot !== '' && boot === '') return;
-        await recordProgress(step, { installBoot: boot });
-        this.machine = boot === '' ? 'old' : 'changed';
-      });
+      if (this.machine !== 'changed') await this.install(step);
+      if (configuration !== undefined) await addNewParts(step, configuration);
     };
     await this.steps.phase('change', () => this.steps.underLease('upgrade', install));
+  }
+
+  private async install(step: Step): Promise<void> {
+    // An earlier run may have installed it.
+    const { installBoot = '' } = (await requireLease(step)).progress;
+    if (installBoot !== '') this.machine = 'changed';
+    await prepareFor(step, this.inputs.release.talos);
+    await upgradeMachine(step, this.image, fenced, async (boot) => {
+      if (installBoot !== '' && boot === '') return;
+      await recordProgress(step, { installBoot: boot });
+      this.machine = boot === '' ? 'old' : 'changed';
+    });
   }
 
   /** After Ctrl-C, it must not return with a release that its next boot would start without any guard. */
@@ -175,11 +188,12 @@ export class UpgradeRollback extends InPlace {
   change(): Promise<void> {
     const { steps, previous } = this;
     this.machine = 'changed';
-    return steps.phase('roll back', () =>
-      this.withoutApi
-        ? steps.withoutLease('upgrade', (step) => upgradeMachine(step, previous.image, onlyWithoutApi))
-        : steps.underLease('upgrade', (step) => upgradeMachine(step, previous.image)),
-    );
+    const write = this.withoutApi ? onlyWithoutApi : fenced;
+    const install = async (step: Step): Promise<void> => {
+      await prepareFor(step, previous.release.talos, write);
+      await upgradeMachine(step, previous.image, write);
+    };
+    return steps.phase('roll back', () => steps[this.withoutApi ? 'withoutLease' : 'underLease']('upgrade', install));
   }
 
   /** It gets pods only if it has come up by now. */

@@ -45,9 +45,10 @@ export const replacedValue: Condition = {
   },
 };
 
+/** Only control planes install it. In the form of Talos 1.14, a worker does not even name it. */
 export const otherPodNetwork: Condition = {
   text: 'to or from flannel',
-  holds: ({ before, after }) => before === 'flannel' || after === 'flannel',
+  holds: (values) => isOfControlPlane(values) && [values.before, values.after].includes('flannel'),
 };
 
 /** The flags that decide which tokens an API server accepts. Talos sets both to the endpoint. */
@@ -55,7 +56,12 @@ export function tokenFlags(documents: Documents): Mapping {
   const cluster = at(documents.get(''), 'cluster');
   const valueOf = (flag: string): unknown =>
     at(cluster, `apiServer.extraArgs.${flag}`) ?? at(cluster, 'controlPlane.endpoint');
-  return Object.fromEntries(['service-account-issuer', 'api-audiences'].map((flag) => [flag, valueOf(flag)]));
+  const { issuers, audiences } = mapping(at(documents.get('KubeServiceAccountConfig'), 'accepted'));
+  const issuer = valueOf('service-account-issuer');
+  return {
+    'service-account-issuer': issuers ? [issuer, issuers].flat() : issuer,
+    'api-audiences': audiences ?? valueOf('api-audiences'),
+  };
 }
 
 export const lostIssuer: Condition = {

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { parseAllDocuments, visit, type Document } from 'yaml';
-import { isMapping, mapping, valueAt, type Mapping } from '../../runtime/values.js';
+import { parseAllDocuments, type Document } from 'yaml';
+import { isEmpty, isMapping, mapping, valueAt } from '../../runtime/values.js';
+import { documentsOf } from '../../talosForm/documents.js';
 import type { Documents } from './conditions.js';
 import { areSameSubnets } from './subnets.js';
 import { isStaged, rowsBelow, rowsOf, TABLE, type Effect, type Row } from './table.js';
@@ -12,22 +13,6 @@ export interface SettingChange extends Pick<Row, 'effect' | 'because' | 'staticP
   /** Its path, if a running Talos refuses it. */
   staged?: string[];
   instead?: string;
-}
-
-/** The documents of a machine configuration. They have secrets. */
-export function documentsOf(configuration: string): Mapping[] {
-  return parseAllDocuments(configuration, { merge: true, logLevel: 'silent' })
-    .map((document) => {
-      // A machine keeps the text that it was given, and Talos reads 0644 as an octal number.
-      visit(document, {
-        Scalar: (_, node) => {
-          if (typeof node.value === 'number' && /^0[0-7]+$/.test(node.source ?? ''))
-            node.value = Number(`0o${node.source}`);
-        },
-      });
-      return document.toJS() as unknown;
-    })
-    .filter(isMapping);
 }
 
 /** The settings that differ and can hurt the node, each with what the table says about it. */
@@ -104,10 +89,6 @@ function byName(configuration: string): Documents {
     documents.set(name, { encryption, ...documents.get(name) });
   }
   return documents;
-}
-
-function isEmpty(value: unknown): boolean {
-  return value === undefined || value === null || (typeof value === 'object' && Object.keys(value).length === 0);
 }
 
 /** The part of a change that a running machine accepts: `after`, with the boot settings of `before`. */

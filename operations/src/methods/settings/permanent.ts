@@ -53,6 +53,8 @@ function unknown(): undefined {
   return undefined;
 }
 
+const BY_HAND = 'build a new cluster, or migrate with talosctl first and change the stack file afterwards';
+
 /** Why a node must not get these changes. @param newDisk whether it gets one in this run, could get one, or never can. */
 export function refusals(node: string, changes: SettingChange[], newDisk: 'now' | 'possible' | 'never'): Finding[] {
   const refused = changes.filter(
@@ -67,7 +69,7 @@ export function refusals(node: string, changes: SettingChange[], newDisk: 'now' 
       node,
       object: name,
       message: `${name} cannot change on the running node ${node}, because ${because}.`,
-      remedy: `undo that change of the stack file, or ${instead ?? (effect === 'new disk' ? ofDisk : 'build a new cluster')}`,
+      remedy: `undo that change of the stack file, or ${instead ?? (effect === 'new disk' ? ofDisk : BY_HAND)}`,
     });
   });
 }

@@ -43,6 +43,11 @@ const OF_DATA = { ...each(VOLUMES, LAYOUT), UserVolumeConfig: `${LAYOUT} volumeT
 const OF_MOUNTS = { ExistingVolumeConfig: 'discovery mount', ExternalVolumeConfig: 'filesystemType mount' };
 const ALL_OF_DATA = { ...OF_DATA, ...OF_MOUNTS, UserVolumeConfig: `${OF_DATA.UserVolumeConfig} mount` };
 const LINK = 'up mtu addresses routes multicast';
+const ARRAYS = {
+  RAIDArrayConfig: 'level metadata provisioning',
+  LVMVolumeGroupConfig: 'provisioning',
+  LVMLogicalVolumeConfig: 'type mirrors stripes provisioning',
+};
 const POD = 'image extraArgs extraVolumes env resources';
 const NAME_SERVERS = { 'machine.network': 'nameservers', ResolverConfig: 'nameservers' };
 
@@ -54,8 +59,9 @@ function growOrMove({ before, after }: is.Values): string {
 }
 
 /**
- * Every setting of Talos 1.10 to 1.13, whose form later releases read, too. The facts are from Talos' controllers and
- * its guide "Edit Machine Configuration". The first row that has a changed setting, and whose condition holds, decides.
+ * Every setting of Talos 1.10 to 1.14. One of 1.14 that has an older form is here in that form (talosForm/places.ts). The
+ * facts are from Talos' controllers and its guide "Edit Machine Configuration". The first row that has a changed setting,
+ * and whose condition holds, decides.
  */
 export const TABLE = {
   subnets: {
@@ -90,7 +96,10 @@ export const TABLE = {
   storedObjects: {
     effect: 'new cluster',
     because: 'the API server could no longer find or decrypt what it has stored',
-    settings: { 'cluster.apiServer.extraArgs': 'etcd-prefix etcd-servers encryption-provider-config' },
+    settings: {
+      'cluster.apiServer.extraArgs': 'etcd-prefix etcd-servers encryption-provider-config',
+      KubeEtcdEncryptionConfig: 'config',
+    },
   },
   issuer: {
     effect: 'new cluster',
@@ -101,6 +110,7 @@ export const TABLE = {
     settings: {
       'cluster.controlPlane': 'endpoint',
       'cluster.apiServer.extraArgs': 'service-account-issuer api-audiences',
+      KubeServiceAccountConfig: 'accepted',
     },
   },
   role: {
@@ -111,11 +121,17 @@ export const TABLE = {
     settings: { machine: 'type' },
     staged: true,
   },
+  removedMount: {
+    effect: 'new pods',
+    when: is.removed,
+    because: 'Talos unmounts it, which no pod may use by then, and leaves its data on the disk',
+    settings: { ...OF_MOUNTS, UserVolumeConfig: ALL_OF_DATA.UserVolumeConfig },
+  },
   otherVolumes: {
     effect: 'at once',
     when: is.otherDocument,
-    because: 'Talos mounts a new volume, and leaves the data of a removed one on the disk',
-    settings: ALL_OF_DATA,
+    because: 'Talos sets up a new volume, and leaves the data of a removed one on the disk',
+    settings: { ...ALL_OF_DATA, ...ARRAYS },
   },
   dataVolume: {
     effect: 'new volume',
@@ -156,7 +172,7 @@ export const TABLE = {
   openVolume: {
     effect: 'next boot',
     because: 'Talos writes keys, grows a volume and sets its options only when it opens it',
-    settings: { ...ALL_OF_DATA, VolumeConfig: `${LAYOUT} mount` },
+    settings: { ...ALL_OF_DATA, VolumeConfig: `${LAYOUT} mount filesystem` },
   },
   bootTasks: {
     effect: 'next boot',
@@ -182,6 +198,9 @@ export const TABLE = {
       TrustedRootsConfig: 'certificates',
       PCIDriverRebindConfig: 'targetDriver',
       RegistryAuthConfig: 'username password auth identityToken',
+      CRICustomizationConfig: 'content',
+      KubePrismConfig: 'tlsServerName',
+      SecurityProfileConfig: 'workloadIsolation',
     },
   },
   logins: {
@@ -204,8 +223,9 @@ export const TABLE = {
   },
   registration: {
     effect: 'unproven',
-    because: 'only a boot shows whether the node still finds its links and images, and joins',
+    because: 'only a boot shows whether the node still finds its links, disks and images, and joins',
     settings: {
+      ...ARRAYS,
       'machine.kubelet': 'registerWithFQDN skipNodeRegistration',
       LinkAliasConfig: 'selector',
       ImageVerificationConfig: 'rules',
@@ -268,6 +288,10 @@ export const TABLE = {
       'cluster.controllerManager': POD,
       'cluster.scheduler': `${POD} config`,
       'cluster.externalCloudProvider': 'enabled manifests',
+      KubeAPIServerConfig: 'startupProbes',
+      KubeAuthenticationConfig: 'configuration',
+      KubeAggregatorCAConfig: 'acceptedCAs',
+      KubeServiceAccountConfig: 'accepted',
     },
     staticPods: true,
   },
@@ -279,6 +303,9 @@ export const TABLE = {
       'cluster.network.cni': 'name urls flannel',
       'cluster.proxy': 'disabled image mode extraArgs',
       'cluster.coreDNS': 'disabled image',
+      KubeExternalManifestConfig: 'url headers',
+      KubeFlannelCNIConfig: 'backendType backendPort backendMTU backendExtraConfig resources',
+      KubeProxyConfig: 'config resources',
     },
   },
   network: {
@@ -288,9 +315,13 @@ export const TABLE = {
       ...NAME_SERVERS,
       'machine.network': 'hostname interfaces nameservers extraHostEntries kubespan',
       'machine.features.hostDNS': 'resolveMemberNames',
-      ...each('DHCPv4Config DHCPv6Config', 'routeMetric ignoreHostname clientIdentifier duidRaw'),
+      ...each('DHCPv4Config DHCPv6Config', 'routeMetric ignoreHostname ignoreRoutes clientIdentifier duidRaw'),
       LinkConfig: LINK,
       DummyLinkConfig: `${LINK} hardwareAddr`,
+      VethConfig: `${LINK} peer`,
+      BGPInstanceConfig:
+        'vrf localASN routerID routeSource advertise multipath maxPaths installRoutes importRoutes neighbors',
+      HTTPProbeConfig: 'interval failureThreshold url timeout',
       VLANConfig: `${LINK} vlanID vlanMode parent`,
       BridgeConfig: `${LINK} hardwareAddr links stp vlan`,
       VRFConfig: `${LINK} hardwareAddr links table`,
@@ -336,6 +367,11 @@ export const TABLE = {
       WatchdogTimerConfig: 'device timeout',
       OOMConfig: 'triggerExpression cgroupRankingExpression strictCgroupClassOrdering sampleInterval',
       ZswapConfig: 'maxPoolPercent shrinkerEnabled',
+      ...each('FilesystemTrimConfig FilesystemScrubConfig', 'interval'),
+      ...each('VolumeConfig UserVolumeConfig ExistingVolumeConfig', 'trim scrub'),
+      EtcFileConfig: 'mode contents',
+      DiscoveryServiceConfig: 'endpoint',
+      ContainerConfig: 'image entrypoint args workingDir runAs environment mounts security network resources dependsOn',
     },
   },
   unknown: { effect: 'unproven', because: 'prox-ops does not know when it takes effect', settings: {} },

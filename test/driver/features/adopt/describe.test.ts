@@ -4,7 +4,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { parse } from 'yaml';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { planCluster, stableUuid } from '../../../../config/plan';
 import { compose } from '../../../../driver/features/adopt/compose';
 import { describeMachines } from '../../../../driver/features/adopt/describe';
@@ -23,6 +25,7 @@ import {
   talhelperLab,
   terraformLab,
 } from '../../../support/handmade';
+import { inNewForm } from '../../../support/new-form';
 import { readMetal } from '../../../../driver/features/adopt/metal';
 
 const HOSTS = ['baldar', 'odin'].map((name) => ({
@@ -71,7 +74,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     rmSync(root, { recursive: true });
   });
 
-  async function adopted(shape: typeof dhcpLab) {
+  async function adopted(shape: typeof dhcpLab, inForm = (text: string) => text) {
     const spec = shape(new LabNetwork(20));
     const read = (file: string): string => readFileSync(join(root, shape.name, file), 'utf8');
     await generateFiles(
@@ -90,7 +93,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       },
       ...{ schematic: 'abc', kernelArgs: [], gateways: [], nameservers: [], configuration: '' },
       links: [{ name: node.platform ? 'ens18' : 'eth0', type: 'ether', mac: macOf(node.options['net0']), up: true }],
-      documents: documentsOf(read(`${node.name}.yaml`)),
+      documents: documentsOf(inForm(read(`${node.name}.yaml`))),
     }));
     const onVms = nodes.filter(({ metal }) => !metal);
     const vms = onVms.map(({ vmid: vmId, name, host, uuid, options }) => {
@@ -113,7 +116,9 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       findings,
     );
     assert.deepEqual(findings.problems, []);
-    const { config, differences, raw: complete } = await describeMachines(raw, pairs, read('secrets.yaml'));
+    const secrets = await new TalosCli('').secretsOf(inForm(read(`${spec.nodes[0].name}.yaml`)));
+    assert.deepEqual(parse(secrets), parse(read('secrets.yaml')));
+    const { config, differences, raw: complete } = await describeMachines(raw, pairs, secrets);
     const lost = differences.filter(({ vanishes }) => vanishes).map(({ setting }) => setting);
     return { config, differences, lost, text: stackDocument(complete) };
   }
@@ -124,6 +129,23 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     assert.match(text, /admissionControl: \{ \$patch: delete \}/);
     assert.doesNotMatch(text, new RegExp(`${REGISTRY_PASSWORD}|kind: Secret`));
     assert.equal(config.proxmox.vm?.disks?.system?.cache, 'writethrough');
+  });
+
+  it('keeps the identity and all settings of a cluster with the defaults of Talos 1.14', async () => {
+    const { lost, text, config } = await adopted(function newLab(network) {
+      const { nodes, ...spec } = terraformLab(network);
+      const plain = nodes.map((node) => {
+        const interfaces = [{ interface: 'eth0', addresses: [`${node.address}/23`] }];
+        return { ...node, patches: [hostname(node.name), { machine: { network: { interfaces } } }] };
+      });
+      return { ...spec, talos: 'v1.14.8', nodes: plain as typeof nodes };
+    }, inNewForm);
+    const kinds = (role: 'cluster' | 'controlplane') => config.talos.patches[role].flatMap(({ kind }) => kind ?? []);
+    assert.deepEqual(lost, []);
+    assert.deepEqual(kinds('cluster').sort(), ['FilesystemTrimConfig', 'SecurityProfileConfig', 'VolumeConfig']);
+    assert.deepEqual(kinds('controlplane'), ['KubeAuthenticationConfig']);
+    assert.deepEqual([config.cluster.cni, config.cluster.podSubnets], ['flannel', ['10.244.0.0/16']]);
+    assert.doesNotMatch(text, /BEGIN|secure: ENCRYPTED|grubUseUKICmdline/);
   });
 
   it('keeps the bond and finds the disks of a worker without a VM among VMs', async () => {

@@ -144,6 +144,10 @@ describe('prox-ops init', () => {
     assert.ok(releases.a && talos.contract);
     assert.equal(talos.imageFormat, 'qcow2');
     assert.equal(talos.contract, newestContract(releases.a.talos));
+    assert.deepEqual(
+      talos.patches.cluster.map(({ kind }) => kind),
+      ['FilesystemTrimConfig'],
+    );
   });
 
   it('trusts the authority of the Proxmox cluster, which also signs renewed certificates', async () => {

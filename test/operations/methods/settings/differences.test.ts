@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import {
-  documentsOf,
   kubernetesImages,
   riskyChanges,
   withoutBootChanges,
 } from '../../../../operations/src/methods/settings/differences';
+import { documentsOf } from '../../../../operations/src/talosForm/documents';
 
 describe('the differences of two machine configurations', () => {
   const changes = (after: string, before = 'machine: {type: worker}') =>

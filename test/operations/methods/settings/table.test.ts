@@ -16,11 +16,23 @@ import {
   TABLE,
   type Row,
 } from '../../../../operations/src/methods/settings/table';
+import { FORMS } from '../../../../operations/src/talosForm/places';
 import { ensureTools } from '../../../../tools/index';
 import { generatedPart, markdownTable, withGeneratedPart } from '../../../support/generated-part';
 import { SAMPLES } from '../../../support/setting-samples';
 import { smallStack } from '../../../support/small-stack';
 import { REPOSITORY } from '../../../support/stack-files';
+
+/** Values with which the places of these fields show. */
+const SAMPLE_FIELDS = {
+  labels: { a: '' },
+  taints: { a: '' },
+  issuingCA: { cert: '', key: '' },
+  acceptedCAs: [''],
+  config: {
+    resources: [{ providers: [{ secretbox: { keys: [{ name: 'key2', secret: '' }] } }], resources: ['secrets'] }],
+  },
+};
 
 interface Schema {
   $ref?: string;
@@ -94,7 +106,19 @@ describe('the table of Talos settings', () => {
     ]);
     // Aligned, each line would be as long as the longest.
     const lines = markdownTable([['settings', 'method', 'because'], ...cells]).replaceAll(/( ) +|(---)-+/g, '$1$2');
-    const [page, table] = [readFileSync(file, 'utf8'), `<!-- prettier-ignore -->\n${lines}`];
+    const olderForms = Object.entries(FORMS).map(([kind, { fields = {}, whole }]) => {
+      const sample = { name: 'default', url: '', $patch: undefined, ...SAMPLE_FIELDS };
+      const places = Object.entries(fields).map(([field, place]) =>
+        typeof place === 'string' ? { [place]: 0 } : place(sample[field as 'name'] ?? {}),
+      );
+      const paths = [...places, whole?.(sample)].flatMap((one) => Object.keys(one ?? {}));
+      const sections = new Set(paths.map((path) => `\`${path.split('.').slice(0, 3).join('.')}\``));
+      return [`\`${kind}\``, [...sections].join(', ')];
+    });
+    const ofNewKinds = markdownTable([['document of Talos 1.14', 'counts as'], ...olderForms]);
+    const both = [lines, ofNewKinds.replaceAll(/( ) +|(---)-+/g, '$1$2')];
+    const table = both.map((one) => `<!-- prettier-ignore -->\n${one}`).join('\n\n');
+    const page = readFileSync(file, 'utf8');
     if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(file, withGeneratedPart(page, script, table));
     else assert.equal(generatedPart(page, script), table, `out of date, run: npm run ${script}`);
   });

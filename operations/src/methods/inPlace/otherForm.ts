@@ -1,0 +1,47 @@
+import { fenced } from '../../lease/rolloutLease.js';
+import { PreconditionFailed } from '../../runtime/errors.js';
+import { named } from '../../runtime/words.js';
+import type { Step } from '../../step/step.js';
+import { forOlderTalos } from '../../talosForm/documents.js';
+import { readsNewForm } from '../../talosForm/newParts.js';
+import { riskyChanges, takesEffect } from '../settings/differences.js';
+import { rebootWith } from '../settings/machine.js';
+import { isPermanent } from '../settings/permanent.js';
+
+/**
+ * The machine's configuration without what this release cannot read; undefined if it can read all.
+ * @throws PreconditionFailed if the machine cannot do without those parts.
+ */
+export async function readableBy({ session, node }: Step, talos: string): Promise<string | undefined> {
+  if (readsNewForm(talos)) return undefined;
+  const live = await session.talos.machineConfiguration(node.address);
+  const readable = forOlderTalos(live);
+  if (readable === live) return undefined;
+  const needed = riskyChanges(live, readable).filter(isPermanent);
+  if (needed.length === 0) return readable;
+  const found = named(needed.map(({ name }) => name));
+  throw new PreconditionFailed({
+    message: `${node.name} cannot return to Talos ${talos}, because that cannot read its ${found}.`,
+    expected: `a machine configuration that Talos ${talos} reads`,
+    found,
+    remedy: 'keep the node on Talos v1.14 or newer',
+  });
+}
+
+/** Call before an installation: the installer of an older release refuses what it cannot read, and so would its boot. */
+export async function prepareFor(step: Step, talos: string, write = fenced): Promise<void> {
+  const readable = await readableBy(step, talos);
+  if (readable === undefined) return;
+  step.report(`removing the settings that Talos ${talos} cannot read`);
+  await write(step, () => step.session.talos.applyConfiguration(step.node.address, readable, 'no-reboot'));
+}
+
+/** Call after an upgrade, while the node is still drained. @param configuration with what its earlier release could not read. */
+export async function addNewParts(step: Step, configuration: string): Promise<void> {
+  const { session, node } = step;
+  const changes = riskyChanges(await session.talos.machineConfiguration(node.address), configuration);
+  if (changes.length === 0) return;
+  step.report(`applying ${named(changes.map(({ name }) => name))}, which Talos can read now`);
+  if (!changes.every(takesEffect('at once', 'new pods'))) return rebootWith(step, configuration);
+  await fenced(step, () => session.talos.applyConfiguration(node.address, configuration, 'no-reboot'));
+}

@@ -1,0 +1,197 @@
+import { isDeepStrictEqual } from 'node:util';
+import { isDeletion, mapping, valueAt, type Mapping } from '../runtime/values.js';
+
+/** Values of the main document, by their paths. */
+export type Settings = Record<string, unknown>;
+
+/** The path of a field in the main document, or what its value is there. Undefined: this value has no older form. */
+export type Place = string | ((value: unknown) => Settings | undefined);
+
+/** How the main document says what a kind of Talos 1.14 says. */
+export interface Form {
+  fields?: Record<string, Place>;
+  /** For a kind whose fields stay together. It also gets a deletion. Undefined: this document has no older form. */
+  whole?: (fields: Mapping) => Settings | undefined;
+  /** What `$patch: delete` of the document sets. Without it, a kind with one field deletes that, and others nothing. */
+  deleted?: Settings;
+  /** A patch finds it by a name that the older form lacks, so it is translated only after all patches. */
+  late?: true;
+}
+
+export const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
+export const CONTAINERD_FILE = '/etc/cri/conf.d/20-customization.part';
+export const DISCOVERY = 'https://discovery.talos.dev/';
+export const DEFAULT_AUTHORIZERS = [
+  { name: 'node', type: 'Node' },
+  { name: 'rbac', type: 'RBAC' },
+];
+export const FLANNEL_DEFAULTS = { backendType: 'vxlan', backendPort: 4789 };
+const POD = 'image extraArgs env resources';
+const FLAGS = 'cluster.apiServer.extraArgs';
+
+const below = (parent: string, fields: string): Record<string, Place> =>
+  Object.fromEntries(fields.split(' ').map((field) => [field, `${parent}.${field}`]));
+const disables = (parent: string): Record<string, Place> => ({ enabled: (on) => ({ [`${parent}.disabled`]: !on }) });
+const entryOf = (list: string): Form => ({ whole: (entry) => ({ [list]: [entry] }) });
+const maskSize =
+  (family: string): Place =>
+  (size) => ({ [`cluster.controllerManager.extraArgs.node-cidr-mask-size-${family}`]: String(size) });
+
+/** The main document has PEM in base64. A value that is still encrypted cannot be converted. */
+function encoded(pem: unknown[], settings: (base64: string[]) => Settings): Settings | undefined {
+  const texts = pem.filter((one) => typeof one === 'string');
+  return texts.length < pem.length ? undefined : settings(texts.map((one) => Buffer.from(one).toString('base64')));
+}
+
+function issuingCa(path: string): Place {
+  return (ca) => encoded([mapping(ca)['cert'], mapping(ca)['key']], ([crt, key]) => ({ [path]: { crt, key } }));
+}
+
+function issuer(value: unknown): Settings | undefined {
+  const { privateKey, issuerURL } = mapping(value);
+  return encoded(privateKey === undefined ? [] : [privateKey], ([key]) => ({
+    'cluster.serviceAccount.key': key,
+    [`${FLAGS}.service-account-issuer`]: issuerURL,
+    [`${FLAGS}.api-audiences`]: issuerURL,
+  }));
+}
+
+/** The name of the key is stored with each Secret, and the older form always calls it key2. */
+function secretbox(config: unknown): Settings | undefined {
+  const secret = valueAt(config, ['resources', 0, 'providers', 0, 'secretbox', 'keys', 0, 'secret']);
+  const providers = [{ secretbox: { keys: [{ name: 'key2', secret }] } }];
+  const isUsual = isDeepStrictEqual(config, { resources: [{ providers, resources: ['secrets'] }] });
+  return isUsual ? { 'cluster.secretboxEncryptionSecret': secret } : undefined;
+}
+
+/** In the older form, the role implies the label of a control plane, and its taint unless it may run pods. */
+function withoutRole(path: string, values: unknown): Settings {
+  const others = Object.entries(mapping(values)).filter(([key]) => key !== CONTROL_PLANE);
+  return others.length === 0 ? {} : { [path]: Object.fromEntries(others) };
+}
+
+function taints(value: unknown): Settings {
+  const ofRole = isDeletion(value) ? value : mapping(value)[CONTROL_PLANE];
+  return {
+    ...(!isDeletion(value) && withoutRole('machine.nodeTaints', value)),
+    ...(ofRole !== undefined && { 'cluster.allowSchedulingOnControlPlanes': isDeletion(ofRole) }),
+  };
+}
+
+function installDisk(provisioning: unknown): Settings {
+  const match = valueAt(provisioning, ['diskSelector', 'match']);
+  const disk = /^disk\.dev_path == ["']([^"']+)["']$/.exec(String(match))?.[1];
+  return { 'machine.install.disk': disk, 'machine.install.wipe': mapping(provisioning)['wipe'] };
+}
+
+function discovery({ name, endpoint = DISCOVERY, $patch }: Mapping): Settings | undefined {
+  if (name !== 'default') return undefined;
+  const own = endpoint === DISCOVERY ? undefined : endpoint;
+  return { 'cluster.discovery.enabled': $patch === undefined, 'cluster.discovery.registries.service.endpoint': own };
+}
+
+/** Talos adds the two default authorizers to the older form, wherever its list lacks them. */
+function authorizer(entry: Mapping): Settings {
+  const isImplied = isDeletion(entry) && DEFAULT_AUTHORIZERS.some(({ name }) => name === entry['name']);
+  return isImplied ? {} : { 'cluster.apiServer.authorizationConfig': [entry] };
+}
+
+/** From the types of Talos 1.14, and the functions with which it reads the main document through them. */
+export const FORMS: Record<string, Form> = {
+  SysctlConfig: { fields: { params: 'machine.sysctls' } },
+  SysfsConfig: { fields: { params: 'machine.sysfs' } },
+  UdevRulesConfig: { fields: { rules: 'machine.udev.rules' } },
+  KernelModuleConfig: entryOf('machine.kernel.modules'),
+  ResolverConfig: { fields: { hostDNS: 'machine.features.hostDNS' } },
+  ImageCacheConfig: {
+    fields: { local: (local) => ({ 'machine.features.imageCache.localEnabled': mapping(local)['enabled'] }) },
+  },
+  CRIBaseRuntimeSpecConfig: { fields: { overrides: 'machine.baseRuntimeSpecOverrides' } },
+  CRICustomizationConfig: {
+    whole: ({ content }) => ({ 'machine.files': [{ op: 'create', path: CONTAINERD_FILE, content, permissions: 0 }] }),
+    late: true,
+  },
+  UnattendedInstallConfig: {
+    fields: {
+      installer: (installer) => ({ 'machine.install.image': mapping(installer)['image'] }),
+      provisioning: installDisk,
+      // It applies only to a machine without an installed disk.
+      reboot: () => ({}),
+    },
+  },
+  DiscoveryIdentityConfig: { fields: { clusterID: 'cluster.id', clusterSecret: 'cluster.secret' } },
+  DiscoveryServiceConfig: { whole: discovery },
+  KubeClusterConfig: { fields: { clusterName: 'cluster.clusterName', endpoint: 'cluster.controlPlane.endpoint' } },
+  KubeAPIServerCAConfig: {
+    fields: {
+      issuingCA: issuingCa('cluster.ca'),
+      acceptedCAs: (all) => encoded([all].flat(), (each) => ({ 'cluster.acceptedCAs': each.map((crt) => ({ crt })) })),
+    },
+  },
+  KubeAggregatorCAConfig: { fields: { issuingCA: issuingCa('cluster.aggregatorCA') }, deleted: {} },
+  KubeServiceAccountConfig: { fields: { issuer }, deleted: {} },
+  KubeEtcdEncryptionConfig: { fields: { config: secretbox }, deleted: {} },
+  KubeNetworkConfig: {
+    fields: {
+      ...below('cluster.network', 'dnsDomain podSubnets serviceSubnets'),
+      nodeCIDRMaskSizeIPv4: maskSize('ipv4'),
+      nodeCIDRMaskSizeIPv6: maskSize('ipv6'),
+    },
+  },
+  KubeFlannelCNIConfig: {
+    fields: below('cluster.network.cni.flannel', 'extraArgs kubeNetworkPoliciesEnabled'),
+    deleted: { 'cluster.network.cni.name': 'none' },
+  },
+  KubePrismConfig: {
+    fields: { port: (port) => ({ 'machine.features.kubePrism': { enabled: true, port } }) },
+    deleted: { 'machine.features.kubePrism.enabled': false },
+  },
+  KubeletConfig: {
+    fields: {
+      ...below('machine.kubelet', 'image extraArgs clusterDNS defaultRuntimeSeccompProfileEnabled'),
+      config: 'machine.kubelet.extraConfig',
+    },
+  },
+  KubeCredentialProviderConfig: { fields: { configuration: 'machine.kubelet.credentialProviderConfig' } },
+  KubeNodeConfig: {
+    fields: {
+      ...below('machine.kubelet', 'nodeIP registerWithFQDN skipNodeRegistration'),
+      labels: (labels) => withoutRole('machine.nodeLabels', labels),
+      annotations: 'machine.nodeAnnotations',
+      taints,
+    },
+  },
+  KubeAPIServerConfig: {
+    fields: {
+      ...below('cluster.apiServer', POD),
+      certExtraSANs: 'cluster.apiServer.certSANs',
+      apiPort: 'cluster.controlPlane.localAPIServerPort',
+    },
+  },
+  KubeAdmissionControlConfig: entryOf('cluster.apiServer.admissionControl'),
+  KubeAuditPolicyConfig: { fields: { configuration: 'cluster.apiServer.auditPolicy' } },
+  KubeAuthorizerConfig: { whole: authorizer },
+  KubeControllerManagerConfig: {
+    fields: { ...below('cluster.controllerManager', POD), ...disables('machine.controlPlane.controllerManager') },
+  },
+  KubeSchedulerConfig: {
+    fields: { ...below('cluster.scheduler', `${POD} config`), ...disables('machine.controlPlane.scheduler') },
+  },
+  KubeProxyConfig: { fields: { ...below('cluster.proxy', 'image mode extraArgs'), ...disables('cluster.proxy') } },
+  KubeCoreDNSConfig: { fields: { image: 'cluster.coreDNS.image', ...disables('cluster.coreDNS') } },
+  KubeInlineManifestConfig: {
+    whole: ({ manifest, ...rest }) => ({
+      'cluster.inlineManifests': [manifest === undefined ? rest : { ...rest, contents: manifest }],
+    }),
+  },
+  KubeExternalManifestConfig: {
+    whole: ({ url, headers }) => (headers === undefined ? { 'cluster.extraManifests': [url] } : undefined),
+    late: true,
+  },
+  KubeStaticPodConfig: { whole: ({ pod }) => ({ 'machine.pods': [pod] }), late: true },
+  KubeTalosAPIAccessConfig: {
+    whole: ({ $patch, ...access }) => ({
+      'machine.features.kubernetesTalosAPIAccess': { ...access, enabled: $patch === undefined },
+    }),
+  },
+};

@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { Upgrade } from '../../../../operations/src/methods/inPlace/inPlace';
+import { changeNodes } from '../../../../operations/src/procedure/changeNodes';
+import { addressOf, RELEASE, World } from '../../support/world';
+
+const MAIN = 'machine:\n  type: worker\n';
+const withDocument = (fields: string): string => `${MAIN}---\n${fields}\n`;
+
+describe('an installation across Talos 1.14', () => {
+  let world: World;
+
+  beforeEach(() => {
+    world = new World();
+    world.talos.onReboot = (machine) => {
+      machine.bootId += '+';
+      world.kubernetes.at('/api/v1/nodes/w1').status.nodeInfo.bootID = machine.bootId;
+    };
+    world.talos.onUpgrade = (machine, image) => {
+      machine.version = image;
+      world.talos.onReboot(machine);
+    };
+  });
+  afterEach(() => rmSync(world.snapshots, { recursive: true, force: true }));
+
+  /** @returns how it has ended, and what Talos was asked to do. */
+  async function install(from: string, talos: string, live: string, next?: string): Promise<string[]> {
+    Object.assign(world.talos.reached(addressOf('w1')), { version: from, configuration: live });
+    const inputs = { ...world.inputs('w1'), release: { ...RELEASE, talos } };
+    const method = new Upgrade(inputs, world.run('run-1'), talos, next);
+    const ending = await world.clock.run(changeNodes([method], { report: () => undefined, ended: () => undefined }));
+    const writes = world.talos.writes.map((one) => one.replace(` ${addressOf('w1')}`, ''));
+    return [ending, ...writes.filter((one) => !one.startsWith('pull'))];
+  }
+
+  it('removes what the older release cannot read before it installs that, and keeps the older form', async () => {
+    const live = withDocument('kind: FilesystemTrimConfig\ninterval: 1h\n---\nkind: SysctlConfig\nparams: { a: b }');
+    assert.deepEqual(await install('v1.14.8', 'v1.13.9', live), ['changed', 'apply no-reboot', 'upgrade v1.13.9']);
+    assert.equal(await world.talos.machineConfiguration(addressOf('w1')), `${MAIN}  sysctls:\n    a: b\n`);
+  });
+
+  it('refuses before the drain if the node cannot do without it', async () => {
+    const live = withDocument('kind: VolumeConfig\nname: KUBELET\nprovisioning: { maxSize: 9GiB }');
+    assert.deepEqual(await install('v1.14.8', 'v1.13.9', live), ['restored']);
+  });
+
+  it('adds what the newer release can read, with a second boot only if that needs one', async () => {
+    const trim = withDocument('kind: FilesystemTrimConfig\ninterval: 1h');
+    assert.deepEqual(await install('v1.13.9', 'v1.14.8', MAIN, trim), [
+      'changed',
+      'upgrade v1.14.8',
+      'apply no-reboot',
+    ]);
+    world.talos.writes.length = 0;
+    const isolation = withDocument('kind: SecurityProfileConfig\nworkloadIsolation: true');
+    const [, ...writes] = await install('v1.13.9', 'v1.14.8', MAIN, isolation);
+    assert.deepEqual(writes, ['upgrade v1.14.8', 'apply staged', 'reboot default']);
+  });
+});

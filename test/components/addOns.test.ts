@@ -89,7 +89,8 @@ describe('AddOns', () => {
       ...{ username: 'git', password: KEY },
     });
     const [application] = named(found, ':Application');
-    const { source } = application?.inputs.spec as { source: object };
+    const { source, syncPolicy } = application?.inputs.spec as { source: object; syncPolicy: { retry?: object } };
+    assert.deepEqual(syncPolicy.retry, { limit: -1 }, 'a slow first build would stay unsynced');
     assert.deepEqual(source, { repoURL: 'https://git.example/home', targetRevision: 'stable', path: 'apps' });
   });
 

@@ -14,6 +14,10 @@ jobs:
   gate:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [unit, real, compat]
     permissions:
       contents: read
     steps:
@@ -30,7 +34,9 @@ jobs:
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
           sudo ln --symbolic "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/
       # Real Talos nodes need root. HOME has the cache of the tools.
-      - run: sudo --preserve-env=CI,HOME env "PATH=$PATH" bash .ci/run
+      - run: sudo --preserve-env=CI,HOME env "PATH=$PATH" bash .ci/run "$PART"
+        env:
+          PART: ${{ matrix.part }}
       # The step that saves the cache runs without root.
       - if: always()
         run: sudo chown --recursive "$USER" "$HOME/.cache"

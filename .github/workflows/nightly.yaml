@@ -33,9 +33,13 @@ jobs:
           PROX_OPS_TEST_PLUGINS: installed
 
   slow:
-    name: slow
+    name: slow ${{ matrix.shard }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8]
     permissions:
       contents: read
     steps:
@@ -52,7 +56,9 @@ jobs:
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
           sudo ln --symbolic "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/
       # Real Talos nodes need root. HOME has the cache of the tools.
-      - run: sudo --preserve-env=CI,HOME env "PATH=$PATH" npm run test:slow
+      - run: sudo --preserve-env=CI,HOME,SHARD env "PATH=$PATH" npm run test:slow
+        env:
+          SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
       # The step that saves the cache runs without root.
       - if: always()
         run: sudo chown --recursive "$USER" "$HOME/.cache"

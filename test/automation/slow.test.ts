@@ -55,6 +55,11 @@ describe('npm run test:slow', () => {
       assert.match(stdout, end);
     });
 
+  it('runs every suite in exactly one share', () => {
+    const ran = (variables: Record<string, string>) => slow(variables).stdout.match(/^\S+(?= +\d+:\d\d )/gm) ?? [];
+    assert.deepEqual(['1/3', '2/3', '3/3'].flatMap((SHARD) => ran({ SHARD })).sort(), [...ran({})].sort());
+  });
+
   it('needs root only for real machines', () => {
     const { status, stdout, stderr } = slow({ USER_ID: '1000' });
     assert.deepEqual([status, stdout], [1, '']);

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
-import { basename } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { parse } from 'yaml';
+import { valueAt } from '../../config/reading/values';
 import { generatedFiles } from '../../driver/cli/ci/init/files';
 import { rollInputs } from '../../driver/cli/ci/rollInputs';
+import { REPOSITORY } from '../support/stack-files';
 import { type Context, expressions, type Expressions, type Job, type Workflow, workflows } from '../support/workflows';
 
 const OURS = 'example/cluster';
@@ -34,7 +37,9 @@ describe('the workflows of this repository', () => {
 
   it('run the gate and all other tests with the commands of a contributor', () => {
     const scripts = (job?: Job) => job?.steps.map(({ run }) => run).join('\n') ?? '';
-    assert.match(scripts(workflows().ci?.jobs.gate), / bash \.ci\/run$/m);
+    assert.match(scripts(workflows().ci?.jobs.gate), / bash \.ci\/run "\$PART"$/m);
+    const [, parts = ''] = /\$\{\*:-(.*?)\}/.exec(readFileSync(join(REPOSITORY, '.ci/run'), 'utf8')) ?? [];
+    assert.deepEqual(valueAt(workflows().ci?.jobs.gate, ['strategy', 'matrix', 'part']), parts.split(' '));
     assert.match(scripts(workflows().nightly?.jobs.slow), / npm run test:slow$/m);
   });
 

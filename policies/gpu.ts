@@ -1,12 +1,11 @@
 import { gpuProblem } from '../config/nodes/conditions';
+import { OWN_CODE } from './support/advice';
 import { resourcePolicy, stackPolicy } from './support/define';
 import { nodeNameOf, nodeVms, type VmProps } from './support/nodes';
 import { extensionsOf } from './support/schematics';
 import { VM } from './support/types';
 import { vmArgumentsOf } from '../config/nodes/vmArguments';
 import { isAsFound, stackFacts } from './support/facts';
-
-const WHERE = 'Change it in components/nodeVm.ts.';
 
 export const gpuVmHardware = resourcePolicy(
   'gpu-vm-hardware',
@@ -33,7 +32,7 @@ export const gpuVmHardware = resourcePolicy(
       )
         report(
           `${name}: Its PCI device needs the machine type q35, but the VM has ` +
-            `${props.machine ?? 'the default'}. ${WHERE}`,
+            `${props.machine ?? 'the default'}. ${OWN_CODE}`,
         );
     });
     unknowns.each(devices.entries(), ([index, device]) => {
@@ -47,7 +46,7 @@ export const gpuVmHardware = resourcePolicy(
         report(`${at} Proxmox cannot find this device, because it names no PCI mapping. Set nodes.${name}.pci.`);
       if (device.pcie !== true && !plain.includes(device.device))
         report(
-          `${at} The device may not work in the VM, because pcie is ${String(device.pcie)} instead of true. ${WHERE}`,
+          `${at} The device may not work in the VM, because pcie is ${String(device.pcie)} instead of true. ${OWN_CODE}`,
         );
     });
   },

@@ -1,4 +1,5 @@
 import type { PolicyResource } from '@pulumi/policy';
+import { OWN_CODE } from './support/advice';
 import { resourcePolicy, stackPolicy } from './support/define';
 import { isControlPlane, nodeNameOf, nodes, nodeVms } from './support/nodes';
 import {
@@ -15,9 +16,7 @@ import {
   VM,
 } from './support/types';
 
-const WHERE = 'Create nodes with components/talosNode.ts.';
-
-const EVERYWHERE = [IDENTITY, VM, MACHINE_CONFIG, NODE_READY, EVACUATION, DRAIN, HEALTH_GATE];
+const EVERYOWN_CODE = [IDENTITY, VM, MACHINE_CONFIG, NODE_READY, EVACUATION, DRAIN, HEALTH_GATE];
 export const nodeLifecycleComplete = stackPolicy(
   'node-lifecycle-complete',
   'A lifecycle step that is missing does not run before the node’s VM is deleted.',
@@ -25,19 +24,19 @@ export const nodeLifecycleComplete = stackPolicy(
     unknowns.each(nodeVms(stack), ({ resource, name }) => {
       if (resource.parent?.type !== NODE)
         report(
-          `${name}: This VM would be deleted without a drain, because its parent is no TalosNode. ${WHERE}`,
+          `${name}: This VM would be deleted without a drain, because its parent is no TalosNode. ${OWN_CODE}`,
           resource.urn,
         );
     });
     unknowns.each(nodes(stack), (node) => {
       const hasEtcd = node.vm ? isControlPlane(node.vm) : node.metal === 'controlplane';
-      const expected = [...EVERYWHERE.filter((type) => type !== VM || !node.metal), ...(hasEtcd ? [ETCD] : [])];
+      const expected = [...EVERYOWN_CODE.filter((type) => type !== VM || !node.metal), ...(hasEtcd ? [ETCD] : [])];
       const missing = expected.filter((type) => !node.resources.some((resource) => resource.type === type));
       if (missing.length === 0) return;
       const names = missing.map(shortType).join(', ');
       report(
         `${node.name}: A replacement would skip a step, because the program creates no ${names} for this ` +
-          `node. ${WHERE}`,
+          `node. ${OWN_CODE}`,
         node.urn,
       );
     });
@@ -58,11 +57,11 @@ export const nodeLifecycleOrder = stackPolicy(
         if (inner && !outer.dependencies.some(({ urn }) => urn === inner.urn))
           report(
             `${node.name}: A replacement could run its steps in the wrong order, because ` +
-              `${shortType(outer.type)} does not depend on ${shortType(inner.type)}. ${WHERE}`,
+              `${shortType(outer.type)} does not depend on ${shortType(inner.type)}. ${OWN_CODE}`,
             outer.urn,
           );
         const problem = node.vm && cascadeProblem(outer, node.vm.resource);
-        if (problem !== undefined) report(`${node.name}: ${problem}. ${WHERE}`, outer.urn);
+        if (problem !== undefined) report(`${node.name}: ${problem}. ${OWN_CODE}`, outer.urn);
       }
     });
   },
@@ -90,7 +89,7 @@ export const nodeDeleteBeforeReplace = resourcePolicy(
     const name = nodeNameOf(resource);
     report(
       `${name}: A replacement would create the new ${shortType(resource.type)} while the old one exists, ` +
-        `because deleteBeforeReplace is not set. ${WHERE}`,
+        `because deleteBeforeReplace is not set. ${OWN_CODE}`,
     );
   },
 );

@@ -1,11 +1,10 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxmoxTag } from '../config/shapes/scalars';
+import { OWN_CODE } from './support/advice';
 import { isAsFound, stackFacts } from './support/facts';
 import { resourcePolicy } from './support/define';
 import { nodeNameOf, type VmProps } from './support/nodes';
 import { VM } from './support/types';
-
-const WHERE = 'Use the names and tags of config/plan.ts in components/.';
 
 export const vmNames = resourcePolicy(
   'vm-names',
@@ -19,12 +18,12 @@ export const vmNames = resourcePolicy(
       if (name?.startsWith('talos-') !== true)
         report(
           `${resource.name}: This template is easy to mistake for another VM, because its name is ` +
-            `${name ?? 'missing'} instead of talos-RELEASE-VARIANT-HOST. ${WHERE}`,
+            `${name ?? 'missing'} instead of talos-RELEASE-VARIANT-HOST. ${OWN_CODE}`,
         );
     } else if (name !== node)
       report(
         `${node}: Its VM is easy to delete by mistake, because its name is ${name ?? 'missing'} instead of ` +
-          `${node}. ${WHERE}`,
+          `${node}. ${OWN_CODE}`,
       );
   },
 );
@@ -38,7 +37,7 @@ export const vmTags = resourcePolicy(
     const props = resource.props as VmProps;
     const tags = Array.from(props.tags ?? []);
     const name = nodeNameOf(resource);
-    const where = props.template === true ? WHERE : `Set nodes.${name}.tags.`;
+    const where = props.template === true ? OWN_CODE : `Set nodes.${name}.tags.`;
     const { required = [] } = resource.getConfig<{ required?: string[] }>();
     const cluster = stackFacts()?.cluster.name;
     const own = props.template === true ? ['template'] : [...(cluster === undefined ? [] : [cluster]), ...required];
@@ -51,7 +50,7 @@ export const vmTags = resourcePolicy(
     if (props.template !== true && tags.filter((tag) => tag === 'controlplane' || tag === 'worker').length !== 1)
       report(
         `${name}: The role of this VM is unclear, because it needs either the tag controlplane or worker, ` +
-          `and has ${named(tags, Infinity) || 'no tags'}. ${WHERE}`,
+          `and has ${named(tags, Infinity) || 'no tags'}. ${OWN_CODE}`,
       );
     // Proxmox changes tags to lower case, and the provider then reports a difference each time.
     for (const invalid of tags.filter((tag) => !proxmoxTag.safeParse(tag).success))

@@ -1,8 +1,8 @@
+import { OWN_CODE } from './support/advice';
 import { resourcePolicy } from './support/define';
 import { walk } from './support/walk';
 
 const PROVIDER = 'pulumi:providers:proxmoxve';
-const WHERE = 'Change the provider in components/cluster.ts.';
 
 export const proxmoxTlsVerified = resourcePolicy(
   'proxmox-tls-verified',
@@ -17,7 +17,7 @@ export const proxmoxTlsVerified = resourcePolicy(
         insecure === undefined
           ? 'insecure is not set to false, so PROXMOX_VE_INSECURE applies'
           : `insecure is ${insecure}`;
-      report(`${resource.name}: Anyone on the network could steal the API token, because ${cause}. ${WHERE}`);
+      report(`${resource.name}: Anyone on the network could steal the API token, because ${cause}. ${OWN_CODE}`);
     });
     const endpoint = resource.props.endpoint as string | undefined;
     if (endpoint?.startsWith('https://') !== true)
@@ -37,12 +37,12 @@ export const proxmoxNoRootPassword = resourcePolicy(
     if (input('password') !== undefined)
       report(
         `${resource.name}: Its access cannot be limited like that of an API token, because it uses a ` +
-          `password of ${input('username') ?? 'an unnamed user'}. ${WHERE}`,
+          `password of ${input('username') ?? 'an unnamed user'}. ${OWN_CODE}`,
       );
     else if (input('username')?.startsWith('root@') === true)
       report(
         `${resource.name}: Its access cannot be limited like that of an API token, because it logs in as ` +
-          `root@pam. ${WHERE}`,
+          `root@pam. ${OWN_CODE}`,
       );
   },
 );

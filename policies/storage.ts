@@ -1,5 +1,6 @@
 import { DRBD } from '../config/nodes/conditions';
 import { SCRATCH } from '../config/nodes/scratchDisks';
+import { OWN_CODE } from './support/advice';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
 import { nodes, type Node } from './support/nodes';
@@ -27,7 +28,7 @@ export const linstorNodeDataDisk = stackPolicy(
       if (!satellite && hasDataDisk)
         report(
           `${node.name}: A replacement would not wait for the replicas on its data disk, because the program ` +
-            'does not mark it with satellite: true. Create nodes with components/talosNode.ts.',
+            `does not mark it with satellite: true. ${OWN_CODE}`,
           node.vm?.resource.urn,
         );
     });

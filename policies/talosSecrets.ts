@@ -1,3 +1,4 @@
+import { OWN_CODE } from './support/advice';
 import { resourcePolicy } from './support/define';
 import { TALOS_SECRETS } from './support/types';
 
@@ -8,9 +9,6 @@ export const talosSecretsProtected = resourcePolicy(
   [TALOS_SECRETS],
   ({ resource, report }) => {
     if (resource.opts.protect) return;
-    report(
-      'A destroy would delete the Talos secrets, because they lack protect: true. ' +
-        'Set it in components/talosSecrets.ts.',
-    );
+    report(`A destroy would delete the Talos secrets, because they lack protect: true. ${OWN_CODE}`);
   },
 );

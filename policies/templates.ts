@@ -1,3 +1,4 @@
+import { OWN_CODE } from './support/advice';
 import { isAsFound, stackFacts } from './support/facts';
 import { noDiskFor } from '../config/nodes/images';
 import { describeImage, planCluster } from '../config/plan';
@@ -48,8 +49,7 @@ export const previousReleaseBootable = stackPolicy(
       if (present.some(({ props }) => props.vmId === vmId)) return;
       report(
         `No node could be created or rolled back from the template ${key} (VM id ${vmId}, Talos ` +
-          `${release.talos}, ${variant}, on ${host}), because it is missing. Create the templates of both ` +
-          'slots of prox-ops:releases in components/nodeTemplates.ts.',
+          `${release.talos}, ${variant}, on ${host}), because it is missing. ${OWN_CODE}`,
       );
     });
   },

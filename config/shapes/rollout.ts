@@ -100,7 +100,9 @@ export const rollout = z
         ),
       )
       .default([])
-      .describe('Workloads, devices, settings and CSI drivers that may be gone after a node changed.'),
+      .describe(
+        'What a run may continue without, as its message names it. `NODE:boot` lets it stop a node that will not boot again.',
+      ),
     operatorBudgets: z
       .array(form(/^[a-z0-9][a-z0-9-]*\/[a-z0-9][a-z0-9.-]*$/, 'a PodDisruptionBudget, as NAMESPACE/NAME'))
       .default([])

@@ -22,7 +22,9 @@ describe('package.json', () => {
   });
 
   it('has a later version than each release of the changelog, all of which test:compat knows', () => {
-    const released = [...read('CHANGELOG.md').matchAll(/^## (\S+) \(commit (\w{7})/gm)].map((match) => match.slice(1));
+    const released = [...read('CHANGELOG.md').matchAll(/^## (\S+) \([\d-]{10}, commit (\w{7})/gm)].map((match) =>
+      match.slice(1),
+    );
     const tested = Object.entries(RELEASES).map(([version, { commit }]) => [version, commit.slice(0, 7)]);
     assert.deepEqual(released.reverse(), tested);
     for (const version of Object.keys(RELEASES)) assert.ok(gt(root.version, version), version);

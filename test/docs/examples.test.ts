@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { adviceFor } from '../../config/advice/advice';
 import { failuresOf } from '../../config/failures/index';
@@ -7,6 +8,7 @@ import { validate } from '../../config/validate';
 import { MachineConfigs } from '../support/machine-config';
 import { kindsOfNodes } from '../support/shipped-stacks';
 import { rawStack, REPOSITORY } from '../support/stack-files';
+import { folders } from '../support/typed-stacks';
 
 /** Each file, and what the configuration of its last control plane must have. */
 const EXAMPLES = {
@@ -20,11 +22,15 @@ function example(name: string): StackConfig {
 }
 
 describe('the stack files in docs/examples', () => {
+  const folder = folders();
   let machines: MachineConfigs;
 
   before(async () => {
     machines = await MachineConfigs.create();
   });
+
+  for (const name of ['vehagn.yaml', 'mitchross.yaml', 'vdupain.yaml'])
+    it(`${name} is valid`, () => assert.ok(Object.keys(example(name).nodes).length >= 3));
 
   for (const [name, setting] of Object.entries(EXAMPLES)) {
     it(`${name} is valid, and gets no warning`, () => {
@@ -32,7 +38,10 @@ describe('the stack files in docs/examples', () => {
         adviceFor(example(name)).map(({ path, message }) => `${path}: ${message}`),
         [],
       );
-      assert.deepEqual(failuresOf(example(name), REPOSITORY), []);
+      // As the comment in that example asks.
+      const values = `${readFileSync(join(REPOSITORY, 'cilium.yaml'), 'utf8')}\nipv6: { enabled: true }\n`;
+      const directory = name.startsWith('ipv6') ? folder({ 'cilium.yaml': values }) : REPOSITORY;
+      assert.deepEqual(failuresOf(example(name), directory), []);
     });
 
     it(`${name} gives each kind of node a configuration that talosctl accepts`, async () => {

@@ -2,6 +2,7 @@ import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/findin
 import { named } from '@prox-ops/operations/runtime/words';
 import { failuresOf, problemOf } from '../../config/failures/index';
 import type { Failure } from '../../config/failures/machine';
+import { repeatedInterfaces } from '../../config/patches/interfaces';
 import type { StackConfig } from '../../config/schema';
 import type { ReadableStack } from '../engine/directRead';
 import { nestedSecrets } from '../engine/stackSecrets';
@@ -38,11 +39,16 @@ export async function failureFindings(
   const readable = isEncrypted(config) ? withPlaintexts(config, await nestedSecrets(stack)) : config;
   const live =
     snapshot && 'kubernetes' in snapshot && 'value' in snapshot.kubernetes ? snapshot.kubernetes.value : undefined;
-  return failuresOf(readable, stack.workspace.workDir, live?.cilium).map((failure) => {
+  // The node may still become Ready, so nothing else in a plan would show it.
+  const ofNics = repeatedInterfaces(readable).map(({ path, expected, found, message }) =>
+    warning('failing-configuration', { object: path, expected, found, message, advice: '' }),
+  );
+  const findings = failuresOf(readable, stack.workspace.workDir, live?.cilium).map((failure) => {
     const failing = failure.nodes.filter(fails[failure.certain]);
     const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, failure.nodes];
     const { path, expected, found } = problemOf(failure);
     const message = failure.message(named(nodes));
     return make('failing-configuration', { object: path, expected, found, message, advice: failure.remedy });
   });
+  return [...findings, ...(planned.length > 0 ? ofNics : [])];
 }

@@ -5,14 +5,6 @@ import { Problem } from '../../config/problem';
 import type { StackConfig } from '../../config/schema';
 import { newSecrets, renderMachine, TalosRefusal } from './renderMachine';
 
-/** Settings that prox-ops writes, and that Talos refuses to get from a second document. */
-const OWN_SETTINGS: [inMessage: RegExp, instead: string][] = [
-  [/nameservers/i, 'Use cluster.nameservers'],
-  [/SearchDomain/i, 'Use cluster.nameservers, and patch machine.network.searchDomains'],
-  [/time/i, 'Use cluster.timeServers'],
-  [/hostname/i, 'Remove that line, because the name of a node is its hostname'],
-];
-
 /** Whether a patch has a value that only the program can decrypt. */
 export function isEncrypted(patch: object): boolean {
   return /\{"secure":"[^"]*"\}/.test(JSON.stringify(patch));
@@ -78,7 +70,6 @@ function oneLine(stderr: string): string {
 }
 
 function withHint(refusal: string): string {
-  const collides = /already|both/.test(refusal);
-  const hint = OWN_SETTINGS.find(([inMessage]) => collides && inMessage.test(refusal))?.[1];
-  return hint === undefined ? refusal : `${refusal}. ${hint}`;
+  const collides = /already|both/.test(refusal) && /hostname/i.test(refusal);
+  return collides ? `${refusal}. Remove that line, because the name of a node is its hostname` : refusal;
 }

@@ -202,6 +202,14 @@ describe('what fails on a machine', () => {
     assert.equal(await severities(['w1'], 'replace'), 'blocker,blocker');
     assert.equal(await severities([], 'reboot'), 'blocker,blocker');
   });
+
+  it('warns in a plan of a patch that takes the first NIC into a bond', async () => {
+    const interfaces = [{ interface: 'bond0', bond: { mode: 'active-backup', interfaces: ['eth0'] } }];
+    const config = stack({ worker: { ...VM, patches: [{ machine: { network: { interfaces } } }] } });
+    const [place, state] = [{ workspace: { workDir: REPOSITORY } } as never, { joinedNodes: () => [] }];
+    const findings = await failureFindings(place, { config, state }, [{ name: 'w1', action: 'apply' }]);
+    assert.match(findings.map(({ severity, object }) => `${severity} ${object}`).join(), /^warning nodes\.w1\.patches/);
+  });
 });
 
 describe('the refusal of a stack file', () => {

@@ -179,6 +179,13 @@ describe('patches with the documents of Talos 1.14', () => {
     assert.deepEqual(of('TimeSyncConfig')?.['ntp'], { servers: validate(stack([])).cluster.timeServers });
   });
 
+  it('leave a node alone whose patches have already made room for a ResolverConfig', async () => {
+    const own = patches(`
+machine: { network: { nameservers: { $patch: delete }, disableSearchDomain: false } }
+Resolver: { nameservers: [{ address: 192.0.2.53 }] }`);
+    assert.equal(valueAt(written(await render(own)), [0, 'machine', 'network', 'disableSearchDomain']), false);
+  });
+
   it('all have an older form or a row in the table of settings', () => {
     assert.deepEqual(
       NEW_KINDS.filter((kind) => !(kind in FORMS) && rowsBelow(kind).length === 0),

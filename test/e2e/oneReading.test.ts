@@ -105,10 +105,10 @@ describe('the stack file, with the real Pulumi and talosctl', function () {
       /1 problem:\n.*cluster\.1: a\.yaml: .*unknown keys.*sysctl/,
     ],
     [
-      'refuses nameservers in a second document',
+      'accepts name servers in their own document',
       '{apiVersion: v1alpha1, kind: ResolverConfig, nameservers: [{address: 10.0.0.3}]}',
-      1,
-      /1 problem:\n.*cluster\.1: .*Use cluster.nameservers/,
+      0,
+      /no problem found/,
     ],
   ] as const)
     it(`is checked by Talos, which ${what}`, async () => {

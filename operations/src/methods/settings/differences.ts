@@ -1,9 +1,8 @@
-import { isDeepStrictEqual } from 'node:util';
 import { parseAllDocuments, type Document } from 'yaml';
-import { isEmpty, isMapping, mapping, valueAt } from '../../runtime/values.js';
+import { mapping, valueAt } from '../../runtime/values.js';
 import { documentsOf } from '../../talosForm/documents.js';
 import type { Documents } from './conditions.js';
-import { areSameSubnets } from './subnets.js';
+import { meansTheSame } from './meaning.js';
 import { isStaged, rowsBelow, rowsOf, TABLE, type Effect, type Row } from './table.js';
 
 /** A setting that differs between two machine configurations. It has no secret. */
@@ -40,15 +39,6 @@ export function riskyChanges(before: string, after: string): SettingChange[] {
 
 export function takesEffect(...effects: Effect[]): (change: SettingChange) => boolean {
   return ({ effect }) => effects.includes(effect);
-}
-
-const SELECTS_ADDRESSES = /^(validSubnets|advertisedSubnets|listenSubnets)$/;
-
-function meansTheSame(key: string, before: unknown, after: unknown): boolean {
-  if (isDeepStrictEqual(before, after) || (isEmpty(before) && isEmpty(after))) return true;
-  if (key === 'nodeIP' && isMapping(before) && isMapping(after))
-    return Object.keys({ ...before, ...after }).every((field) => meansTheSame(field, before[field], after[field]));
-  return SELECTS_ADDRESSES.test(key) && areSameSubnets(before, after);
 }
 
 /** Goes as deep as the table does. A key that has no row belongs to the nearest parent that has one. */

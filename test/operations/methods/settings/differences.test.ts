@@ -36,6 +36,21 @@ cluster: {apiServer: {extraArgs: {v: "2"}}}
     );
   });
 
+  it('leave out other spellings of a size, a duration or a set', () => {
+    const volume = (maxSize: string) => `{kind: UserVolumeConfig, name: a, provisioning: {maxSize: ${maxSize}}}`;
+    const trim = (interval: string) => `{kind: FilesystemTrimConfig, interval: ${interval}}`;
+    const names = (list: string) => `cluster: {apiServer: {certSANs: [${list}]}}`;
+    for (const [write, one, same, other] of [
+      [volume, '10GiB', '10240MiB', '10GB'],
+      [volume, '50%', '50%', '60%'],
+      [trim, '168h', '168h0m0s', '168m'],
+      [names, 'a, b', 'b, a, b', 'a'],
+    ] as const) {
+      assert.deepEqual(changes(write(same), write(one)), []);
+      assert.notDeepEqual(changes(write(other), write(one)), []);
+    }
+  });
+
   it('leave out lists that select the same addresses', () => {
     const [A, B] = ['10.0.0.0/24', 'fd00::/64'];
     for (const write of [

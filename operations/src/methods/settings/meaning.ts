@@ -1,0 +1,31 @@
+import { isDeepStrictEqual } from 'node:util';
+import { bytesOf, isEmpty, isMapping, secondsOf } from '../../runtime/values.js';
+import { areSameSubnets } from './subnets.js';
+
+/*
+ * Only for settings that a running Talos accepts. It compares the others as text, so it would refuse another spelling
+ * although no reboot was planned.
+ */
+const SELECTS_ADDRESSES = /^(validSubnets|advertisedSubnets|listenSubnets)$/;
+const SIZES = /^(minSize|maxSize)$/;
+const DURATIONS = /^(interval|timeout|bootTimeout|sampleInterval|certLifetime)$/;
+/** Their order and their repetitions have no effect. */
+const SETS = /^(certSANs|modules)$/;
+/** Parents of such settings, which the table of settings treats as one value. */
+const PARENTS = /^(nodeIP|provisioning|trim|scrub|time)$/;
+
+/** Whether two values of the setting `key` are only written in different ways. */
+export function meansTheSame(key: string, before: unknown, after: unknown): boolean {
+  if (isDeepStrictEqual(before, after) || (isEmpty(before) && isEmpty(after))) return true;
+  if (PARENTS.test(key) && isMapping(before) && isMapping(after))
+    return Object.keys({ ...before, ...after }).every((field) => meansTheSame(field, before[field], after[field]));
+  if (SIZES.test(key)) return bytesOf(before) > 0 && bytesOf(before) === bytesOf(after);
+  if (DURATIONS.test(key)) return (secondsOf(String(before)) ?? NaN) === secondsOf(String(after));
+  if (SETS.test(key) && Array.isArray(before) && Array.isArray(after))
+    return isWithin(before, after) && isWithin(after, before);
+  return SELECTS_ADDRESSES.test(key) && areSameSubnets(before, after);
+}
+
+function isWithin(some: unknown[], all: unknown[]): boolean {
+  return some.every((one) => all.some((other) => isDeepStrictEqual(one, other)));
+}

@@ -6,16 +6,18 @@ import { debianPart } from './debian.js';
 import { diskImagePart, installerPart } from './imager.js';
 import { initramfsPart } from './initramfs.js';
 
-export const RELEASE = RELEASES[1];
-/** The installer has the same Talos as the disk image. Its schematic shows which of the two has booted. */
+export const [EARLIER_RELEASE, RELEASE] = RELEASES;
+/** An installer may have the same Talos as the disk image. Its schematic shows which of the two has booted. */
 export const SCHEMATICS = { disk: 'd'.repeat(64), installer: 'e'.repeat(64) } as const;
 
 /** Folders in the cache. */
 export interface VmParts {
   real: Parts;
   debian: string;
+  /** Of `RELEASE`. The imager of the earlier one needs loop devices, which a user namespace lacks. */
   disk: string;
-  installer: string;
+  /** By Talos release. */
+  installers: Record<string, string>;
 }
 
 const BOOT = { init: `${TALOS}/internal/app/init`, installer: `${TALOS}/cmd/installer` };
@@ -24,13 +26,14 @@ const BOOT = { init: `${TALOS}/internal/app/init`, installer: `${TALOS}/cmd/inst
 export async function ensureVmParts(report: Report): Promise<VmParts> {
   const debian = await ensurePart(debianPart(), report);
   const real = await ensureParts(report);
-  const boot = await ensurePart(await goPrograms('talos-boot', talosModule(RELEASE.talos), BOOT), report);
-  const sources = { parts: real, version: RELEASE.talos, debian, boot };
-  const initramfs = await ensurePart(initramfsPart(sources), report);
-  return {
-    real,
-    debian,
-    disk: await ensurePart(diskImagePart(sources, initramfs, SCHEMATICS.disk), report),
-    installer: await ensurePart(installerPart(sources, initramfs, SCHEMATICS.installer), report),
-  };
+  const parts: VmParts = { real, debian, disk: '', installers: {} };
+  for (const { talos: version } of RELEASES) {
+    const boot = await ensurePart(await goPrograms(`talos-boot-${version}`, talosModule(version), BOOT), report);
+    const sources = { parts: real, version, debian, boot };
+    const initramfs = await ensurePart(initramfsPart(sources), report);
+    parts.installers[version] = await ensurePart(installerPart(sources, initramfs, SCHEMATICS.installer), report);
+    if (version === RELEASE.talos)
+      parts.disk = await ensurePart(diskImagePart(sources, initramfs, SCHEMATICS.disk), report);
+  }
+  return parts;
 }

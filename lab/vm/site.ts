@@ -31,8 +31,8 @@ export async function openSite(parts: VmParts, folder: string, closers: Closers)
     closers.add(() => server.close());
 }
 
-function vmImageOf({ real, debian, installer }: VmParts, name: string, tag: string): Image | undefined {
-  if (name === SCHEMATICS.installer) return { layers: [installer] };
+function vmImageOf({ real, debian, installers }: VmParts, name: string, tag: string): Image | undefined {
+  if (name === SCHEMATICS.installer) return installers[tag] === undefined ? undefined : { layers: [installers[tag]] };
   if (name !== 'kubelet') return imageOf(real, name, tag);
   const programs = {
     busybox: join(debian, 'usr/bin/busybox'),

@@ -165,7 +165,7 @@ describe('a real Talos VM', function () {
   });
 
   describe('when its owner turns on disk encryption', () => {
-    const stack = vmStack(encryptedVolume('STATE'), encryptedVolume('EPHEMERAL'));
+    const stack = vmStack([encryptedVolume('STATE'), encryptedVolume('EPHEMERAL')]);
     let plain: string;
     let encrypted: string;
     let replacement: Step;

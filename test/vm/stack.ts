@@ -30,11 +30,12 @@ const PATCHES = [
  * A cluster of one control plane: a worker has no API before a control plane signs its certificate. Its first data disk
  * has a user volume, and its second one has swap. The VM gets every NIC that the node has here.
  */
-export function vmStack(...patches: object[]): StackConfig {
+export function vmStack(patches: object[] = [], release: object = RELEASE): StackConfig {
   return validate({
     cluster: {
       name: 'vm',
-      vip: '192.168.77.20',
+      // Before an upgrade, Talos 1.12 asks etcd at the addresses that it knows. Without an API server, that is only the endpoint.
+      ...(release === RELEASE && { vip: '192.168.77.20' }),
       subnet: '192.168.77.0/24',
       gateway: GATEWAY,
       nameservers: [GATEWAY],
@@ -57,7 +58,7 @@ export function vmStack(...patches: object[]): StackConfig {
       patches: { cluster: [...PATCHES, ...patches] },
     },
     networks: { iot: { vlan: 62, subnet: '198.51.100.0/24' } },
-    releases: { active: 'a', a: RELEASE },
+    releases: { active: 'a', a: release },
     roles: {
       controlplane: { cores: 2, memory: 2048, disk: 20, dataDisk: [20, 1] },
       worker: { cores: 2, memory: 2048, disk: 20 },

@@ -421,6 +421,8 @@ async function restoreAbandonedSteps(step: Step): Promise<void> {
 }
 
 async function uncordonAndRegister(step: Step, pendingRestore: boolean): Promise<JoinResult> {
+  // After a killed evacuation, the engine skips its join. A pod could not attach a volume on a node that is still closed.
+  if (pendingRestore) await undoEvacuation(step);
   const result = await uncordonIfOurs(step, pendingRestore);
   if (pendingRestore) await restoreMemberships(step);
   return result;

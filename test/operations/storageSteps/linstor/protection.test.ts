@@ -51,6 +51,12 @@ describe("what protects LINSTOR's data, on three workers", () => {
     assert.deepEqual([linstor.withoutQuorum(), await health()], [[], []]);
   });
 
+  it('is complete before the node gets pods, if the engine skips the restore of a killed evacuation', async () => {
+    await leaves('turn', 'drain', 'evacuation');
+    await returns('drain');
+    assert.deepEqual(linstor.withoutQuorum(), []);
+  });
+
   it('has its tie breakers again after an evacuation that has failed', async () => {
     linstor.stuck = true;
     await expectStepError(leaves('turn', 'evacuation'), /linstor\.evacuationTimeout/);

@@ -186,6 +186,13 @@ Resolver: { nameservers: [{ address: 192.0.2.53 }] }`);
     assert.equal(valueAt(written(await render(own)), [0, 'machine', 'network', 'disableSearchDomain']), false);
   });
 
+  it('keep the identity as it was typed, and give the issuer of tokens its flags', async () => {
+    const own = patches('KubeServiceAccount: { issuer: { issuerURL: "https://id.example.org" } }');
+    assert.deepEqual(validate(stack(own)).talos.patches.controlplane, own);
+    const changes = riskyChanges(await render([]), await render(own));
+    assert.deepEqual([...new Set(changes.map(({ effect }) => effect))], ['new cluster']);
+  });
+
   it('all have an older form or a row in the table of settings', () => {
     assert.deepEqual(
       NEW_KINDS.filter((kind) => !(kind in FORMS) && rowsBelow(kind).length === 0),

@@ -14,7 +14,10 @@ export interface Form {
   whole?: (fields: Mapping) => Settings | undefined;
   /** What `$patch: delete` of the document sets. Without it, a kind with one field deletes that, and others nothing. */
   deleted?: Settings;
-  /** A patch finds it by a name that the older form lacks, so it is translated only after all patches. */
+  /**
+   * It is translated only after all patches: those find it by a name that the older form lacks, or it has keys, which must
+   * be recognized as they were encrypted.
+   */
   late?: true;
 }
 
@@ -127,10 +130,11 @@ export const FORMS: Record<string, Form> = {
       issuingCA: issuingCa('cluster.ca'),
       acceptedCAs: (all) => encoded([all].flat(), (each) => ({ 'cluster.acceptedCAs': each.map((crt) => ({ crt })) })),
     },
+    late: true,
   },
-  KubeAggregatorCAConfig: { fields: { issuingCA: issuingCa('cluster.aggregatorCA') }, deleted: {} },
-  KubeServiceAccountConfig: { fields: { issuer }, deleted: {} },
-  KubeEtcdEncryptionConfig: { fields: { config: secretbox }, deleted: {} },
+  KubeAggregatorCAConfig: { fields: { issuingCA: issuingCa('cluster.aggregatorCA') }, late: true },
+  KubeServiceAccountConfig: { fields: { issuer }, late: true },
+  KubeEtcdEncryptionConfig: { fields: { config: secretbox } },
   KubeNetworkConfig: {
     fields: {
       ...below('cluster.network', 'dnsDomain podSubnets serviceSubnets'),

@@ -2,13 +2,15 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { copyFileSync, readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { V1Namespace, V1NodeList, V1Pod, V1PodList } from '@kubernetes/client-node';
+import type { V1Namespace, V1Node, V1NodeList, V1Pod, V1PodList } from '@kubernetes/client-node';
+import { triggerManifests } from '../../../config/automation/triggerObjects';
 import { clientOf } from '../../../lab/cli/context';
 import { command } from '../../../lab/real/command';
 import { ensureTools } from '../../../tools/index';
 import { AUTOMATION } from '../../components/support/automation';
+import { configIn } from '../../support/typed-stacks';
 import { eventually, MINUTE, RealLab } from '../harness';
 import { addArgoImages, ARGO, installArgo, podsOf, statusOf, submit } from './argo';
 import { DEFINITIONS, RUNNERS, runners, SECRET } from './controllers';
@@ -18,6 +20,9 @@ const WORKERS = ['lab-work-1', 'lab-work-2'];
 /** The first in the plan, so the run has to change the order. */
 const [OWN, OTHER] = WORKERS as [string, string];
 const LABEL = 'prox-ops.io/awaits-turn';
+const COMPLETED = '--for=jsonpath={.metadata.labels.workflows\\.argoproj\\.io/completed}=true';
+/** A run at the full hour would take the mutex from those of a test. */
+const SUSPENDED = '{"spec":{"suspend":true}}';
 
 /** Each test continues with the cluster of the one before it. */
 describe('a rollout from inside a cluster of real Talos nodes', function () {
@@ -80,6 +85,7 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
     const trigger = { image: await addDriverImage(lab), repository, stack: 'lab' };
     lab.set('automation', { runners: { configUrl, image, ports: [9000] }, trigger });
     await proxOps('up', '--yes');
+    await lab.kubectl('patch', '-n', ARGO, 'cronworkflow/prox-ops-rollout-window-1', '--type=merge', '-p', SUSPENDED);
     await lab.apply(secretIn(RUNNERS), secretIn(ARGO));
   }
 
@@ -176,8 +182,7 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
       );
       // Argo forgets who holds a mutex when the drain restarts its controller. Then either workflow may get it.
       await lab.kubectl('delete', '-n', ARGO, 'workflow/second');
-      const completed = '--for=jsonpath={.metadata.labels.workflows\\.argoproj\\.io/completed}=true';
-      await lab.kubectl('wait', '--timeout=20m', completed, '-n', ARGO, 'workflow/first');
+      await lab.kubectl('wait', '--timeout=20m', COMPLETED, '-n', ARGO, 'workflow/first');
     });
 
     const status = await statusOf(lab, 'first');
@@ -195,4 +200,60 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
     assert.match(summary?.value ?? '', new RegExp(`${handedOver}`));
     assert.deepEqual([await labelled(), await condition()], [[], 'False Done']);
   }).timeout(25 * MINUTE);
+
+  describe('with the objects of a stack file whose window was closed, and whose guard was off', () => {
+    function moveWindow(hours: number) {
+      const cron = `0 ${(new Date().getUTCHours() + hours) % 24} * * *`;
+      lab.set('rollout.windows', [{ cron, duration: '4h', timeZone: 'UTC' }]);
+    }
+
+    function addLinstor(guardEnabled: boolean) {
+      lab.set('linstor', { placeCount: 1, guardEnabled });
+      lab.set('roles.worker.dataDisk', 10);
+      lab.set('talos.extensions.standard', ['siderolabs/drbd', 'siderolabs/qemu-guest-agent']);
+    }
+
+    /** Commits the stack file, and starts what the schedule starts. */
+    async function scheduled(name: string) {
+      await commitProject();
+      type Schedule = { spec: { workflowSpec: object } };
+      const { spec } = await lab.get<Schedule>('cronworkflow/prox-ops-rollout-window-1', '-n', ARGO);
+      const metadata = { name, namespace: ARGO };
+      await lab.apply({ apiVersion: 'argoproj.io/v1alpha1', kind: 'Workflow', metadata, spec: spec.workflowSpec });
+      await lab.kubectl('wait', '--timeout=10m', COMPLETED, '-n', ARGO, `workflow/${name}`);
+      return podsOf(await statusOf(lab, name)).map(({ code }) => code);
+    }
+
+    before(async () => {
+      const file = join(lab.target.directory.project, 'Pulumi.lab.yaml');
+      const built = readFileSync(file, 'utf8');
+      moveWindow(12);
+      addLinstor(false);
+      const config = configIn(readFileSync(file, 'utf8'));
+      const objects = triggerManifests(config, config.automation.trigger!) as { kind: string }[];
+      writeFileSync(file, built);
+      for (const kind of ['WorkflowTemplate', 'CronWorkflow']) await lab.kubectl('delete', '--all', '-n', ARGO, kind);
+      await lab.apply(...objects.filter(({ kind }) => kind.includes('Workflow')));
+      await lab.kubectl('patch', '-n', ARGO, 'cronworkflow/prox-ops-rollout-window-1', '--type=merge', '-p', SUSPENDED);
+    });
+
+    it('applies a merged patch in the window that the same merge has moved', async () => {
+      moveWindow(0);
+      lab.set(`nodes.${OWN}.patches`, [{ machine: { kubelet: { extraConfig: { maxPods: 77 } } } }]);
+
+      assert.equal((await scheduled('moved')).at(-1), '0');
+
+      assert.equal((await lab.get<V1Node>(`node/${OWN}`)).status?.capacity?.['pods'], '77');
+    });
+
+    it('stops at a guard that a merge has switched on', async () => {
+      addLinstor(true);
+
+      const { replaced } = await lab.watching(async () => assert.deepEqual(await scheduled('guarded'), ['2']));
+
+      assert.deepEqual(replaced, []);
+      const pods = ['-n', ARGO, '-l', 'workflows.argoproj.io/workflow=guarded', '-c', 'main', '--tail=-1'];
+      assert.match(await lab.kubectl('logs', ...pods), /LINSTOR/);
+    });
+  });
 });

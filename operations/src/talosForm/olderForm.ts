@@ -117,6 +117,9 @@ function withImplied(translated: Mapping, documents: Mapping[]): Mapping {
     set('cluster.allowSchedulingOnControlPlanes', !(CONTROL_PLANE in mapping(find('KubeNodeConfig')?.['taints'])));
   for (const flag of ['service-account-issuer', 'api-audiences'].map((one) => `cluster.apiServer.extraArgs.${one}`))
     if (find('KubeServiceAccountConfig') && get(flag) === get('cluster.controlPlane.endpoint')) set(flag, undefined);
+  // The Talos secrets need such a key, although the node then gets the document instead.
+  const [, key] = /"secret":"([^"]+)"/.exec(JSON.stringify(find('KubeEtcdEncryptionConfig') ?? {})) ?? [];
+  set('cluster.secretboxEncryptionSecret', get('cluster.secretboxEncryptionSecret') ?? key);
   const authorizers = [get('cluster.apiServer.authorizationConfig')].flat();
   if (find('KubeAuthorizerConfig') && isDeepStrictEqual(authorizers.slice(0, 2), DEFAULT_AUTHORIZERS))
     set('cluster.apiServer.authorizationConfig', authorizers.length > 2 ? authorizers.slice(2) : undefined);

@@ -131,15 +131,29 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     assert.equal(config.proxmox.vm?.disks?.system?.cache, 'writethrough');
   });
 
+  function newLab(network: LabNetwork): ReturnType<typeof dhcpLab> {
+    const { nodes, ...spec } = terraformLab(network);
+    const plain = nodes.map((node) => {
+      const interfaces = [{ interface: 'eth0', addresses: [`${node.address}/23`] }];
+      return { ...node, patches: [hostname(node.name), { machine: { network: { interfaces } } }] };
+    });
+    return { ...spec, talos: 'v1.14.8', nodes: plain as typeof nodes };
+  }
+
+  it('keeps an own name of the key for the Secrets in etcd, and encrypts that key', async () => {
+    const { lost, config, text } = await adopted(
+      function ownKey(network) {
+        return newLab(network);
+      },
+      (rendered) => inNewForm(rendered).replace('name: key2', 'name: mine'),
+    );
+    assert.deepEqual(lost, []);
+    assert.match(JSON.stringify(config.talos.patches.controlplane), /"KubeEtcdEncryptionConfig"/);
+    assert.match(text, /name: mine,?\s+secret: \{ secure: ENCRYPTED/);
+  });
+
   it('keeps the identity and all settings of a cluster with the defaults of Talos 1.14', async () => {
-    const { lost, text, config } = await adopted(function newLab(network) {
-      const { nodes, ...spec } = terraformLab(network);
-      const plain = nodes.map((node) => {
-        const interfaces = [{ interface: 'eth0', addresses: [`${node.address}/23`] }];
-        return { ...node, patches: [hostname(node.name), { machine: { network: { interfaces } } }] };
-      });
-      return { ...spec, talos: 'v1.14.8', nodes: plain as typeof nodes };
-    }, inNewForm);
+    const { lost, text, config } = await adopted(newLab, inNewForm);
     const kinds = (role: 'cluster' | 'controlplane') => config.talos.patches[role].flatMap(({ kind }) => kind ?? []);
     assert.deepEqual(lost, []);
     assert.deepEqual(kinds('cluster').sort(), ['FilesystemTrimConfig', 'SecurityProfileConfig', 'VolumeConfig']);

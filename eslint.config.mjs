@@ -35,6 +35,7 @@ const FORBIDDEN_PACKAGES = {
 const FLOORS = {
   'operations/src': [
     ['runtime'],
+    ['talosForm'],
     ['clients'],
     ['cluster', 'manifests', 'scheduler', 'step'],
     ['workloads'],

@@ -1,7 +1,6 @@
 import { readEntry } from '../addOns/bootstrap';
 import { ciliumValues } from '../addOns/ciliumRelease';
-import { listOf } from '../patches/layers';
-import { valueAt } from '../reading/values';
+import { listOf, valueAt } from '../reading/values';
 import { textsIn, type Failure, type Machine } from './machine';
 
 /**

@@ -1,6 +1,5 @@
-import { listOf } from '../patches/layers';
 import { withoutDecrypted } from '../reading/sops';
-import { valueAt } from '../reading/values';
+import { listOf, valueAt } from '../reading/values';
 import { systemDiskSlot } from '../nodes/vmArguments';
 import { textsIn, type Failure, type Machine } from './machine';
 

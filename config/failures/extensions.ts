@@ -1,7 +1,6 @@
 import { hasNvidia } from '../nodes/conditions';
 import { isPrivateExtension } from '../nodes/images';
-import { listOf } from '../patches/layers';
-import { mapping } from '../reading/values';
+import { listOf, mapping } from '../reading/values';
 import { extensionsOf } from '../nodes/variants';
 import type { Failure, Machine } from './machine';
 

@@ -1,8 +1,7 @@
 import { posix } from 'node:path';
 import semver from 'semver';
-import { listOf } from '../patches/layers';
 import { withoutDecrypted } from '../reading/sops';
-import { mapping } from '../reading/values';
+import { listOf, mapping } from '../reading/values';
 import type { Failure, Machine } from './machine';
 
 const MANIFESTS = '/etc/kubernetes/manifests';

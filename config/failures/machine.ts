@@ -1,10 +1,9 @@
 import { inOlderForm } from '@prox-ops/operations/talosForm/olderForm';
 import { patchLayers } from '../machines/machinePatches';
 import { patchPaths } from '../reading/expand';
-import { listOf } from '../patches/layers';
-import { mergedDocuments } from '../patches/merged';
+import { mergedDocuments } from '../reading/merged';
 import { planCluster, type NodePlan } from '../plan';
-import { valueAt, type Mapping } from '../reading/values';
+import { listOf, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 
 /** A node with its machine configuration after all patches. */

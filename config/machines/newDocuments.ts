@@ -8,7 +8,7 @@ import {
   withoutNewParts,
 } from '@prox-ops/operations/talosForm/newParts';
 import { inOlderForm } from '@prox-ops/operations/talosForm/olderForm';
-import { mergedDocuments } from '../patches/merged';
+import { mergedDocuments } from '../reading/merged';
 import { patchText } from '../reading/patchText';
 import { valueAt, withValueAt, type Mapping } from '../reading/values';
 import { withoutConflicts } from './newSections';

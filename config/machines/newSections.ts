@@ -1,6 +1,5 @@
 import { DEFAULT_AUTHORIZERS, DISCOVERY, FLANNEL_DEFAULTS, FORMS } from '@prox-ops/operations/talosForm/places';
-import { listOf } from '../patches/layers';
-import { mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
+import { listOf, mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
 
 /** Removes a value from the main document, and returns it. */
 type Take = (path: string) => unknown;

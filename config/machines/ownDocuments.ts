@@ -1,5 +1,5 @@
 import { isEmpty } from '@prox-ops/operations/runtime/values';
-import { mergedDocuments } from '../patches/merged';
+import { mergedDocuments } from '../reading/merged';
 import { mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
 
 const DELETION = { $patch: 'delete' };

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { areSameSubnets } from '@prox-ops/operations/methods/settings/subnets';
 import { Problem } from '../problem';
-import { isDeletion, isMapping, mapping, valueAt } from '../reading/values';
+import { isDeletion, isMapping, listOf, mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { inLayers, isDeletedAfter, listOf, type Layer } from './layers';
+import { inLayers, isDeletedAfter, type Layer } from './layers';
 
 /** The keys of the stack file from which prox-ops writes its lists. */
 const KEYS: [setting: RegExp, key: string][] = [

@@ -2,9 +2,9 @@ import { isIP } from 'node:net';
 import { addressNumber, familyOf } from '../values/ip';
 import type { NodePlan } from '../plan';
 import { Problem } from '../problem';
-import { isDeletion, mapping, valueAt, type Mapping } from '../reading/values';
+import { isDeletion, listOf, mapping, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { inLayers, isDeletedAfter, listOf, type Layer } from './layers';
+import { inLayers, isDeletedAfter, type Layer } from './layers';
 
 const INTERFACES = ['machine', 'network', 'interfaces'];
 

@@ -1,9 +1,8 @@
 import { onlyVms } from '../nodes/metal';
 import { hasPredictableNames, PREDICTABLE_NAMES } from '../values/nicNames';
 import { Problem } from '../problem';
-import { valueAt } from '../reading/values';
+import { listOf, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { listOf } from './layers';
 import { receivedPatches, type Received } from './receivers';
 
 const EXTRA_ARGUMENTS = ['machine', 'install', 'extraKernelArgs'];

@@ -31,7 +31,3 @@ export function isDeletedAfter(layers: Layer[], index: number, setting: string[]
     .slice(index + 1)
     .some(({ patch }) => setting.some((_, last) => isDeletion(valueAt(patch, setting.slice(0, last + 1)))));
 }
-
-export function listOf(value: unknown): unknown[] {
-  return Array.isArray(value) ? value : [];
-}

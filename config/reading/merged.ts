@@ -1,5 +1,4 @@
-import { isDeletion, isMapping, mapping, type Mapping } from '../reading/values';
-import { listOf } from './layers';
+import { isDeletion, isMapping, listOf, mapping, type Mapping } from './values';
 
 /** A later patch replaces these, instead of adding to them. */
 const REPLACED =

@@ -6,3 +6,8 @@ export {
   withValueAt,
   type Mapping,
 } from '@prox-ops/operations/runtime/values';
+
+/** Empty for everything but a list. */
+export function listOf(value: unknown): unknown[] {
+  return Array.isArray(value) ? value : [];
+}

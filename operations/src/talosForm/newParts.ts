@@ -1,7 +1,7 @@
 import { valueAt, withValueAt, type Mapping } from '../runtime/values.js';
 
 /*
- * Talos 1.14 moves most settings from the main document to documents of their own. Earlier releases refuse those, and so
+ * Talos 1.14 moves most settings from the main document to separate documents. Earlier releases refuse those, and so
  * do the Talos provider and the pinned talosctl when they render or validate a configuration.
  */
 

@@ -4,7 +4,7 @@ import { isDeletion, mapping, valueAt, type Mapping } from '../runtime/values.js
 /** Values of the main document, by their paths. */
 export type Settings = Record<string, unknown>;
 
-/** The path of a field in the main document, or what its value is there. Undefined: this value has no older form. */
+/** The path of a field in the main document, or the settings for its value. Undefined: this value has no older form. */
 export type Place = string | ((value: unknown) => Settings | undefined);
 
 /** How the main document says what a kind of Talos 1.14 says. */

@@ -25,7 +25,7 @@ describe('an installation across Talos 1.14', () => {
 
   /** @returns how it has ended, and what Talos was asked to do. */
   async function install(from: string, talos: string, live: string, next?: string): Promise<string[]> {
-    Object.assign(world.talos.reached(addressOf('w1')), { version: from, configuration: live });
+    Object.assign(world.machine('w1'), { version: from, configuration: live });
     const inputs = { ...world.inputs('w1'), release: { ...RELEASE, talos } };
     const method = new Upgrade(inputs, world.run('run-1'), talos, next);
     const ending = await world.clock.run(changeNodes([method], { report: () => undefined, ended: () => undefined }));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { lifecycleProvider } from '../../../operations/src/lifecycle/providers';
 import { continueStep } from '../../../operations/src/lifecycle/steps';
-import { checkBeforeStop } from '../../../operations/src/methods/inPlace/inPlace';
+import { checkBeforeStop } from '../../../operations/src/methods/inPlace/beforeStop';
 import { PreconditionFailed, StepError } from '../../../operations/src/runtime/errors';
 import { type NextAction, remedyText } from '../../../operations/src/runtime/remedy';
 import { runEnvironment, type RunningCommand } from '../../../operations/src/runtime/runContext';

@@ -1,21 +1,18 @@
 import { onlyWithoutApi } from '../../lifecycle/withoutApi.js';
 import type { RebootMode } from '../../clients/talos.js';
-import { readNode } from '../../node/cordon.js';
 import { pullImage } from '../../node/downloads.js';
-import { etcdCanSpare } from '../../etcd/etcd.js';
 import { assertOlderEtcdStarts } from '../../etcd/olderEtcd.js';
 import { fenced, readRolloutLease, recordProgress, requireLease } from '../../lease/rolloutLease.js';
-import { assertDrained } from '../../lifecycle/checkBeforeDelete.js';
 import type { LifecycleInputs, ReleaseTarget } from '../../runtime/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { schematicOf } from '../../node/runningRelease.js';
 import type { Method } from '../../procedure/changeNodes.js';
 import type { Progress } from '../../procedure/recovery.js';
-import { keepsDataDisk, waitUntilDispensable } from '../../storageSteps/keptStorage.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { rebootMachine, upgradeMachine } from '../../node/reboots.js';
 import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
+import { checkBeforeStop } from './beforeStop.js';
 import { addNewParts, prepareFor, readableBy } from './otherForm.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
@@ -61,14 +58,6 @@ export abstract class InPlace implements Method {
     await steps.leave(stepsFor('drain'), { keepsVm: true });
     if (!steps.isStopped) await steps.phase('etcd quorum', () => steps.underLease('etcd', checkBeforeStop));
   }
-}
-
-/** The drain and the evacuation may have taken long. @throws PreconditionFailed if the cluster needs the node by now. */
-export async function checkBeforeStop(step: Step): Promise<void> {
-  const node = await readNode(step);
-  if (node) await assertDrained(step, node);
-  if (keepsDataDisk(step)) await waitUntilDispensable(step, true);
-  await etcdCanSpare(step);
 }
 
 export class Reboot extends InPlace {

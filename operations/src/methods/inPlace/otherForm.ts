@@ -5,7 +5,7 @@ import type { Step } from '../../step/step.js';
 import { forOlderTalos } from '../../talosForm/documents.js';
 import { readsNewForm } from '../../talosForm/newParts.js';
 import { riskyChanges, takesEffect } from '../settings/differences.js';
-import { rebootWith } from '../settings/machine.js';
+import { rebootWith, whileHeld } from '../settings/machine.js';
 import { isPermanent } from '../settings/permanent.js';
 
 /**
@@ -43,5 +43,6 @@ export async function addNewParts(step: Step, configuration: string): Promise<vo
   if (changes.length === 0) return;
   step.report(`applying ${named(changes.map(({ name }) => name))}, which Talos can read now`);
   if (!changes.every(takesEffect('at once', 'new pods'))) return rebootWith(step, configuration);
-  await fenced(step, () => session.talos.applyConfiguration(node.address, configuration, 'no-reboot'));
+  // If this is the only control plane, no API server answers yet.
+  await whileHeld(step, () => session.talos.applyConfiguration(node.address, configuration, 'no-reboot'));
 }

@@ -2,7 +2,7 @@ import { readEtcd } from '../../cluster/etcdView.js';
 import { cordonedByUs } from '../../cluster/nodes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import { cordon, readNode, uncordon } from '../../node/cordon.js';
-import { checkBeforeStop } from '../inPlace/inPlace.js';
+import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { fenced, readRolloutLease, releaseLease } from '../../lease/rolloutLease.js';
 import type { Step, StepInputs } from '../../step/step.js';

@@ -1,6 +1,6 @@
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { TalosError } from '../../clients/talos.js';
-import { checkBeforeStop } from '../inPlace/inPlace.js';
+import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import { rebootMachine } from '../../node/reboots.js';
 import { requireLease } from '../../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../../step/step.js';

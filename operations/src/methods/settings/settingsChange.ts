@@ -1,7 +1,8 @@
 import { awaitApiServer, handOverApi } from '../../node/apiServer.js';
 import { readEtcd } from '../../cluster/etcdView.js';
 import { renewDnsPods } from '../../drain/stayingPods.js';
-import { checkBeforeStop, InPlace } from '../inPlace/inPlace.js';
+import { checkBeforeStop } from '../inPlace/beforeStop.js';
+import { InPlace } from '../inPlace/inPlace.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import type { Undo } from '../../lease/leaseRecord.js';
 import { acquireLease, readRolloutLease, recordProgress, releaseLease } from '../../lease/rolloutLease.js';

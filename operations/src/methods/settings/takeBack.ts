@@ -3,7 +3,7 @@ import { cordonedByUs } from '../../cluster/nodes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import { readNode } from '../../node/cordon.js';
 import { renewDnsPods } from '../../drain/stayingPods.js';
-import { checkBeforeStop } from '../inPlace/inPlace.js';
+import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import type { NodeSteps } from '../../lifecycle/nodeSteps.js';
 import type { NodeInProgress, Undo } from '../../lease/leaseRecord.js';
 import { releaseLease } from '../../lease/rolloutLease.js';

@@ -41,7 +41,7 @@ export async function failureFindings(
     snapshot && 'kubernetes' in snapshot && 'value' in snapshot.kubernetes ? snapshot.kubernetes.value : undefined;
   // The node may still become Ready, so nothing else in a plan would show it.
   const ofNics = repeatedInterfaces(readable).map(({ path, expected, found, message }) =>
-    warning('failing-configuration', { object: path, expected, found, message, advice: '' }),
+    warning('patched-nic', { object: path, expected, found, message, advice: '' }),
   );
   const findings = failuresOf(readable, stack.workspace.workDir, live?.cilium).map((failure) => {
     const failing = failure.nodes.filter(fails[failure.certain]);

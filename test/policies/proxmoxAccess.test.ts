@@ -12,12 +12,12 @@ describe('policies/proxmoxAccess', () => {
     fails(
       'an unset option',
       () => provider({ insecure: undefined }),
-      /insecure is not set to false, so PROXMOX_VE_INSECURE applies\. Change/,
+      /insecure is not set to false, so PROXMOX_VE_INSECURE applies\. Remove/,
     );
     fails(
       'insecure, as the engine writes it',
       () => provider({ insecure: 'true' }),
-      /proxmox: .* insecure is true\. Change the provider/,
+      /proxmox: .* insecure is true\. Remove the resource/,
     );
     fails('insecure', () => provider({ insecure: true }), /insecure is true/);
     fails('http', () => provider({ endpoint: 'http://10.20.66.10:8006' }), /endpoint \(http:.*\) does not use https/);

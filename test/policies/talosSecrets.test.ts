@@ -14,7 +14,7 @@ describe('policies/talosSecrets', () => {
       fails(
         'unprotected secrets',
         () => changed(cluster(), 'prox-ops-secrets', { protect: false }),
-        /delete the Talos secrets, because they lack protect: true\. Set it in components\/talosSecrets\.ts/,
+        /delete the Talos secrets, because they lack protect: true\. Remove the resource/,
       );
       fails(
         'unprotected secrets of an unknown version',

@@ -1,4 +1,6 @@
-import { machinePatches } from '../../config/machines/machinePatches';
+import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
+import { patchLayers } from '../../config/machines/machinePatches';
+import { renderable, withNewParts } from '../../config/machines/newDocuments';
 import { contractOf } from '../../config/releases/contract';
 import { installerImage, planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -23,8 +25,8 @@ export class MachineConfigs {
     const plan = planCluster(config);
     const node = plan.nodes.find((candidate) => candidate.name === name);
     if (!node) throw new Error(`expected a node ${name}, found none`);
-    const patches = machinePatches(config, node, installerImage(config, 'schematic', node.release.talos));
-    const files = Object.fromEntries(patches.map((patch, index) => [`patch-${index}`, patch]));
+    const patches = patchLayers(config, node, installerImage(config, 'schematic', node.release.talos));
+    const files = Object.fromEntries(renderable(patches).map((patch, index) => [`patch-${index}`, patch]));
     const versions = ['--talos-version', contractOf(config, node.release), '--kubernetes-version', kubernetesOf(node)];
     const output = ['--with-docs=false', '--with-examples=false', '--output-types', node.role, '-o', '-'];
     // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
@@ -44,8 +46,10 @@ export class MachineConfigs {
       ],
       { ...files, secrets: this.secrets },
     );
-    await this.talosctl.run(['validate', '--mode', 'cloud', '--strict', '--config', '{config}'], { config: rendered });
-    return rendered;
+    const whole = withNewParts(rendered, patches, node.release.talos);
+    const validated = { config: forOlderTalos(whole) };
+    await this.talosctl.run(['validate', '--mode', 'cloud', '--strict', '--config', '{config}'], validated);
+    return whole;
   }
 }
 

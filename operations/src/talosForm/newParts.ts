@@ -1,4 +1,4 @@
-import { valueAt, withValueAt, type Mapping } from '../runtime/values.js';
+import { mapping, valueAt, withValueAt, type Mapping } from '../runtime/values.js';
 
 /*
  * Talos 1.14 moves most settings from the main document to separate documents. Earlier releases refuse those, and so
@@ -53,9 +53,7 @@ export function newFields(document: Mapping): string[][] {
 }
 
 function nameServers({ kind, nameservers }: Mapping): Mapping[] {
-  return kind === 'ResolverConfig' && Array.isArray(nameservers)
-    ? nameservers.map((one) => Object(one) as Mapping)
-    : [];
+  return kind === 'ResolverConfig' && Array.isArray(nameservers) ? nameservers.map(mapping) : [];
 }
 
 /** Names what Talos 1.13 cannot read in a document. */

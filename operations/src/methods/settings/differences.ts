@@ -1,6 +1,7 @@
 import { parseAllDocuments, type Document } from 'yaml';
 import { mapping, valueAt } from '../../runtime/values.js';
 import { documentsOf } from '../../talosForm/documents.js';
+import { nameOf } from '../../talosForm/newParts.js';
 import type { Documents } from './conditions.js';
 import { meansTheSame } from './meaning.js';
 import { isStaged, rowsBelow, rowsOf, TABLE, type Effect, type Row } from './table.js';
@@ -68,7 +69,7 @@ const NETWORK = {
 function byName(configuration: string): Documents {
   const documents: Documents = new Map();
   for (const { kind, name, ...fields } of documentsOf(configuration))
-    documents.set([kind, name].filter(Boolean).join(' '), { ...fields, apiVersion: undefined });
+    documents.set(nameOf({ kind, name }), { ...fields, apiVersion: undefined });
   const { cluster, ...main } = documents.get('') ?? {};
   const network = { ...NETWORK, ...mapping(valueAt(cluster, ['network'])) };
   documents.set('', { ...main, cluster: { ...mapping(cluster), network } });

@@ -32,7 +32,7 @@ export interface ClusterArgs {
 }
 
 /** The whole cluster: templates, secrets, nodes with their lifecycle, control plane. */
-export class Cluster extends Component<ClusterArgs> {
+export class PlannedCluster extends Component<ClusterArgs> {
   /** Secret. Undefined in an update that ends before etcd is bootstrapped. */
   readonly kubeconfig: pulumi.Output<string> | undefined;
   readonly secrets: TalosSecrets;

@@ -7,7 +7,7 @@ import { narrowToTargets } from '../config/run/narrowing';
 import { planCluster, type ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { after } from './after';
-import { Cluster as PlannedCluster } from './cluster';
+import { PlannedCluster } from './cluster';
 import { refuseTeardown } from './teardown';
 
 /** A node as the stack file describes it. */

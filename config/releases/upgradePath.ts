@@ -1,10 +1,10 @@
 import semver from 'semver';
 import { isSupportedKubernetes } from './versions';
 
-export type Difference = 'none' | 'patch' | 'minor' | 'major' | 'older';
+export type VersionStep = 'none' | 'patch' | 'minor' | 'major' | 'older';
 
 /** The largest part in which two releases differ. */
-export function differenceBetween(from: string, to: string): Difference {
+export function differenceBetween(from: string, to: string): VersionStep {
   if (semver.eq(from, to)) return 'none';
   if (semver.lt(to, from)) return 'older';
   if (semver.major(from) !== semver.major(to)) return 'major';

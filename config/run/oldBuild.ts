@@ -10,7 +10,7 @@ const SOURCES = ['index.ts', 'components', 'config'];
  * @param root the checkout.
  */
 export function oldBuild(root: string): string | undefined {
-  const built = changedAt(join(root, 'build/tsconfig.driver.tsbuildinfo'));
+  const built = changedAt(join(root, 'build/tsconfig.product.tsbuildinfo'));
   const newer = SOURCES.flatMap((path) => files(root, path)).find((path) => changedAt(join(root, path)) > built);
   if (newer === undefined) return undefined;
   return `The update would ignore your change of ${newer}, because build/ is older. Nothing was changed. Next: npm run build`;

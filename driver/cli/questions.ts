@@ -1,7 +1,7 @@
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import type { PlannedNode, RollPlan } from '../plan/plan';
+import type { PlannedNode, RollPlan } from '../plan/rollPlan';
 import { groupedBy } from '../run/format';
-import { VERBS } from '../show/plan';
+import { VERBS } from '../show/planView';
 
 /** More nodes are counted. The table above the question has their names. */
 const MOST_NAMES = 3;

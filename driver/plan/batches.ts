@@ -1,7 +1,7 @@
 import { formBatches, nextBatch, type Batch } from '@prox-ops/operations/preflight/batches';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stackConfig } from '../stack/stackFile';
-import type { PlannedNode } from './plan';
+import type { PlannedNode } from './rollPlan';
 import { readClusterSnapshot, type RolloutContext } from './rolloutContext';
 import { preflightRequest } from './preflightRequest';
 

@@ -4,7 +4,7 @@ import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { etcdOf } from '../../config/releases/etcd';
 import type { StackConfig } from '../../config/schema';
-import type { PlannedNode } from './plan';
+import type { PlannedNode } from './rollPlan';
 import { changesSettings } from '../../config/planner/change';
 
 const { blocker, warning } = findingsAbout('version');

@@ -9,7 +9,7 @@ import { nestedSecrets } from '../engine/stackSecrets';
 import type { StackState } from '../engine/state';
 import { isEncrypted } from '../stack/talosCheck';
 import { withPlaintexts } from './machines/render';
-import type { PlannedNode } from './plan';
+import type { PlannedNode } from './rollPlan';
 import type { RolloutContext } from './rolloutContext';
 
 const { blocker, warning } = findingsAbout('node');

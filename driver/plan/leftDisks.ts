@@ -4,7 +4,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import type { StackState } from '../engine/state';
-import type { PlannedNode } from './plan';
+import type { PlannedNode } from './rollPlan';
 import { recordedNodes } from './renamedNodes';
 
 const { warning } = findingsAbout('storage');

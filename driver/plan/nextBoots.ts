@@ -1,7 +1,7 @@
 import { nextBootFindings, type BootsWith } from '@prox-ops/operations/node/bootGuard';
 import type { Settings } from '@prox-ops/operations/runtime/contract';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import type { PlannedNode } from './plan';
+import type { PlannedNode } from './rollPlan';
 import type { RolloutContext } from './rolloutContext';
 import { keepsVm } from '../../config/planner/change';
 

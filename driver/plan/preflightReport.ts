@@ -19,7 +19,7 @@ import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
 import { leftDiskFindings } from './leftDisks';
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import { nextBoots } from './nextBoots';
-import type { RollPlan } from './plan';
+import type { RollPlan } from './rollPlan';
 import { preflightRequest } from './preflightRequest';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
 import { removedVolumes } from './removedVolumes';

@@ -5,7 +5,7 @@ import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan'
 import type { StackConfig } from '../../config/schema';
 import { scratchDisksOf } from '../../config/nodes/scratchDisks';
 import type { Change } from '../engine/changes';
-import type { PlannedNode, RollPlan } from './plan';
+import type { PlannedNode, RollPlan } from './rollPlan';
 import { keepsVm } from '../../config/planner/change';
 import { VM_TYPE } from '../engine/state';
 import { dataDiskSlots, placeOf } from '../../config/nodes/placement';

@@ -2,7 +2,7 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { oppositeOf, slotFor } from '../../config/releases/slots';
 import { whyNoDisk } from '../../config/nodes/images';
 import type { StackConfig } from '../../config/schema';
-import type { PlannedNode } from './plan';
+import type { PlannedNode } from './rollPlan';
 
 const { warning } = findingsAbout('version');
 

@@ -19,7 +19,7 @@ import { followMachine } from './drift/followMachines';
 import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
 import { refuseInvalid } from './dryRun';
 import { configurationsOf, type NextConfiguration } from './machines/render';
-import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './plan';
+import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './rollPlan';
 import type { RolloutContext } from './rolloutContext';
 import { systemDiskGrowth } from './vmChange';
 

@@ -5,7 +5,7 @@ import { mapping } from '../../config/reading/values';
 import type { Slot, StackConfig } from '../../config/schema';
 import { extensionsOf } from '../../config/nodes/variants';
 import type { Change } from '../engine/changes';
-import type { PlannedNode } from './plan';
+import type { PlannedNode } from './rollPlan';
 
 const { blocker } = findingsAbout('template');
 

@@ -4,7 +4,7 @@ import { ChangeSet } from '../engine/changes';
 import { preview, UpdateError } from '../engine/engine';
 import { CommandError, messageOf } from '../run/exit';
 import { planChanges } from '../../config/planner/planner';
-import { planFrom } from '../plan/plan';
+import { planFrom } from '../plan/rollPlan';
 import { pendingNodes } from '../plan/readPlan';
 import { stackConfig } from '../stack/stackFile';
 import { readState } from '../engine/state';

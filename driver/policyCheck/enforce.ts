@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { OWN_PACK, packConfigs } from '../engine/policyPacks';
-import { policyRefusal, type PlannedNode, type RollPlan } from '../plan/plan';
+import { policyRefusal, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import type { RunLog } from '../run/runLog';
 import { stackConfig } from '../stack/stackFile';
 import { controlPlanesByOne, noDowngrade } from './changePolicies';

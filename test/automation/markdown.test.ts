@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findingsOf } from '../../driver/cli/ci/scheduledChecks';
-import type { PlannedNode, RollPlan } from '../../driver/plan/plan';
-import { planMarkdown } from '../../driver/show/plan';
+import type { PlannedNode, RollPlan } from '../../driver/plan/rollPlan';
+import { planMarkdown } from '../../driver/show/planView';
 import type { PreflightReport } from '../../driver/plan/preflightReport';
 import { keepStepSummary, stepSummary } from '../../driver/show/report/stepSummary';
 import { RunLog } from '../../driver/run/runLog';

@@ -23,7 +23,7 @@ import { REPOSITORY } from '../support/stack-files';
 import { assertInvariants } from '../support/invariants';
 
 const PAGE = join(REPOSITORY, 'docs/performance.md');
-const SCRIPT = 'docs:rebuild';
+const SCRIPT = 'docs rebuild';
 const PROD = parse(readFileSync(join(REPOSITORY, 'Pulumi.prod.yaml'), 'utf8')) as {
   config: { 'prox-ops:nodes': Record<string, unknown> };
 };

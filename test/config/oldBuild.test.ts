@@ -24,14 +24,14 @@ describe('config/run/oldBuild', () => {
   }
 
   it('names a source that changed after the build, and the next command', () => {
-    write('build/tsconfig.driver.tsbuildinfo', 1_000);
+    write('build/tsconfig.product.tsbuildinfo', 1_000);
     write('components/cluster.ts', 900);
     write('config/shapes/nodes.ts', 1_100);
     assert.match(oldBuild(root) ?? '', /ignore your change of config\/shapes\/nodes\.ts.*Next: npm run build$/);
   });
 
   it('accepts a build that is newer than its sources, and one without sources', () => {
-    write('build/tsconfig.driver.tsbuildinfo', 1_000);
+    write('build/tsconfig.product.tsbuildinfo', 1_000);
     assert.equal(oldBuild(root), undefined);
     write('index.ts', 900);
     assert.equal(oldBuild(root), undefined);

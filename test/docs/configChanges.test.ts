@@ -7,9 +7,9 @@ import { generatedPart } from '../support/generated-part';
 import { REPOSITORY } from '../support/stack-files';
 
 describe('docs/config-changes.md', () => {
-  it('has a row for each change that `npm run docs:config-changes` tries', () => {
+  it('has a row for each change that `npm run docs config-changes` tries', () => {
     const page = readFileSync(join(REPOSITORY, 'docs/config-changes.md'), 'utf8');
-    const rows = generatedPart(page, 'docs:config-changes').matchAll(/^\| `(.+?)` +\| (.+?) +\|/gm);
+    const rows = generatedPart(page, 'docs config-changes').matchAll(/^\| `(.+?)` +\| (.+?) +\|/gm);
     assert.deepEqual(
       [...rows].map(([, key, what]) => `${key}: ${what}`),
       configChanges((address) => address).flatMap(([, changes]) => changes.map(({ key, what }) => `${key}: ${what}`)),

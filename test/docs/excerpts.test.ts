@@ -59,7 +59,7 @@ function excerpt([transcript, command, ...parts]: Excerpt): string {
 
 describe('the output that the manual shows', () => {
   const places = [...pages(), '../README.md'].flatMap((page) =>
-    [...readPage(page).matchAll(/(docs:excerpts # (.+)) -->/g)].map(([, script = '', name = '']) => ({
+    [...readPage(page).matchAll(/(docs excerpts # (.+)) -->/g)].map(([, script = '', name = '']) => ({
       page,
       script,
       name,
@@ -75,6 +75,6 @@ describe('the output that the manual shows', () => {
       const [text, part] = [readPage(page), excerpt(EXCERPTS[name]!)];
       if (process.env.PROX_OPS_WRITE_DOCS === '1')
         writeFileSync(join(REPOSITORY, 'docs', page), withGeneratedPart(text, script, part));
-      else assert.equal(generatedPart(text, script), part, 'out of date, run: npm run docs:excerpts');
+      else assert.equal(generatedPart(text, script), part, 'out of date, run: npm run docs excerpts');
     });
 });

@@ -10,7 +10,7 @@ import { stackReference } from '../support/stack-reference';
 import { configIn } from '../support/typed-stacks';
 
 const PAGE = join(REPOSITORY, 'docs/stack-file.md');
-const SCRIPT = 'docs:stack-file';
+const SCRIPT = 'docs stack-file';
 
 describe('docs/stack-file.md', () => {
   it('begins with a complete stack file that gets no warning', () => {

@@ -23,7 +23,7 @@ const GROUPS: [string, string[]][] = [
   ['every node of that variant', GPU_WORKERS],
   ['every node of that variant', [...CONTROL_PLANES, WORKER]],
 ];
-const SCRIPT = 'docs:config-changes';
+const SCRIPT = 'docs config-changes';
 const PAGE = join(REPOSITORY, 'docs/config-changes.md');
 const BASE = 117;
 

@@ -12,7 +12,7 @@ interface Product {
   'build/driver/engine/state': typeof import('../../driver/engine/state');
   'build/driver/plan/drift/compare': typeof import('../../driver/plan/drift/compare');
   'build/driver/plan/machines/vm': typeof import('../../driver/plan/machines/vm');
-  'build/driver/plan/plan': typeof import('../../driver/plan/plan');
+  'build/driver/plan/rollPlan': typeof import('../../driver/plan/rollPlan');
   'build/driver/plan/readPlan': typeof import('../../driver/plan/readPlan');
   'build/driver/stack/yamlEdit': typeof import('../../driver/stack/yamlEdit');
   'build/config/run/marks': typeof import('../../config/run/marks');

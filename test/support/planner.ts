@@ -1,7 +1,7 @@
 import type { Difference } from '../../config/planner/differences';
 import { planChanges, type PlanOptions } from '../../config/planner/planner';
 import type { StackConfig } from '../../config/schema';
-import type { PlannedNode } from '../../driver/plan/plan';
+import type { PlannedNode } from '../../driver/plan/rollPlan';
 
 export const BIOS: Difference = { kind: 'vm', path: 'bios', method: 'replace' };
 export const MEMORY: Difference = { kind: 'vm', path: 'memory.dedicated', method: 'restart' };

@@ -2,7 +2,7 @@ import { machineDigest } from '../../../config/automation/wantedMachine';
 import { hasSecureBoot } from '../../../config/nodes/images';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { differenceBetween, type Difference } from '../../../config/releases/upgradePath';
+import { differenceBetween, type VersionStep } from '../../../config/releases/upgradePath';
 import { schematicText } from '../../../config/nodes/variants';
 import type { Drift } from '../../plan/drift/drift';
 import { startsWithoutWindow } from '../waiting';
@@ -12,12 +12,12 @@ export interface Decision {
   roll: boolean;
   why: string;
   /** Between the old and new Talos release of the control planes. */
-  difference: Difference;
+  difference: VersionStep;
   /** A change to another major release must be approved. */
   major: boolean;
 }
 
-const SEVERITY: Difference[] = ['none', 'patch', 'minor', 'older', 'major'];
+const SEVERITY: VersionStep[] = ['none', 'patch', 'minor', 'older', 'major'];
 
 /**
  * What the workflow of `ci init` will do with a merge, from the two stack files alone.

@@ -4,7 +4,7 @@ import { RunBackups } from '../../features/backup/automatic';
 import { isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import type { ExitCode } from '../../run/exit';
-import type { RollPlan } from '../../plan/plan';
+import type { RollPlan } from '../../plan/rollPlan';
 import type { FailedRelease } from '../../rollout/common/failedReleases';
 import { noteFullUpdate } from '../../rollout/common/lastUpdate';
 import { refuseOtherCluster } from '../../rollout/guards/otherCluster';
@@ -16,7 +16,7 @@ import { rollQuestion } from '../questions';
 import { UnattendedRun, withAlarm } from '../unattended';
 import { areStoredSettings, CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
 import { withPlanOptions, type PlanFlags } from './planOptions';
-import { planText } from '../../show/plan';
+import { planText } from '../../show/planView';
 import { projectFrom, type RunOptions } from './options';
 import type { RollOptions } from '../../rollout/common/update';
 

@@ -1,4 +1,4 @@
-import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import type { Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { validate } from '../../../config/validate';
@@ -19,7 +19,7 @@ export interface Described {
   /** As the program gets it. It has secrets. */
   config: StackConfig;
   /** What the first replacement of each node changes. */
-  differences: (Difference & MachineDifference)[];
+  differences: (OptionDifference & MachineDifference)[];
 }
 
 /**

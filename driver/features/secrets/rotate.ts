@@ -9,7 +9,7 @@ import type { Change } from '../../engine/changes';
 import { splitUrn } from '../../run/urn';
 import { update } from '../../engine/engine';
 import { Blocked, CommandError } from '../../run/exit';
-import { planRoll, type RollPlan } from '../../plan/plan';
+import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { recordNewToken, restoreCredentials, rotateCredentials } from '../../engine/repairs/repairs';
 import { decryptedOutputs, forgetOutputs, setSecret } from '../../engine/stackSecrets';
 import { contextOf } from '../../rollout/common/update';

@@ -3,7 +3,7 @@ import type { StackEdit, WayOut } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { settingSubject } from '@prox-ops/operations/preflight/lostSettings';
-import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import semver from 'semver';
 import { stepOf } from '../../../config/planner/differences';
 import { slotFor } from '../../../config/releases/slots';
@@ -31,7 +31,7 @@ export interface HandSources {
   /** The versions that the other machines run. */
   others: Partial<Release>[];
   /** What the image of the machine has, and that of the stack file lacks. Undefined: it has no other image. */
-  ofImage: Difference[] | undefined;
+  ofImage: OptionDifference[] | undefined;
   /** The machine configuration that the node would get with its current release. Only needed if it `hasOtherSettings`. */
   next: string | undefined;
 }
@@ -145,7 +145,7 @@ function settingByHand({ encrypted }: HandSources, { wanted: { name: node } }: S
   return byDifference(node, 'configuration', differenceOf(node, change, encrypted), false);
 }
 
-function byDifference(node: string, of: Drift['of'], difference: Difference, needsNewVm: boolean): Drift {
+function byDifference(node: string, of: Drift['of'], difference: OptionDifference, needsNewVm: boolean): Drift {
   const { setting, live, next, toKeep, edit } = difference;
   const keep = toKeep !== undefined && { keep: keeping(toKeep, edit && [edit]) };
   return {

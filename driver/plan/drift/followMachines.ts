@@ -9,7 +9,7 @@ import { propertyOf } from '../../../config/planner/vmProperties';
 import { mapping } from '../../../config/reading/values';
 import type { Change } from '../../engine/changes';
 import { VM_TYPE } from '../../engine/state';
-import { type PlannedNode, releaseOf } from '../plan';
+import { type PlannedNode, releaseOf } from '../rollPlan';
 import { SIZES } from './byHand';
 import type { Drift } from './drift';
 import { liveSchematic, type Sides } from './sides';

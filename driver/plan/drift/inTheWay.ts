@@ -4,7 +4,7 @@ import { nodeSubject, subjectOn } from '@prox-ops/operations/workloads/accepted'
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { type Difference, ofKind } from '../../../config/planner/differences';
 import type { StackConfig } from '../../../config/schema';
-import type { PlannedNode } from '../plan';
+import type { PlannedNode } from '../rollPlan';
 import { SIZES } from './byHand';
 import type { Comparison } from './compare';
 import { type Drift, isByHand } from './drift';

@@ -2,7 +2,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import type { NodePlan } from '../../../config/plan';
@@ -29,7 +29,7 @@ export interface Sources {
 /** What a node gets. Each includes those before it. */
 export type Renewal = 'configuration' | 'image' | 'vm';
 
-export interface Compared extends Record<Renewal, Difference[]> {
+export interface Compared extends Record<Renewal, OptionDifference[]> {
   /** Why the machine was not read. Its configuration is then that of the last update. */
   unread?: string;
 }
@@ -52,7 +52,7 @@ export async function compareMachine(
   const vm = options ? compareVm(config, node, options, applied) : [];
   // The state has an adopted machine as it was found, not as the stack file described it.
   const adopted = config.adopted.nodes[node.name];
-  const corrected = (differences: Difference[]): Difference[] =>
+  const corrected = (differences: OptionDifference[]): OptionDifference[] =>
     differences.map((one) =>
       adopted && (adopted.undescribed?.includes(one.setting) ?? true) ? { ...one, isIntended: false } : one,
     );

@@ -1,4 +1,4 @@
-import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { decryptedValues } from '../../../config/reading/sops';
 import { editsFor, isSame, onlyIn, patchesFrom, type SettingChange } from './settings';
 import { HIDDEN, oneLine, withoutSecrets } from './shown';
@@ -18,7 +18,7 @@ export function isSetByProxOps({ name, live }: SettingChange): boolean {
  * A change of the machine configuration, without its secrets.
  * @param encrypted the values that the stack file has as secrets.
  */
-export function differenceOf(node: string, change: SettingChange, encrypted: string[] = []): Difference {
+export function differenceOf(node: string, change: SettingChange, encrypted: string[] = []): OptionDifference {
   const { name: setting, path, live, next, applied } = change;
   const isList = Array.isArray(live);
   const vanishes = !isSetByProxOps(change) && (isList ? onlyIn(live, next).length > 0 : live !== undefined);
@@ -49,7 +49,7 @@ const OWN_KEYS: [setting: RegExp, key: string][] = [
   [/^machine\.time\.servers$/, 'cluster.timeServers'],
 ];
 
-function toKeep(node: string, change: SettingChange, isEncrypted: boolean): Pick<Difference, 'toKeep' | 'edit'> {
+function toKeep(node: string, change: SettingChange, isEncrypted: boolean): Pick<OptionDifference, 'toKeep' | 'edit'> {
   const { name, live, path } = change;
   const own = OWN_KEYS.find(([setting]) => setting.test(name));
   if (own && live !== undefined && !isEncrypted) {

@@ -1,5 +1,5 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
-import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { hasSecureBoot, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/nodes/images';
 import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
@@ -46,7 +46,12 @@ export async function readImage(talos: Pick<TalosCli, 'specs'>, address: string)
 }
 
 /** What the live image has, and the next one lacks. @param isIntended the stack file has described the live image. */
-export function compareImage(config: StackConfig, key: ImageKey, live: LiveImage, isIntended: boolean): Difference[] {
+export function compareImage(
+  config: StackConfig,
+  key: ImageKey,
+  live: LiveImage,
+  isIntended: boolean,
+): OptionDifference[] {
   // Only its builder knows what an own image has.
   const contents = ownImageOf(config, key) ? [] : compareContents(config, key, live, isIntended);
   if (live.secureBoot !== true || hasSecureBoot(config, key.variant)) return contents;
@@ -63,7 +68,7 @@ function compareContents(
   { variant }: ImageKey,
   live: LiveImage,
   isIntended: boolean,
-): Difference[] {
+): OptionDifference[] {
   const extensions = extensionsOf(config, variant).filter((name) => !isPrivateExtension(name));
   const next = { extensions, kernelArgs: config.talos.kernelArgs[variant] ?? [] };
   return (['extensions', 'kernelArgs'] as const).flatMap((setting) => {

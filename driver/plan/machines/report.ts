@@ -12,7 +12,7 @@ import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
 import { clusterPorts } from '../../engine/ports';
 import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
-import type { PlannedNode, RollPlan } from '../plan';
+import type { PlannedNode, RollPlan } from '../rollPlan';
 import type { RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
 import { compareMachine, type Renewal, type Sources } from './compare';

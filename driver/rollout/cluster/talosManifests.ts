@@ -4,7 +4,7 @@ import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/updat
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { clusterAccess } from '../../engine/access';
-import type { RollPlan } from '../../plan/plan';
+import type { RollPlan } from '../../plan/rollPlan';
 import { isKubernetesUp, type RolloutContext } from '../../plan/rolloutContext';
 import { messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';

@@ -5,7 +5,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Change } from '../../engine/changes';
 import { UpdateError } from '../../engine/engine';
 import { CONFIGURATION_TYPE } from '../../engine/state';
-import type { RollPlan } from '../../plan/plan';
+import type { RollPlan } from '../../plan/rollPlan';
 import type { RolloutContext } from '../../plan/rolloutContext';
 import { isActive, leaseIn } from '../common/lease';
 import { applyUpdate, type RollOptions } from '../common/update';

@@ -10,7 +10,7 @@ import { readState, type StackState } from '../../engine/state';
 import { templatesOf, withPreview } from '../common/prepare';
 import { type WayBack, wayBackTo } from '../methods/previousSlot';
 import { wantedSchematics } from '../../plan/schematics';
-import { planRoll, type PlannedNode } from '../../plan/plan';
+import { planRoll, type PlannedNode } from '../../plan/rollPlan';
 import { readPlan } from '../../plan/readPlan';
 import { needNewVm } from '../../../config/planner/planner';
 import { reasonsOf } from '../../../config/planner/reasons';

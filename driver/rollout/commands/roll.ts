@@ -9,7 +9,7 @@ import { reconcile } from '../../engine/repairs/reconcile';
 import { refuseStaleState } from '../../engine/repairs/staleState';
 import { readState } from '../../engine/state';
 import type { ExpectedDuration } from '../../plan/history';
-import { planRoll, type PlannedNode, type RollPlan } from '../../plan/plan';
+import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { removedNodes } from '../../plan/renamedNodes';

@@ -7,7 +7,7 @@ import { connectKubernetes } from '../../engine/access';
 import { UpdateError } from '../../engine/engine';
 import { readState } from '../../engine/state';
 import { planNextBatch } from '../../plan/batches';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { CommandError, ExitCode } from '../../run/exit';
 import { changeBatch } from '../methods/changeBatch';

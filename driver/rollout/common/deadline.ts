@@ -2,7 +2,7 @@ import type { Replicas } from '@prox-ops/operations/storage/backend';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from '../../../config/releases/windows';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { duration } from '../../run/format';
 import { isDrained } from '../../../config/planner/change';

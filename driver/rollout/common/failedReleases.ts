@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../../config/schema';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 
 /** A release from which a node was rolled back. */
 export const failedRelease = z.object({

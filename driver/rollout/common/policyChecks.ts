@@ -1,5 +1,5 @@
 import { OWN_PACK } from '../../engine/policyPacks';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import type { ChangeOptions } from './update';
 import { planPorts } from '../../plan/ports';
 

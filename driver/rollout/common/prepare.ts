@@ -1,4 +1,4 @@
-import { isOnlyDeleted, type RollPlan } from '../../plan/plan';
+import { isOnlyDeleted, type RollPlan } from '../../plan/rollPlan';
 import { recordVms } from '../../engine/repairs/repairs';
 import { IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
 import { applyUpdate, type ChangeOptions } from './update';

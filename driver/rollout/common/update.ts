@@ -10,7 +10,7 @@ import { targetedUpdate } from '../../engine/targets';
 import { removedNodes } from '../../plan/renamedNodes';
 import { stackConfig } from '../../stack/stackFile';
 import { OWN_PACK } from '../../engine/policyPacks';
-import type { RollPlan } from '../../plan/plan';
+import type { RollPlan } from '../../plan/rollPlan';
 import type { RunLog } from '../../run/runLog';
 import type { FailedRelease } from './failedReleases';
 import type { PlanOptions } from '../../../config/planner/planner';

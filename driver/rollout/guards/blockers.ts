@@ -9,7 +9,7 @@ import { preflightReport, type PreflightReport } from '../../plan/preflightRepor
 import { preflightRequest } from '../../plan/preflightRequest';
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../../plan/privileges';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
-import type { PlannedNode, RollPlan } from '../../plan/plan';
+import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { failureFindings } from '../../plan/failures';
 import { usedAddresses } from '../../plan/usedAddresses';
 import { Blocked, type CommandError } from '../../run/exit';

@@ -1,5 +1,5 @@
 import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import { changesSettings } from '../../../config/planner/change';
 import { SUCCESS } from '../../plan/history';
 import { changesOf } from '../../show/reasons';

@@ -6,7 +6,7 @@ import { proxmoxToken } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
 import { recordDiskCopies } from '../../engine/repairs/diskCopies';
 import { readState, VM_TYPE } from '../../engine/state';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import { messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { bestEffort } from '../common/bestEffort';

@@ -10,7 +10,7 @@ import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { stepOf } from '../../../config/planner/differences';
 import { whyOf } from '../../show/reasons';
 import { configurationsOf } from '../../plan/machines/render';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import { wantedSchematics } from '../../plan/schematics';
 import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';

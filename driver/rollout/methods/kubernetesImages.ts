@@ -5,7 +5,7 @@ import { connectCluster } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
 import { readState } from '../../engine/state';
 import { configurationsOf } from '../../plan/machines/render';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { tryReadLease } from '../common/lease';

@@ -6,7 +6,7 @@ import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { readState } from '../../engine/state';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import type { RolloutContext } from '../../plan/rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';

@@ -3,7 +3,7 @@ import { type Running, type SlotChoice, slotFor } from '../../../config/releases
 import { ConfigError } from '../../../config/problem';
 import { inRun } from '../../../config/run/overrides';
 import type { StackConfig } from '../../../config/schema';
-import { planRoll } from '../../plan/plan';
+import { planRoll } from '../../plan/rollPlan';
 import { prepareFor, templatesOf, withPreview } from '../common/prepare';
 import { type ChangeOptions, contextOf } from '../common/update';
 

@@ -1,7 +1,7 @@
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
-import { type PlannedNode, ranBefore } from '../../plan/plan';
+import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
 import { policyPacksFor } from '../common/policyChecks';
 import { applyUpdate, type ChangeOptions } from '../common/update';

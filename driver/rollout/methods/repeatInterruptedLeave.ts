@@ -12,7 +12,7 @@ import { vmHardware } from '../../../config/machines/vmHardware';
 import { CONFIGURATION_TYPE, DATA_DISK_TYPE } from '../../engine/state';
 import { recordLeft } from '../../engine/repairs/repairs';
 import { CommandError, ExitCode } from '../../run/exit';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import type { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import { readProgress, type NodeProgress } from '../node/progress';

@@ -4,7 +4,7 @@ import { driverSteps, entryOf } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { readState } from '../../engine/state';
-import { ranBefore, replacedVms, type PlannedNode } from '../../plan/plan';
+import { ranBefore, replacedVms, type PlannedNode } from '../../plan/rollPlan';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { policyPacksFor } from '../common/policyChecks';

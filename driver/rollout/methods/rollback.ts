@@ -8,7 +8,7 @@ import { noNewVm, whyNoDisk } from '../../../config/nodes/images';
 import { planCluster } from '../../../config/plan';
 import type { SlotChoice } from '../../../config/releases/slots';
 import type { Slot } from '../../../config/schema';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import type { Phase } from '../../run/phases';
 import { type Edit, filePorts, slotEdits, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { releaseText } from '../../stack/undoRelease';

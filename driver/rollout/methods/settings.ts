@@ -18,7 +18,7 @@ import { plain } from '../../engine/deployment';
 import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../engine/state';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
-import type { PlannedNode } from '../../plan/plan';
+import type { PlannedNode } from '../../plan/rollPlan';
 import { isInUse, tryReadLease } from '../common/lease';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';

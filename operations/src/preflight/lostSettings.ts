@@ -3,7 +3,7 @@ import type { Settings } from '../runtime/contract.js';
 import type { Step } from '../step/step.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { kindOf } from '../vmOptions/optionTable.js';
-import { deviceId, devicesIn, type Difference, vmDifferences } from '../vmOptions/vmDifferences.js';
+import { deviceId, devicesIn, type OptionDifference, vmDifferences } from '../vmOptions/vmDifferences.js';
 import { liveOptions } from '../vmOptions/vmOptions.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
@@ -20,7 +20,7 @@ export function settingSubject(setting: string): string {
 /** What a node would lose although no change of the stack file asks for it. It blocks until it is accepted. */
 export function lostSettingFindings(
   about: { node: string; topic: Finding['topic'] },
-  differences: Difference[],
+  differences: OptionDifference[],
   nodes: Node[],
   settings: Settings,
 ): Finding[] {

@@ -3,7 +3,7 @@ import { isDevice, kindOf, SYSTEM_DISK } from './optionTable.js';
 import { type Parts, usualValue, type VmOptions } from './vmOptions.js';
 
 /** A setting in which the next machine of a node differs from the live one. It has no secret. */
-export interface Difference {
+export interface OptionDifference {
   /** `usb0`, `net0.tag`, `machine.sysctls.vm.nr_hugepages` */
   setting: string;
   live: string | undefined;
@@ -18,7 +18,7 @@ export interface Difference {
   edit?: StackEdit | undefined;
 }
 
-export interface VmDifference extends Difference {
+export interface VmDifference extends OptionDifference {
   option: string;
   /** Undefined if only one of the VMs has the device. */
   part: string | undefined;

@@ -1,6 +1,6 @@
 /* eslint-disable @typescript-eslint/no-explicit-any -- inputs as providers get them, which have no types */
 import * as pulumi from '@pulumi/pulumi';
-import { Cluster } from '../../../components/cluster';
+import { PlannedCluster } from '../../../components/cluster';
 import { ciliumRelease } from '../../../config/addOns/ciliumRelease';
 import { planCluster, type ClusterPlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -91,7 +91,7 @@ export class Recording {
     };
     const cilium = ciliumRelease(config, REPOSITORY);
     const args = { config, plan, proxmoxToken: pulumi.secret(TOKEN), cilium, beforeKubernetes };
-    new Cluster(config.cluster.name, args, { transformations: [record] });
+    new PlannedCluster(config.cluster.name, args, { transformations: [record] });
     await pulumi.runtime.disconnect();
     const all = await Promise.all(
       seen.map(async ({ type, name, props, opts }) => ({

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { planChanges, type PlanOptions } from '../../../config/planner/planner';
 import { BIOS, changesOf, differing as node, MEMORY } from '../../support/planner';
 import { production } from '../../support/stack-files';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { rollQuestion } from '../../../driver/cli/questions';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 
 describe('the question before a rollout', () => {
   const nodes = (action: PlannedNode['action'], ...names: string[]) =>

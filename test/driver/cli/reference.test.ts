@@ -8,8 +8,8 @@ import { REPOSITORY } from '../../support/stack-files';
 
 const PAGE = join(REPOSITORY, 'docs/commands.md');
 const PARTS = [
-  ['begins with an index in the groups of --help', 'docs:commands # index', commandIndex],
-  ['lists every command and option with its help text', 'docs:commands', commandReference],
+  ['begins with an index in the groups of --help', 'docs commands # index', commandIndex],
+  ['lists every command and option with its help text', 'docs commands', commandReference],
 ] as const;
 
 describe('docs/commands.md', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { EtcdView } from '@prox-ops/operations';
 import { etcdPathFindings } from '../../../driver/plan/etcdPath';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { production } from '../../support/stack-files';
 
 const [OLD, NEW] = ['v1.13.9', 'v1.14.8'];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { ProxmoxSite } from '@prox-ops/operations';
 import { IDENTITY_TYPE, StackState } from '../../../driver/engine/state';
 import { leftDiskFindings } from '../../../driver/plan/leftDisks';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { StackFile } from '../../simulation/stackFile';
 
 describe('the data disk of a node that leaves its host', () => {

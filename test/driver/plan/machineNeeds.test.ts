@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { validate } from '../../../config/validate';
 import { endpointFindings } from '../../../driver/plan/endpoint';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { preflightRequest } from '../../../driver/plan/preflightRequest';
 import { neededPrivileges } from '../../../driver/plan/privileges';
 import { readSite } from '../../../operations/src/clients/proxmox/inventory';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { previousReleaseFindings } from '../../../driver/plan/previousRelease';
 import { production } from '../../support/stack-files';
 

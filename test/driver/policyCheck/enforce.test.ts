@@ -6,10 +6,10 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import type { Change } from '../../../driver/engine/changes';
 import { OWN_PACK } from '../../../driver/engine/policyPacks';
 import { NODE_READY_TYPE } from '../../../driver/engine/state';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { enforceChangePolicies } from '../../../driver/policyCheck/enforce';
 import type { RunEvent } from '../../../driver/run/events';
-import { policyRefusal } from '../../../driver/plan/plan';
+import { policyRefusal } from '../../../driver/plan/rollPlan';
 
 const W1 = { name: 'w1', action: 'replace' } as PlannedNode;
 const [before, after] = [{ release: { kubernetes: 'v1.34.2' } }, { release: { kubernetes: 'v1.34.1' } }];

@@ -4,7 +4,7 @@ import { hasImageOf } from '../../../config/nodes/images';
 import { planCluster, targetOf } from '../../../config/plan';
 import { validate } from '../../../config/validate';
 import { compareImage, readImage } from '../../../driver/plan/machines/image';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { previousDiskFindings } from '../../../driver/plan/previousRelease';
 import type { PlanOptions } from '../../../config/planner/planner';
 import { whyOf } from '../../../driver/show/reasons';

@@ -4,7 +4,7 @@ import type { CommandError } from '../../../driver/run/exit';
 import { ownNodeLast } from '../../../config/planner/order';
 import { ownNode, refuseOwnNode } from '../../../driver/rollout/guards/ownNode';
 import { OWN_NODE } from '../../../driver/run/choices';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 
 function node(name: string, role: PlannedNode['role'], action: PlannedNode['action'] = 'replace'): PlannedNode {
   const what = { name, role, vmId: 1, from: 'v1.11.3', to: 'v1.12.4', action };

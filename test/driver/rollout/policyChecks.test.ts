@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { OWN_PACK } from '../../../driver/engine/policyPacks';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { planDigest } from '../../../driver/plan/planDigest';
 import { policyPacksFor } from '../../../driver/rollout/common/policyChecks';
 import type { ChangeOptions } from '../../../driver/rollout/common/update';

@@ -22,7 +22,7 @@ describe('docs/live-view.svg', () => {
   it('matches the current live view', () => {
     const svg = terminalSvg('prox-ops roll, replacing node 6 of 15', `$ npx prox-ops roll\n${liveView()}`, COLUMNS);
     if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(PAGE, svg);
-    else assert.equal(readFileSync(PAGE, 'utf8'), svg, 'out of date, run: npm run docs:picture');
+    else assert.equal(readFileSync(PAGE, 'utf8'), svg, 'out of date, run: npm run docs picture');
   });
 });
 

@@ -10,7 +10,7 @@ import type { ByHand, Ended, HistorySite, Plan, Status, TrueNode } from './site'
 
 const { roll } = product('build/driver/rollout/commands/roll');
 const { withPlanOptions } = product('build/driver/cli/commands/planOptions');
-const { planRoll } = product('build/driver/plan/plan');
+const { planRoll } = product('build/driver/plan/rollPlan');
 const { readPlan } = product('build/driver/plan/readPlan');
 const { preflightReport } = product('build/driver/plan/preflightReport');
 const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');

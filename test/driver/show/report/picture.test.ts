@@ -22,6 +22,6 @@ describe('docs/report.svg', () => {
 ${top}</main></body></foreignObject></svg>
 `;
     if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(PAGE, svg);
-    else assert.equal(readFileSync(PAGE, 'utf8'), svg, 'out of date, run: npm run docs:picture');
+    else assert.equal(readFileSync(PAGE, 'utf8'), svg, 'out of date, run: npm run docs picture');
   });
 });

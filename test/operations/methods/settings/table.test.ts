@@ -89,7 +89,7 @@ describe('the table of Talos settings', () => {
   });
 
   it('is in docs/config-changes.md', () => {
-    const [file, script] = [join(REPOSITORY, 'docs/config-changes.md'), 'docs:talos-settings'];
+    const [file, script] = [join(REPOSITORY, 'docs/config-changes.md'), 'docs talos-settings'];
     const namesOf = (row: Row) =>
       Object.entries(row.settings).map(([parent, fields]) => {
         const isWhole =

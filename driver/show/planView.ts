@@ -2,7 +2,7 @@ import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { wrapped } from '../../tools/print';
-import type { PlannedNode, RollPlan } from '../plan/plan';
+import type { PlannedNode, RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../../config/planner/change';
 import { vmEffects } from '../plan/vmEffects';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { EngineEvent, OpType } from '@pulumi/pulumi/automation';
 import { ChangeSet } from '../../../driver/engine/changes';
-import { planFrom } from '../../../driver/plan/plan';
+import { planFrom } from '../../../driver/plan/rollPlan';
 import { needNewVm } from '../../../config/planner/planner';
 import { reasonOf } from '../../../config/planner/reasons';
 import { whyOf } from '../../../driver/show/reasons';

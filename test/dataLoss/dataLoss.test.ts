@@ -1,22 +1,17 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { dataCluster, finishes, placeLastCopies, planNewRelease, pulumiSucceeds } from '../support/data-cluster';
-import { cordoned, dataDisk, generations, powerCut, rollAt } from '../support/engine-cluster';
-import type { EngineLab } from '../support/engine-lab';
+import { finishes, placeLastCopies, planNewRelease, useDataCluster } from '../support/data-cluster';
+import { cordoned, dataDisk, generations, killAt } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
+import { assertBlocked } from '../support/lab-suite';
+import { phaseOf } from '../support/run-events';
 
 const TEARDOWN = { PROX_OPS_TEARDOWN: 'prox-ops' };
 
 /** Each test continues with the cluster of the previous one. test/e2e/keptData.test.ts has the cases that the gate has no time for. */
 describe('the guards against data loss, on the real engine', function () {
   this.timeout(900_000);
-  let engine: EngineLab;
-
-  before(async () => {
-    engine = await dataCluster(163);
-  });
-
-  after(() => engine?.close());
+  const engine = useDataCluster(163);
 
   const stateFile = (name: string) => join(engine.project, `${name}.json`);
 
@@ -26,17 +21,25 @@ describe('the guards against data loss, on the real engine', function () {
     for (const command of [['roll', '--yes'], ['up']]) {
       const refused = await engine.proxOpsWith(TEARDOWN, ...command);
       assert.equal(refused.code, 2, refused.output);
-      assert.match(refused.output, /PROX_OPS_TEARDOWN=prox-ops is set.*\s+Next: unset PROX_OPS_TEARDOWN/);
+      assert.match(refused.output, /unset PROX_OPS_TEARDOWN/);
     }
     const bare = await engine.pulumi(['up', '--yes', '--skip-preview'], TEARDOWN);
     assert.notEqual(bare.code, 0, bare.output);
     assert.match(bare.output, /PROX_OPS_TEARDOWN=prox-ops is set/);
     const destroy = await engine.pulumi(['destroy', '--yes', '--skip-preview', '--exclude-protected']);
     assert.notEqual(destroy.code, 0, destroy.output);
-    assert.match(destroy.output, /No node was changed\.\s+To see .*prox-ops destroy/);
+    assert.match(destroy.output, /prox-ops destroy/);
     assert.deepEqual(generations(engine), before);
     await assertInvariants(engine);
     stay();
+  });
+
+  it('refuses a bare pulumi up that would replace two nodes', async () => {
+    const before = generations(engine);
+    const stay = ['k8s-work-2', 'k8s-work-3'].map((node) => planNewRelease(engine, node));
+    assert.match(await engine.pulumiFails('up', '--yes'), /k8s-work-\d (and )?k8s-work-\d[^]*prox-ops roll/);
+    assert.deepEqual(generations(engine), before);
+    for (const undo of stay) undo();
   });
 
   it('keeps a data disk when the run is killed at each step between detach and attach', async () => {
@@ -45,12 +48,9 @@ describe('the guards against data loss, on the real engine', function () {
     content.state['photos'] = `of ${node}`;
     planNewRelease(engine, node);
     // The first phase ends with the shutdown of the old VM, the last one attaches the disk to the new one.
-    for (const phase of ['last check', 'delete VM', 'create VM'] as const) {
-      const { driver, finished } = await rollAt(engine, node, phase);
-      powerCut(driver);
-      await finished;
-    }
-    await pulumiSucceeds(engine, 'stack', 'export', '--file', stateFile('half-made'));
+    for (const phase of ['last check', 'delete VM', 'create VM'] as const)
+      await killAt(engine, phaseOf(node, phase), 'roll', '--yes', '--nodes', node);
+    await engine.pulumiSucceeds('stack', 'export', '--file', stateFile('half-made'));
     await finishes(engine, node);
     const after = dataDisk(engine, node);
     assert.deepEqual([after.volid, after.content.state['photos']], [volid, `of ${node}`]);
@@ -58,12 +58,12 @@ describe('the guards against data loss, on the real engine', function () {
 
   it('does not remove a running node that an older state has as half made', async () => {
     const before = generations(engine);
-    await pulumiSucceeds(engine, 'stack', 'export', '--file', stateFile('newest'));
-    await pulumiSucceeds(engine, 'stack', 'import', '--file', stateFile('half-made'));
+    await engine.pulumiSucceeds('stack', 'export', '--file', stateFile('newest'));
+    await engine.pulumiSucceeds('stack', 'import', '--file', stateFile('half-made'));
     const roll = await engine.proxOps('roll', '--yes');
-    await pulumiSucceeds(engine, 'stack', 'import', '--file', stateFile('newest'));
+    await engine.pulumiSucceeds('stack', 'import', '--file', stateFile('newest'));
     assert.equal(roll.code, 2, roll.output);
-    assert.match(roll.output, /VM 8005 \(k8s-work-2\) as half made, but it is not removed[^]*it is running/);
+    assert.match(roll.output, /VM 8005 .*half made[^]*running/);
     assert.deepEqual(generations(engine), before);
     await assertInvariants(engine);
   });
@@ -74,14 +74,10 @@ describe('the guards against data loss, on the real engine', function () {
     const before = generations(engine);
     planNewRelease(engine, node);
     for (const command of [['plan'], ['roll', '--yes']]) {
-      const { code, output } = await engine.proxOps(...command, '--nodes', node);
-      assert.equal(code, 2, output);
-      assert.match(output, /default\/photos/);
-      assert.match(output, /default\/pvc-single/);
+      const found = await assertBlocked(engine, 'last-copy', ...command, '--nodes', node);
+      for (const volume of ['default/photos', 'default/pvc-single']) assert.ok(found.includes(volume), found);
     }
-    const up = await engine.pulumi(['up', '--yes', '--skip-preview']);
-    assert.notEqual(up.code, 0, up.output);
-    assert.match(up.output, /Data would be lost, because the disks of k8s-work-1/);
+    assert.match(await engine.pulumiFails('up', '--yes', '--skip-preview'), /default\/photos/);
     assert.deepEqual(generations(engine), before);
     assert.equal(await cordoned(engine, node), false);
     await assertInvariants(engine);
@@ -96,7 +92,7 @@ describe('the guards against data loss, on the real engine', function () {
     assert.notEqual(before?.name, node);
     const destroy = await engine.pulumi(['destroy', '--yes', '--skip-preview', '--exclude-protected'], TEARDOWN);
     assert.notEqual(destroy.code, 0, destroy.output);
-    assert.match(destroy.output, /did not pass the last check .* VM 8005 is another machine: .* not k8s-work-2/);
+    assert.match(destroy.output, /last check.*VM 8005.*not k8s-work-2/);
     assert.deepEqual(foreign(), before);
   });
 });

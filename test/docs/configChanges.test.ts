@@ -16,7 +16,7 @@ describe('docs/config-changes.md', () => {
     );
   });
 
-  // test/e2e/config-changes.test.ts compares the page with the plans of a cluster, and applies the changes under the monitor.
+  // e2e/config-changes compares the page with the plans of a cluster, and e2e/appliedChanges applies the changes.
   it('has no row that reaches two nodes unchecked, except those that cannot hurt', () => {
     const page = readFileSync(join(REPOSITORY, 'docs/config-changes.md'), 'utf8');
     const all = configChanges((address) => address).flatMap(([, changes]) => changes);

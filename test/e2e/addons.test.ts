@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { watch } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,21 +14,20 @@ import {
   type V1NodeStatus,
   type V1ResourceQuota,
 } from '@kubernetes/client-node';
-import { parseDocument } from 'yaml';
 import { staleRecords } from '../../driver/features/orphans/dnsRecords';
-import { storeOf } from '../../operations/src/storage/guard';
-import { toLease } from '../../operations/src/lease/leaseRecord';
 import type { Lease } from '../../operations/src/clients/kubernetesObjects';
 import { connect } from '../../operations/src/clients/session';
 import {
-  type LifecycleInputs,
   type Clock,
   followFlux,
   leave,
+  type LifecycleInputs,
   realClock,
   removeNode,
   trustProxmoxCertificate,
 } from '../../operations/src/index';
+import { toLease } from '../../operations/src/lease/leaseRecord';
+import { storeOf } from '../../operations/src/storage/guard';
 import { longhorn, longhornVolume } from '../support/disk-storage';
 import {
   adminConfig,
@@ -38,8 +37,9 @@ import {
   withRules,
   writeDriverKubeconfig,
 } from '../support/driver-identity';
-import { EngineLab } from '../support/engine-lab';
+import { setKey } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
+import { useCluster } from '../support/lab-suite';
 import { savedVariables } from '../support/variables';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-4'];
@@ -57,7 +57,8 @@ interface SatelliteConfiguration {
 
 /** The driver reaches LINSTOR's controller only through the API server here. */
 describe('add-ons on the real engine and API server', () => {
-  let engine: EngineLab;
+  const options = { base: 140, nodes: NODES, rollout: { suspendFlux: ['apps'] }, auditedUsers: [DRIVER_USER] };
+  const engine = useCluster(options, () => setKey(engine, 'linstor.url', undefined));
   let folder: string;
   let driverKubeconfig: string;
   const restoreVariables = savedVariables();
@@ -65,30 +66,13 @@ describe('add-ons on the real engine and API server', () => {
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), 'prox-ops-addons-'));
     driverKubeconfig = join(folder, 'driver.kubeconfig');
-    engine = await EngineLab.start({
-      base: 140,
-      nodes: NODES,
-      rollout: { healthPasses: 1, suspendFlux: ['apps'] },
-      auditedUsers: [DRIVER_USER],
-    });
-    setConfig(['prox-ops:linstor', 'url'], undefined);
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    await engine.lab.armed();
   });
 
   after(async () => {
     restoreVariables();
-    await engine?.close();
+
     rmSync(folder, { recursive: true, force: true });
   });
-
-  function setConfig(path: string[], value: unknown): void {
-    const document = parseDocument(readFileSync(engine.stackFile, 'utf8'));
-    if (value === undefined) document.deleteIn(['config', ...path]);
-    else document.setIn(['config', ...path], document.createNode(value));
-    writeFileSync(engine.stackFile, document.toString({ lineWidth: 0 }));
-  }
 
   it('schedules pods of the RuntimeClass on the GPU node', async () => {
     const api = (await adminConfig(engine)).makeApiClient(NodeV1Api);
@@ -112,7 +96,7 @@ describe('add-ons on the real engine and API server', () => {
 
   it('sets the host devices of the satellites once Piraeus has defined their kind', async () => {
     await definePiraeus();
-    setConfig(['prox-ops:addons'], { linstorHostDevices: ['/dev/sdb'] });
+    setKey(engine, 'addons', { linstorHostDevices: ['/dev/sdb'] });
     const up = await engine.proxOps('up');
     assert.equal(up.code, 0, up.output);
     const objects = KubernetesObjectApi.makeApiClient(await adminConfig(engine));
@@ -194,7 +178,7 @@ describe('add-ons on the real engine and API server', () => {
       const health = await engine.proxOpsWith({ PROX_OPS_KUBECONFIG: driverKubeconfig }, 'health');
       await core.deleteNamespacedResourceQuota({ ...metadata });
       assert.equal(health.code, 2, health.output);
-      assert.match(health.stdout, /its pod could not be created: .*exceeded quota: no-pods/);
+      assert.match(health.stdout, /exceeded quota: no-pods/);
     });
 
     it('need both verbs of the port-forward rule to reach LINSTOR’s controller', async () => {

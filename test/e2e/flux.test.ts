@@ -9,12 +9,13 @@ import { type KubernetesObject, KubernetesObjectApi } from '@kubernetes/client-n
 import { parse } from 'yaml';
 import { git } from '../support/actionsRunner';
 import { adminConfig } from '../support/driver-identity';
-import { waitForOutput } from '../support/engine-cluster';
+import { runUntil } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { applyTo, buildFlux, startFlux } from '../support/flux/controllers';
 import { uploadPack } from '../support/gitServer';
 import { assertInvariants } from '../support/invariants';
 import { armedAgain, buildCluster } from '../support/rebuilding';
+import { phaseOf, untilEvent } from '../support/run-events';
 import { REPOSITORY } from '../support/stack-files';
 
 const [CONTROL_PLANE, WORKER] = ['k8s-ctrl-1', 'k8s-work-1'];
@@ -136,9 +137,7 @@ describe("Flux's source and kustomize controllers", function () {
 
   it('hold a commit back during a rollout, and retry what has failed in the drain before it ends', async () => {
     engine.lab.faults.set('pod-never-terminates', WORKER);
-    const driver = engine.begin('roll', '--yes', '--json', '--replace', WORKER);
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, /"phase":"drain"/);
+    const { finished } = await runUntil(engine, phaseOf(WORKER, 'drain'), 'roll', '--yes', '--replace', WORKER);
     commit('2', 'later');
     await becomes(() => reasonOf('fragile'), 'ReconciliationFailed');
     await becomes(() => reasonOf('gate'), 'HealthCheckFailed');
@@ -163,7 +162,7 @@ describe("Flux's source and kustomize controllers", function () {
     const armed = armedAgain(engine);
     const driver = engine.begin('rebuild', '--yes', '--json');
     const finished = engine.finished(driver);
-    await Promise.all([armed, waitForOutput(driver, /"type":"flux"/)]);
+    await Promise.all([armed, untilEvent(driver, { type: 'flux' })]);
     await installFlux();
     const { code, output } = await finished;
     assert.equal(code, 0, output);

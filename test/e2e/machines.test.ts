@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { editStack, generations } from '../support/engine-cluster';
-import { EngineLab } from '../support/engine-lab';
+import { assertNoChange, useLab } from '../support/lab-suite';
+import { testOnlyControlPlane } from './cases/onlyControlPlane';
 
 const WORKER = 'k8s-work-1';
 const VM_ID = 8004;
 
 describe('a cluster without a VIP, whose worker has two data disks, a USB device and provider arguments', () => {
-  let engine: EngineLab;
+  const rollout = { nodeReadyTimeout: 120, rollback: 'manual' };
+  const engine = useLab({ base: 176, nodes: ['k8s-ctrl-1', WORKER, 'k8s-work-2'], rollout });
   const site = () => engine.lab.parts.proxmox.site;
   const config = () => site().vms.find(VM_ID)?.config ?? {};
   const dataDisks = () => engine.lab.parts.proxmox.hardware(VM_ID)?.disks.slice(1) ?? [];
@@ -14,12 +16,6 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
     editStack(engine, (document, nodes) => {
       document.setIn([...nodes, WORKER, ...path], document.createNode(value));
     });
-
-  async function succeeds(...command: string[]): Promise<string> {
-    const { code, output } = await engine.proxOps(...command);
-    assert.equal(code, 0, output);
-    return output;
-  }
 
   function assertDevices(cache: string): void {
     const { usb0, cpuunits, balloon, vga, virtio0, scsi0, scsi2, tpmstate0, net2 } = config();
@@ -32,11 +28,6 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
   }
 
   before(async () => {
-    engine = await EngineLab.start({
-      base: 176,
-      nodes: ['k8s-ctrl-1', WORKER, 'k8s-work-2'],
-      rollout: { healthPasses: 1, nodeReadyTimeout: 60, rollback: 'manual' },
-    });
     site().pools.create('kubernetes');
     const { roles } = site().access;
     roles.set('ProxOps', [...(roles.get('ProxOps') ?? []), 'Pool.Allocate']);
@@ -48,6 +39,8 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
       const values = {
         'cluster.name': 'k8s.example.org',
         'cluster.allowSchedulingOnControlPlanes': true,
+        // Its VM is then shut down before it is deleted, and the Kubernetes API with it.
+        'roles.controlplane.dataDisk': 10,
         'networks.dmz.mtu': 9000,
         'proxmox.pool': 'kubernetes',
         'proxmox.hosts.3.usb': ['zigbee'],
@@ -67,9 +60,8 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
       vga: { type: 'std' },
       disks: { system: { interface: 'virtio0' } },
     });
-    await succeeds('up');
+    await engine.exits(0, 'up');
   });
-  after(() => engine.close());
 
   it('is built as the stack file says', () => {
     assertDevices('none');
@@ -80,7 +72,7 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
     for (const { slot, content } of dataDisks()) content.state['photos'] = slot;
     setOnWorker(['vm', 'disks', 'scsi2'], { cache: 'writeback' });
     setOnWorker(['hardware', 'dataDisk'], [40, { size: 35, storage: 'vms-ceph' }, 10]);
-    await succeeds('roll', '--yes');
+    await engine.exits(0, 'roll', '--yes');
     assert.notEqual(generations(engine)[WORKER], before[WORKER]);
     assert.equal(generations(engine)['k8s-ctrl-1'], before['k8s-ctrl-1']);
     assertDevices('writeback');
@@ -94,8 +86,7 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
     );
   });
 
-  it('has no difference afterwards', async () => {
-    const { code, output } = await engine.pulumi(['preview', '--refresh', '--expect-no-changes', '--diff']);
-    assert.equal(code, 0, output);
-  });
+  it('has no difference afterwards', () => assertNoChange(engine, '--refresh', '--diff'));
+
+  testOnlyControlPlane(engine);
 });

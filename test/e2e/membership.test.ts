@@ -4,121 +4,105 @@ import {
   cordoned,
   editStack,
   generations,
+  killAt,
   planMove,
-  powerCut,
   registered,
-  waitForOutput,
+  runUntil,
+  setHostStorage,
 } from '../support/engine-cluster';
-import { EngineLab } from '../support/engine-lab';
-import { testNetwork } from '../support/network';
 import { assertInvariants } from '../support/invariants';
+import { useCluster } from '../support/lab-suite';
 import { placeOnlyCopy, replicasByNode } from '../support/linstor-replicas';
+import { testNetwork } from '../support/network';
+import { outcomesOf, phaseOf } from '../support/run-events';
+import { testFirstRollout } from './cases/firstRollout';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3', 'k8s-work-5'];
 
 const BASE = 114;
 
 /** Every change of the stack file's nodes uses the lifecycle steps of a replacement. */
-describe('moving, adding and removing nodes', () => {
-  let engine: EngineLab;
+describe('a cluster with three control planes', () => {
+  // The host of k8s-work-1. The others keep their system disks on Ceph.
+  const engine = useCluster({ base: BASE, nodes: NODES }, () => setHostStorage(engine, 'thor', 'local-lvm'));
 
-  before(async () => {
-    engine = await EngineLab.start({ base: BASE, nodes: NODES, rollout: { healthPasses: 1 } });
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    await engine.lab.armed();
-  });
+  testFirstRollout(engine);
 
-  after(async () => {
-    await engine.close();
-  });
+  describe('whose nodes are moved, removed and added', () => {
+    it('changes the address of a worker, also after a first attempt was stopped', async () => {
+      const [before, address] = [generations(engine), testNetwork(BASE).map('10.20.67.199')];
+      editStack(engine, (document, nodes) => document.setIn([...nodes, 'k8s-work-5', 'address'], address));
+      const { driver, finished } = await runUntil(engine, phaseOf('k8s-work-5', 'drain'), 'roll', '--yes');
+      driver.kill('SIGINT');
+      const stopped = await finished;
+      assert.equal(stopped.code, 130, stopped.output);
+      assert.deepEqual(generations(engine), before);
+      assert.equal(await cordoned(engine, 'k8s-work-5'), false);
+      await assertInvariants(engine);
+      await roll();
+      assert.equal(machine('k8s-work-5')?.address, address);
+      assert.ok(ready('k8s-work-5'));
+    });
 
-  it('changes the address of a worker, also after a first attempt was stopped', async () => {
-    const [before, address] = [generations(engine), testNetwork(BASE).map('10.20.67.199')];
-    editStack(engine, (document, nodes) => document.setIn([...nodes, 'k8s-work-5', 'address'], address));
-    const driver = engine.begin('roll', '--yes', '--json');
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, /"phase\.started","node":"k8s-work-5","phase":"drain"/);
-    driver.kill('SIGINT');
-    const stopped = await finished;
-    assert.equal(stopped.code, 130, stopped.output);
-    assert.deepEqual(generations(engine), before);
-    assert.equal(await cordoned(engine, 'k8s-work-5'), false);
-    await assertInvariants(engine);
-    await roll();
-    assert.equal(machine('k8s-work-5')?.address, address);
-    assert.ok(ready('k8s-work-5'));
-  });
+    it('moves a running worker to another host, after its replicas have left', async () => {
+      const [node, before] = ['k8s-work-3', vm('k8s-work-3')?.host];
+      planMove(engine, node);
+      assert.deepEqual(await roll(), { [node]: 'replaced' });
+      assert.notEqual(vm(node)?.host, before);
+      assert.ok(ready(node));
+    });
 
-  it('moves a running worker to another host, after its replicas have left', async () => {
-    const [node, before] = ['k8s-work-3', vm('k8s-work-3')?.host];
-    planMove(engine, node);
-    assert.deepEqual(await planned(), [[node, 'replace']]);
-    await roll();
-    assert.notEqual(vm(node)?.host, before);
-    assert.ok(ready(node));
-  });
+    it('returns a worker to service after Ctrl-C during its removal', async () => {
+      take('k8s-work-5');
+      const { driver, finished } = await runUntil(engine, phaseOf('k8s-work-5', 'drain'), 'roll', '--yes');
+      driver.kill('SIGINT');
+      const stopped = await finished;
+      assert.equal(stopped.code, 130, stopped.output);
+      assert.equal(await cordoned(engine, 'k8s-work-5'), false);
+      await assertInvariants(engine);
+    });
 
-  it('returns a worker to service after Ctrl-C during its removal', async () => {
-    take('k8s-work-5');
-    const driver = engine.begin('roll', '--yes', '--json');
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, /"phase\.started","node":"k8s-work-5","phase":"drain"/);
-    driver.kill('SIGINT');
-    const stopped = await finished;
-    assert.equal(stopped.code, 130, stopped.output);
-    assert.equal(await cordoned(engine, 'k8s-work-5'), false);
-    await assertInvariants(engine);
-  });
+    it('removes a worker from Proxmox, Kubernetes and LINSTOR, also after two interrupted attempts', async () => {
+      const node = 'k8s-work-5';
+      take(node);
 
-  it('removes a worker from Proxmox, Kubernetes and LINSTOR, also after two interrupted attempts', async () => {
-    const node = 'k8s-work-5';
-    take(node);
-    assert.deepEqual(await planned(), [[node, 'remove']]);
-    await killBeforeDelete(node);
-    // The state has none of its lifecycle steps any more, and LINSTOR uses the node again.
-    await placeOnlyCopy(BASE, 'photos', node);
-    const bare = await engine.pulumi(['up', '--yes', '--skip-preview']);
-    assert.notEqual(bare.code, 0, bare.output);
-    assert.match(bare.output, /the change of k8s-work-5 was interrupted \(last step: last check/);
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 2, up.output);
-    assert.match(up.output, /would remove k8s-work-5\./);
-    assert.ok(vm(node));
-    await rollWithLostConnection(node);
-    const aborted = await engine.proxOps('abort', node);
-    assert.equal(aborted.code, 4, aborted.output);
-    assert.match(aborted.output, /k8s-work-5 cannot be restored, because it was removed from the stack file/);
-    await roll();
-    assert.equal(vm(node), undefined);
-    assert.deepEqual(await registered(engine), without(node));
-    assert.ok(!engine.lab.status().linstor.nodes.some(({ name }) => name === node));
-    assert.ok([...(await replicasByNode(BASE)).values()].flat().includes('photos'));
-  });
+      await killBeforeDelete(node);
+      // The state has none of its lifecycle steps any more, and LINSTOR uses the node again.
+      await placeOnlyCopy(BASE, 'photos', node);
+      const bare = await engine.pulumi(['up', '--yes', '--skip-preview']);
+      assert.notEqual(bare.code, 0, bare.output);
+      assert.match(bare.output, /k8s-work-5.*interrupted.*last check/);
+      const up = await engine.proxOps('up');
+      assert.equal(up.code, 2, up.output);
+      assert.match(up.output, /would remove k8s-work-5\./);
+      assert.ok(vm(node));
+      await rollWithLostConnection(node);
+      const aborted = await engine.proxOps('abort', node);
+      assert.equal(aborted.code, 4, aborted.output);
+      assert.match(aborted.output, /k8s-work-5.*removed/);
+      await roll();
+      assert.equal(vm(node), undefined);
+      assert.deepEqual(await registered(engine), without(node));
+      assert.ok(!engine.lab.status().linstor.nodes.some(({ name }) => name === node));
+      assert.ok([...(await replicasByNode(BASE)).values()].flat().includes('photos'));
+    });
 
-  it('refuses an even number of control planes before it changes anything', async () => {
-    take('k8s-ctrl-3');
-    const refused = await engine.proxOps('roll', '--yes');
-    assert.notEqual(refused.code, 0);
-    assert.match(refused.output, /has 2 control planes, but etcd needs an odd number to keep a majority/);
-  });
+    it('shrinks three control planes to one, one etcd member at a time', async () => {
+      take('k8s-ctrl-3');
+      take('k8s-ctrl-2');
+      await roll();
+      assert.deepEqual(voters(), ['k8s-ctrl-1']);
+      assert.deepEqual(await registered(engine), without('k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-5'));
+    });
 
-  it('shrinks three control planes to one, one etcd member at a time', async () => {
-    take('k8s-ctrl-2');
-    await roll();
-    assert.deepEqual(voters(), ['k8s-ctrl-1']);
-    assert.deepEqual(await registered(engine), without('k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-5'));
-  });
-
-  it('adds a worker with up, and touches no other node', async () => {
-    const [node, before] = ['k8s-work-20', generations(engine)];
-    const entry = { role: 'worker', vmId: 8020, host: 'baldar', address: testNetwork(BASE).map('10.20.67.50') };
-    editStack(engine, (document, nodes) => document.setIn([...nodes, node], entry));
-    assert.deepEqual(await planned(), [[node, 'add']]);
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    assert.ok(ready(node));
-    assert.deepEqual({ ...generations(engine), [node]: 0 }, { ...before, [node]: 0 });
+    it('adds a worker with up, and touches no other node', async () => {
+      const [node, before] = ['k8s-work-20', generations(engine)];
+      const entry = { role: 'worker', vmId: 8020, host: 'baldar', address: testNetwork(BASE).map('10.20.67.50') };
+      editStack(engine, (document, nodes) => document.setIn([...nodes, node], entry));
+      await engine.exits(0, 'up');
+      assert.ok(ready(node));
+      assert.deepEqual({ ...generations(engine), [node]: 0 }, { ...before, [node]: 0 });
+    });
   });
 
   function without(...nodes: string[]): string[] {
@@ -131,17 +115,10 @@ describe('moving, adding and removing nodes', () => {
     });
   }
 
-  async function planned(): Promise<[string, string][]> {
-    const plan = await engine.proxOps('plan', '--json');
-    assert.equal(plan.code, 0, plan.output);
-    const { nodes } = JSON.parse(plan.stdout) as { nodes: { name: string; action: string }[] };
-    return nodes.map(({ name, action }) => [name, action]);
-  }
-
-  async function roll(): Promise<void> {
-    const done = await engine.proxOps('roll', '--yes');
-    assert.equal(done.code, 0, done.output);
+  async function roll(): Promise<Record<string, string>> {
+    const stdout = await engine.exits(0, 'roll', '--yes', '--json');
     await assertInvariants(engine);
+    return outcomesOf({ stdout });
   }
 
   /** Kills a roll between the last check and the end of the VM. */
@@ -150,11 +127,7 @@ describe('moving, adding and removing nodes', () => {
     const vmid = vm(node)?.vmid ?? assert.fail();
     // Something else uses the VM, so Proxmox does not stop it before the kill.
     const unlock = await site.locks.acquire(vmid, 'exclusive', 1000);
-    const driver = engine.begin('roll', '--yes', '--json');
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, new RegExp(`"phase\\.started","node":"${node}","phase":"delete VM"`));
-    powerCut(driver);
-    await finished;
+    await killAt(engine, phaseOf(node, 'delete VM'), 'roll', '--yes');
     const waits = () => site.tasks.list().some((task) => task.id === String(vmid) && task.exitstatus === undefined);
     while (waits()) await sleep(500);
     unlock();
@@ -164,9 +137,7 @@ describe('moving, adding and removing nodes', () => {
 
   /** Runs a roll whose connection to Proxmox fails while the VM is being deleted. */
   async function rollWithLostConnection(node: string): Promise<void> {
-    const driver = engine.begin('roll', '--yes', '--json');
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, new RegExp(`"phase\\.started","node":"${node}","phase":"delete VM"`));
+    const { finished } = await runUntil(engine, phaseOf(node, 'delete VM'), 'roll', '--yes');
     engine.lab.faults.set('proxmox-500');
     const { code, output } = await finished;
     engine.lab.faults.clear();

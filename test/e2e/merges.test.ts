@@ -10,7 +10,7 @@ import { openingsFrom } from '../../config/releases/windows';
 import { generatedFiles } from '../../driver/cli/ci/init/files';
 import { runEvents, runIds } from '../../driver/run/eventLog';
 import { AUTOMATION } from '../components/support/automation';
-import { editStack, release, talosVersions } from '../support/engine-cluster';
+import { editStack, release, setKey, talosVersions } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { REPOSITORY } from '../support/stack-files';
 import { expressions, type Workflow } from '../support/workflows';
@@ -63,84 +63,100 @@ const argo: Way = async (engine) => {
   };
 };
 
-for (const [index, [name, way]] of Object.entries({ 'a timer': timer, GitHub: gitHub, Argo: argo }).entries())
-  /** Each test continues the one before. */
-  describe(`merges, with the command that ${name} runs`, function () {
-    this.timeout(900_000);
-    let engine: EngineLab;
-    let tick: () => Promise<Finished>;
-    let server: Server;
-    const moods: string[] = [];
+const WAYS = { 'a timer': timer, GitHub: gitHub, Argo: argo };
 
-    const merge = (path: string, value: unknown): void =>
-      editStack(engine, (document) => document.setIn(['config', ...`prox-ops:${path}`.split('.')], value));
+/** Each test continues the one before. */
+describe('merges', function () {
+  this.timeout(900_000);
+  let engine: EngineLab;
+  const ticks = new Map<string, () => Promise<Finished>>();
+  let tick: () => Promise<Finished>;
+  let server: Server;
+  const moods: string[] = [];
 
-    /** It opens that many hours from now, for four hours. */
-    function moveWindow(hours: number): void {
-      const cron = `0 ${(new Date().getUTCHours() + hours) % 24} * * *`;
-      merge('rollout.windows', [{ cron, duration: '4h', timeZone: 'UTC' }]);
-    }
+  const merge = (path: string, value: unknown): void =>
+    editStack(engine, (document) => document.setIn(['config', ...`prox-ops:${path}`.split('.')], value));
 
-    /** Runs once. @returns the nodes that it has changed, and why it was blocked. */
-    async function ends(exitCode: number): Promise<string[]> {
-      const earlier = await runIds(engine.project);
-      const { code, output } = await tick();
-      assert.equal(code, exitCode, output);
-      const run = (await runIds(engine.project)).find((id) => !earlier.includes(id));
-      const results = (run === undefined ? [] : await runEvents(engine.project, run)).flatMap((event) => {
-        if (event.type === 'preflight') return event.blockers.map(({ topic }) => topic);
-        return event.type === 'node.finished' ? [event.node] : [];
-      });
-      return [...new Set(results)];
-    }
+  /** It opens that many hours from now, for four hours. */
+  function moveWindow(hours: number): void {
+    const cron = `0 ${(new Date().getUTCHours() + hours) % 24} * * *`;
+    merge('rollout.windows', [{ cron, duration: '4h', timeZone: 'UTC' }]);
+  }
 
-    async function reaches(...nodes: string[]): Promise<void> {
-      assert.deepEqual(await ends(0), nodes);
-      assert.deepEqual(JSON.parse((await engine.proxOps('status', '--json')).stdout).differences, []);
-    }
+  /** Runs once. @returns the nodes that it has changed, and why it was blocked. */
+  async function ends(exitCode: number): Promise<string[]> {
+    const earlier = await runIds(engine.project);
+    const { code, output } = await tick();
+    assert.equal(code, exitCode, output);
+    const run = (await runIds(engine.project)).find((id) => !earlier.includes(id));
+    const results = (run === undefined ? [] : await runEvents(engine.project, run)).flatMap((event) => {
+      if (event.type === 'preflight') return event.blockers.map(({ topic }) => topic);
+      return event.type === 'node.finished' ? [event.node] : [];
+    });
+    return [...new Set(results)];
+  }
 
-    before(async () => {
-      const linstor = { placeCount: 1, guardEnabled: false };
-      const rollout = { healthPasses: 1 };
-      engine = await EngineLab.start({ base: 201 + index, nodes: [CONTROL_PLANE, WORKER], rollout, linstor });
-      server = createServer((request, response) => {
-        void json(request).then((body) => response.end(String(moods.push((body as { mood: string }).mood))));
-      });
-      await once(server.listen(0, '127.0.0.1'), 'listening');
-      merge('releases.a', { talos: 'v1.14.6', kubernetes: 'v1.36.3' });
-      merge('talos.extensions.work', EXTENSIONS);
-      merge('roles.controlplane.dataDisk', 100);
-      merge('cluster.allowSchedulingOnControlPlanes', true);
-      merge('proxmox.templateIds.work', 9100);
-      merge(`nodes.${WORKER}.variant`, 'work');
-      merge(`nodes.${WORKER}.bios`, 'ovmf');
-      merge('automation', { trigger: { ...AUTOMATION.trigger, stack: 'lab', managementCluster: true } });
+  async function reaches(...nodes: string[]): Promise<void> {
+    assert.deepEqual(await ends(0), nodes);
+    assert.deepEqual(JSON.parse((await engine.proxOps('status', '--json')).stdout).differences, []);
+  }
+
+  before(async () => {
+    const linstor = { placeCount: 1, guardEnabled: false };
+    const rollout = { healthPasses: 1 };
+    engine = await EngineLab.start({ base: 201, nodes: [CONTROL_PLANE, WORKER], rollout, linstor });
+    server = createServer((request, response) => {
+      void json(request).then((body) => response.end(String(moods.push((body as { mood: string }).mood))));
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    merge('releases.a', { talos: 'v1.14.6', kubernetes: 'v1.36.3' });
+    merge('talos.extensions.work', EXTENSIONS);
+    merge('roles.controlplane.dataDisk', 100);
+    merge('cluster.allowSchedulingOnControlPlanes', true);
+    merge('proxmox.templateIds.work', 9100);
+    merge(`nodes.${WORKER}.variant`, 'work');
+    merge(`nodes.${WORKER}.bios`, 'ovmf');
+    merge('automation', { trigger: { ...AUTOMATION.trigger, stack: 'lab', managementCluster: true } });
+    moveWindow(12);
+    const policies = JSON.parse(readFileSync(join(REPOSITORY, 'policies/config.json'), 'utf8')) as object;
+    const withoutGuard = JSON.stringify({ ...policies, 'no-disabled-guard': 'advisory' });
+    writeFileSync(join(engine.project, 'Pulumi.lab.policies.json'), withoutGuard);
+    const built = await engine.proxOps('up');
+    assert.equal(built.code, 0, built.output);
+    engine.environment.PROX_OPS_WEBHOOK = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    for (const [name, way] of Object.entries(WAYS)) ticks.set(name, await way(engine));
+  });
+
+  after(async () => {
+    server?.close();
+    await engine?.close();
+  });
+
+  /** A test in which the command of this way runs. */
+  function by(way: keyof typeof WAYS, title: string, test: () => Promise<void>): void {
+    it(`${title}, with the command that ${way} runs`, () => {
+      tick = ticks.get(way)!;
+      return test();
+    });
+  }
+
+  // What a way has stored must not decide: neither the window nor the guard.
+  for (const [index, way] of (['a timer', 'GitHub', 'Argo'] as const).entries()) {
+    by(way, 'a patch waits for its window, in silence', async () => {
+      moods.length = 0;
       moveWindow(12);
-      const policies = JSON.parse(readFileSync(join(REPOSITORY, 'policies/config.json'), 'utf8')) as object;
-      const withoutGuard = JSON.stringify({ ...policies, 'no-disabled-guard': 'advisory' });
-      writeFileSync(join(engine.project, 'Pulumi.lab.policies.json'), withoutGuard);
-      const built = await engine.proxOps('up');
-      assert.equal(built.code, 0, built.output);
-      engine.environment.PROX_OPS_WEBHOOK = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-      tick = await way(engine);
-    });
-
-    after(async () => {
-      server?.close();
-      await engine?.close();
-    });
-
-    it('a patch waits for its window, in silence', async () => {
-      merge(`nodes.${WORKER}.patches`, [{ machine: { sysctls: { 'vm.swappiness': '10' } } }]);
+      merge(`nodes.${WORKER}.patches`, [{ machine: { sysctls: { 'vm.swappiness': `1${index}` } } }]);
       assert.deepEqual([await ends(0), moods], [[], []]);
     });
 
-    it('a moved window opens at its new time, and applies the patch', async () => {
+    by(way, 'a moved window opens at its new time, and applies the patch', async () => {
       moveWindow(0);
       await reaches(WORKER);
     });
+  }
 
-    it('a guard that is switched on stops the next change', async () => {
+  for (const way of ['a timer', 'GitHub', 'Argo'] as const)
+    by(way, 'a guard that is switched on stops the next change', async () => {
       merge('linstor.guardEnabled', true);
       merge('roles.worker.memory', 40_960);
       engine.lab.faults.set('linstor-unreachable');
@@ -148,38 +164,39 @@ for (const [index, [name, way]] of Object.entries({ 'a timer': timer, GitHub: gi
       engine.lab.faults.clear();
     });
 
-    it('a broken stack file is reported once', async () => {
-      moods.length = 0;
-      merge('rollout.drainTimout', 1);
-      for (const hour of [1, 2]) assert.notEqual((await tick()).code, 0, `hour ${hour}`);
-      assert.deepEqual(moods, ['bad']);
-      editStack(engine, (document) => document.deleteIn(['config', 'prox-ops:rollout', 'drainTimout']));
-    });
-
-    it('more memory', () => reaches(WORKER));
-
-    it("a worker's extension", async () => {
-      merge('talos.extensions.work', [...EXTENSIONS, 'siderolabs/iscsi-tools']);
-      await reaches(WORKER);
-    });
-
-    it('Secure Boot', async () => {
-      merge('talos.secureBoot', { work: true });
-      await reaches(WORKER);
-    });
-
-    it('two releases before one window', async () => {
-      for (const talos of ['v1.14.7', 'v1.14.8']) await release(engine, talos);
-      await reaches(CONTROL_PLANE, WORKER);
-      assert.deepEqual(Object.values(talosVersions(engine)), ['v1.14.8', 'v1.14.8']);
-    });
-
-    it('a revert before the window changes nothing', async () => {
-      moveWindow(12);
-      merge('roles.worker.memory', 49_152);
-      assert.deepEqual(await ends(0), []);
-      merge('roles.worker.memory', 40_960);
-      moveWindow(0);
-      await reaches();
-    });
+  // From here on the planner decides, so each change needs only one way.
+  by('a timer', 'a broken stack file is reported once', async () => {
+    moods.length = 0;
+    merge('rollout.drainTimout', 1);
+    for (const hour of [1, 2]) assert.notEqual((await tick()).code, 0, `hour ${hour}`);
+    assert.deepEqual(moods, ['bad']);
+    setKey(engine, 'rollout.drainTimout', undefined);
   });
+
+  by('GitHub', 'more memory', () => reaches(WORKER));
+
+  by('Argo', "a worker's extension", async () => {
+    merge('talos.extensions.work', [...EXTENSIONS, 'siderolabs/iscsi-tools']);
+    await reaches(WORKER);
+  });
+
+  by('GitHub', 'Secure Boot', async () => {
+    merge('talos.secureBoot', { work: true });
+    await reaches(WORKER);
+  });
+
+  by('Argo', 'two releases before one window', async () => {
+    for (const talos of ['v1.14.7', 'v1.14.8']) await release(engine, talos);
+    await reaches(CONTROL_PLANE, WORKER);
+    assert.deepEqual(Object.values(talosVersions(engine)), ['v1.14.8', 'v1.14.8']);
+  });
+
+  by('a timer', 'a revert before the window changes nothing', async () => {
+    moveWindow(12);
+    merge('roles.worker.memory', 49_152);
+    assert.deepEqual(await ends(0), []);
+    merge('roles.worker.memory', 40_960);
+    moveWindow(0);
+    await reaches();
+  });
+});

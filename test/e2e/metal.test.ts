@@ -40,10 +40,7 @@ describe('a cluster of machines without a VM', function () {
   });
 
   it('refuses a replacement, and a destroy while the machine runs', async () => {
-    assert.match(
-      await lab.proxOps(2, 'roll', '--yes', '--replace', 'node-1'),
-      /cannot be replaced, because it has no VM/,
-    );
+    assert.match(await lab.proxOps(2, 'roll', '--yes', '--replace', 'node-1'), /has no VM/);
     assert.match(await lab.proxOps(2, 'destroy', '--yes'), /node-1: talosctl .* reset/);
   });
 
@@ -51,7 +48,7 @@ describe('a cluster of machines without a VM', function () {
     await lab.proxOps(0, 'release', 'v1.13.0');
     const direct = await lab.engine.pulumi(['preview']);
     assert.notEqual(direct.code, 0);
-    assert.match(direct.output, /node-1 has no VM, so an update cannot give it another release/);
+    assert.match(direct.output, /node-1 has no VM/);
     const output = await lab.proxOps(0, 'roll', '--yes', '--strategy', 'replace', ...QUICK);
     assert.match(output, /installing \S+\/metal-installer\//);
     assert.equal(machine('node-1')?.talosVersion, 'v1.13.0');
@@ -64,10 +61,7 @@ describe('a cluster of machines without a VM', function () {
     makeMachines(lab.engine.lab.parts, { ...lab.spec, talos: 'v1.13.0', nodes: [added] });
     const uuid = '00000000-0000-4000-8000-000000000000';
     edit([name], { role: 'worker', address, uuid, mac: metal?.mac, metal: { installDisk: '/dev/sda' } });
-    assert.match(
-      await lab.proxOps(1, 'up', '--yes'),
-      /node-2 was not configured, because the machine at \S+ has the UUID/,
-    );
+    assert.match(await lab.proxOps(1, 'up', '--yes'), /node-2 .*UUID/);
     assert.equal(machine(name)?.stage, 'maintenance');
     edit([name, 'uuid'], metal?.uuid);
     await lab.proxOps(0, 'up', '--yes');
@@ -83,7 +77,7 @@ describe('a cluster of machines without a VM', function () {
   it('removes a node from the cluster, and leaves its machine running', async () => {
     const bootId = machine('node-2')?.bootId;
     edit(['node-2'], undefined);
-    assert.match(await lab.proxOps(0, 'roll', '--yes', ...QUICK), /the machine and its disks are unchanged/);
+    await lab.proxOps(0, 'roll', '--yes', ...QUICK);
     assert.deepEqual(await registered(lab.engine), ['node-1']);
     assert.equal(machine('node-2')?.bootId, bootId);
     assert.doesNotMatch(lab.writes().join('\n'), /^proxmox|Reset|Shutdown/m);

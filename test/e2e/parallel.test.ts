@@ -1,62 +1,41 @@
 import assert from 'node:assert/strict';
-import { cordoned, powerCut, waitForOutput, talosVersions } from '../support/engine-cluster';
-import type { Finished } from '../support/engine-lab';
-import { ParallelCluster, WORKERS } from '../support/parallel-cluster';
+import { cordoned, killAt, release, talosVersions } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
+import { useCluster } from '../support/lab-suite';
+import { loosenBudgets } from '../support/loose-budgets';
+import { phaseOf } from '../support/run-events';
 
-const BASE = 124;
+/** On four hosts, so some share a host and its template. */
+const WORKERS = ['k8s-work-1', 'k8s-work-2', 'k8s-work-3', 'k8s-work-5', 'k8s-work-6', 'k8s-work-11'];
+const RELEASE = 'v1.12.4';
 
-/** The tests set how many workers the safety monitor allows out of service; the driver cannot. */
 describe('roll --parallel', () => {
-  let cluster: ParallelCluster;
-  const rollout = { nodeReadyTimeout: 40, maxRemediations: 1, healthTimeout: 60, healthCheckTimeout: 15 };
-
-  before(async () => {
-    cluster = await ParallelCluster.start(BASE, rollout);
-  });
-
-  after(async () => {
-    await cluster?.engine.close();
-  });
+  const engine = useCluster({ base: 124, nodes: ['k8s-ctrl-1', ...WORKERS] });
 
   it('finishes both nodes in a second run after a kill while a VM is created', async () => {
-    const { engine } = cluster;
-    const { pair, target } = await cluster.pair();
+    await loosenBudgets(engine);
+    await release(engine, RELEASE);
+    const plan = await engine.exits(0, 'plan', '--json', '--parallel', '2', '--nodes', ...WORKERS);
+    const { batches } = JSON.parse(plan) as { batches: { nodes: string[] }[] };
+    const pair = batches.find(({ nodes }) => nodes.length === 2)?.nodes ?? assert.fail(plan);
+    const roll = ['roll', '--yes', '--parallel', '2', '--nodes', ...pair];
+    // The driver cannot tell the safety monitor how many workers may be out of service.
     engine.lab.monitor.allowWorkersOut(2);
-    const first = await killedAt(pair, pair[0], 'create VM');
-    await namesBoth(pair);
-    const again = await engine.proxOps('roll', '--yes', '--parallel', '2', '--nodes', ...pair);
-    assert.equal(again.code, 0, `${first.output}\n--- run again:\n${again.output}`);
-    for (const name of pair) assert.equal(talosVersions(engine)[name], target, again.output);
-    await assertAllInService();
+
+    await killAt(engine, phaseOf(pair[0]!, 'create VM'), ...roll);
+    const inProgress = async () => {
+      const { lease } = JSON.parse((await engine.proxOps('status', '--json')).stdout);
+      return ((lease?.inProgress ?? []) as { node: string }[]).map(({ node }) => node).sort();
+    };
+    assert.deepEqual(await inProgress(), pair.toSorted());
+    const { stdout } = await engine.proxOps('unlock');
+    for (const name of pair) assert.match(stdout, new RegExp(`${name}\\b`));
+
+    await engine.exits(0, ...roll);
+    for (const name of pair) assert.equal(talosVersions(engine)[name], RELEASE);
+    for (const name of WORKERS) assert.equal(await cordoned(engine, name), false, name);
+    assert.deepEqual(await inProgress(), []);
+    await engine.exits(0, 'health');
     await assertInvariants(engine);
-    engine.lab.monitor.allowWorkersOut(1);
   });
-
-  async function killedAt(pair: string[], node: string, at: string): Promise<Finished> {
-    const driver = cluster.engine.begin('roll', '--yes', '--json', '--parallel', '2', '--nodes', ...pair);
-    const finished = cluster.engine.finished(driver);
-    await waitForOutput(driver, phase(node, at));
-    powerCut(driver);
-    return finished;
-  }
-
-  async function namesBoth(pair: string[]): Promise<void> {
-    for (const command of ['status', 'unlock']) {
-      const { stdout } = await cluster.engine.proxOps(command);
-      const [, ...names] = /has not finished (\S+) and (\S+), which may be out of service/.exec(stdout) ?? [];
-      assert.deepEqual(names.sort(), pair.toSorted(), `${command}: ${stdout}`);
-    }
-  }
-
-  function phase(node: string, name: string): RegExp {
-    return new RegExp(`"phase\\.started","node":"${node}","phase":"${name}"`);
-  }
-
-  async function assertAllInService(): Promise<void> {
-    for (const name of WORKERS) assert.equal(await cordoned(cluster.engine, name), false, name);
-    const status = await cluster.engine.proxOps('status');
-    assert.match(status.stdout, /No rollout is in progress\./);
-    assert.match(status.stdout, /LINSTOR reports no fault/);
-  }
 });

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { parseDocument } from 'yaml';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { SHORT_WATCH } from '../../lab/inventory/project';
-import { withValue } from '../../driver/stack/yamlEdit';
 import { generations } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { testNetwork } from '../support/network';
@@ -43,7 +43,7 @@ describe('plain pulumi in a project that `init` made', () => {
 
   after(() => engine?.close());
 
-  it('builds the cluster after one line, which has no secret', async () => {
+  it('builds a cluster with DHCP and IPv6 after one line, which has no secret', async () => {
     const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = engine.lab.processEnvironment();
     const { fingerprint256 } = (await readCertificate(new URL(endpoint).origin)).certificate;
     writeFileSync(join(folder, 'token'), token, { mode: 0o600 });
@@ -51,7 +51,17 @@ describe('plain pulumi in a project that `init` made', () => {
     const factory = `--image-factory ${engine.lab.world.network.imageFactoryUrl}`;
     await shell(`${PROX_OPS} init --yes ${site} ${factory} --control-planes 1 --workers 0 && rm token`);
     const file = join(folder, 'Pulumi.home.yaml');
-    writeFileSync(file, withValue(readFileSync(file, 'utf8'), ['config', 'prox-ops:rollout'], SHORT_WATCH));
+    const text = parseDocument(readFileSync(file, 'utf8'));
+    const at = (key: string) => ['config', ...`prox-ops:${key}`.split('.')];
+    // The lab's DHCP server reads the address from the MAC.
+    const bytes = String(text.getIn(at('nodes.home-ctrl-1.address')))
+      .split('.')
+      .map(Number);
+    const mac = [2, 0, ...bytes].map((byte) => byte.toString(16).padStart(2, '0').toUpperCase()).join(':');
+    const ipv6 = { subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112' };
+    const values = { rollout: SHORT_WATCH, 'cluster.dhcp': true, 'cluster.ipv6': ipv6, 'nodes.home-ctrl-1.mac': mac };
+    for (const [key, value] of Object.entries(values)) text.setIn(at(key), value);
+    writeFileSync(file, text.toString());
 
     const output = await shell(`eval "$(${PROX_OPS} env)"; env; pulumi up --yes --skip-preview; ${PROX_OPS} status`);
 
@@ -59,5 +69,9 @@ describe('plain pulumi in a project that `init` made', () => {
     assert.match(output, /^PULUMI_STACK=home$/m);
     const passphrase = readFileSync(join(folder, '.prox-ops/stacks/home/passphrase'), 'utf8').trim();
     for (const secret of [token.split('=')[1]!, passphrase]) assert.ok(!output.includes(secret));
+
+    await shell(`${PROX_OPS} health && ${PROX_OPS} kubeconfig home.yaml`);
+    const subnets = await shell('kubectl --kubeconfig home.yaml get nodes -o jsonpath={..podCIDRs}');
+    assert.match(subnets, /"10\.42\.\d+\.0\/24","fd00:42:/);
   });
 });

@@ -9,12 +9,12 @@ import { filesAt } from '../../driver/engine/locks/files';
 import { stateLocation } from '../../driver/engine/locks/location';
 import { LAB_STACK } from '../../lab/inventory/project';
 import { reportFigures } from '../../lab/proxmox/reporting';
-import { ensureTools, TOOL_NAMES } from '../../tools/index';
 import { FASTEST } from '../../lab/world/durations';
+import { ensureTools, TOOL_NAMES } from '../../tools/index';
 import { editStack, generations, powerCut, release, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
-import { type ExportedResource, privateValues, resourcesOf } from '../support/state-secrets';
 import { assertInvariants } from '../support/invariants';
+import { type ExportedResource, privateValues, resourcesOf } from '../support/state-secrets';
 
 const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
@@ -91,21 +91,32 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     return resourcesOf((await engine.pulumi(['stack', 'export'])).stdout).filter(({ type }) => type === VM);
   }
 
+  it('names a missing privilege before anything is built', async () => {
+    engine.lab.faults.set('privilege-missing', 'VM.Config.CDROM');
+    for (const command of [['config', 'check', '--online'], ['up']])
+      assert.match(
+        await engine.exits(2, ...command),
+        /pveum role modify ProxOps --append 1 --privs "VM\.Config\.CDROM"/,
+      );
+    assert.deepEqual(engine.lab.status().vms, []);
+    engine.lab.faults.clear();
+  });
+
   it('does not take over a foreign VM with the id of a template', () =>
     withForeignVm(9000, 'baldar', async () => {
       const up = await engine.proxOps('up');
       assert.notEqual(up.code, 0);
-      assert.match(up.output, /\S+ cannot get the VM id 9000, because nas \(qemu, running\) on baldar/);
+      assert.match(up.output, /VM id 9000.*nas.*baldar/);
       const preview = await engine.pulumi(['preview']);
       assert.notEqual(preview.code, 0);
-      assert.match(preview.output, /cannot get the VM id 9000, because nas/);
+      assert.match(preview.output, /VM id 9000.*nas/);
     }));
 
   it('does not take over a foreign VM with the id of a node', () =>
     withForeignVm(8004, HOST, async () => {
       const up = await engine.pulumi(['up', '--yes', '--skip-preview']);
       assert.notEqual(up.code, 0);
-      assert.match(up.output, /k8s-work-1 cannot get the VM id 8004, because nas/);
+      assert.match(up.output, /k8s-work-1.*VM id 8004.*nas/);
     }));
 
   it('removes the VM of a killed clone after you confirm, though Proxmox lists it with another name', async () => {
@@ -127,14 +138,14 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     engine.lab.faults.set('config-fails', 'k8s-work-1');
     const up = await engine.proxOps('up', '--yes');
     engine.lab.faults.clear('config-fails', 'k8s-work-1');
-    assert.match(up.output, /removed VM 8004 \(k8s-work-1\) on thor, which a killed run had left half made/);
+    assert.match(up.output, /removed VM 8004 /);
     assert.notEqual(up.code, 0);
   });
 
   it('does not start a clone that was never configured', async () => {
     const bare = await engine.pulumi(['up', '--yes', '--skip-preview']);
     assert.notEqual(bare.code, 0);
-    assert.match(bare.output, /VM 8004 \(k8s-work-1\) is not a complete k8s-work-1: .*It was not changed/);
+    assert.match(bare.output, /VM 8004 .*not a complete/);
     assert.equal(engine.lab.parts.proxmox.running(8004), false);
     const up = await engine.proxOps('up', '--yes');
     assert.equal(up.code, 0, up.output);
@@ -185,7 +196,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     });
     const up = await engine.proxOps('up');
     assert.notEqual(up.code, 0);
-    assert.match(up.output, /VM 8004 \(k8s-work-1\) was not changed, because a change of its disks would detach scsi2/);
+    assert.match(up.output, /VM 8004 .*detach scsi2/);
     assert.equal(site.vms.find(8004)?.config['scsi2'], photos);
     byHand.edit(8004, { scsi2: undefined });
     byHand.remove(300);
@@ -200,7 +211,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     const refresh = await engine.pulumi(['refresh', '--yes']);
     assert.equal(refresh.code, 0, refresh.output);
     const plan = await engine.proxOps('plan');
-    assert.match(plan.output, /k8s-ctrl-1 moves to another host, running: nodeName/);
+    assert.match(plan.output, /k8s-ctrl-1 .*nodeName/);
     const up = await engine.proxOps('up');
     assert.equal(up.code, 0, up.output);
     assert.equal(hostOf(MOVED), home);
@@ -230,7 +241,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     const roll = await engine.proxOps('roll', '--yes');
     // Exit code of an invalid stack file.
     assert.equal(roll.code, 1, roll.output);
-    assert.match(roll.output, /Talos refuses the machine configuration of k8s-work-1[^]*10\.20\.300\.0\/24/);
+    assert.match(roll.output, /k8s-work-1[^]*10\.20\.300\.0\/24/);
     assert.deepEqual(generations(engine), before);
     assert.equal(writes().length, writesBefore);
     editStack(engine, (document) => document.deleteIn(patches));

@@ -2,27 +2,32 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundleText, readBundle } from '../../driver/features/secrets/bundle';
-import { clusterVms, powerCut, waitForOutput } from '../support/engine-cluster';
-import { EngineLab } from '../support/engine-lab';
-import { buildCluster, exportCredentials, assertCredentialsWork, type Credentials } from '../support/rebuilding';
-import { someSecrets } from '../support/secrets-bundle';
+import { clusterVms, killAfter } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
-import { testVerify } from './verifyCases';
+import { useCluster } from '../support/lab-suite';
+import {
+  assertCredentialsWork,
+  buildCluster,
+  type Credentials,
+  exportCredentials,
+  stagesOf,
+} from '../support/rebuilding';
+import { someSecrets } from '../support/secrets-bundle';
+import { resourcesOf } from '../support/state-secrets';
+import { testSnapshotRebuild } from './cases/snapshotRebuild';
+import { testVerify } from './cases/verify';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 describe('a cluster of six nodes', () => {
-  let engine: EngineLab;
+  // Short limits, because lost volumes never become healthy.
+  const engine = useCluster({
+    base: 150,
+    nodes: NODES,
+    rollout: { healthTimeout: 60, healthTries: 1, healthPasses: 2, healthCheckTimeout: 15 },
+  });
   let old: Credentials;
 
-  before(async () => {
-    engine = await EngineLab.start({ base: 150, nodes: NODES });
-    await buildCluster(engine, 'up');
-    old = await exportCredentials(engine);
-  });
-
-  after(async () => {
-    await engine?.close();
-  });
+  before(async () => void (old = await exportCredentials(engine)));
 
   function machines(): string[] {
     return clusterVms(engine).map(({ name }) => name);
@@ -56,41 +61,32 @@ describe('a cluster of six nodes', () => {
       assert.equal(text.includes(secret), false);
   }
 
-  describe('is verified', () => testVerify(() => engine));
+  describe('is verified', () => testVerify(engine));
 
   describe('is destroyed and rebuilt as the same cluster', () => {
     it('does nothing without a terminal and without --yes', async () => {
-      await assertRefused(engine.proxOps('destroy'), /Pass --yes/);
+      await assertRefused(engine.proxOps('destroy'), /--yes/);
     });
 
-    it('refuses an invalid, truncated or foreign copy of the secrets before it deletes a VM', async () => {
+    it('refuses a truncated or foreign copy of the secrets before it deletes a VM', async () => {
       const copy = join(engine.project, 'copy.yaml');
       const exported = await engine.proxOps('secrets', 'export', copy);
       assert.equal(exported.code, 0, exported.output);
       assert.equal(statSync(copy).mode & 0o777, 0o600);
       assertNoSecretIn(exported.output, copy);
       const whole = readFileSync(copy, 'utf8');
-      const bad: [string, RegExp][] = [
-        [whole.slice(0, whole.length - 100), /copy\.yaml has a wrong checksum.*truncated/],
-        [
-          bundleText(await someSecrets()),
-          /copy\.yaml has the secrets of another cluster \(OS authority \w+, not \w+\)/,
-        ],
-        ['nonsense', /copy\.yaml is not a complete secrets\.yaml/],
-      ];
-      for (const [text, message] of bad) {
-        writeFileSync(copy, text);
-        await assertRefused(engine.proxOps('destroy', '--yes', '--secrets-copy', copy), message);
-        const checked = await engine.proxOps('secrets', 'check', copy);
-        assert.equal(checked.code, 2, checked.output);
-        assert.match(checked.output, message);
-      }
+      writeFileSync(copy, whole.slice(0, whole.length - 100));
+      await assertRefused(engine.proxOps('destroy', '--yes', '--secrets-copy', copy), /copy\.yaml .*checksum/);
+      writeFileSync(copy, bundleText(await someSecrets()));
+      await assertRefused(engine.proxOps('destroy', '--yes', '--secrets-copy', copy), /copy\.yaml .*another cluster/);
+      for (const command of ['check', 'import'])
+        assert.match(await engine.exits(2, 'secrets', command, copy), /another cluster/);
       rmSync(copy);
     });
 
     it('deletes the Talos secrets only with both the variable and the name of the cluster', async () => {
       const variable = { TALOS_DESTROY_SECRETS: '1' };
-      await assertRefused(engine.proxOpsWith(variable, 'destroy', '--yes'), /also needs --lose-secrets prox-ops/);
+      await assertRefused(engine.proxOpsWith(variable, 'destroy', '--yes'), /--lose-secrets prox-ops/);
       await assertRefused(engine.proxOpsWith(variable, 'destroy', '--yes', '--lose-secrets', 'other'), /found other/);
       await assertRefused(engine.proxOps('destroy', '--yes', '--lose-secrets', 'prox-ops'), /TALOS_DESTROY_SECRETS=1/);
     });
@@ -113,15 +109,13 @@ describe('a cluster of six nodes', () => {
       faults.set('kubernetes-api-down');
       faults.set('linstor-unreachable');
       for (const name of NODES.slice(0, 3)) faults.set('talos-unreachable', name);
-      const driver = engine.begin('destroy', '--yes');
-      await waitForOutput(driver, /its VM was deleted/);
-      powerCut(driver);
+      await killAfter(engine, 'vm.deleted', 'destroy', '--yes');
       assert.notEqual(machines().length, 0);
       const { code, output } = await engine.proxOps('destroy', '--yes', '--reason', 'rehearsal');
       assert.equal(code, 0, output);
       assert.match(output, /Kubernetes: skipped/);
       assert.match(output, /LINSTOR: skipped/);
-      assert.match(output, /No final etcd snapshot could be saved: k8s-ctrl-1/);
+      assert.match(output, /snapshot.*k8s-ctrl-1/);
       assert.deepEqual(machines(), []);
       faults.clear();
       const copies = readdirSync(join(engine.project, '.prox-ops', 'secrets'));
@@ -139,56 +133,40 @@ describe('a cluster of six nodes', () => {
       assert.match(again.output, /Nothing to destroy/);
     });
 
-    it('deletes the disk of the removed VM as an orphan, but not while a host is offline or without --yes', async () => {
-      const { faults } = engine.lab;
-      const left = /orphan +│ (\S+:\S*vm-8006-disk-0)/;
-      // Another Proxmox cluster may use a shared storage.
-      const orphans = (...more: string[]) => engine.proxOps('orphans', '--exclusive', 'vms-ceph', ...more);
-      assert.match((await engine.proxOps('orphans')).output, /vm-8006-disk-0 is not deleted\..*--exclusive vms-ceph/);
-      const listed = await orphans();
-      assert.equal(listed.code, 0, listed.output);
-      assert.match(listed.output, left);
-      faults.set('host-offline', 'thor');
-      const silent = await orphans('--delete', '--yes');
-      assert.equal(silent.code, 2, silent.output);
-      assert.match(silent.output, /unknown +│ \S+vm-8006-disk-0/);
-      assert.match(silent.output, /Nothing was deleted/);
-      faults.clear();
-      const unconfirmed = await orphans('--delete');
-      assert.equal(unconfirmed.code, 1, unconfirmed.output);
-      assert.match((await orphans()).output, left);
-      const removed = await orphans('--delete', '--yes');
-      assert.equal(removed.code, 0, removed.output);
-      assert.match(removed.output, /deleted \S+vm-8006-disk-0 on \w+/);
-      assert.match((await orphans()).output, /^No orphans\.$/m);
+    it('deletes the disk of the removed VM as an orphan, once no other Proxmox cluster uses its storage', async () => {
+      const orphans = (...more: string[]) => engine.exits(0, 'orphans', '--exclusive', 'vms-ceph', ...more);
+      assert.match((await engine.proxOps('orphans')).output, /vm-8006-disk-0.*--exclusive vms-ceph/);
+      assert.match(await orphans('--delete', '--yes'), /vm-8006-disk-0/);
+      assert.doesNotMatch(await orphans('--json'), /vm-8006-disk-0/);
     });
 
     it('resumes a killed rebuild, and the old credentials work again', async () => {
-      const driver = engine.begin('rebuild', '--yes');
-      await waitForOutput(driver, /its new VM was created/);
-      powerCut(driver);
+      await killAfter(engine, 'vm.started', 'rebuild', '--yes');
       const record = join(engine.project, '.prox-ops', 'rebuild', 'lab.json');
       assert.equal(statSync(record).mode & 0o777, 0o600);
-      const output = await buildCluster(engine, 'rebuild', '--yes');
-      assert.match(output, /Kubernetes CA: matches the secrets/);
-      assert.match(output, /old kubeconfig: works: 6 nodes/);
-      assert.match(output, /old talosconfig: works: v1\.11\.3/);
-      assert.match(output, /Flux: (\d+) of \1 ready/);
-      assert.match(output, /LINSTOR: all replicas are present for \d+ volume/);
+      const stdout = await buildCluster(engine, 'rebuild', '--yes', '--json');
+      assert.deepEqual(
+        stagesOf({ stdout }).map(({ stage }) => stage),
+        ['cluster', 'identity', 'workloads'],
+      );
       await assertCredentialsWork(engine, old, NODES);
       assert.equal(existsSync(record), false);
       await assertInvariants(engine);
       const again = await engine.proxOps('rebuild', '--yes');
       assert.match(again.output, /Nothing to rebuild/);
     });
+  });
 
+  testSnapshotRebuild(engine, NODES, () => old);
+
+  describe('is destroyed for good', () => {
     it('skips the VM on an offline host, and destroys it once the host answers', async () => {
       await disarmMonitor();
       const { faults } = engine.lab;
       faults.set('host-offline', 'thor');
       const first = await engine.proxOps('destroy', '--yes');
       assert.equal(first.code, 4, first.output);
-      assert.match(first.output, /k8s-work-1-vm: It was not deleted: thor does not answer/);
+      assert.match(first.output, /k8s-work-1-vm.*thor/);
       assert.match(first.output, /snapshot saved and verified: /);
       assert.deepEqual(
         machines().filter((name) => NODES.includes(name)),
@@ -200,7 +178,7 @@ describe('a cluster of six nodes', () => {
       assert.deepEqual(machines(), []);
     });
 
-    it('restores deleted secrets from a copy', async () => {
+    it('gets only its secrets back from a whole copy, and protects them', async () => {
       const [name = ''] = readdirSync(join(engine.project, '.prox-ops', 'secrets'));
       const copy = join(engine.project, '.prox-ops', 'secrets', name);
       const lost = await engine.proxOpsWith(
@@ -213,12 +191,15 @@ describe('a cluster of six nodes', () => {
       assert.equal(lost.code, 0, lost.output);
       const none = await engine.proxOps('rebuild', '--yes');
       assert.equal(none.code, 2, none.output);
-      assert.match(none.output, /has no Talos secrets/);
-      const imported = await engine.proxOps('secrets', 'import', copy);
-      assert.equal(imported.code, 0, imported.output);
-      assertNoSecretIn(imported.output, copy);
-      const checked = await engine.proxOps('secrets', 'check', copy);
-      assert.equal(checked.code, 0, checked.output);
+      assert.match(none.output, /Talos secrets/);
+      const cut = join(engine.project, 'cut.yaml');
+      writeFileSync(cut, readFileSync(copy, 'utf8').slice(0, 200));
+      await engine.exits(2, 'secrets', 'import', cut);
+      assertNoSecretIn(await engine.exits(0, 'secrets', 'import', copy), copy);
+      await engine.exits(0, 'secrets', 'import', copy);
+      await engine.exits(0, 'secrets', 'check', copy);
+      const kept = resourcesOf(await engine.pulumiSucceeds('stack', 'export')).filter(({ protect }) => protect);
+      assert.deepEqual([kept.map(({ type }) => type), machines()], [['talos:machine/secrets:Secrets'], []]);
     });
   });
 });

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { editStack, release } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
-import { blocksOf, namedCommands, runbooks, type Block, type Runbook } from '../support/runbooks';
+import { assertInvariants } from '../support/invariants';
 import { NODE, Scenes } from '../support/runbook-scenes';
+import { type Block, blocksOf, namedCommands, type Runbook, runbooks } from '../support/runbooks';
 import { REPOSITORY } from '../support/stack-files';
 import { Transcript } from '../support/transcript';
-import { assertInvariants } from '../support/invariants';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 /** These nodes stay on the first release, so a command for the whole cluster changes only two workers. */
@@ -58,7 +58,7 @@ describe('the commands of the runbooks, in the lab', () => {
   });
 
   it('include every runbook', () => {
-    // moveState.test.ts runs the other one, which needs a stack of `init`.
+    // workflows.test.ts runs the other one, which needs a stack of `init`.
     assert.deepEqual(runbooks().sort(), [...ORDER, 'move-state'].sort());
   });
 

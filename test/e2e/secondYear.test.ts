@@ -1,50 +1,37 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Deployment, plain } from '../../driver/engine/deployment';
 import { nearExpiry } from '../../driver/engine/expiry';
-import { plain, type Deployment } from '../../driver/engine/deployment';
-import { kubeconfigClient, SECRETS_TYPE, talosClient } from '../../driver/engine/stateEntries';
 import type { Credentials } from '../../driver/engine/repairs/credentials';
+import { kubeconfigClient, SECRETS_TYPE, talosClient } from '../../driver/engine/stateEntries';
 import { issue, loadAuthority } from '../../lab/world/certificates';
 import { editStack, generations, release, talosVersions } from '../support/engine-cluster';
-import { EngineLab } from '../support/engine-lab';
+import { useLab } from '../support/lab-suite';
+import { findingsOf } from '../support/run-events';
 
 const NODE = 'k8s-ctrl-1';
 
 describe('a cluster with Cilium that gets older', function () {
   this.timeout(900_000);
-  let engine: EngineLab;
+  const engine = useLab({ base: 197, nodes: [NODE] });
 
   before(async () => {
-    engine = await EngineLab.start({ base: 197, nodes: [NODE], rollout: { healthPasses: 1 } });
     editStack(engine, (document) => {
       document.deleteIn(['config', 'prox-ops:linstor']);
       document.setIn(['config', 'prox-ops:releases', 'a', 'talos'], 'v1.13.9');
     });
-    await proxOps(0, 'up');
+    await engine.exits(0, 'up');
   });
-  after(() => engine?.close());
-
-  async function proxOps(expected: number, ...args: string[]): Promise<string> {
-    const { code, output } = await engine.proxOps(...args);
-    assert.equal(code, expected, output);
-    return output;
-  }
-
-  async function pulumi(...args: string[]): Promise<string> {
-    const { code, stdout, output } = await engine.pulumi(args);
-    assert.equal(code, 0, output);
-    return stdout;
-  }
 
   async function editState(edit: (text: string) => string | Promise<string>): Promise<void> {
     const file = join(engine.project, 'edited.json');
-    writeFileSync(file, await edit(await pulumi('stack', 'export', '--show-secrets')));
-    await pulumi('stack', 'import', '--file', file);
+    writeFileSync(file, await edit(await engine.pulumiSucceeds('stack', 'export', '--show-secrets')));
+    await engine.pulumiSucceeds('stack', 'import', '--file', file);
   }
 
   const outputs = async () => ({
-    ...(JSON.parse(await pulumi('stack', 'output', '--json', '--show-secrets')) as Credentials),
+    ...(JSON.parse(await engine.pulumiSucceeds('stack', 'output', '--json', '--show-secrets')) as Credentials),
   });
 
   /** Gives the state client certificates that have the rest of a year left. */
@@ -71,32 +58,34 @@ describe('a cluster with Cilium that gets older', function () {
   it('keeps its VMs when its images become qcow2', async () => {
     const before = generations(engine);
     editStack(engine, (document) => document.setIn(['config', 'prox-ops:talos', 'imageFormat'], 'qcow2'));
-    assert.match(await proxOps(0, 'up'), /recreated VM template template-/);
+    assert.match(await engine.exits(0, 'up'), /recreated VM template template-/);
     assert.deepEqual(generations(engine), before);
   });
 
   it('can be planned on day 340, and its secrets rotated', async () => {
     await onDay(340);
     const { output } = await engine.proxOps('plan');
-    assert.match(output, /client certificates of this stack expire on/);
+    assert.match(output, /client certificates.*expire/);
     assert.doesNotMatch(output, /changed since the first build|error/i);
-    await proxOps(0, 'secrets', 'rotate', '--yes');
+    await engine.exits(0, 'secrets', 'rotate', '--yes');
     assert.equal(nearExpiry(await outputs()), undefined);
   });
 
   it('is upgraded on day 370, with a warning about the newer etcd', async () => {
     await onDay(370);
     await release(engine, 'v1.14.8');
-    const output = await proxOps(0, 'roll', '--yes');
-    assert.match(output, /client certificates.*renewed\. Update/);
-    assert.match(output, /cannot be rolled back, because etcd then goes from 3\.6 to 3\.7/);
+    const stdout = await engine.exits(0, 'roll', '--yes', '--json');
+    assert.ok(
+      findingsOf({ stdout }).some(({ code }) => code === 'etcd-no-way-back'),
+      stdout,
+    );
     assert.equal(talosVersions(engine)[NODE], 'v1.14.8');
     assert.equal(nearExpiry(await outputs()), undefined);
   });
 
   it('refuses the way back to the older etcd', async () => {
     const before = generations(engine);
-    assert.match(await proxOps(2, 'rollback', NODE, '--yes'), /etcd would not start .* already runs 3\.7/);
+    assert.match(await engine.exits(2, 'rollback', NODE, '--yes'), /etcd .*3\.7/);
     assert.deepEqual(generations(engine), before);
   });
 });

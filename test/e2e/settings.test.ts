@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { METHODS, TABLE } from '../../operations/src/methods/settings/table';
-import { clusterVms, editStack, generations } from '../support/engine-cluster';
-import { EngineLab } from '../support/engine-lab';
+import { clusterVms, editStack, generations, setKey } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
+import { useCluster } from '../support/lab-suite';
 import { SAMPLES } from '../support/setting-samples';
 
 type Id = keyof typeof SAMPLES;
@@ -13,7 +13,13 @@ const IDS = (Object.keys(SAMPLES) as Id[]).filter((id) => id !== 'firstAddress')
 const needing = (...methods: string[]) => IDS.filter((id) => methods.includes(METHODS[TABLE[id].effect]));
 
 describe('a sample of each row of the table of settings', () => {
-  let engine: EngineLab;
+  const engine = useCluster(
+    { base: 122, nodes: [CONTROL_PLANE, 'k8s-ctrl-2', 'k8s-ctrl-3', WORKER, 'k8s-work-2', 'k8s-work-3'] },
+    () => {
+      setKey(engine, 'releases.a.talos', 'v1.13.0');
+      write([]);
+    },
+  );
   const applied: Id[] = [];
 
   function write(changed: Id[]): void {
@@ -41,17 +47,6 @@ describe('a sample of each row of the table of settings', () => {
     for (const { vmid } of vms) byHand.start(vmid);
     await run(0, 'health', '--wait');
   }
-
-  before(async () => {
-    const nodes = [CONTROL_PLANE, 'k8s-ctrl-2', 'k8s-ctrl-3', WORKER, 'k8s-work-2', 'k8s-work-3'];
-    engine = await EngineLab.start({ base: 122, nodes, rollout: { healthPasses: 1 }, linstor: { placeCount: 2 } });
-    editStack(engine, (document) => document.setIn(['config', 'prox-ops:releases', 'a', 'talos'], 'v1.13.0'));
-    write([]);
-    await run(0, 'up');
-    await engine.lab.armed();
-  });
-
-  after(() => engine?.close());
 
   it('is refused by every command if the cluster or a volume must keep its setting', async () => {
     const refused = needing('refuse').filter((id) => id !== 'role');
@@ -95,6 +90,6 @@ describe('a sample of each row of the table of settings', () => {
 
   it('leaves a cluster that is healthy after a power cut, and has nothing left to do', async () => {
     await assertSurvivesPowerCut();
-    assert.match(await run(0, 'plan'), /Nothing to do/);
+    assert.deepEqual(JSON.parse(await engine.exits(0, 'plan', '--json')).nodes, []);
   });
 });

@@ -3,10 +3,12 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
-import { parseDocument, type Document } from 'yaml';
+import { type Document, parseDocument } from 'yaml';
+import type { RunEvent } from '../../driver/run/events';
 import type { Phase } from '../../driver/run/phases';
 import type { VirtualDisk } from '../../lab/world/world';
 import type { EngineLab, Finished } from './engine-lab';
+import { phaseOf, untilEvent } from './run-events';
 import { production } from './stack-files';
 
 /** All VMs without the owners of data disks, which outlive nodes and clusters. */
@@ -28,8 +30,7 @@ export function talosVersions({ lab }: EngineLab): Record<string, string> {
 
 /** Makes a Talos release the active one with `prox-ops release`. */
 export async function release(engine: EngineLab, talos: string): Promise<void> {
-  const changed = await engine.proxOps('release', talos);
-  assert.equal(changed.code, 0, changed.output);
+  await engine.exits(0, 'release', talos);
 }
 
 /** Edits the stack file. @param edit gets the document and the path of the nodes */
@@ -121,16 +122,46 @@ export async function waitForOutput(child: ChildProcess, pattern: RegExp): Promi
   }
 }
 
-/** Starts a roll of one node and resolves when it reaches the phase. */
-export async function rollAt(
-  engine: EngineLab,
-  node: string,
-  phase: Phase,
-): Promise<{ driver: ChildProcess; finished: Promise<Finished> }> {
-  const driver = engine.begin('roll', '--yes', '--json', '--nodes', node);
+/** Starts `prox-ops ARGS --json`, and resolves when it reports the event. */
+export async function runUntil(engine: EngineLab, event: Partial<RunEvent>, ...args: string[]) {
+  const driver = engine.begin(...args, '--json');
   const finished = engine.finished(driver);
-  await waitForOutput(driver, new RegExp(`"phase\\.started","node":"${node}","phase":"${phase}"`));
+  await untilEvent(driver, event);
   return { driver, finished };
+}
+
+/** The same, and then kills it. */
+export async function killAt(...how: Parameters<typeof runUntil>): Promise<Finished> {
+  const { driver, finished } = await runUntil(...how);
+  powerCut(driver);
+  return finished;
+}
+
+/** Starts `prox-ops ARGS`, and kills it when the lab has seen this happen to a node. */
+export async function killAfter(engine: EngineLab, type: 'vm.started' | 'vm.deleted', ...args: string[]) {
+  const driver = engine.begin(...args);
+  const stop = engine.lab.world.events.on(type, ({ name }) => /^k8s-\w+-\d+$/.test(name) && powerCut(driver));
+  const { signal, output } = await engine.finished(driver).finally(stop);
+  assert.equal(signal, 'SIGKILL', output);
+}
+
+/** Starts a roll of one node and resolves when it reaches the phase. */
+export function rollAt(engine: EngineLab, node: string, phase: Phase, ...flags: string[]) {
+  return runUntil(engine, phaseOf(node, phase), 'roll', '--yes', ...flags, '--nodes', node);
+}
+
+/** Sets a key of the stack file, such as `nodes.k8s-work-1.tags`, or deletes it. */
+export function setKey(engine: EngineLab, key: string, value: unknown): void {
+  const path = ['config', ...`prox-ops:${key}`.split('.')];
+  editStack(engine, (document) =>
+    value === undefined ? document.deleteIn(path) : document.setIn(path, document.createNode(value)),
+  );
+}
+
+/** Runs `act`, and then puts the stack file back. */
+export function withEdits<T>({ stackFile }: EngineLab, act: () => Promise<T>): Promise<T> {
+  const text = readFileSync(stackFile, 'utf8');
+  return act().finally(() => writeFileSync(stackFile, text));
 }
 
 /** Kills a process and its descendants with SIGKILL, as a power cut would. */

@@ -1,13 +1,14 @@
+import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Lab, startLab } from '../../lab/daemon/lab';
-import type { Durations } from '../../lab/world/durations';
 import { installedPlugins } from '../../lab/daemon/installed-plugins';
+import { type Lab, startLab } from '../../lab/daemon/lab';
 import { productionInventory } from '../../lab/inventory/production';
-import type { Inventory } from '../../lab/world/inventory';
 import { createLabProject, LAB_STACK } from '../../lab/inventory/project';
+import type { Durations } from '../../lab/world/durations';
+import type { Inventory } from '../../lab/world/inventory';
 import { ensureTools, TOOL_NAMES } from '../../tools/index';
 import { testNetwork } from './network';
 import { REPOSITORY } from './stack-files';
@@ -87,6 +88,27 @@ export class EngineLab {
   /** Runs `prox-ops ARGS`. */
   proxOps(...args: string[]): Promise<Finished> {
     return this.finished(this.start(process.execPath, [join(REPOSITORY, 'driver/bin/prox-ops.js'), ...args]));
+  }
+
+  /** Runs `prox-ops ARGS`, and asserts its exit code. @returns its JSON, or else all that it printed. */
+  async exits(expected: number, ...args: string[]): Promise<string> {
+    const { code, stdout, output } = await this.proxOps(...args);
+    assert.equal(code, expected, output);
+    return args.includes('--json') ? stdout : output;
+  }
+
+  /** Runs `pulumi ARGS`, which must succeed. @returns its standard output. */
+  async pulumiSucceeds(...args: string[]): Promise<string> {
+    const { code, stdout, output } = await this.pulumi(args);
+    assert.equal(code, 0, output);
+    return stdout;
+  }
+
+  /** Runs `pulumi ARGS`, which must fail. @returns all that it printed. */
+  async pulumiFails(...args: string[]): Promise<string> {
+    const { code, output } = await this.pulumi(args);
+    assert.notEqual(code, 0, output);
+    return output;
   }
 
   /** Runs `prox-ops ARGS` with additional environment variables. */

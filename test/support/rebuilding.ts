@@ -6,7 +6,8 @@ import { promisify } from 'node:util';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { seedResources } from '../../lab/linstor/index';
 import { completeSync } from '../../lab/linstor/model/sync';
-import type { EngineLab, Finished } from './engine-lab';
+import type { EngineLab } from './engine-lab';
+import { eventsOf } from './run-events';
 
 const run = promisify(execFile);
 
@@ -114,10 +115,8 @@ export function loseDataDisks({ lab }: EngineLab, nodes: string[]): void {
 }
 
 /** How long each stage of a run took, from its JSON events. */
-export function stagesOf({ stdout }: Finished): { stage: string; ms: number }[] {
-  return stdout
-    .split('\n')
-    .filter((line) => line.startsWith('{'))
-    .map((line) => JSON.parse(line) as { type: string; stage?: string; ms?: number })
-    .flatMap(({ type, stage = '', ms = 0 }) => (type === 'stage.finished' ? [{ stage, ms }] : []));
+export function stagesOf(finished: { stdout: string }): { stage: string; ms: number }[] {
+  return eventsOf(finished).flatMap((event) =>
+    event.type === 'stage.finished' ? { stage: event.stage, ms: event.ms } : [],
+  );
 }

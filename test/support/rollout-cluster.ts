@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
-import { PHASES, type Phase } from '../../driver/run/phases';
+import { type Phase, PHASES } from '../../driver/run/phases';
 import { generations, providerHosts, release, rollAt, talosVersions } from './engine-cluster';
-import { EngineLab, type Finished } from './engine-lab';
-import { rawStack } from './stack-files';
+import type { EngineLab, Finished } from './engine-lab';
 import { assertInvariants } from './invariants';
+import { useCluster } from './lab-suite';
+import { rawStack } from './stack-files';
 
-const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const RELEASES = ['v1.12.4', 'v1.12.5'] as const;
-/** A patch release would be an upgrade in place without the strategy. */
-const ROLLOUT = { healthPasses: 1, strategy: 'replace' };
 const ONLY_CONTROL_PLANES: readonly Phase[] = ['etcd leave', 'etcd join'];
 
 /** The control plane and the worker that the tests replace. */
@@ -25,25 +23,14 @@ export function phasesOf(node: string): Phase[] {
  * node can always be replaced with the other release and rolled back.
  */
 export class RolloutCluster {
-  private constructor(readonly engine: EngineLab) {}
+  readonly engine: EngineLab;
 
-  static async start(
-    base: number,
-    rollout: Record<string, unknown> = {},
-    linstor: Record<string, unknown> = {},
-  ): Promise<RolloutCluster> {
-    const engine = await EngineLab.start({ base, nodes: NODES, rollout: { ...ROLLOUT, ...rollout }, linstor });
-    try {
-      await release(engine, RELEASES[0]);
-      const up = await engine.proxOps('up');
-      assert.equal(up.code, 0, up.output);
-      await engine.lab.armed();
-      return new RolloutCluster(engine);
-    } catch (error) {
-      // Otherwise mocha would never end.
-      await engine.close();
-      throw error;
-    }
+  /** Call it in a suite, whose hooks then build and end the cluster. */
+  constructor(base: number) {
+    const nodes = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
+    // A patch release would be an upgrade in place without the strategy.
+    const rollout = { strategy: 'replace', lockTimeout: 1 };
+    this.engine = useCluster({ base, nodes, rollout }, (engine) => release(engine, RELEASES[0]));
   }
 
   /** Activates the release that none of these nodes runs. */
@@ -63,12 +50,12 @@ export class RolloutCluster {
     node: string,
     phase: Phase,
     disturb: (driver: ChildProcess) => void,
-    repair: () => void | Promise<void> = () => undefined,
+    { flags = [] as string[], repair = (): unknown => undefined } = {},
   ): Promise<Finished> {
     const { engine } = this;
     const target = await this.releaseFor(node);
     const before = generations(engine);
-    const { driver, finished } = await rollAt(engine, node, phase);
+    const { driver, finished } = await rollAt(engine, node, phase, ...flags);
     disturb(driver);
     const first = await finished;
     await repair();

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KubeConfig, type KubernetesObject, KubernetesObjectApi, PatchStrategy } from '@kubernetes/client-node';
 import { parse } from 'yaml';
 import { ensureTools } from '../../tools/index';
-import { editStack } from '../support/engine-cluster';
-import { EngineLab } from '../support/engine-lab';
+import { editStack, setKey } from '../support/engine-cluster';
+import type { EngineLab } from '../support/engine-lab';
+import { SMALL, useLab } from '../support/lab-suite';
 import { encrypted, useSops } from '../support/sops';
+import { testFirstCni } from './cases/firstCni';
 
-const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2'];
-const LAB = { base: 172, nodes: NODES, rollout: { healthPasses: 1 }, linstor: { placeCount: 1 }, ownGitOps: true };
 const REPOSITORY = 'https://git.example.net/you/home';
 const KEY = 'token-of-the-repository';
 
@@ -43,16 +43,13 @@ const ENTRIES = [
   { manifest: 'application.yaml' },
 ];
 
-describe('GitOps from the first build', () => {
-  let engine: EngineLab;
+describe('the first build, with Cilium and GitOps', () => {
+  const engine = useLab({ ...SMALL, base: 172, ownGitOps: true });
   useSops();
 
-  afterEach(async () => {
-    await engine?.close();
-  });
-
   async function start(gitops: object): Promise<void> {
-    engine = await EngineLab.start(LAB);
+    cpSync(join(engine.project, 'lab/charts/cilium'), join(engine.project, 'old'), { recursive: true });
+    setKey(engine, 'cilium.chart', 'old');
     editStack(engine, (document) => {
       document.setIn(['config', 'prox-ops:gitops'], { repository: REPOSITORY, path: 'clusters/home', ...gitops });
     });
@@ -107,7 +104,7 @@ describe('GitOps from the first build', () => {
     const talosSecret = await addEncryptedFiles();
     write('application.yaml', JSON.stringify({ ...APPLICATION, spec: {} }));
     const failed = await engine.proxOps('up');
-    assert.match(failed.output, /Kubernetes did not accept the Application a: .*Required value/);
+    assert.match(failed.output, /Application a: .*Required value/);
     await assert.rejects(read(FLUX_INSTANCE));
 
     write('application.yaml', JSON.stringify({ ...APPLICATION, spec: { project: 'default', destination: {} } }));
@@ -142,7 +139,7 @@ describe('GitOps from the first build', () => {
     for (const file of ['late.yaml', 'application.yaml']) write(file, JSON.stringify(LATE));
     write('values.sops.yaml', 'not: [YAML');
     list([...ENTRIES, { manifest: 'late.yaml' }]);
-    assert.match(await up(), /The new entries were not installed/);
+    assert.match(await up(), /not installed/);
     await assert.rejects(read(LATE), { code: 404 });
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
 
@@ -154,4 +151,6 @@ describe('GitOps from the first build', () => {
     await Promise.all([read(AGE_KEY), read(APPLICATION)]);
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
   });
+
+  testFirstCni(engine);
 });

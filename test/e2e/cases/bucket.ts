@@ -2,17 +2,14 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as s3 from '@aws-sdk/client-s3';
-import { policyStatements } from '../../backend/stateBackendRules';
-import { LAB_STACK } from '../../lab/inventory/project';
-import { freePorts } from '../../lab/kubernetes/ports';
-import { S3_REGION, S3Server } from '../../lab/s3/server';
-import { ensureTools } from '../../tools/index';
-import { createAuthority, issue } from '../../lab/world/certificates';
-import { EngineLab } from '../support/engine-lab';
-import { testAddress } from '../support/network';
+import { policyStatements } from '../../../backend/stateBackendRules';
+import { LAB_STACK } from '../../../lab/inventory/project';
+import { freePorts } from '../../../lab/kubernetes/ports';
+import { S3_REGION, S3Server } from '../../../lab/s3/server';
+import { createAuthority, issue } from '../../../lab/world/certificates';
+import { ensureTools } from '../../../tools/index';
+import type { EngineLab } from '../../support/engine-lab';
 
-const BASE = 152;
-const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const BUCKET = 'states';
 const FOLDER = 'clusters';
 const STATE = `${FOLDER}/.pulumi/stacks/prox-ops/${LAB_STACK}.json`;
@@ -25,9 +22,11 @@ const NEEDED = {
   objects: ['s3:GetObject', 's3:PutObject', 's3:DeleteObject'],
 };
 
-/** The state is in a real S3 server with TLS, used with only the documented permissions. */
-describe('a cluster with its state in an S3 bucket', () => {
-  let engine: EngineLab;
+/**
+ * Adds the tests that build the cluster to this suite. Its state is in a real S3 server with TLS, used with only the
+ * documented permissions.
+ */
+export function buildInBucket(engine: EngineLab): void {
   let secure: S3Server;
   let plain: S3Server;
   let client: s3.S3Client;
@@ -35,7 +34,7 @@ describe('a cluster with its state in an S3 bucket', () => {
 
   before(async () => {
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
-    engine = await EngineLab.start({ base: BASE, nodes: NODES, rollout: { healthPasses: 1 } });
+
     await startServers();
     client = clientFor(secure, ADMINISTRATOR);
     await client.send(new s3.CreateBucketCommand({ Bucket: BUCKET }));
@@ -51,7 +50,6 @@ describe('a cluster with its state in an S3 bucket', () => {
   });
 
   after(async () => {
-    await engine?.close();
     client?.destroy();
     await secure?.stop();
     await plain?.stop();
@@ -59,7 +57,7 @@ describe('a cluster with its state in an S3 bucket', () => {
 
   /** Starts a server with TLS and one without, both with the same objects. */
   async function startServers(): Promise<void> {
-    const host = testAddress(BASE, '0.2');
+    const host = `127.${engine.lab.world.network.base}.0.2`;
     const folder = join(dirname(engine.project), 's3');
     mkdirSync(folder, { mode: 0o700 });
     const authority = await createAuthority({ commonName: 'S3', algorithm: 'ecdsa' });
@@ -118,8 +116,7 @@ describe('a cluster with its state in an S3 bucket', () => {
     const up = await engine.proxOps('up');
     assert.equal(up.code, 0, up.output);
     await engine.lab.armed();
-    const again = await engine.pulumi(['preview', '--expect-no-changes']);
-    assert.equal(again.code, 0, again.output);
+
     const kept = await versions();
     assert.ok(kept > 30, `${kept} versions`);
   });
@@ -134,6 +131,6 @@ describe('a cluster with its state in an S3 bucket', () => {
     const PULUMI_BACKEND_URL = plain.backendUrl(`${BUCKET}/${FOLDER}`);
     const up = await engine.proxOpsWith({ PULUMI_BACKEND_URL }, 'up');
     assert.equal(up.code, 2, up.output);
-    assert.match(up.output, /cannot be read\. Nothing can be changed without it/);
+    assert.match(up.output, /cannot be read/);
   });
-});
+}

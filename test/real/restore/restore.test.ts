@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { RELEASES } from '../../../lab/real/site';
 import { REPOSITORY } from '../../support/stack-files';
-import { dataDiskVolume, eventually, MINUTE, RealLab, shellOn } from '../harness';
+import { eventually, inPhotos, MINUTE, RealLab, startPhotos } from '../harness';
 
 const [, NEW] = RELEASES;
 const WORKER = 'lab-work-1';
@@ -20,8 +20,7 @@ describe('backups of one control plane and one worker on real Talos', function (
   const onLaptop = ['env', ...ACCESS.map((name) => `--unset=${name}`), 'prox-ops'];
   const proxOps = (...args: string[]): Promise<string> => lab.succeeds('run', ...onLaptop, ...args);
   const restore = (name: string): Promise<string> => proxOps('restore', safe(name), '--identity', safe('key.txt'));
-  const photos = (script: string): Promise<string> =>
-    lab.kubectl('exec', 'deployment/photos', '--', 'sh', '-c', script);
+  const photos = (script: string) => inPhotos(lab, script);
 
   before(async function () {
     // A new machine compiles Talos first.
@@ -66,23 +65,7 @@ describe('backups of one control plane and one worker on real Talos', function (
     lab.set(`nodes.${WORKER}.hardware.dataDisk`, 10);
     await lab.proxOps('up');
     await lab.proxOps('kubeconfig', lab.target.directory.kubeconfig, '--overwrite');
-    const spec = {
-      accessModes: ['ReadWriteOnce'],
-      storageClassName: 'data',
-      resources: { requests: { storage: '1Gi' } },
-    };
-    await lab.apply(
-      dataDiskVolume(WORKER),
-      { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'photos' }, spec },
-      shellOn(
-        WORKER,
-        'photos',
-        'sleep 7200',
-        { volumes: [{ name: 'photos', persistentVolumeClaim: { claimName: 'photos' } }] },
-        { volumeMounts: [{ name: 'photos', mountPath: '/photos' }] },
-      ),
-    );
-    await eventually(() => photos('echo beach >/photos/first'));
+    await startPhotos(lab, WORKER);
 
     await lab.proxOps('backup');
     await lab.proxOps('backup', safe('old.age'));

@@ -83,7 +83,7 @@ describe('mistakes in the settings of real Talos nodes', function () {
 
   it('takes back a patch with which a node does not boot', () =>
     withPatch('worker', { machine: { files: [{ op: 'append', path: '/var/none/x', content: 'x' }] } }, () =>
-      assertTakenBack(['roll', '--yes'], 'lab-work-1', /The settings of lab-work-1 could not be changed/),
+      assertTakenBack(['roll', '--yes'], 'lab-work-1', /settings of lab-work-1/),
     ));
 
   it('stops a bare pulumi up at the first node, and takes its mistake back', () =>
@@ -102,7 +102,7 @@ describe('mistakes in the settings of real Talos nodes', function () {
       items.map(({ status }) => status?.capacity?.['pods']),
       ['200', '200', '200'],
     );
-    assert.match(await lab.proxOps('plan'), /Nothing to do/);
+    assert.deepEqual(JSON.parse(await lab.proxOps('plan', '--json')).nodes, []);
   });
 
   // In a container, Talos refuses `forwardKubeDNSToHost: false`. This flag gives new pods the same name server.

@@ -1,5 +1,5 @@
 'use strict';
-// .ci/slow loads this file into every Node process. Most of them end before optimized code would pay for its
+// .ci/lab-env loads this file into every Node process. Most of them end before optimized code would pay for its
 // compilation. The tests and the lab run for minutes, so they keep the defaults.
 const { argv } = require('node:process');
 

@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [unit, real, compat]
+        part: [unit, lint, real, package, compat]
     permissions:
       contents: read
     steps:

@@ -172,7 +172,7 @@ export function testUpdateFrom(release: Release): void {
     });
   });
 
-  // Such a VM still owns its data disk. test:real does the same for a VM that does not.
+  // Such a VM still owns its data disk. real/life does the same for a VM that does not.
   if (format === 1)
     it('keeps the VM of a node that gets more memory', async () => {
       cluster.set(['nodes', AFTER_UP, 'hardware'], { memory: 2560 });

@@ -3,10 +3,10 @@ export interface ApiTarget {
   group: string;
   version: string;
   resource: string;
-  subresource?: string;
-  namespace?: string;
+  subresource?: string | undefined;
+  namespace?: string | undefined;
   /** Absent: the whole collection. */
-  name?: string;
+  name?: string | undefined;
 }
 
 /** @returns undefined if it is not a path to objects. */
@@ -21,12 +21,5 @@ export function parseApiPath(path: string): ApiTarget | undefined {
     );
   if (!match) return undefined;
   const [, group = '', version = '', namespace, resource = '', name, subresource] = match;
-  return {
-    group,
-    version,
-    resource,
-    ...(namespace !== undefined && { namespace }),
-    ...(name !== undefined && { name }),
-    ...(subresource !== undefined && { subresource }),
-  };
+  return { group, version, resource, namespace, name, subresource };
 }

@@ -50,6 +50,11 @@ export async function exchange(
   });
 }
 
+/** The headers that describe a request's body, if it has one. */
+export function contentHeaders(body: string | undefined, type = 'application/json'): Record<string, string> {
+  return body === undefined ? {} : { 'content-type': type, 'content-length': String(Buffer.byteLength(body)) };
+}
+
 /** Like `request`, but fails if a new connection is not accepted in time. The lookup of the name does not count. */
 export function connectingWithin(request: Request, timeout: number): Request {
   return (options, onResponse) => {

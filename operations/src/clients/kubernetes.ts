@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import type { Clock } from '../runtime/contract.js';
 import { messageOf } from '../runtime/errors.js';
-import { connectingWithin, exchange, type HttpAnswer } from './http.js';
+import { connectingWithin, contentHeaders, exchange, type HttpAnswer } from './http.js';
 import { readKubeconfig, type Kubeconfig } from './kubeconfig.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { assertPermitted, type ApiPath, type Verb } from './permissions.js';
@@ -267,7 +267,8 @@ export class KubernetesClient {
     const { headers, agent } = await this.connect();
     const url = new URL(server.pathname.replace(/\/$/, '') + path, server);
     for (const [key, value] of Object.entries(query)) url.searchParams.set(key, String(value));
-    return { ...urlToHttpOptions(url), method, headers: { ...headers, ...contentHeaders(method, text) }, agent };
+    const content = contentHeaders(text, method === 'PATCH' ? 'application/merge-patch+json' : undefined);
+    return { ...urlToHttpOptions(url), method, headers: { ...headers, ...content }, agent };
   }
 
   private async connect(): Promise<Connection> {
@@ -280,19 +281,10 @@ export class KubernetesClient {
     const options: RequestOptions = {};
     await this.config.applyToHTTPSOptions(options);
     const agent = known ?? (options.agent as Agent);
-    const headers = { ...(options.headers as Record<string, string> | undefined), accept: 'application/json' };
-    return { headers: withBasic(headers, options.auth), agent, at: this.clock.elapsed() };
+    const headers: Record<string, string> = { ...(options.headers as object | undefined), accept: 'application/json' };
+    if (options.auth) headers['authorization'] = `Basic ${Buffer.from(options.auth).toString('base64')}`;
+    return { headers, agent, at: this.clock.elapsed() };
   }
-}
-
-function withBasic(headers: Record<string, string>, auth: string | null | undefined): Record<string, string> {
-  return auth ? { ...headers, authorization: `Basic ${Buffer.from(auth).toString('base64')}` } : headers;
-}
-
-function contentHeaders(method: string, text: string | undefined): Record<string, string> {
-  if (text === undefined) return {};
-  const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
-  return { 'content-type': type, 'content-length': String(Buffer.byteLength(text)) };
 }
 
 /** Errors that a retry may solve: an overloaded server, no etcd leader, or a proxy without a server. */

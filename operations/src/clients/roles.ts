@@ -32,19 +32,15 @@ export interface RoleSettings {
  */
 export function driverRoles(settings: RoleSettings, permissions: readonly Permission[] = PERMISSIONS): DriverRole[] {
   const roles = new Map<string, DriverRole>();
-  for (const permission of [...permissions, ...(settings.checks ?? []).flatMap(permissionOfCheck)]) {
-    for (const { namespace, names } of scopesOf(permission, settings)) {
-      const role = roles.get(namespace) ?? { ...(namespace !== '' && { namespace }), rules: [] };
-      role.rules.push(rule(permission, names));
-      roles.set(namespace, role);
-    }
-  }
-  if (settings.linstorSecret) {
-    const { namespace, name } = settings.linstorSecret;
-    const role = roles.get(namespace) ?? { namespace, rules: [] };
-    role.rules.push(rule(CLIENT_SECRET, [name]));
+  const allow = (permission: Permission, { namespace, names }: Scope): void => {
+    const role = roles.get(namespace) ?? { ...(namespace !== '' && { namespace }), rules: [] };
+    role.rules.push(rule(permission, names));
     roles.set(namespace, role);
-  }
+  };
+  for (const permission of [...permissions, ...(settings.checks ?? []).flatMap(permissionOfCheck)])
+    for (const scope of scopesOf(permission, settings)) allow(permission, scope);
+  const { linstorSecret: secret } = settings;
+  if (secret) allow(CLIENT_SECRET, { namespace: secret.namespace, names: [secret.name] });
   return [...roles.values()];
 }
 

@@ -2,6 +2,7 @@ import { mkdtemp, writeFile } from 'node:fs/promises';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { orUndefined } from '../runtime/errors.js';
 
 export interface SecretFile {
   path: string;
@@ -94,10 +95,6 @@ function running(pid: number): boolean {
 }
 
 function mineAndOld(directory: string): boolean {
-  try {
-    const { uid, mtimeMs } = statSync(directory);
-    return uid === process.getuid?.() && Date.now() - mtimeMs > ABANDONED;
-  } catch {
-    return false;
-  }
+  const found = orUndefined(() => statSync(directory));
+  return found !== undefined && found.uid === process.getuid?.() && Date.now() - found.mtimeMs > ABANDONED;
 }

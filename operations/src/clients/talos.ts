@@ -73,8 +73,7 @@ export class TalosCli {
   ) {}
 
   async machineStatus(address: string): Promise<output.MachineStatus> {
-    const text = await this.run(address, ['get', 'machinestatus', '-o', 'json'], QUICK);
-    return answered(output.parseMachineStatus(text), address, 'machine status');
+    return answered(output.parseMachineStatus(await this.get(address, 'machinestatus')), address, 'machine status');
   }
 
   /** The same without a client certificate. Only machines in maintenance mode answer. */
@@ -90,30 +89,28 @@ export class TalosCli {
       if (!(error instanceof TalosError) || error.trouble !== 'foreign') throw error;
       return this.spawn([...args, '--insecure', '--nodes', address], QUICK);
     });
-    const [found] = output.parseObjects<{ spec?: { uuid?: string } }>(text);
-    return answered(found?.spec?.uuid, address, 'UUID').toLowerCase();
+    const [found] = output.parseSpecs<{ uuid?: string } | undefined>(text);
+    return answered(found?.uuid, address, 'UUID').toLowerCase();
   }
 
   async extensions(address: string): Promise<output.Extension[]> {
-    return output.parseExtensions(await this.run(address, ['get', 'extensionstatuses', '-o', 'json'], QUICK));
+    return output.parseExtensions(await this.get(address, 'extensionstatuses'));
   }
 
   /** The `spec` of each resource of a kind. */
   async specs(address: string, kind: string): Promise<Record<string, unknown>[]> {
-    const text = await this.run(address, ['get', kind, '-o', 'json'], QUICK);
-    return output.parseObjects<{ spec: Record<string, unknown> }>(text).map(({ spec }) => spec);
+    return output.parseSpecs(await this.get(address, kind));
   }
 
   /** The volumes that Talos manages: system partitions and user volumes. */
   async volumes(address: string): Promise<output.TalosVolume[]> {
-    const found = output.parseVolumes(await this.run(address, ['get', 'volumestatuses', '-o', 'json'], QUICK));
+    const found = output.parseVolumes(await this.get(address, 'volumestatuses'));
     await this.addLocksToState(address, found);
     const isDue = ({ id, phase, disk }: output.TalosVolume): boolean =>
       id.startsWith('u-') && phase === 'ready' && disk !== '';
     if (!found.some(isDue)) return answered(found.length > 0 ? found : undefined, address, 'volumes');
     // A volume stays ready if its mount fails. Two kinds of resources have the short name `mountstatuses`.
-    const mounts = await this.run(address, ['get', 'mountstatuses.block.talos.dev', '-o', 'json'], QUICK);
-    const mounted = output.parseMounts(mounts);
+    const mounted = output.parseMounts(await this.get(address, 'mountstatuses.block.talos.dev'));
     return found.map((one) => (isDue(one) && !mounted.includes(one.id) ? { ...one, unmounted: true } : one));
   }
 
@@ -130,13 +127,13 @@ export class TalosCli {
 
   /** See `parseLoopPools`. */
   async loopPools(address: string): Promise<string[]> {
-    return output.parseLoopPools(await this.run(address, ['get', 'discoveredvolumes', '-o', 'json'], QUICK));
+    return output.parseLoopPools(await this.get(address, 'discoveredvolumes'));
   }
 
   /** What identifies the contents of its data disk, see `parseDataDisk`. */
   async dataDiskContents(address: string, slots?: readonly number[]): Promise<string[]> {
-    const list = (kind: string): Promise<string> => this.run(address, ['get', kind, '-o', 'json'], QUICK);
-    return output.parseDataDisk(...(await Promise.all([list('disks'), list('discoveredvolumes')])), slots);
+    const [disks, discovered] = await Promise.all([this.get(address, 'disks'), this.get(address, 'discoveredvolumes')]);
+    return output.parseDataDisk(disks, discovered, slots);
   }
 
   /** Bytes of the image layers that containerd has downloaded, or is downloading. It deletes some after unpacking them. */
@@ -199,13 +196,12 @@ export class TalosCli {
 
   /** The static pods that its kubelet should run. Those of the control plane exist only while it has etcd. */
   async staticPods(address: string): Promise<KubeObject[]> {
-    const text = await this.run(address, ['get', 'staticpods', '-o', 'json'], QUICK);
-    return output.parseObjects<{ spec: KubeObject }>(text).map(({ spec }) => spec);
+    return output.parseSpecs(await this.get(address, 'staticpods'));
   }
 
   /** What a control plane would install in a new cluster, by the id of the manifest. Has secrets. */
   async manifests(address: string): Promise<Map<string, KubeObject[]>> {
-    const text = await this.run(address, ['get', 'manifests', '-o', 'json'], QUICK);
+    const text = await this.get(address, 'manifests');
     const found = output.parseObjects<{ metadata: { id: string }; spec: KubeObject[] | null }>(text);
     return new Map(found.map(({ metadata, spec }) => [metadata.id, spec ?? []]));
   }
@@ -259,11 +255,8 @@ export class TalosCli {
 
   /** Creates an administrator's kubeconfig (YAML) on a control plane. A secret. */
   async kubeconfig(address: string): Promise<string> {
-    return answered(
-      (await this.run(address, ['kubeconfig', '-', '--merge=false'], QUICK)) || undefined,
-      address,
-      'kubeconfig',
-    );
+    const text = await this.run(address, ['kubeconfig', '-', '--merge=false'], QUICK);
+    return answered(text || undefined, address, 'kubeconfig');
   }
 
   /**
@@ -272,7 +265,7 @@ export class TalosCli {
    */
   async machineConfiguration(address: string, which: 'active' | 'stored' = 'active'): Promise<string> {
     const id = which === 'active' ? ['v1alpha1'] : [];
-    const text = await this.run(address, ['get', 'machineconfig', ...id, '-o', 'json'], QUICK);
+    const text = await this.get(address, 'machineconfig', ...id);
     return answered(output.parseMachineConfiguration(text), address, 'machine configuration');
   }
 
@@ -288,17 +281,17 @@ export class TalosCli {
   }
 
   async linkAddresses(address: string): Promise<output.LinkAddress[]> {
-    return output.parseLinkAddresses(await this.run(address, ['get', 'addresses', '-o', 'json'], QUICK));
+    return output.parseLinkAddresses(await this.get(address, 'addresses'));
   }
 
   /** All network interfaces, including those without an address. */
   async links(address: string): Promise<output.Link[]> {
-    return output.parseLinks(await this.run(address, ['get', 'links', '-o', 'json'], QUICK));
+    return output.parseLinks(await this.get(address, 'links'));
   }
 
   /** The machines of the cluster that this one has discovered. */
   async discovered(address: string): Promise<output.DiscoveredMember[]> {
-    return output.parseDiscovered(await this.run(address, ['get', 'members', '-o', 'json'], QUICK));
+    return output.parseDiscovered(await this.get(address, 'members'));
   }
 
   /** The time of the machine and of its time server. @param server another one, whose name the machine looks up. */
@@ -320,6 +313,10 @@ export class TalosCli {
       const command = ['gen', 'config', 'client', 'https://127.0.0.1:6443', '--with-secrets', path];
       return this.spawn([...command, '--output-types', 'talosconfig', '-o', '-'], QUICK);
     });
+  }
+
+  private get(address: string, kind: string, ...id: string[]): Promise<string> {
+    return this.run(address, ['get', kind, ...id, '-o', 'json'], QUICK);
   }
 
   private async run(address: string, args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
@@ -357,11 +354,8 @@ export class TalosCli {
 /** The command for messages, without paths of credentials, and with its target only once. */
 function describeCall(args: string[]): string {
   const target = args[args.indexOf('--nodes') + 1] ?? '';
-  const text = args.slice(
-    0,
-    args.findIndex((arg) => ['--talosconfig', '--nodes', '--with-secrets', '--file'].includes(arg)),
-  );
-  return `talosctl ${text.join(' ')} (${target})`;
+  const end = args.findIndex((arg) => ['--talosconfig', '--nodes', '--with-secrets', '--file'].includes(arg));
+  return `talosctl ${args.slice(0, end).join(' ')} (${target})`;
 }
 
 /** If a node fails, talosctl may only print a warning and exit with 0. So an empty result is an error. */
@@ -376,12 +370,7 @@ function classify(text: string): TalosTrouble {
     return /not found/.test(text) ? 'not-found' : 'other';
   if (/x509:|remote error: tls:/.test(text)) return 'foreign';
   if (/code = NotFound|not found/.test(text)) return 'not-found';
-  if (
-    /code = (Unavailable|DeadlineExceeded)|connection refused|i\/o timeout|no route to host|EOF|reset by peer/.test(
-      text,
-    )
-  ) {
-    return 'unreachable';
-  }
-  return 'other';
+  const unreachable =
+    /code = (Unavailable|DeadlineExceeded)|connection refused|i\/o timeout|no route to host|EOF|reset by peer/;
+  return unreachable.test(text) ? 'unreachable' : 'other';
 }

@@ -111,13 +111,15 @@ export function parseObjects<T>(text: string): T[] {
   });
 }
 
+/** The `spec` of each object. */
+export function parseSpecs<T>(text: string): T[] {
+  return parseObjects<{ spec: T }>(text).map(({ spec }) => spec);
+}
+
 export function parseMachineStatus(text: string): MachineStatus | undefined {
-  type Shape = {
-    spec?: { stage?: string; status?: { ready?: boolean; unmetConditions?: { name: string; reason: string }[] } };
-  };
-  const [object] = parseObjects<Shape>(text);
-  if (object?.spec?.stage === undefined) return undefined;
-  const { stage, status } = object.spec;
+  type Spec = { stage?: string; status?: { ready?: boolean; unmetConditions?: { name: string; reason: string }[] } };
+  const { stage, status } = parseSpecs<Spec>(text)[0] ?? {};
+  if (stage === undefined) return undefined;
   const unmet = (status?.unmetConditions ?? []).map(({ name, reason }) => `${name}: ${reason}`);
   return { stage, ready: status?.ready ?? false, unmet };
 }
@@ -146,13 +148,8 @@ interface VolumeSpec {
 export function parseVolumes(text: string): TalosVolume[] {
   return parseObjects<{ metadata?: { id?: string }; spec?: VolumeSpec }>(text).flatMap(({ metadata, spec = {} }) => {
     if (metadata?.id === undefined) return [];
-    const {
-      phase = '',
-      errorMessage: error,
-      filesystem,
-      encryptionSlot: slot,
-      configuredEncryptionKeys: keys = [],
-    } = spec;
+    const { phase = '', errorMessage: error, filesystem } = spec;
+    const { encryptionSlot: slot, configuredEncryptionKeys: keys = [] } = spec;
     const { encryptionLockedToState: lockedToState = false, encryptionFailedSyncs: unwritten = [] } = spec;
     const encryption = { keys, lockedToState, unwritten, ...(slot !== undefined && { slot }) };
     const contents = { ...(filesystem && { filesystem }), ...((keys.length > 0 || lockedToState) && { encryption }) };

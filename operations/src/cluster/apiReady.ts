@@ -32,6 +32,5 @@ export function awaitApi(
         'Check the first control plane (talosctl services, talosctl dmesg), then run the same command again.',
     );
   };
-  const { signal } = new AbortController();
-  return until({ clock, signal, timeout: timeout * 1000, look, every: LOOK_EVERY, onWaiting, onTimeout });
+  return until({ clock, timeout: timeout * 1000, look, every: LOOK_EVERY, onWaiting, onTimeout });
 }

@@ -14,11 +14,11 @@ export const etcdCheck: Check = {
   },
 };
 
-/** The problems of the etcd members and their API servers, and a summary if there are none. */
-export async function etcdState({
-  session,
-  access,
-}: CheckContext): Promise<{ problems: (string | Symptom)[]; good: string }> {
+/** Problems, and a summary for the case that there are none. */
+export type State = { problems: (string | Symptom)[]; good: string };
+
+/** Of the etcd members and their API servers. */
+export async function etcdState({ session, access }: CheckContext): Promise<State> {
   const view = await readEtcd(session.talos, access.controlPlanes).catch(messageOf);
   if (typeof view === 'string') return { problems: [view], good: '' };
   const problems = [

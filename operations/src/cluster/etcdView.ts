@@ -1,7 +1,7 @@
 import type { Talos } from '../clients/talos.js';
 import type { EtcdMember, EtcdStatus } from '../clients/talosOutput.js';
 import type { NodeTarget } from '../runtime/contract.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, orUndefined, PreconditionFailed } from '../runtime/errors.js';
 import { counted, ended, named } from '../runtime/words.js';
 
 /** The state of etcd, as its running members report it. */
@@ -15,24 +15,17 @@ export interface EtcdView {
 
 /** Asks every control plane. @throws PreconditionFailed if none answers, or if their member lists differ. */
 export async function readEtcd(talos: Talos, controlPlanes: string[]): Promise<EtcdView> {
+  const ask = async (address: string): Promise<{ address: string; status: EtcdStatus; members: EtcdMember[] }> => {
+    const [status, members] = await Promise.all([talos.etcdStatus(address), talos.etcdMembers(address)]);
+    return { address, status, members };
+  };
   const asked = await Promise.all(
-    controlPlanes.map(async (address) => {
-      try {
-        const [status, members] = await Promise.all([talos.etcdStatus(address), talos.etcdMembers(address)]);
-        return { address, status, members };
-      } catch (error) {
-        return { address, trouble: messageOf(error) };
-      }
-    }),
+    controlPlanes.map((address) => ask(address).catch((error: unknown) => `${address}: ${messageOf(error)}`)),
   );
-  const live: EtcdView['live'] = new Map();
-  const lists: EtcdMember[][] = [];
-  for (const { address, status, members } of asked) {
-    if (!status || !members) continue;
-    live.set(status.id, { address, status });
-    lists.push(members);
-  }
-  const troubles = asked.flatMap(({ address, trouble }) => (trouble === undefined ? [] : [`${address}: ${trouble}`]));
+  const troubles = asked.filter((one) => typeof one === 'string');
+  const answers = asked.filter((one) => typeof one !== 'string');
+  const live = new Map(answers.map(({ address, status }) => [status.id, { address, status }]));
+  const lists = answers.map(({ members }) => members);
   return { members: agreed(lists, troubles), live, troubles };
 }
 
@@ -104,13 +97,7 @@ function membersAt({ members, live }: EtcdView, address: string, etcdAddresses: 
 
 /** The addresses at which other members reach it. */
 export function hostsOf(member: EtcdMember): string[] {
-  return member.peerUrls.flatMap((url) => {
-    try {
-      return [new URL(url).hostname.replace(/^\[|\]$/g, '')];
-    } catch {
-      return [];
-    }
-  });
+  return member.peerUrls.flatMap((url) => orUndefined(() => new URL(url).hostname.replace(/^\[|\]$/g, '')) ?? []);
 }
 
 /** @throws PreconditionFailed unless the other healthy voters have a quorum without this member. */

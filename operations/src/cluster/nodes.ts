@@ -1,6 +1,6 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { type Check, type CheckContext, isChecked, type Symptom, verdict, symptom } from './check.js';
-import { etcdCheck, etcdState } from './etcdCheck.js';
+import { etcdCheck, etcdState, type State } from './etcdCheck.js';
 import { counted, named } from '../runtime/words.js';
 
 /** Conditions that mean a problem when their status is True. */
@@ -37,7 +37,7 @@ export const nodesCheck: Check = {
   },
 };
 
-async function nodesState(ctx: CheckContext): Promise<{ problems: (string | Symptom)[]; good: string }> {
+async function nodesState(ctx: CheckContext): Promise<State> {
   const all = (await ctx.session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   const nodes = all.filter(({ metadata }) => isChecked(ctx, metadata.name));
   const problems: (string | Symptom)[] = nodes.flatMap((node) => {

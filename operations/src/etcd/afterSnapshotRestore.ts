@@ -1,10 +1,9 @@
 import { resumeKustomizations } from '../addOns/fluxSuspension.js';
 import { allowDrivers } from '../lease/rolloutStatus.js';
-import { freeRecord, fromLease, readLeaseRecord, toLease, type RolloutLease } from '../lease/leaseRecord.js';
+import { freeRecord, fromLease, leasePath, readLeaseRecord, toLease, type RolloutLease } from '../lease/leaseRecord.js';
 import { CORDONED_BY, cordonedByUs } from '../cluster/nodes.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { KubeObject, Lease, Node } from '../clients/kubernetesObjects.js';
-import { LEASE_NAME } from '../clients/permissions.js';
 import type { SnapshotContents } from './contents.js';
 
 /**
@@ -54,13 +53,12 @@ function heldSettings(inProgress: RolloutLease['inProgress']): string[] {
 }
 
 async function freeLease(kubernetes: Kubernetes, namespace: string): Promise<string[]> {
-  const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${LEASE_NAME}` as const;
-  const lease = await kubernetes.get<Lease>(path);
+  const lease = await kubernetes.get<Lease>(leasePath(namespace));
   const record = lease && fromLease(lease);
   if (!record || (record.holder === '' && record.inProgress.length === 0)) return [];
   const { holder, run } = record;
   const [node] = record.inProgress;
-  await kubernetes.replace(path, toLease(freeRecord(record, 0), namespace, lease));
+  await kubernetes.replace(leasePath(namespace), toLease(freeRecord(record, 0), namespace, lease));
   const of = node === undefined ? '' : ` for ${node.node}`;
   const flagged = node?.evacuated === true ? `; LINSTOR may still evacuate ${node.node}` : '';
   return [`the rollout lease${of}, held by ${holder || 'no process'} (run ${run || 'unknown'}): released${flagged}`];

@@ -15,14 +15,9 @@ export interface BoltFile {
   read(start: number, length: number): Buffer;
 }
 
-/** The file is damaged, or not a bolt database. */
-class BoltError extends Error {
-  override readonly name = 'BoltError';
-}
-
 /**
  * The keys and values of one bucket in their order; none if the bucket does not exist.
- * @throws BoltError.
+ * @throws Error if the file is damaged, or not a bolt database.
  */
 export function* readBucket(file: BoltFile, name: string): Generator<Entry> {
   const pages = new Pages(file);
@@ -42,13 +37,13 @@ class Pages {
 
   constructor(private readonly file: BoltFile) {
     const first = file.read(0, 4096);
-    if (first.length < 4096 || first.readUInt32LE(PAGE_HEADER) !== MAGIC) throw new BoltError('not a bolt database');
+    if (first.length < 4096 || first.readUInt32LE(PAGE_HEADER) !== MAGIC) throw new Error('not a bolt database');
     this.size = first.readUInt32LE(PAGE_HEADER + 8);
     // There are two meta pages. The one with the later transaction is valid.
     const metas = [0, this.size].map((start) => file.read(start + PAGE_HEADER, 64));
     const valid = metas.filter((meta) => meta.length === 64 && meta.readUInt32LE(0) === MAGIC);
     const [latest] = valid.sort((left, right) => Number(right.readBigUInt64LE(48) - left.readBigUInt64LE(48)));
-    if (!latest) throw new BoltError('no meta page');
+    if (!latest) throw new Error('no meta page');
     this.root = latest.readBigUInt64LE(16);
   }
 
@@ -59,7 +54,7 @@ class Pages {
   }
 
   *elements(page: Buffer): Generator<Entry> {
-    if ((page.readUInt16LE(8) & LEAF) === 0) throw new BoltError('a page has an unexpected type');
+    if ((page.readUInt16LE(8) & LEAF) === 0) throw new Error('a page has an unexpected type');
     for (const offset of offsets(page)) {
       const key = offset + page.readUInt32LE(offset + 4);
       const value = key + page.readUInt32LE(offset + 8);
@@ -69,7 +64,7 @@ class Pages {
 
   private page(id: bigint): Buffer {
     const start = Number(id) * this.size;
-    if (start + this.size > this.file.size) throw new BoltError('a page is outside of the file');
+    if (start + this.size > this.file.size) throw new Error('a page is outside of the file');
     const page = this.file.read(start, this.size);
     const overflow = page.readUInt32LE(12);
     return overflow === 0 ? page : this.file.read(start, this.size * (1 + overflow));

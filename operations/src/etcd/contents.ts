@@ -1,7 +1,6 @@
-import { createHash } from 'node:crypto';
 import { readSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { verifySnapshot } from './snapshot.js';
+import { sha256Of, verifySnapshot } from './snapshot.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { readBucket, type BoltFile, type Entry } from './bolt.js';
 import { ended } from '../runtime/words.js';
@@ -61,15 +60,13 @@ export async function readSnapshot(file: string): Promise<SnapshotContents> {
 async function contentsAt(path: string): Promise<SnapshotContents> {
   const handle = await open(path);
   try {
-    const hash = createHash('sha256');
-    for await (const chunk of handle.createReadStream({ autoClose: false })) hash.update(chunk as Buffer);
     const { size } = await handle.stat();
     const read = (start: number, length: number): Buffer => {
       const bytes = Buffer.alloc(Math.max(0, Math.min(length, size - start)));
       readSync(handle.fd, bytes, 0, bytes.length, start);
       return bytes;
     };
-    return contentsOf({ size, read }, hash.digest('hex'));
+    return contentsOf({ size, read }, await sha256Of(path));
   } finally {
     await handle.close();
   }
@@ -77,12 +74,9 @@ async function contentsAt(path: string): Promise<SnapshotContents> {
 
 function contentsOf(file: BoltFile, sha256: string): SnapshotContents {
   const { latest, keys } = latestOf(readBucket(file, 'key'));
-  const under = (prefix: string) => [...latest.keys()].filter((key) => key.startsWith(prefix));
-  const names = (prefix: string) =>
-    under(prefix)
-      .map((key) => key.slice(prefix.length))
-      .sort();
-  const kubelets = under(NODES).flatMap((key) => kubeletOf(latest.get(key) ?? EMPTY) ?? []);
+  const names = (prefix: string): string[] =>
+    [...latest.keys()].flatMap((key) => (key.startsWith(prefix) ? [key.slice(prefix.length)] : [])).sort();
+  const kubelets = [...latest].flatMap(([key, entry]) => (key.startsWith(NODES) ? (kubeletOf(entry) ?? []) : []));
   const authority = PEM.exec(latest.get(AUTHORITY)?.toString('latin1') ?? '')?.[0];
   const uid = UID.exec(latest.get(SYSTEM)?.toString('latin1') ?? '')?.[0];
   return {
@@ -98,8 +92,6 @@ function contentsOf(file: BoltFile, sha256: string): SnapshotContents {
     ...(authority !== undefined && { authority }),
   };
 }
-
-const EMPTY = Buffer.alloc(0);
 
 /**
  * The latest values of the keys that we read. Entries are in the order of their revisions, so later ones replace or

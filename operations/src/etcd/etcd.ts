@@ -1,6 +1,6 @@
 import { TalosError } from '../clients/talos.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, onError, PreconditionFailed } from '../runtime/errors.js';
 import type { Left, Look, WaitTimeout } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import {
@@ -39,11 +39,7 @@ export async function leaveEtcd(step: Step): Promise<void> {
     return step.report(
       'it is the only etcd member, so it stays until the VM is deleted, and is restored on the next VM',
     );
-  const path = await takeSnapshot(step, snapshotSource(before, member));
-  step.report(`snapshot verified: ${path}`);
-  await handOverApi(step, before);
-  // This may have taken minutes: check the quorum again.
-  const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+  const view = await saveAndHandOver(step, before, member);
   assertQuorumWithout(view, member);
   await removeMember(step, view, member);
   await waitUntilHealthyWithout(step, member);
@@ -58,26 +54,23 @@ export async function etcdCanSpare(step: Step): Promise<void> {
   const member = memberOf(before, step.node);
   assertMayReboot(before, member);
   if (!member) return step.report('the node has no etcd member');
-  const path = await takeSnapshot(step, snapshotSource(before, member));
-  step.report(`snapshot verified: ${path}`);
-  await handOverApi(step, before);
-  const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+  const view = await saveAndHandOver(step, before, member);
   assertMayReboot(view, member);
   if (isOnlyMember(view, member))
     return step.report('it is the only etcd member, so the Kubernetes API does not answer until the machine is back');
   const own = view.live.get(member.id);
-  if (own)
-    await fenced(step, () => step.session.talos.etcdForfeitLeadership(own.address)).catch((error: unknown) =>
-      reportCut(step, error),
-    );
+  if (own) await requestChange(step, () => step.session.talos.etcdForfeitLeadership(own.address));
 }
 
-function snapshotSource(view: EtcdView, leaving: EtcdMember): string {
+/** Takes a snapshot and moves the VIP. @returns etcd after that: it may take minutes, so check the quorum again. */
+async function saveAndHandOver(step: Step, view: EtcdView, leaving: EtcdMember): Promise<EtcdView> {
   const others = view.members.filter((member) => member.id !== leaving.id && isHealthy(view, member));
   const source = [...others, leaving].flatMap(({ id }) => view.live.get(id)?.address ?? [])[0];
   if (source === undefined)
     throw new PreconditionFailed({ message: 'No etcd snapshot can be taken, because no member answers.' });
-  return source;
+  step.report(`snapshot verified: ${await takeSnapshot(step, source)}`);
+  await handOverApi(step, view);
+  return readEtcd(step.session.talos, step.inputs.access.controlPlanes);
 }
 
 /**
@@ -88,15 +81,16 @@ async function removeMember(step: Step, view: EtcdView, member: EtcdMember): Pro
   const { talos } = step.session;
   const own = view.live.get(member.id);
   if (!own) return removeDeadMember(step, view, member);
-  await fenced(step, () => talos.etcdForfeitLeadership(own.address)).catch((error: unknown) => reportCut(step, error));
+  await requestChange(step, () => talos.etcdForfeitLeadership(own.address));
   await stopApiServer(step);
-  await fenced(step, () => talos.etcdLeave(own.address)).catch((error: unknown) => reportCut(step, error));
+  await requestChange(step, () => talos.etcdLeave(own.address));
 }
 
-function reportCut(step: Step, error: unknown): void {
-  if (!(error instanceof Error) || error.name !== 'TalosError') throw error;
-  // A member that leaves may stop before it answers. The other members show whether it left.
-  step.report(`talosctl ended with: ${messageOf(error)}`);
+/** A member that leaves may stop before it answers. The other members show whether it left. */
+function requestChange(step: Step, write: () => Promise<void>): Promise<void> {
+  return fenced(step, write).catch(
+    onError([TalosError], ({ message }) => step.report(`talosctl ended with: ${message}`)),
+  );
 }
 
 /**
@@ -110,11 +104,7 @@ export async function removeDeadMember(step: Step, view: EtcdView, member: EtcdM
       message: 'The dead etcd member cannot be removed, because no other member is healthy.',
     });
   step.report(`its etcd member does not answer: removing member ${member.id}`);
-  try {
-    await fenced(step, () => step.session.talos.etcdRemoveMember(address, member.id));
-  } catch (error) {
-    reportCut(step, error);
-  }
+  await requestChange(step, () => step.session.talos.etcdRemoveMember(address, member.id));
 }
 
 /** Waits until the member is no longer listed and all others are healthy. @throws PreconditionFailed with what is not. */
@@ -204,15 +194,11 @@ async function areOthersHealthy(step: Step): Promise<boolean> {
 export async function hasLeftEtcd(step: Step): Promise<boolean> {
   const { session, node } = step;
   if (node.role !== 'controlplane') return false;
-  if (!(await session.talos.serviceState(node.address, 'etcd').catch(silence)).startsWith('Finished')) return false;
+  // If the Talos API does not answer, etcd counts as not stopped.
+  const state = await session.talos.serviceState(node.address, 'etcd').catch(onError([TalosError], messageOf));
+  if (!state.startsWith('Finished')) return false;
   const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
   return !('waiting' in view || memberOf(view, node));
-}
-
-/** If the Talos API does not answer, etcd counts as not stopped. */
-function silence(error: unknown): string {
-  if (!(error instanceof TalosError)) throw error;
-  return messageOf(error);
 }
 
 /** While members join and leave, control planes may briefly disagree or not answer: that is waited for. */

@@ -75,14 +75,13 @@ export function otherControlPlanes({ node, access }: Place): string[] {
   return access.controlPlanes.filter((address) => address !== node.address);
 }
 
+export function isOnlyControlPlane(inputs: Place): boolean {
+  return otherControlPlanes(inputs).length === 0;
+}
+
 async function hasOtherMember(inputs: Place, talos: Pick<Recovery['talos'], 'etcdMembers'>): Promise<boolean> {
-  const answers = otherControlPlanes(inputs).map((address) =>
-    talos.etcdMembers(address).then(
-      () => true,
-      () => false,
-    ),
-  );
-  return (await Promise.all(answers)).includes(true);
+  const answers = await Promise.allSettled(otherControlPlanes(inputs).map((address) => talos.etcdMembers(address)));
+  return answers.some(({ status }) => status === 'fulfilled');
 }
 
 /**
@@ -96,8 +95,7 @@ export async function isSavedAndDeleted(
   const { node, access } = inputs;
   const file = snapshotForNextVm(inputs);
   const isSaved = (await currentSnapshot(inputs, talos(access))) !== undefined;
-  const isOnly = access.controlPlanes.every((address) => address === node.address);
-  if (node.role !== 'controlplane' || node.metal || !(isSaved || isOnly)) return false;
+  if (node.role !== 'controlplane' || node.metal || !(isSaved || isOnlyControlPlane(inputs))) return false;
   const api = proxmox(access);
   // A VM that is not listed may still exist on a host that is offline.
   const isDeleted = !(await api.vm(node.vmId)) && (await api.hostState(node.host)) !== 'offline';

@@ -40,9 +40,8 @@ export async function recoverEtcd(recovery: Recovery): Promise<void> {
     return { done: 'accepted the snapshot' };
   };
   report(`${name} ${await waitFor(recovery, `${name} did not accept the snapshot`, () => begin().catch(notYet))}`);
-  report(
-    `${name}: ${await waitFor(recovery, `etcd did not start from the snapshot on ${name}`, () => running(recovery))}`,
-  );
+  const state = await waitFor(recovery, `etcd did not start from the snapshot on ${name}`, () => running(recovery));
+  report(`${name}: ${state}`);
 }
 
 function waitFor(recovery: Recovery, failure: string, look: () => Promise<Look<string>>): Promise<string> {

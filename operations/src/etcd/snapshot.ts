@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { chmod, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import type { Talos } from '../clients/talos.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
@@ -62,22 +63,10 @@ export async function verifySnapshot(file: string): Promise<void> {
   const { size } = await stat(file);
   if (size <= SHA256 || size % SECTOR !== SHA256)
     throw broken(`it has ${counted(size, 'byte')}, which no snapshot has`);
-  const [head, sum] = await endsOf(file, size);
-  if (head.readUInt32LE(MAGIC_OFFSET) !== BOLT_MAGIC) throw broken('it is not a bolt database');
+  const magic = await buffer(createReadStream(file, { start: MAGIC_OFFSET, end: MAGIC_OFFSET + 3 }));
+  const sum = await buffer(createReadStream(file, { start: size - SHA256 }));
+  if (magic.readUInt32LE() !== BOLT_MAGIC) throw broken('it is not a bolt database');
   if ((await sha256Of(file, size - SHA256 - 1)) !== sum.toString('hex')) throw broken('it has a wrong checksum');
-}
-
-async function endsOf(file: string, size: number): Promise<[Buffer, Buffer]> {
-  const handle = await open(file, 'r');
-  try {
-    const head = Buffer.alloc(MAGIC_OFFSET + 4);
-    const sum = Buffer.alloc(SHA256);
-    await handle.read(head, 0, head.length, 0);
-    await handle.read(sum, 0, SHA256, size - SHA256);
-    return [head, sum];
-  } finally {
-    await handle.close();
-  }
 }
 
 function broken(why: string): PreconditionFailed {

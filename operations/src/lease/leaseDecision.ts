@@ -11,7 +11,10 @@ export interface LeaseRequest {
   now: number;
   /** The workers that the run replaces as a batch, including this one. Empty: one node at a time. */
   batch: readonly string[];
-  /** Whether the node may be drained while other batch members are out of service: see `opensBatch`. */
+  /**
+   * Whether the node may be drained while others of its batch are out of service. Only the run's own process may do that,
+   * because it drains one node after the other. An engine works on several at once, so it only continues with drained nodes.
+   */
   opens: boolean;
   /** The Proxmox host that the run drains or resumes. */
   host?: string | undefined;
@@ -23,7 +26,7 @@ export type LeaseDecision =
   /** The lease is free; `from` names a previous holder that is proved gone. */
   | { kind: 'take'; progress: NodeInProgress | undefined; from?: string }
   /** The holder is on another machine and may be gone: watch whether it renews the lease. */
-  | { kind: 'observe'; progress: NodeInProgress | undefined; holder: string }
+  | { kind: 'observe'; progress: NodeInProgress | undefined; from: string }
   | { kind: 'refuse'; found: string; next: string };
 
 /** Step name in the lease while records of an orphaned machine are removed. */
@@ -119,7 +122,7 @@ function decideHeld(
       next: `wait until ${holder} has finished, or stop it, then run the same command again`,
     };
   }
-  return { kind: 'observe', progress, holder };
+  return { kind: 'observe', progress, from: holder };
 }
 
 /** The record after the lease was taken for a node. */

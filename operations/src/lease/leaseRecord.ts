@@ -139,13 +139,16 @@ export function freeRecord(
   };
 }
 
+export function leasePath(namespace: string): `/apis/coordination.k8s.io/v1/namespaces/${string}/leases/${string}` {
+  return `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${LEASE_NAME}`;
+}
+
 /** The rollout lease; undefined before the first rollout. */
 export async function readLeaseRecord(
   kubernetes: Pick<Kubernetes, 'get'>,
   namespace: string,
 ): Promise<RolloutLease | undefined> {
-  const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${LEASE_NAME}` as const;
-  const lease = await kubernetes.get<Lease>(path);
+  const lease = await kubernetes.get<Lease>(leasePath(namespace));
   return lease && fromLease(lease);
 }
 

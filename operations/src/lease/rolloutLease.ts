@@ -2,7 +2,7 @@ import { KubernetesError } from '../clients/kubernetes.js';
 import type { Lease } from '../clients/kubernetesObjects.js';
 import { LEASE_NAME } from '../clients/permissions.js';
 import type { Session } from '../clients/session.js';
-import { batchOf, opensBatch } from '../step/batch.js';
+import { batchOf } from '../step/batch.js';
 import { LeaseLost, PreconditionFailed } from '../runtime/errors.js';
 import type { Processes } from '../runtime/processes.js';
 import { until } from '../runtime/waiting.js';
@@ -14,6 +14,7 @@ import {
   freeRecord,
   fromLease,
   LEASE_SECONDS,
+  leasePath,
   readLeaseRecord,
   toLease,
   withNode,
@@ -34,6 +35,11 @@ export async function readRolloutLease(step: Step): Promise<RolloutLease | undef
   return readLeaseRecord(step.session.kubernetes, step.settings.leaseNamespace);
 }
 
+/** The lease's record of the step's node; undefined when the node is in service. */
+export async function ownRecord(step: Step): Promise<NodeInProgress | undefined> {
+  return (await readRolloutLease(step))?.inProgress.find(({ node }) => node === step.node.name);
+}
+
 /**
  * Takes the rollout lease for the step's node, or resumes it if it is already held for that node.
  * @throws PreconditionFailed with the holder, or with the other node that is out of service. It does not wait: a
@@ -44,10 +50,12 @@ export async function acquireLease(step: Step): Promise<HeldLease> {
   // Kept across attempts: if the answer to a successful write was lost, the next attempt finds the lease already ours.
   let wasInService = false;
   const taken = await writeInTurn(step, async () => {
-    const { held, free } = await tryToAcquire(step, await readLease(step));
-    wasInService ||= free;
-    return held;
+    const lease = await readLease(step);
+    const next = await leaseToWrite(step, lease && fromLease(lease));
+    wasInService ||= next.wasInService;
+    return (await writeLease(step, next.record, lease)) ? next : undefined;
   });
+  keepRenewing(step);
   heldBefore(step).add(renewalKey(step));
   return { ...taken, wasInService };
 }
@@ -73,16 +81,9 @@ function heldBefore({ deps }: Step): Set<string> {
   return known;
 }
 
-interface Try {
-  /** Absent on a write conflict. */
-  held?: Omit<HeldLease, 'wasInService'>;
-  /** Whether the node was in service before. */
-  free: boolean;
-}
-
-async function tryToAcquire(step: Step, lease: Lease | undefined): Promise<Try> {
+/** What the lease must become so that this process holds it. @throws PreconditionFailed if it is not free. */
+async function leaseToWrite(step: Step, record: RolloutLease | undefined): Promise<HeldLease> {
   const { node, deps, ctx } = step;
-  const record = lease && fromLease(lease);
   const { runId: run, holder, clock } = ctx;
   const asking: LeaseRequest = {
     node: node.name,
@@ -90,10 +91,16 @@ async function tryToAcquire(step: Step, lease: Lease | undefined): Promise<Try> 
     holder,
     now: clock.now(),
     batch: batchOf(step),
-    opens: opensBatch(step),
+    opens: ctx.batch !== undefined,
     host: ctx.host,
   };
-  const decision = await decide(step, record, asking);
+  const decision = decideLease(record, asking, (other) => deps.processes.gone(other));
+  if (decision.kind === 'refuse')
+    throw new PreconditionFailed({
+      message: `The rollout lease is not free: ${decision.found}.`,
+      remedy: decision.next,
+    });
+  if (decision.kind === 'observe') await waitUntilHolderGone(step, record as RolloutLease);
   const progress: NodeInProgress = {
     ...(decision.progress ?? { evacuated: false, places: {} }),
     node: node.name,
@@ -101,30 +108,11 @@ async function tryToAcquire(step: Step, lease: Lease | undefined): Promise<Try> 
     step: step.name,
   };
   // Each update of one run has its own process.
-  if (decision.from !== undefined && record?.run !== run)
+  if ('from' in decision && record?.run !== run)
     step.report(`took the lease over from ${decision.from}, which is gone`);
   const taken = acquiredLease(record, asking, deps.processes.self(), progress, LEASE_SECONDS);
   if (!deps.processes.engineAlive()) throw new LeaseLost('the engine that started this step is gone');
-  const free = decision.progress === undefined;
-  if (!(await writeLease(step, taken, lease))) return { free };
-  keepRenewing(step);
-  return { held: { record: taken, progress }, free };
-}
-
-async function decide(
-  step: Step,
-  record: RolloutLease | undefined,
-  asking: LeaseRequest,
-): Promise<{ progress: NodeInProgress | undefined; from?: string }> {
-  const decision = decideLease(record, asking, (holder) => step.deps.processes.gone(holder));
-  if (decision.kind === 'refuse')
-    throw new PreconditionFailed({
-      message: `The rollout lease is not free: ${decision.found}.`,
-      remedy: decision.next,
-    });
-  if (decision.kind !== 'observe') return decision;
-  await waitUntilHolderGone(step, record as RolloutLease);
-  return { progress: decision.progress, from: decision.holder };
+  return { record: taken, progress, wasInService: decision.progress === undefined };
 }
 
 /**
@@ -256,15 +244,16 @@ function leases({ settings }: Step): `/apis/coordination.k8s.io/v1/namespaces/${
 }
 
 async function readLease(step: Step): Promise<Lease | undefined> {
-  return step.session.kubernetes.get<Lease>(`${leases(step)}/${LEASE_NAME}`);
+  return step.session.kubernetes.get<Lease>(leasePath(step.settings.leaseNamespace));
 }
 
 /** @returns false on a write conflict. */
 async function writeLease(step: Step, record: RolloutLease, base: Lease | undefined): Promise<boolean> {
   const { kubernetes } = step.session;
-  const lease = toLease(record, step.settings.leaseNamespace, base);
+  const { leaseNamespace } = step.settings;
+  const lease = toLease(record, leaseNamespace, base);
   try {
-    await (base ? kubernetes.replace(`${leases(step)}/${LEASE_NAME}`, lease) : kubernetes.create(leases(step), lease));
+    await (base ? kubernetes.replace(leasePath(leaseNamespace), lease) : kubernetes.create(leases(step), lease));
     return true;
   } catch (error) {
     if (error instanceof KubernetesError && error.status === 409) return false;

@@ -1,5 +1,4 @@
-import type { Kubernetes } from '../clients/kubernetes.js';
-import { KubernetesError } from '../clients/kubernetes.js';
+import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
 import type { Condition, Conditioned, Node } from '../clients/kubernetesObjects.js';
 import { STATUS_NAMESPACE } from '../clients/permissions.js';
 

@@ -64,20 +64,17 @@ function isReplaced({ node }: DataDiskOrder): boolean {
 
 /** Grows the disk. It never shrinks. */
 export function dataDiskSizeProvider() {
-  const grow = (inputs: DataDiskSizeInputs): Promise<void> => growDataDisk(writer(inputs), inputs);
+  const grow = async (inputs: DataDiskSizeInputs): Promise<DataDiskSizeInputs> => {
+    await growDataDisk(writer(inputs), inputs);
+    return inputs;
+  };
   return {
-    create: async (inputs: DataDiskSizeInputs) => {
-      await grow(inputs);
-      return { id: inputs.node, outs: inputs };
-    },
+    create: async (inputs: DataDiskSizeInputs) => ({ id: inputs.node, outs: await grow(inputs) }),
     diff: (_id: string, olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Promise<Partial<LifecycleDiff>> => {
       realProcesses.endWithEngine();
       return withoutTrace(() => diffSize(olds, news));
     },
-    update: async (_id: string, _olds: DataDiskSizeInputs, news: DataDiskSizeInputs) => {
-      await grow(news);
-      return { outs: news };
-    },
+    update: async (_id: string, _olds: DataDiskSizeInputs, news: DataDiskSizeInputs) => ({ outs: await grow(news) }),
     delete: () => Promise.resolve(),
   };
 }

@@ -42,7 +42,9 @@ export async function refuseInterrupted(
 ): Promise<void> {
   // In a destroy, the engine diffs nodes, too, to find what depends on them. Then all nodes go.
   if (isOfARun(env) || isTornDown(owner.access.clusterName, env, processes)) return;
-  const reading = found.get(open) ?? readInterrupted(owner, open);
+  const reading =
+    found.get(open) ??
+    open(owner.access).then(({ kubernetes }) => readLeaseRecord(kubernetes, owner.settings.leaseNamespace));
   found.set(open, reading);
   const lease = await reading.catch(() => {
     // Without an API server there is no lease to read: the cluster is being built, or it is down and must be repaired.
@@ -85,11 +87,6 @@ export async function refuseDeletedVm(
     `Nothing was changed, because VM ${node.vmId} of ${node.name} was deleted in Proxmox.\n` +
       `To create a new one and let it join, run ${proxOps(`roll --replace ${node.name}`)}`,
   );
-}
-
-async function readInterrupted({ access, settings }: Owner, open: Open): Promise<RolloutLease | undefined> {
-  const { kubernetes } = await open(access);
-  return readLeaseRecord(kubernetes, settings.leaseNamespace);
 }
 
 /**

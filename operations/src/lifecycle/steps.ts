@@ -36,12 +36,11 @@ import {
   fenced,
   type HeldLease,
   otherMembersOut,
-  readRolloutLease,
+  ownRecord,
   recordProgress,
   releaseLease,
   requireLease,
 } from '../lease/rolloutLease.js';
-import type { NodeInProgress } from '../lease/leaseRecord.js';
 import { isDeferredToRun } from '../step/batch.js';
 import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/contract.js';
 import { runContext } from '../runtime/runContext.js';
@@ -77,10 +76,11 @@ interface StepActions {
   /** `pendingRestore`: prox-ops took the node out of service, and it must be restored. */
   join: (step: Step, pendingRestore: boolean) => Promise<JoinResult>;
   /** Reverts what this step's own leave did before it failed. @returns the state after that, as a clause for the operator. */
-  undo: (step: Step, lease: HeldLease) => Promise<string>;
+  undo: (step: Step, lease: HeldLease) => string | Promise<string>;
 }
 
 const LEASE_HELD = 'the rollout lease is still held for this node, so no other node is changed';
+const MACHINE_KEPT = 'its machine is kept as it is now';
 
 /** Leaving runs from the top down, joining from the bottom up. */
 const ACTIONS: Record<LifecycleStep, StepActions> = {
@@ -99,15 +99,12 @@ const ACTIONS: Record<LifecycleStep, StepActions> = {
   [STEP.EtcdMembership]: {
     leave: leaveEtcd,
     join: rejoinEtcd,
-    undo: () => Promise.resolve('if its etcd member has left, it joins again when the node returns to service'),
+    undo: () => 'if its etcd member has left, it joins again when the node returns to service',
   },
   [STEP.NodeReady]: {
     leave: checkBeforeDelete,
     join: joinReady,
-    undo: () =>
-      Promise.resolve(
-        'the VM still exists, and gets its HA and replication settings back when the node returns to service',
-      ),
+    undo: () => 'the VM still exists, and gets its HA and replication settings back when the node returns to service',
   },
 };
 
@@ -120,7 +117,7 @@ const AGAIN: NextAction = { fix: FIX, next: 'retry' };
 interface Reversible<T> {
   act: () => Promise<T>;
   /** @returns the state after that, for the operator. */
-  undo: () => Promise<string>;
+  undo: () => string | Promise<string>;
   /** The remedy if the action fails without one. */
   next?: NextAction;
 }
@@ -187,7 +184,7 @@ export async function join(
   }
   return withStepError(entryOf(stepName).joining, inputs, run, AGAIN, async (step) => {
     const pendingRestore = await isPendingRestore(step);
-    if (!pendingRestore) return { act: () => ACTIONS[stepName].join(step, false), undo: nothingToUndo };
+    if (!pendingRestore) return { act: () => ACTIONS[stepName].join(step, false), undo: () => MACHINE_KEPT };
     const { progress } = await acquireLease(step);
     const act = async (): Promise<JoinResult> => {
       // It has its new VM, or returns with its old one because the user has aborted.
@@ -207,15 +204,14 @@ export async function join(
 
     // If its storage does not return, another replacement would only move more data.
     const or = USES_DATA.includes(stepName) ? undefined : 'roll back';
-    return { act, undo: () => Promise.resolve(LEASE_HELD), next: { fix: FIX, or } };
+    return { act, undo: () => LEASE_HELD, next: { fix: FIX, or } };
   });
 }
 
 /** Gives a worker the taints of its inputs, and removes those of earlier inputs. @throws StepError. */
 export async function taint(inputs: TaintedInputs, ...run: Run): Promise<void> {
-  await withStepError('taints', inputs, run, AGAIN, ({ session, node }) =>
-    Promise.resolve({ act: () => setTaints(session.kubernetes, node.name, inputs.taints ?? []), undo: notBegun }),
-  );
+  const act = ({ session, node }: Step): Promise<void> => setTaints(session.kubernetes, node.name, inputs.taints ?? []);
+  await withStepError('taints', inputs, run, AGAIN, (step) => ({ act: () => act(step), undo: notBegun }));
 }
 
 /** Runs an extra step on a node that is out of service, under its lease. @throws StepError. */
@@ -228,7 +224,7 @@ export async function continueStep<T>(
   return withStepError(name, inputs, run, { fix: FIX, which: 'continues at this step' }, async (step) => {
     await assertNotRestored(step);
     await acquireLease(step);
-    return { act: () => act(step), undo: () => Promise.resolve(LEASE_HELD) };
+    return { act: () => act(step), undo: () => LEASE_HELD };
   });
 }
 
@@ -239,8 +235,8 @@ export function stepWithoutLease<T>(
   act: (step: Step) => Promise<T>,
   ...run: Run
 ): Promise<T> {
-  const undo = (): Promise<string> => Promise.resolve('the rollout lease is unchanged');
-  return withStepError(name, inputs, run, AGAIN, (step) => Promise.resolve({ act: () => act(step), undo }));
+  const undo = (): string => 'the rollout lease is unchanged';
+  return withStepError(name, inputs, run, AGAIN, (step) => ({ act: () => act(step), undo }));
 }
 
 /**
@@ -249,12 +245,8 @@ export function stepWithoutLease<T>(
  */
 export async function removeNode(inputs: StepInputs, ...run: Run): Promise<void> {
   if (skipsForDestroy('remove', inputs, run)) return;
-  await withStepError('remove', inputs, run, AGAIN, (step) =>
-    Promise.resolve({
-      act: () => forgetNode(step),
-      undo: () => Promise.resolve('what was already removed stays removed'),
-    }),
-  );
+  const undo = (): string => 'what was already removed stays removed';
+  await withStepError('remove', inputs, run, AGAIN, (step) => ({ act: () => forgetNode(step), undo }));
 }
 
 /**
@@ -287,7 +279,7 @@ async function withStepError<T>(
   inputs: StepInputs,
   run: Run,
   next: NextAction,
-  begin: (step: Step) => Promise<Reversible<T>>,
+  begin: (step: Step) => Reversible<T> | Promise<Reversible<T>>,
 ): Promise<T> {
   const step = await openStep(name, inputs, ...run);
   let begun: Reversible<T> | undefined;
@@ -299,7 +291,7 @@ async function withStepError<T>(
   }
 }
 
-async function runUndo(error: unknown, undo: () => Promise<string>): Promise<string> {
+async function runUndo(error: unknown, undo: Reversible<unknown>['undo']): Promise<string> {
   // Another run may hold the lease now. An undo would interfere with it.
   if (error instanceof LeaseLost) return 'nothing was undone, because this run no longer holds the rollout lease';
   try {
@@ -332,9 +324,10 @@ async function prepareDestroy(inputs: StepInputs, [ctx, deps]: Run): Promise<voi
       step.report(`skipped: ${host} does not answer, so it cannot delete the VM either`);
     else if (await plannedVm(step)) await saveDataDisk(step);
   };
-  await withStepError(entryOf(STEP.NodeReady).leaving, inputs, [own, { ...deps, connect }], AGAIN, (step) =>
-    Promise.resolve({ act: () => check(step), undo: nothingToUndo }),
-  );
+  await withStepError(entryOf(STEP.NodeReady).leaving, inputs, [own, { ...deps, connect }], AGAIN, (step) => ({
+    act: () => check(step),
+    undo: () => MACHINE_KEPT,
+  }));
 }
 
 /**
@@ -345,11 +338,6 @@ async function isPendingRestore(step: Step): Promise<boolean> {
   const isPending = async (): Promise<Look<boolean>> => ({ done: (await ownRecord(step)) !== undefined });
   const wait = onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API does not answer yet' }));
   return waitFor(step, { timeout: step.settings.nodeReadyTimeout, look: () => isPending().catch(wait) });
-}
-
-/** The lease's record of the step's node; undefined when the node is in service. */
-async function ownRecord(step: Step): Promise<NodeInProgress | undefined> {
-  return (await readRolloutLease(step))?.inProgress.find(({ node }) => node === step.node.name);
 }
 
 async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Promise<JoinResult> {
@@ -446,12 +434,6 @@ async function undoDrain(step: Step): Promise<string> {
 }
 
 /** Earlier steps may have drained the node, or removed its etcd member. */
-function notBegun(): Promise<string> {
-  return Promise.resolve(
-    `nothing was changed by this step. Run ${proxOps('status')} to see whether a node is out of service`,
-  );
-}
-
-function nothingToUndo(): Promise<string> {
-  return Promise.resolve('its machine is kept as it is now');
+function notBegun(): string {
+  return `nothing was changed by this step. Run ${proxOps('status')} to see whether a node is out of service`;
 }

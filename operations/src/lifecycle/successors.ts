@@ -5,20 +5,19 @@ import type { NodeTarget, StepContext } from '../runtime/contract.js';
  * with the program before it replaces the VM, in the same process. It does not for a node that leaves for good.
  */
 
-const nodes = new Map<string, NodeTarget>();
-const vmDevices = new Map<string, StepContext['devices']>();
-const refusals = new Map<string, string | undefined>();
+const successors = new Map<
+  string,
+  { node: NodeTarget; devices: StepContext['devices']; noNewVm: string | undefined }
+>();
 const dataDiskHosts = new Map<string, string>();
 
 export function noteSuccessor(node: NodeTarget, devices?: StepContext['devices'], noNewVm?: string): void {
-  refusals.set(node.name, noNewVm);
-  vmDevices.set(node.name, devices);
-  nodes.set(node.name, node);
+  successors.set(node.name, { node, devices, noNewVm });
 }
 
 /** @throws Error if the VM of the node would be deleted, and the next one could not be created. */
 export function refuseWithoutSuccessor({ name }: NodeTarget): void {
-  const refusal = refusals.get(name);
+  const refusal = successors.get(name)?.noNewVm;
   if (refusal !== undefined) throw new Error(refusal);
 }
 
@@ -28,10 +27,6 @@ export function noteDataDisk({ node, host }: { node: string; host: string }): vo
 
 /** What the program describes for the next VM of a node that leaves. */
 export function successorOf({ name, host }: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk' | 'devices'> {
-  const devices = vmDevices.get(name);
-  return {
-    successor: nodes.get(name) ?? null,
-    wantsDataDisk: dataDiskHosts.get(name) === host,
-    ...(devices && { devices }),
-  };
+  const { node = null, devices } = successors.get(name) ?? {};
+  return { successor: node, wantsDataDisk: dataDiskHosts.get(name) === host, ...(devices && { devices }) };
 }

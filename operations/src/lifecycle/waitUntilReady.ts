@@ -1,9 +1,8 @@
-import type { Node } from '../clients/kubernetesObjects.js';
-import { holds } from '../clients/kubernetesObjects.js';
+import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { silent, WaitTimeout, type Look } from '../runtime/waiting.js';
 import { Downloads } from '../node/downloads.js';
 import { waitForNetworkPlugins } from '../node/networkPlugins.js';
@@ -88,12 +87,8 @@ async function remediate(step: Step, machine: JoiningMachine, waiting: string, c
   step.report(
     `the node is stuck (${waiting}), so Talos reboots it (reboot ${count} of ${maxRemediations}, mode ${rebootMode})`,
   );
-  try {
-    await fenced(step, () => step.session.talos.reboot(step.node.address, rebootMode));
-  } catch (error) {
-    if (!(error instanceof TalosError)) throw error;
-    step.report(`Talos refused the reboot: ${messageOf(error)}`);
-  }
+  const refused = onError([TalosError], ({ message }) => step.report(`Talos refused the reboot: ${message}`));
+  await fenced(step, () => step.session.talos.reboot(step.node.address, rebootMode)).catch(refused);
 }
 
 class JoiningMachine {
@@ -110,7 +105,7 @@ class JoiningMachine {
   async look(): Promise<Look<Record<string, string>>> {
     try {
       const booting = await this.talos();
-      if (booting !== undefined) return typeof booting === 'string' ? { waiting: booting } : booting;
+      if (booting) return booting;
       await this.verifyTalos();
       return await this.kubernetes();
     } catch (error) {
@@ -122,7 +117,7 @@ class JoiningMachine {
   }
 
   /** @returns why Talos is not ready yet; undefined when it runs. */
-  private async talos(): Promise<Look<never> | string | undefined> {
+  private async talos(): Promise<Look<never> | undefined> {
     const { talos } = this.step.session;
     try {
       const { stage, ready, unmet } = await talos.machineStatus(this.step.node.address);
@@ -131,7 +126,7 @@ class JoiningMachine {
       this.maintenanceSince = undefined;
       if (stage === 'running' && (ready || this.lacksOnlyNetwork(unmet))) return undefined;
       const waiting = stage === 'running' ? whyNotReady(unmet) : `Talos is ${stage}`;
-      return unmet.length > 0 ? { waiting, error: unmet.join('; ') } : waiting;
+      return unmet.length > 0 ? { waiting, error: unmet.join('; ') } : { waiting };
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
       this.reachable = false;
@@ -140,10 +135,10 @@ class JoiningMachine {
   }
 
   /** A machine in maintenance mode has a self-signed certificate and accepts clients without one. */
-  private async asksForConfiguration(error: TalosError): Promise<Look<never> | string> {
+  private async asksForConfiguration(error: TalosError): Promise<Look<never>> {
     try {
       const { stage } = await this.step.session.talos.maintenanceStatus(this.step.node.address);
-      return stage === 'maintenance' ? this.inMaintenance() : `Talos is ${stage}`;
+      return stage === 'maintenance' ? this.inMaintenance() : { waiting: `Talos is ${stage}` };
     } catch (trouble) {
       if (!(trouble instanceof TalosError)) throw trouble;
       this.maintenanceSince = undefined;
@@ -151,10 +146,10 @@ class JoiningMachine {
     }
   }
 
-  private inMaintenance(): string {
+  private inMaintenance(): Look<never> {
     const now = this.step.ctx.clock.elapsed();
     this.maintenanceSince ??= now;
-    if (now - this.maintenanceSince < LEAVES_MAINTENANCE) return 'Talos is in maintenance mode';
+    if (now - this.maintenanceSince < LEAVES_MAINTENANCE) return { waiting: 'Talos is in maintenance mode' };
     throw new PreconditionFailed({
       message:
         'Talos stays in maintenance mode: it has no configuration, or has rejected it. The console of its VM shows why.',

@@ -1,7 +1,7 @@
 import { rename } from 'node:fs/promises';
 import { isOnlyMember, memberOf, readEtcd } from '../cluster/etcdView.js';
 import { checkDataDisk, saveDataDisk } from '../storageSteps/dataDisks.js';
-import { snapshotForNextVm } from '../etcd/onlyControlPlane.js';
+import { isOnlyControlPlane, snapshotForNextVm } from '../etcd/onlyControlPlane.js';
 import { takeSnapshot } from '../etcd/snapshot.js';
 import type { Step } from '../step/step.js';
 import { PreconditionFailed } from '../runtime/errors.js';
@@ -16,7 +16,7 @@ import { counted } from '../runtime/words.js';
 
 /** Whether the node is the only control plane, and its API server is down. @throws TalosError if its machine is, too. */
 export async function isWithoutApi({ session, node, inputs }: Step): Promise<boolean> {
-  if (inputs.access.controlPlanes.some((address) => address !== node.address)) return false;
+  if (!isOnlyControlPlane(inputs)) return false;
   await session.talos.version(node.address);
   return (await session.apiServers.notReady(node.address)) !== undefined;
 }

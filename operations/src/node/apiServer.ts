@@ -6,7 +6,7 @@ import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { Downloads } from './downloads.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
@@ -67,6 +67,7 @@ export async function stopApiServer(step: Step): Promise<void> {
 export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: () => Promise<void>): Promise<void> {
   const { session, node, settings } = step;
   if (node.role !== 'controlplane') return;
+  const asText = onError([TalosError, KubernetesUnreachable], ({ message }) => `there is no answer (${message})`);
   const look = async (): Promise<Look<void>> => {
     await giveUp?.();
     const missing = await missingPods(step, holdsLease).catch(asText);
@@ -131,10 +132,4 @@ export async function systemPods({ session }: Step): Promise<Pod[]> {
 
 function mirrorOf({ node }: Step, pods: Pod[], component: string): Pod | undefined {
   return pods.find(({ metadata }) => metadata.name === `${component}-${node.name}`);
-}
-
-function asText(error: unknown): string {
-  if (error instanceof TalosError || error instanceof KubernetesUnreachable)
-    return `there is no answer (${error.message})`;
-  throw error;
 }

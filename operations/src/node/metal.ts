@@ -2,7 +2,8 @@ import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { realClock } from '../runtime/clock.js';
 import type { Clock, NodeTarget } from '../runtime/contract.js';
-import { until, type Look } from '../runtime/waiting.js';
+import { onError } from '../runtime/errors.js';
+import { until } from '../runtime/waiting.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 2_000;
@@ -17,20 +18,12 @@ export async function awaitOwnMachine(
   seconds: number,
   clock: Clock = realClock,
 ): Promise<void> {
-  const look = async (): Promise<Look<string>> => {
-    try {
-      return { done: await talos.systemUuid(address) };
-    } catch (error) {
-      if (error instanceof TalosError || error instanceof UnexpectedOutput) return { waiting: error.message };
-      throw error;
-    }
-  };
-  const found = await until({
+  const notYet = onError([TalosError, UnexpectedOutput], ({ message }) => ({ waiting: message }));
+  const found = await until<string>({
     clock,
-    signal: new AbortController().signal,
     timeout: seconds * 1000,
     every: LOOK_EVERY,
-    look,
+    look: () => talos.systemUuid(address).then((done) => ({ done }), notYet),
     onTimeout: ({ waiting }) => {
       throw new Error(
         `${name} was not configured, because no machine in maintenance mode answers at ${address} (${waiting}). ` +

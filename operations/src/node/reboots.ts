@@ -1,4 +1,5 @@
 import { TalosError, type RebootMode } from '../clients/talos.js';
+import { onError } from '../runtime/errors.js';
 import { silent, type Look } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { fenced } from '../lease/rolloutLease.js';
@@ -9,6 +10,9 @@ const NOT_INSTALLED = /upgrade failed with exit code|error pulling upgrade image
 const INSTALL_TRIES = 3;
 /** Seconds after a lost answer for the machine to begin its reboot. */
 const REBOOTS_WITHIN = 60;
+
+/** For `catch`, in a wait for a machine that may be booting. */
+export const whileTalosIsSilent = onError([TalosError], (error) => silent('its Talos API', error));
 
 /** Reboots the machine through Talos and waits until it has booted. The join checks later whether it is healthy. */
 export async function rebootMachine(step: Step, mode: RebootMode, write = fenced): Promise<void> {
@@ -59,13 +63,11 @@ export async function upgradeMachine(
 /** A machine that does not answer at the end may be rebooting, too. */
 function beginsReboot(step: Step, before: string): Promise<boolean> {
   const { talos } = step.session;
+  const { address } = step.node;
   let answers = false;
   const look = async (): Promise<Look<boolean>> => {
     try {
-      const [now, { stage }] = await Promise.all([
-        talos.bootId(step.node.address),
-        talos.machineStatus(step.node.address),
-      ]);
+      const [now, { stage }] = await Promise.all([talos.bootId(address), talos.machineStatus(address)]);
       answers = true;
       if (now !== before || stage !== 'running') return { done: true };
     } catch (error) {
@@ -82,18 +84,13 @@ async function awaitBoot(step: Step, before: string): Promise<void> {
   const { session, node, settings } = step;
   step.report('rebooting the machine');
   const look = async (): Promise<Look<void>> => {
-    try {
-      const now = await session.talos.bootId(node.address);
-      return now === before ? { waiting: 'the machine has not rebooted yet' } : { done: undefined };
-    } catch (error) {
-      if (!(error instanceof TalosError)) throw error;
-      return silent('its Talos API', error);
-    }
+    const now = await session.talos.bootId(node.address);
+    return now === before ? { waiting: 'the machine has not rebooted yet' } : { done: undefined };
   };
   await expectWithin(step, {
     failure: 'The machine was not back from its reboot',
     setting: 'rollout.nodeReadyTimeout',
     timeout: settings.nodeReadyTimeout,
-    look,
+    look: () => look().catch(whileTalosIsSilent),
   });
 }

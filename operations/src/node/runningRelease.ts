@@ -22,10 +22,8 @@ export async function runningRelease(
     talos.extensions(address),
     kubernetes.get<Node>(`/api/v1/nodes/${name}`),
   ]);
-  const [schematic, kubelet] = [
-    ownInstallers[version] ?? schematicOf(extensions),
-    node?.status?.nodeInfo?.kubeletVersion,
-  ];
+  const schematic = ownInstallers[version] ?? schematicOf(extensions);
+  const kubelet = node?.status?.nodeInfo?.kubeletVersion;
   if (kubelet === undefined) throw new PreconditionFailed({ message: `Kubernetes has no node ${name}.` });
   if (schematic === undefined)
     throw new PreconditionFailed({ message: `Talos does not report the schematic of ${name}.` });

@@ -24,8 +24,6 @@ export interface ClusterState {
   faulty?: string[];
 }
 
-type NodeInfo = NonNullable<NonNullable<Node['status']>['nodeInfo']> & { osImage?: string };
-
 /** Reads the state of the cluster. Changes nothing. @throws when the Kubernetes API or LINSTOR does not answer. */
 export async function clusterState(
   access: ClusterAccess,
@@ -49,7 +47,7 @@ export async function readNodes(
 }
 
 export function nodeState(node: Node): NodeState {
-  const info = node.status?.nodeInfo as NodeInfo | undefined;
+  const info = node.status?.nodeInfo;
   return {
     name: node.metadata.name,
     ready: holds(node, 'Ready'),

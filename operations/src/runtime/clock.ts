@@ -4,7 +4,5 @@ import type { Clock } from './contract.js';
 export const realClock: Clock = {
   now: () => Date.now(),
   elapsed: () => performance.now(),
-  delay: async (ms, signal) => {
-    await sleep(ms, undefined, signal ? { signal } : undefined);
-  },
+  delay: (ms, signal) => sleep(ms, undefined, { signal }),
 };

@@ -9,11 +9,9 @@ export interface Mismatch {
   message?: string;
 }
 
-const FORMS = { value: ['expected', ', found'], check: ['expected', '; found'] };
-
 /** What is wrong, for a person. */
-export function mismatchText({ expected, found, message }: Mismatch, form: keyof typeof FORMS = 'value'): string {
-  return message ?? `${FORMS[form][0]} ${expected}${FORMS[form][1]} ${found}`;
+export function mismatchText({ expected, found, message }: Mismatch, form: 'value' | 'check' = 'value'): string {
+  return message ?? `expected ${expected}${form === 'value' ? ',' : ';'} found ${found}`;
 }
 
 /** Why an action refuses to continue. `expected` and `found` are needed only where JSON shows them. */

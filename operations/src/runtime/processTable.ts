@@ -44,13 +44,6 @@ export function argumentsOf(pid: number): string[] {
 /** Empty if there is no such process. Dates must not depend on the user's language or time zone, nor lines on the terminal. */
 function ps(pid: number, ...columns: string[]): string {
   const args = ['-ww', ...columns.flatMap((column) => ['-o', `${column}=`]), '-p', String(pid)];
-  try {
-    return execFileSync('ps', args, {
-      encoding: 'utf8',
-      env: { ...process.env, LC_ALL: 'C', TZ: 'UTC' },
-      stdio: 'pipe',
-    }).trim();
-  } catch {
-    return '';
-  }
+  const env = { ...process.env, LC_ALL: 'C', TZ: 'UTC' };
+  return orUndefined(() => execFileSync('ps', args, { encoding: 'utf8', env, stdio: 'pipe' }).trim()) ?? '';
 }

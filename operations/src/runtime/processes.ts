@@ -55,9 +55,7 @@ const engineAlive = (): boolean =>
 export const realProcesses: Processes = {
   self: () => started,
   engineAlive,
-  endWithEngine: () => {
-    endWithEngine(engineAlive);
-  },
+  endWithEngine,
   engineDestroys: () => {
     const engine = started.engine.at(-1);
     return engine !== undefined && alive(engine) && isDestroy(argumentsOf(engine.pid));
@@ -111,12 +109,8 @@ export function isDestroy(args: readonly string[]): boolean {
 
 function machineScope(): string {
   if (process.platform !== 'linux') return process.platform;
-  try {
-    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-    return `${boot} ${readlinkSync('/proc/self/ns/pid')}`;
-  } catch {
-    return 'unknown';
-  }
+  const boot = (): string => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  return orUndefined(() => `${boot()} ${readlinkSync('/proc/self/ns/pid')}`) ?? 'unknown';
 }
 
 /** Node.js has no event for the end of a process that it did not start, so it is polled. Milliseconds. */
@@ -129,11 +123,11 @@ let watching = false;
  * uncaught error handler writes to the broken pipe, which is the next uncaught error, and so on, with a full core and
  * growing memory. Secret files are removed on exit.
  */
-function endWithEngine(alive: () => boolean): void {
+function endWithEngine(): void {
   if (watching) return;
   watching = true;
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   setInterval(() => {
-    if (!alive()) process.exit(1);
+    if (!engineAlive()) process.exit(1);
   }, LOOK_EVERY).unref();
 }

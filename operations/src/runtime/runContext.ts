@@ -95,8 +95,7 @@ let last: { text: string; context: Readonly<RunContext> } | undefined;
 export function runContext(env: Environment = process.env): Readonly<RunContext> {
   const text = env[VARIABLE] ?? '';
   if (text === '') return {};
-  if (text === last?.text) return last.context;
-  last = { text, context: parsed(text) };
+  if (text !== last?.text) last = { text, context: parsed(text) };
   return last.context;
 }
 

@@ -59,30 +59,22 @@ function hasRawVolumeOnSystemDisk({ talos, nodes = {} }: StackSettings): boolean
   return all.some(mayBeThere) && all.some(({ name, provisioning }) => name === 'EPHEMERAL' && provisioning?.maxSize);
 }
 
+/** These are left out if they are empty. */
+const LISTS = ['expendableVolumes', 'safeDrivers', 'acceptMissing', 'operatorBudgets', 'acceptedCephWarnings'] as const;
+
 /** The settings that the lifecycle steps of a stack run with. */
 export function stepSettings(stack: StackSettings): Settings {
   const { rollout, linstor } = stack;
   const known = Object.entries(rollout).filter(([name]) => name in DEFAULT_SETTINGS);
-  const {
-    networkProbe = true,
-    probeImage,
-    expendableVolumes = [],
-    safeDrivers = [],
-    acceptedCephWarnings = [],
-    checks = [],
-  } = rollout;
-  const { acceptMissing = [], operatorBudgets = [] } = rollout;
+  const { networkProbe = true, probeImage } = rollout;
+  const lists = LISTS.filter((name) => rollout[name]?.length).map((name) => [name, rollout[name]] as const);
   return {
     ...DEFAULT_SETTINGS,
     ...Object.fromEntries(known),
     ...(networkProbe && probeImage !== undefined && { probeImage }),
-    ...(expendableVolumes.length > 0 && { expendableVolumes }),
-    ...(safeDrivers.length > 0 && { safeDrivers }),
-    ...(acceptMissing.length > 0 && { acceptMissing }),
-    ...(operatorBudgets.length > 0 && { operatorBudgets }),
-    ...(acceptedCephWarnings.length > 0 && { acceptedCephWarnings }),
+    ...Object.fromEntries(lists),
     ...(hasRawVolumeOnSystemDisk(stack) && { rawVolumeOnSystemDisk: true }),
-    ...(checks.length > 0 && { checks }),
+    ...(rollout.checks?.length && { checks: rollout.checks }),
     ...(linstor && {
       linstorGuardEnabled: linstor.guardEnabled,
       linstorStoragePool: linstor.storagePool,

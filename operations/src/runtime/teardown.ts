@@ -1,5 +1,8 @@
 import { realProcesses, type Processes } from './processes.js';
 import { proxOps } from './remedy.js';
+import type { Environment } from './runContext.js';
+
+type Engine = Pick<Processes, 'engineDestroys'>;
 
 /** Environment variable with the name of the cluster that `pulumi destroy` deletes as a whole. */
 export const TEARDOWN = 'PROX_OPS_TEARDOWN';
@@ -8,12 +11,8 @@ export const TEARDOWN = 'PROX_OPS_TEARDOWN';
  * Whether this process is part of a destroy of that cluster. The variable is not enough, because it may still be
  * set in a shell: the engine must also have been started with `destroy`.
  */
-export function isTornDown(
-  cluster: string,
-  env: Readonly<Record<string, string | undefined>>,
-  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
-): boolean {
-  return env[TEARDOWN] === cluster && processes.engineDestroys();
+export function isTornDown(cluster: string, env: Environment, engine: Engine = realProcesses): boolean {
+  return env[TEARDOWN] === cluster && engine.engineDestroys();
 }
 
 /**
@@ -22,10 +21,10 @@ export function isTornDown(
  */
 export function refuseBareDestroy(
   cluster: string,
-  env: Readonly<Record<string, string | undefined>> = process.env,
-  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
+  env: Environment = process.env,
+  engine: Engine = realProcesses,
 ): void {
-  if (!processes.engineDestroys() || isTornDown(cluster, env, processes)) return;
+  if (!engine.engineDestroys() || isTornDown(cluster, env, engine)) return;
   throw new Error(
     `pulumi destroy would delete the cluster ${cluster}. No node was changed.\n` +
       `To see what would be deleted, and to confirm it, run ${proxOps('destroy')}`,
@@ -33,12 +32,9 @@ export function refuseBareDestroy(
 }
 
 /** @returns why a preview or update must not run while the variable is set. */
-export function teardownLeftBehind(
-  env: Readonly<Record<string, string | undefined>> = process.env,
-  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
-): string | undefined {
+export function teardownLeftBehind(env: Environment = process.env, engine: Engine = realProcesses): string | undefined {
   const value = env[TEARDOWN] ?? '';
-  if (value === '' || processes.engineDestroys()) return undefined;
+  if (value === '' || engine.engineDestroys()) return undefined;
   return (
     `Nothing was changed, because ${TEARDOWN}=${value} is set. That variable is only for a destroy: it skips the steps ` +
     `by which a node leaves the cluster.\nNext: unset ${TEARDOWN}`

@@ -21,7 +21,7 @@ export type Watcher = (onChange: () => void, signal: AbortSignal) => Promise<voi
 
 export interface Waiting<T> {
   clock: Clock;
-  signal: AbortSignal;
+  signal?: AbortSignal | undefined;
   /** Milliseconds without progress (see `Progress`). For a `look` that measures nothing, that is the whole wait. */
   timeout: number;
   look: () => Promise<Look<T>>;
@@ -105,7 +105,8 @@ export const OVER = new DOMException('The wait is over', 'AbortError');
  * @throws WaitTimeout with the last result; AbortError when the signal is aborted; any error of `look`.
  */
 export async function until<T>(options: Waiting<T>): Promise<T> {
-  const { clock, signal, timeout, look, watch = [], every, watchCoversAll = watch.length > 0 } = options;
+  const { clock, timeout, look, watch = [], every, watchCoversAll = watch.length > 0 } = options;
+  const { signal = new AbortController().signal } = options;
   const progress = new Progress(clock, timeout);
   const changes = watch.length > 0 ? new Changes(watch, clock, signal) : undefined;
   // Without a watch, poll quickly at first and then slow down.

@@ -12,15 +12,6 @@ export function batchOf({ node, ctx, deps }: Step): readonly string[] {
   return node.role === 'worker' && batch.length > 1 && batch.includes(node.name) ? batch : [];
 }
 
-/**
- * Whether the step may take a node out of service while others of its batch are. Only the run's own process may,
- * because it drains one node after the other. An engine works on several at once, so it only continues with nodes that
- * are drained.
- */
-export function opensBatch({ ctx }: Step): boolean {
-  return ctx.batch !== undefined;
-}
-
 /** Whether the run itself does this step of a join, after the engine has finished the whole batch. */
 export function isDeferredToRun(step: Step, name: LifecycleStep): boolean {
   return runContext(step.deps.env).wholeBatch === true && driverSteps(batchOf(step).length > 0).includes(name);

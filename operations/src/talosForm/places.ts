@@ -29,6 +29,7 @@ export const DEFAULT_AUTHORIZERS = [
   { name: 'rbac', type: 'RBAC' },
 ];
 export const FLANNEL_DEFAULTS = { backendType: 'vxlan', backendPort: 4789 };
+/** Unlike the older form, the documents of the control plane have no `extraVolumes`. */
 const POD = 'image extraArgs env resources';
 const FLAGS = 'cluster.apiServer.extraArgs';
 

@@ -64,8 +64,7 @@ async function inMaintenance(talos: Machines['talos'], address: string, clock: C
       return { done: false };
     }
   };
-  const { signal } = new AbortController();
-  return until({ clock, signal, timeout: BOOTS, every: 2_000, look, onTimeout: () => false });
+  return until({ clock, timeout: BOOTS, every: 2_000, look, onTimeout: () => false });
 }
 
 async function inCluster(

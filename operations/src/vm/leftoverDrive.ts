@@ -89,10 +89,8 @@ async function wasLeftByDeletion(api: Api, vmId: number, volume: string): Promis
   const hosts = (await api.call<ResourceRow[]>('GET', '/nodes')).filter(({ status }) => status === 'online');
   for (const { node } of hosts) {
     const tasks = `/nodes/${node}/tasks`;
-    for (const { upid } of await api.call<{ upid: string }[]>(
-      'GET',
-      `${tasks}?vmid=${vmId}&typefilter=qmdestroy&limit=5`,
-    )) {
+    const deletions = await api.call<{ upid: string }[]>('GET', `${tasks}?vmid=${vmId}&typefilter=qmdestroy&limit=5`);
+    for (const { upid } of deletions) {
       const log = await api
         .call<{ t: string }[]>('GET', `${tasks}/${encodeURIComponent(upid)}/log?limit=0`)
         .catch(unreadable);

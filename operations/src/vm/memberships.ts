@@ -67,20 +67,15 @@ export async function waitUntilReleased(
     await wait(HA_LETS_GO, 'find out why on a Proxmox host: ha-manager status', async () =>
       (await memberships.isManaged(vmId)) ? { waiting: 'the HA manager has not released the VM' } : { done: undefined },
     );
-  if (replication)
-    await wait(
-      REPLICATION_ENDS,
-      `find out why on the host of the VM: pvesr status\n${withoutTarget(vmId)}`,
-      async () => {
-        const targets = (await memberships.readAll([vmId]))
-          .get(vmId)
-          ?.replication?.map(({ target }) => target)
-          .join(', ');
-        return targets === undefined
-          ? { done: undefined }
-          : { waiting: `Proxmox has not deleted the replicated disks on ${targets}` };
-      },
-    );
+  const areDeleted = async (): Promise<Look<void>> => {
+    const jobs = (await memberships.readAll([vmId])).get(vmId)?.replication;
+    if (!jobs) return { done: undefined };
+    return {
+      waiting: `Proxmox has not deleted the replicated disks on ${jobs.map(({ target }) => target).join(', ')}`,
+    };
+  };
+  const next = `find out why on the host of the VM: pvesr status\n${withoutTarget(vmId)}`;
+  if (replication) await wait(REPLICATION_ENDS, next, areDeleted);
 }
 
 /** What to do about a replication job whose copies Proxmox cannot delete. */

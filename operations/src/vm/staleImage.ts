@@ -15,16 +15,12 @@ export interface ImageFile {
  * files still exist, and Proxmox would refuse the download. This deletes the file and waits for the end of the task,
  * which the provider's `overwriteUnmanaged` does not do.
  */
-export async function removeStaleImage(access: ProxmoxAccess, image: ImageFile): Promise<void> {
+export async function removeStaleImage(access: ProxmoxAccess, { host, storage, file }: ImageFile): Promise<void> {
   const api = new ProxmoxWriter(access.endpoint, access.token, realClock);
-  const files = await readVolumes(api, image.host, image.storage, 'import');
-  const volid = `${image.storage}:import/${image.file}`;
-  if (!files.some((file) => file.volid === volid)) return;
-  await api.task(
-    image.host,
-    'DELETE',
-    `/nodes/${image.host}/storage/${image.storage}/content/${encodeURIComponent(volid)}`,
-  );
+  const files = await readVolumes(api, host, storage, 'import');
+  const volid = `${storage}:import/${file}`;
+  if (!files.some((one) => one.volid === volid)) return;
+  await api.task(host, 'DELETE', `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volid)}`);
 }
 
 /** The image factory builds a new image first. Proxmox waits for the same build. */

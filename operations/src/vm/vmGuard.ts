@@ -129,12 +129,9 @@ export async function assertHostHasParts(access: ProxmoxAccess, vm: GuardedVm): 
 }
 
 /** An adopted machine may have another name, so its SMBIOS UUID decides. */
-async function isSameMachine(
-  { endpoint, token }: ProxmoxAccess,
-  { vmId, uuid, template }: GuardedVm,
-): Promise<boolean> {
+async function isSameMachine(access: ProxmoxAccess, { vmId, uuid, template }: GuardedVm): Promise<boolean> {
   if (uuid === undefined || template) return false;
-  const config = await new ProxmoxClient(endpoint, token).configOf(vmId);
+  const config = await new ProxmoxClient(access.endpoint, access.token).configOf(vmId);
   return uuidIn(config?.['smbios1']) === uuid.toLowerCase();
 }
 

@@ -53,17 +53,8 @@ function ofOption(option: string, nextOption: string, live?: Parts, next?: Parts
   const about = { option, nextOption };
   if (isDevice(option) && !(live && next)) {
     const texts = { live: live && shown(live), next: next && shown(next) };
-    return [
-      {
-        ...about,
-        part: undefined,
-        setting: option,
-        ...texts,
-        vanishes: !next,
-        isIntended: !applied !== !next,
-        isByHand: !applied !== !live,
-      },
-    ];
+    const causes = { isIntended: !applied !== !next, isByHand: !applied !== !live };
+    return [{ ...about, part: undefined, setting: option, ...texts, vanishes: !next, ...causes }];
   }
   // The next VM gets the same volume, wherever it is and however large.
   const kept = kindOf(option) === 'diskN' && option !== SYSTEM_DISK ? ['storage', 'size'] : [];

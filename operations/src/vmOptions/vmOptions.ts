@@ -1,11 +1,11 @@
 import { optionParts, sizeInGib, tagsIn } from '../clients/proxmox/options.js';
 import { isCsiVolume } from '../dataDisk/holder.js';
+import type { Mapping } from '../runtime/values.js';
 import { type Argument, kindOf, OPTION_KINDS, SYSTEM_DISK } from './optionTable.js';
 
 export type Parts = Record<string, string>;
 /** The options of a VM, in one spelling, and without parts that have their usual value. */
 export type VmOptions = Record<string, Parts>;
-type Mapping = Record<string, unknown>;
 
 /** Records of Proxmox, and detached disks, which `refuseDetachedDisks` guards. */
 const NO_SETTING = /^(digest|meta|vmgenid|lock|template|boot|bootdisk|ciupgrade|citype|unused\d+)$/;
@@ -112,14 +112,10 @@ function normal(option: string, parts: Partial<Parts>): Parts {
 function spelled(part: string, text: string, usual: Argument): string {
   if (typeof usual === 'boolean') return textOf(/^(1|on|yes|true)$/i.test(text));
   if (typeof usual === 'number') return String(Number(text));
-  if (part === 'trunks')
-    return textOf(
-      text
-        .split(';')
-        .flatMap(numbersIn)
-        .sort((a, b) => a - b)
-        .map(String),
-    );
+  if (part === 'trunks') {
+    const vlans = text.split(';').flatMap(numbersIn);
+    return vlans.sort((a, b) => a - b).join(';');
+  }
   return part === 'macaddr' ? text.toUpperCase() : part === 'uuid' ? text.toLowerCase() : text;
 }
 

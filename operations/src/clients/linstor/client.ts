@@ -1,7 +1,8 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { messageOf } from '../../runtime/errors.js';
-import { exchange, type HttpAnswer } from '../http.js';
+import { isMapping } from '../../runtime/values.js';
+import { contentHeaders, exchange, type HttpAnswer } from '../http.js';
 import type { ClientCertificate } from './tls.js';
 import {
   LINSTOR_CODES,
@@ -62,7 +63,7 @@ export class LinstorClient {
   /** Undefined only if the controller answers that the node does not exist. */
   async node(name: string): Promise<LinstorNode | undefined> {
     const path = `/v1/nodes/${encodeURIComponent(name)}`;
-    const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
+    const answer = await this.send('GET', path);
     if (answer.status === 200) return parse(path, answer.text) as LinstorNode;
     const entries = parseEntries(path, answer.text);
     if (answer.status === 404 && entries.some((entry) => entry.number === LINSTOR_CODES.unknownNode)) return undefined;
@@ -92,7 +93,7 @@ export class LinstorClient {
   /** Version of its REST API, e.g. 1.27.0. */
   async restVersion(): Promise<string> {
     const path = '/v1/controller/version';
-    const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
+    const answer = await this.send('GET', path);
     const { rest_api_version: version } = parse(path, answer.text) as { rest_api_version?: string };
     if (version === undefined) throw new LinstorUnreachable(`LINSTOR answered GET ${path} without a version`);
     return version;
@@ -120,9 +121,9 @@ export class LinstorClient {
   /** Contains passwords: never print it. */
   async controllerProperties(): Promise<Record<string, string>> {
     const path = '/v1/controller/properties';
-    const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
+    const answer = await this.send('GET', path);
     const body = parse(path, answer.text);
-    if (answer.status !== 200 || typeof body !== 'object' || body === null || Array.isArray(body))
+    if (answer.status !== 200 || !isMapping(body))
       throw new LinstorUnreachable(`LINSTOR answered GET ${path} without properties (status ${answer.status})`);
     return body as Record<string, string>;
   }
@@ -166,27 +167,22 @@ export class LinstorClient {
   }
 
   private async readArray<T>(path: string): Promise<T[]> {
-    const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
-    const body = parse(path, answer.text);
-    if (answer.status !== 200) {
-      throw new LinstorError(
-        `GET ${path}: ${answer.status} ${describe(parseEntries(path, answer.text))}`,
-        answer.status,
-      );
-    }
+    const { status, text } = await this.send('GET', path);
+    const body = parse(path, text);
+    if (status !== 200) throw new LinstorError(`GET ${path}: ${status} ${describe(parseEntries(path, text))}`, status);
     if (!Array.isArray(body)) throw new LinstorUnreachable(`LINSTOR answered GET ${path} without a list`);
     return body as T[];
   }
 
   private async write(method: string, path: string, body?: object): Promise<LinstorEntry[]> {
-    const answer = await this.send(method, path, body && JSON.stringify(body), WRITE_TIMEOUT);
+    const answer = await this.send(method, path, body && JSON.stringify(body));
     return parseEntries(path, answer.text);
   }
 
-  private async send(method: string, path: string, body: string | undefined, timeout: number): Promise<HttpAnswer> {
+  private async send(method: string, path: string, body?: string): Promise<HttpAnswer> {
     let answer: HttpAnswer;
     try {
-      answer = await this.transport(method, path, body, timeout);
+      answer = await this.transport(method, path, body, method === 'GET' ? READ_TIMEOUT : WRITE_TIMEOUT);
     } catch (error) {
       throw new LinstorUnreachable(`the LINSTOR controller did not answer ${method} ${path}: ${messageOf(error)}`);
     }
@@ -200,8 +196,7 @@ export function httpTransport(base: string, certificate?: () => Promise<ClientCe
   const { protocol, hostname, port } = new URL(base);
   const request = protocol === 'https:' ? httpsRequest : httpRequest;
   return async (method, path, body, timeout) => {
-    const headers =
-      body === undefined ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) };
+    const headers = contentHeaders(body);
     const options = { method, path, headers, hostname: hostname.replace(/^\[|\]$/g, ''), ...(port !== '' && { port }) };
     return exchange(request, { ...options, ...(await certificate?.()) }, body, timeout);
   };
@@ -220,17 +215,14 @@ export function parseEntries(path: string, text: string): LinstorEntry[] {
   // Quotes inside JSON strings are escaped, so this matches only keys.
   const body = parse(path, text.replace(/"ret_code"\s*:\s*(-?\d+)/g, '"ret_code":"$1"'));
   if (!Array.isArray(body)) throw new LinstorUnreachable(`LINSTOR answered ${path} without a list of return codes`);
-  return (body as { ret_code?: string; message?: string }[]).map((entry) => {
-    if (!/^-?\d+$/.test(entry.ret_code ?? ''))
+  return (body as { ret_code?: string; message?: string }[]).map(({ ret_code: digits = '', message }) => {
+    if (!/^-?\d+$/.test(digits))
       throw new LinstorUnreachable(`LINSTOR answered ${path} with an entry without a return code`);
-    return classify(BigInt(entry.ret_code ?? 0), entry.message ?? '');
+    const code = BigInt(digits);
+    const bits = BigInt.asUintN(64, code);
+    const severity = (['success', 'info', 'warning', 'error'] as const)[Number(bits >> 62n)] ?? 'error';
+    return { code, severity, number: Number(bits & 0xffffn), message: message ?? '' };
   });
-}
-
-function classify(code: bigint, message: string): LinstorEntry {
-  const bits = BigInt.asUintN(64, code);
-  const severity = (['success', 'info', 'warning', 'error'] as const)[Number(bits >> 62n)] ?? 'error';
-  return { code, severity, number: Number(bits & 0xffffn), message };
 }
 
 function parse(path: string, text: string): unknown {

@@ -1,7 +1,7 @@
-import { Agent, request, type ClientRequestArgs } from 'node:http';
+import { Agent, request } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { LinstorAccess } from '../../runtime/contract.js';
-import { exchange } from '../http.js';
+import { contentHeaders, exchange } from '../http.js';
 import type { Kubernetes } from '../kubernetes.js';
 import { type Pod } from '../kubernetesObjects.js';
 import { isServing } from '../podLife.js';
@@ -17,46 +17,35 @@ const TLS_PORT = 3371;
  * drain may have moved it.
  */
 export function forwardTransport(kubernetes: Kubernetes, access: LinstorAccess): Transport {
-  const agent = new PodAgent(kubernetes, access);
-  return async (method, path, body, timeout) => {
-    const headers =
-      body === undefined ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) };
-    return exchange(request, { agent, method, path, headers, host: 'linstor-controller' }, body, timeout);
-  };
-}
-
-class PodAgent extends Agent {
-  constructor(
-    private readonly kubernetes: Kubernetes,
-    private readonly access: LinstorAccess,
-  ) {
-    super({ keepAlive: false });
-  }
-
-  override createConnection(
-    _options: ClientRequestArgs,
-    done?: (error: Error | null, stream: Duplex) => void,
-  ): undefined {
-    this.open().then(
+  const agent = new Agent({ keepAlive: false });
+  agent.createConnection = (_options, done): undefined => {
+    connectToPod(kubernetes, access).then(
       (stream) => done?.(null, stream),
       // node:http ignores the stream if there is an error.
       (error: Error) => done?.(error, undefined as unknown as Duplex),
     );
-  }
+  };
+  return (method, path, body, timeout) =>
+    exchange(
+      request,
+      { agent, method, path, headers: contentHeaders(body), host: 'linstor-controller' },
+      body,
+      timeout,
+    );
+}
 
-  private async open(): Promise<Duplex> {
-    const { namespace, selector, clientSecret } = this.access;
-    const pods = await this.kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`, { labelSelector: selector });
-    const ready = pods?.find(isServing);
-    if (!ready) {
-      const found = pods?.length ? ` (not Ready: ${named(pods.map((pod) => pod.metadata.name))})` : '';
-      throw new Error(`the namespace ${namespace} has no Ready pod for ${selector}${found}`);
-    }
-    const openPort = (port: number): Promise<Duplex> => this.kubernetes.openPort(namespace, ready.metadata.name, port);
-    if (clientSecret === undefined) return openPort(PLAIN_PORT);
-    // First, because a failure would leave the port open.
-    const certificate = await readClientCertificate(this.kubernetes, namespace, clientSecret);
-    // The Piraeus operator creates the certificate for this name.
-    return encrypt(await openPort(TLS_PORT), `linstor-controller.${namespace}.svc`, certificate);
+async function connectToPod(kubernetes: Kubernetes, access: LinstorAccess): Promise<Duplex> {
+  const { namespace, selector, clientSecret } = access;
+  const pods = await kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`, { labelSelector: selector });
+  const ready = pods?.find(isServing);
+  if (!ready) {
+    const found = pods?.length ? ` (not Ready: ${named(pods.map((pod) => pod.metadata.name))})` : '';
+    throw new Error(`the namespace ${namespace} has no Ready pod for ${selector}${found}`);
   }
+  const openPort = (port: number): Promise<Duplex> => kubernetes.openPort(namespace, ready.metadata.name, port);
+  if (clientSecret === undefined) return openPort(PLAIN_PORT);
+  // First, because a failure would leave the port open.
+  const certificate = await readClientCertificate(kubernetes, namespace, clientSecret);
+  // The Piraeus operator creates the certificate for this name.
+  return encrypt(await openPort(TLS_PORT), `linstor-controller.${namespace}.svc`, certificate);
 }

@@ -81,8 +81,7 @@ export class ProxmoxClient {
 
   /** The configuration of a VM; undefined if the VM does not exist. */
   async configOf(vmid: number): Promise<Record<string, unknown> | undefined> {
-    const row = await this.row(vmid);
-    return row && readConfig(this, row);
+    return (await this.vm(vmid))?.config;
   }
 
   /** Whether an existing VM is stopped. @throws ProxmoxError if its host does not answer. */

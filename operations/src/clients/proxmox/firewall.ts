@@ -23,6 +23,7 @@ const SET_BY_PROXMOX = ['digest', 'pos', 'ipversion'];
 /** Undefined if nothing is set. Entries with errors are left out: Proxmox ignores them, and would refuse to create them. */
 export async function readFirewall(api: Reader, vm: GuestPlace): Promise<Firewall | undefined> {
   const path = `${guestPath(vm)}/firewall`;
+  const settable = (entry: Entry): Entry => without(entry, SET_BY_PROXMOX);
   const list = async (part: string): Promise<Entry[]> =>
     (await read<Entry[]>(api, `${path}/${part}`)).filter((entry) => !('errors' in entry)).map(settable);
   const [options, aliases, sets, rules] = await Promise.all([
@@ -36,8 +37,8 @@ export async function readFirewall(api: Reader, vm: GuestPlace): Promise<Firewal
   return isDeepStrictEqual(firewall, NONE) ? undefined : firewall;
 }
 
-function settable(entry: Entry): Entry {
-  return Object.fromEntries(Object.entries(entry).filter(([key]) => !SET_BY_PROXMOX.includes(key)));
+export function without(entry: Entry, keys: string[]): Entry {
+  return Object.fromEntries(Object.entries(entry).filter(([key]) => !keys.includes(key)));
 }
 
 /** Whether a VM has everything that was saved. It may have more. */

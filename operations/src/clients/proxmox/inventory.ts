@@ -94,15 +94,11 @@ export async function readSite(api: Reader): Promise<ProxmoxSite> {
   );
   const isDown = ({ type, node, status }: ResourceRow): boolean =>
     type === 'node' && status === 'online' && hosts.some(({ name, online }) => name === node && !online);
+  const current = rows.map((row) => (isDown(row) ? { ...row, status: 'offline' } : row));
   return {
     quorate: status.every(({ type, quorate }) => type !== 'cluster' || quorate === 1),
     hosts,
-    guests: (
-      await readGuests(
-        api,
-        rows.map((row) => (isDown(row) ? { ...row, status: 'offline' } : row)),
-      )
-    ).map(guestOf),
+    guests: (await readGuests(api, current)).map(guestOf),
     storages: rows.filter(({ type }) => type === 'storage').map(storageOf),
     mappings,
     usbMappings,

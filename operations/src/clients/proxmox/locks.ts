@@ -41,7 +41,7 @@ class VmLocked extends PreconditionFailed {
  * @returns whether there was a lock. @throws PreconditionFailed if it outlasts the limit.
  */
 export async function outwaitLock(read: () => Promise<Lock | undefined>, wait: LockWait): Promise<boolean> {
-  const { clock, signal = new AbortController().signal, report } = wait;
+  const { clock, signal, report } = wait;
   let last = await read();
   if (!last) return false;
   await until<void>({

@@ -1,4 +1,4 @@
-import { type Firewall, readFirewall, restoreFirewall } from './firewall.js';
+import { type Firewall, readFirewall, restoreFirewall, without } from './firewall.js';
 import { machines } from './guests.js';
 import { ProxmoxError } from './request.js';
 import type { ProxmoxWriter } from './writer.js';
@@ -120,20 +120,29 @@ export class ProxmoxMemberships {
     const now = (await this.readAll([vmId])).get(vmId) ?? {};
     const isPresent = ({ id }: Options): boolean => now.replication?.some((job) => job.id === id) === true;
     const isMarked = ({ id }: Options): boolean => jobs.some((job) => job.id === id && 'remove_job' in job);
-    const missing: [path: string, options: Options, command: string][] = [
-      ...(ha && !now.ha ? [haResource(ha)] : []),
-      ...replication.filter((job) => !isPresent(job)).map(replicationJob),
-      ...replication.filter((job) => isPresent(job) && isMarked(job)).map(cancelledRemoval),
-      ...(pool !== undefined && now.pool === undefined ? [poolMember(pool, vmId)] : []),
-      ...access.filter((entry) => !now.access?.some((other) => isSame(entry, other))).map((one) => aclEntry(one, vmId)),
-    ];
-    for (const [call, options, command] of missing) {
-      const [method, path] = call.split(' ') as [string, string];
+    const send = async (method: string, path: string, options: Options, command: string): Promise<void> => {
       const query = new URLSearchParams(options as Record<string, string>);
       await this.api.call(method, `${path}?${query.toString()}`).catch((error: unknown) => {
         if (!(error instanceof ProxmoxError) || error.status === undefined) throw error;
         refused.push(`${command} (${error.message.replace(/\?\S*/, '')})`);
       });
+    };
+    if (ha && !now.ha) await send('POST', '/cluster/ha/resources', ha, `ha-manager add ${ha.sid}`);
+    for (const job of replication.filter((one) => !isPresent(one)))
+      await send('POST', '/cluster/replication', job, `pvesr create-local-job ${job.id} ${job.target ?? ''}`);
+    for (const { id } of replication.filter((job) => isPresent(job) && isMarked(job)))
+      await send(
+        'PUT',
+        `/cluster/replication/${id}`,
+        { delete: 'remove_job' },
+        `pvesr update ${id} --delete remove_job`,
+      );
+    if (pool !== undefined && now.pool === undefined)
+      await send('PUT', '/pools', { poolid: pool, vms: vmId }, `pvesh set /pools --poolid ${pool} --vms ${vmId}`);
+    const missing = access.filter((entry) => !now.access?.some((other) => isSame(entry, other)));
+    for (const { type, ugid, roleid, propagate } of missing) {
+      const command = `pveum acl modify /vms/${vmId} --${type}s '${ugid}' --roles ${roleid} --propagate ${propagate}`;
+      await send('PUT', '/access/acl', { path: `/vms/${vmId}`, [`${type}s`]: ugid, roles: roleid, propagate }, command);
     }
     return refused;
   }
@@ -152,33 +161,6 @@ export class ProxmoxMemberships {
 /** Options of a replication job that Proxmox sets itself. */
 const SET_BY_PROXMOX = ['guest', 'jobnum', 'source', 'digest', 'remove_job'];
 
-function haResource(ha: Options): [string, Options, string] {
-  return ['POST /cluster/ha/resources', ha, `ha-manager add ${ha.sid}`];
-}
-
-function replicationJob(job: Options): [string, Options, string] {
-  const command = `pvesr create-local-job ${job.id} ${job.target ?? ''}`;
-  return ['POST /cluster/replication', job, command];
-}
-
-function cancelledRemoval({ id }: Options): [string, Options, string] {
-  return [`PUT /cluster/replication/${id}`, { delete: 'remove_job' }, `pvesr update ${id} --delete remove_job`];
-}
-
-function poolMember(pool: string, vmId: number): [string, Options, string] {
-  return ['PUT /pools', { poolid: pool, vms: vmId }, `pvesh set /pools --poolid ${pool} --vms ${vmId}`];
-}
-
-function aclEntry({ type, ugid, roleid, propagate }: AccessEntry, vmId: number): [string, Options, string] {
-  const path = `/vms/${vmId}`;
-  const command = `pveum acl modify ${path} --${type}s '${ugid}' --roles ${roleid} --propagate ${propagate}`;
-  return ['PUT /access/acl', { path, [`${type}s`]: ugid, roles: roleid, propagate }, command];
-}
-
 export function isSame(left: AccessEntry, right: AccessEntry): boolean {
   return left.type === right.type && left.ugid === right.ugid && left.roleid === right.roleid;
-}
-
-function without(options: Options, keys: string[]): Options {
-  return Object.fromEntries(Object.entries(options).filter(([key]) => !keys.includes(key)));
 }

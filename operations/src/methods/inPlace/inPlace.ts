@@ -2,7 +2,7 @@ import { onlyWithoutApi } from '../../lifecycle/withoutApi.js';
 import type { RebootMode } from '../../clients/talos.js';
 import { pullImage } from '../../node/downloads.js';
 import { assertOlderEtcdStarts } from '../../etcd/olderEtcd.js';
-import { fenced, readRolloutLease, recordProgress, requireLease } from '../../lease/rolloutLease.js';
+import { fenced, ownRecord, recordProgress, requireLease } from '../../lease/rolloutLease.js';
 import type { LifecycleInputs, ReleaseTarget } from '../../runtime/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { schematicOf } from '../../node/runningRelease.js';
@@ -77,8 +77,7 @@ export class Reboot extends InPlace {
 
 /** Whether an upgrade may have installed a release that the machine has not booted yet. */
 export async function hasPendingInstallation(step: Step): Promise<boolean> {
-  const { installBoot = '' } =
-    (await readRolloutLease(step))?.inProgress.find(({ node }) => node === step.node.name) ?? {};
+  const { installBoot = '' } = (await ownRecord(step)) ?? {};
   return installBoot !== '' && installBoot === (await step.session.talos.bootId(step.node.address));
 }
 

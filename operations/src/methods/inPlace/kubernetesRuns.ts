@@ -2,18 +2,16 @@ import { awaitsNewerApi, componentOf } from '../../cluster/staticPods.js';
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import { PreconditionFailed, onError } from '../../runtime/errors.js';
-import { silent, type Look } from '../../runtime/waiting.js';
+import { silent, type Look, type Watcher } from '../../runtime/waiting.js';
 import { expectWithin, watching, type Step } from '../../step/step.js';
 import { systemPods } from '../../node/apiServer.js';
 import { recordProgress } from '../../lease/rolloutLease.js';
 import { readNode } from '../../node/cordon.js';
 
-const PODS = '/api/v1/pods';
-
 /** Waits until the node's static pods run this Kubernetes version. @throws PreconditionFailed with those that do not. */
 export async function staticPodsRun(step: Step, version: string): Promise<void> {
-  const query = { fieldSelector: `spec.nodeName=${step.node.name}` };
-  await run(step, `The control plane of ${step.node.name} did not run Kubernetes ${version}`, PODS, query, async () => {
+  const watcher = watching(step, '/api/v1/pods', { fieldSelector: `spec.nodeName=${step.node.name}` });
+  await run(step, `The control plane of ${step.node.name} did not run Kubernetes ${version}`, watcher, async () => {
     const pods = await systemPods(step);
     const components = pods.flatMap((pod) => {
       const component = pod.spec?.nodeName === step.node.name ? componentOf(pod) : undefined;
@@ -30,8 +28,8 @@ export async function staticPodsRun(step: Step, version: string): Promise<void> 
 
 /** Waits until the node is Ready with this kubelet version. @throws PreconditionFailed with the last state. */
 export async function kubeletRuns(step: Step, version: string): Promise<void> {
-  const query = { fieldSelector: `metadata.name=${step.node.name}` };
-  await run(step, `${step.node.name} was not Ready with kubelet ${version}`, '/api/v1/nodes', query, async () => {
+  const watcher = watching(step, '/api/v1/nodes', { fieldSelector: `metadata.name=${step.node.name}` });
+  await run(step, `${step.node.name} was not Ready with kubelet ${version}`, watcher, async () => {
     const node = await readNode(step);
     const found = node?.status?.nodeInfo?.kubeletVersion ?? 'none';
     if (!node || found !== version) return { waiting: `its kubelet still reports ${found}` };
@@ -45,18 +43,12 @@ export async function kubeletRuns(step: Step, version: string): Promise<void> {
 }
 
 /** The API server may restart meanwhile: no answer counts as not ready yet. */
-async function run(
-  step: Step,
-  failure: string,
-  path: '/api/v1/pods' | '/api/v1/nodes',
-  query: Record<string, string>,
-  look: () => Promise<Look<void>>,
-): Promise<void> {
+async function run(step: Step, failure: string, watcher: Watcher, look: () => Promise<Look<void>>): Promise<void> {
   await expectWithin(step, {
     failure,
     setting: 'rollout.nodeReadyTimeout',
     timeout: step.settings.nodeReadyTimeout,
-    watch: [watching(step, path, query)],
+    watch: [watcher],
     look: () => look().catch(onError([KubernetesUnreachable], (error) => silent('the Kubernetes API', error))),
   });
 }

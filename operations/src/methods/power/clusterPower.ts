@@ -108,16 +108,9 @@ export class ClusterPower implements Method {
   /** At the same time. @returns what has failed. */
   private async forAll(nodes: NodeTarget[], act: (power: Power) => Promise<void>): Promise<string[]> {
     const { talos, proxmox, clock, report } = this.options;
+    const shared = { talos, proxmox, clock, write: <T>(send: () => Promise<T>) => send(), isUrgent: true as const };
     const results = nodes.map((node) =>
-      act({
-        node,
-        talos,
-        proxmox,
-        clock,
-        report: (text) => report(text, node.name),
-        write: (send) => send(),
-        isUrgent: true,
-      }).then(
+      act({ ...shared, node, report: (text) => report(text, node.name) }).then(
         () => [],
         (error: unknown) => [`${node.name}: ${messageOf(error)}`],
       ),
@@ -140,7 +133,6 @@ export class ClusterPower implements Method {
     report('waiting for the Kubernetes API');
     return until({
       clock,
-      signal: new AbortController().signal,
       timeout: nodeReadyTimeout * 1000,
       every: 2_000,
       look,

@@ -49,13 +49,8 @@ export class ClusterChecks {
       step.report(`The health checks will ignore what already fails before this change. ${healthText(health)}`);
     const served = node ? [await readServed(step, node, pods)] : [];
     const checks = usable.map(({ check }) => check);
-    return new ClusterChecks(
-      afterChange(checks, served),
-      baselineOf(usable),
-      own.ok,
-      pullsImage,
-      await workingNamePaths(step),
-    );
+    const namePaths = await workingNamePaths(step);
+    return new ClusterChecks(afterChange(checks, served), baselineOf(usable), own.ok, pullsImage, namePaths);
   }
 
   /** @throws Error with the checks that fail. */
@@ -72,11 +67,6 @@ export class ClusterChecks {
 
 function contextOf(step: Step, pullsImage: boolean, namePaths?: NamePath[]): CheckContext {
   const { session, settings, inputs, ctx } = step;
-  return {
-    session,
-    settings,
-    access: inputs.access,
-    clock: ctx.clock,
-    probe: probeAfterChange(step, namePaths, pullsImage),
-  };
+  const probe = probeAfterChange(step, namePaths, pullsImage);
+  return { session, settings, access: inputs.access, clock: ctx.clock, probe };
 }

@@ -1,13 +1,13 @@
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
-import { TalosError } from '../../clients/talos.js';
+import { isOnlyControlPlane } from '../../etcd/onlyControlPlane.js';
 import { checkBeforeStop } from '../inPlace/beforeStop.js';
-import { rebootMachine } from '../../node/reboots.js';
+import { rebootMachine, whileTalosIsSilent } from '../../node/reboots.js';
 import { requireLease } from '../../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../../step/step.js';
 import { powerOff, powerOn } from '../../vm/machinePower.js';
 import { refuseAbsentDevices } from '../../preflight/hostDevices.js';
 import { messageOf } from '../../runtime/errors.js';
-import { silent, type Look } from '../../runtime/waiting.js';
+import type { Look } from '../../runtime/waiting.js';
 import { waitForVmLock } from '../../vm/vmLock.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 
@@ -17,12 +17,8 @@ const SHUTS_DOWN_WITHIN = 180_000;
 const BOOTS_WITHIN = 60_000;
 
 /** Whether the node is the only control plane, and its API server does not answer. */
-export async function hasTakenApiDown(step: Step): Promise<boolean> {
-  return isOnlyControlPlane(step) && (await step.session.apiServers.notReady(step.node.address)) !== undefined;
-}
-
-function isOnlyControlPlane({ node, inputs }: Step): boolean {
-  return inputs.access.controlPlanes.every((address) => address === node.address);
+export async function hasTakenApiDown({ inputs, session, node }: Step): Promise<boolean> {
+  return isOnlyControlPlane(inputs) && (await session.apiServers.notReady(node.address)) !== undefined;
 }
 
 /**
@@ -33,7 +29,7 @@ export async function whileHeld<T>(step: Step, write: () => Promise<T>): Promise
   try {
     if (!(await hasTakenApiDown(step))) await requireLease(step);
   } catch (error) {
-    if (!(error instanceof KubernetesUnreachable && isOnlyControlPlane(step))) throw error;
+    if (!(error instanceof KubernetesUnreachable && isOnlyControlPlane(step.inputs))) throw error;
   }
   return write();
 }
@@ -52,7 +48,7 @@ export async function takesPendingChanges({ session, node }: Step): Promise<bool
 
 /** Shuts the machine down, lets `change` work on its VM, and starts it again. */
 export async function restartVm(step: Step, change: () => Promise<void>): Promise<void> {
-  const { node, session, ctx, report } = step;
+  const { node, inputs, session, ctx, report } = step;
   const { talos, proxmox } = session;
   const write = <T>(act: () => Promise<T>): Promise<T> => whileHeld(step, act);
   const power = { node, talos, proxmox, clock: ctx.clock, report, write };
@@ -61,7 +57,7 @@ export async function restartVm(step: Step, change: () => Promise<void>): Promis
     await write(change);
   } catch (error) {
     // While the only control plane is off, no later run can read the way back from the lease.
-    if (isOnlyControlPlane(step)) await powerOn(power, proxmox).catch((cause: unknown) => report(messageOf(cause)));
+    if (isOnlyControlPlane(inputs)) await powerOn(power, proxmox).catch((cause: unknown) => report(messageOf(cause)));
     throw error;
   }
   await powerOn(power, proxmox);
@@ -76,14 +72,8 @@ export async function rebootWith(step: Step, configuration: string | undefined):
 
 /** The configuration that the machine runs, once its Talos API answers. @param timeout in seconds. */
 export function awaitConfiguration(step: Step, timeout: number): Promise<string> {
-  const look = async (): Promise<Look<string>> => {
-    try {
-      return { done: await step.session.talos.machineConfiguration(step.node.address) };
-    } catch (error) {
-      if (!(error instanceof TalosError)) throw error;
-      return silent('its Talos API', error);
-    }
-  };
+  const look = (): Promise<Look<string>> =>
+    step.session.talos.machineConfiguration(step.node.address).then((done) => ({ done }), whileTalosIsSilent);
   return expectWithin(step, { failure: 'The machine did not come back', timeout, look });
 }
 

@@ -93,15 +93,13 @@ function nameOf(condition: string): string {
 /** No cache has this name, and no name server knows it. One that says so has answered. */
 const resolvesNames: Ability = async ({ session, node }) => {
   const name = `prox-ops-${randomBytes(4).toString('hex')}.invalid`;
-  const trouble = await asking('no name server answers', () =>
-    session.talos.clock(node.address, name).then(() => undefined),
-  );
+  const trouble = await troubleWith(session.talos.clock(node.address, name), 'no name server answers');
   // The lookup is all that matters of a request for the time.
   return trouble?.includes('no such host') ? undefined : trouble?.replace(/\(talosctl .*?(?=lookup )/, '(');
 };
 
 const readsTime: Ability = ({ session, node }) =>
-  asking('its time server does not answer', () => session.talos.clock(node.address).then(() => undefined));
+  troubleWith(session.talos.clock(node.address), 'its time server does not answer');
 
 function reachesRegistry(repository: string): Ability {
   return async ({ session, node }) => {
@@ -126,6 +124,7 @@ function registryOf(repository: string): string {
   return /^([^/]*[.:][^/]*|localhost)\//.exec(repository)?.[1] ?? 'docker.io';
 }
 
-async function asking(what: string, ask: () => Promise<string | undefined>): Promise<string | undefined> {
-  return ask().catch(onError([TalosError, UnexpectedOutput], ({ message }) => `${what} (${message})`));
+function troubleWith(request: Promise<unknown>, what: string): Promise<string | undefined> {
+  const asText = onError([TalosError, UnexpectedOutput], ({ message }) => `${what} (${message})`);
+  return request.then(() => undefined, asText);
 }

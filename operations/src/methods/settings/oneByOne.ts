@@ -1,5 +1,6 @@
 import { TalosError } from '../../clients/talos.js';
-import { readRolloutLease } from '../../lease/rolloutLease.js';
+import { ownRecord, readRolloutLease } from '../../lease/rolloutLease.js';
+import { onError } from '../../runtime/errors.js';
 import type { StepContext } from '../../runtime/contract.js';
 import { openStep, OWN_RUN, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
 import { changeNodes, type Ending } from '../../procedure/changeNodes.js';
@@ -44,9 +45,8 @@ export class OneByOne {
    */
   async beforeConfiguration(node: GuardedNode, configuration: string): Promise<void> {
     const step = await this.open(node);
-    const live = await step.session.talos.machineConfiguration(step.node.address).catch((error: unknown) => {
-      if (!(error instanceof TalosError)) throw error;
-    });
+    const unknown = onError([TalosError], () => undefined);
+    const live = await step.session.talos.machineConfiguration(step.node.address).catch(unknown);
     const changes = live === undefined ? undefined : riskyChanges(live, configuration);
     if (changes?.length === 0 || !(await this.needsGate(step))) return;
     const later = changes?.filter(takesEffect('new pods', 'unproven', 'next boot')).map(({ name }) => name) ?? [];
@@ -97,8 +97,7 @@ export class OneByOne {
 
   /** A node in progress is checked by the run that holds the lease for it. */
   private async needsGate(step: Step): Promise<boolean> {
-    if ((await conditionOf(step)) !== 'working') return false;
-    return (await readRolloutLease(step))?.inProgress.some(({ node }) => node === step.node.name) !== true;
+    return (await conditionOf(step)) === 'working' && !(await ownRecord(step));
   }
 
   private inTurn(node: GuardedNode, change: Omit<NewSettings, 'method' | 'timeout'>): Promise<void> {

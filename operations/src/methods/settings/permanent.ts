@@ -23,6 +23,7 @@ export async function changesOn(machine: Machine, before: string, after: string)
   const changes = riskyChanges(before, after);
   if (!changes.some(isPermanent)) return changes;
   const { talos, address, controlPlanes } = machine;
+  const unknown = (): undefined => undefined;
   const asked = [address, ...(changes.some(takesEffect('new cluster')) ? controlPlanes : [])];
   const [own, ...others] = await Promise.all(
     asked.map((one) => talos.machineConfiguration(one).then((live) => riskyChanges(live, after), unknown)),
@@ -47,10 +48,6 @@ export async function changesOn(machine: Machine, before: string, after: string)
     const fits = nextProblems?.every(({ volume }) => volume !== id) === true;
     return isPermanent(change) && fits && (isWrong || hasIt(own)) ? { ...change, effect: 'at once' } : change;
   });
-}
-
-function unknown(): undefined {
-  return undefined;
 }
 
 const BY_HAND = 'build a new cluster, or migrate with talosctl first and change the stack file afterwards';

@@ -5,19 +5,19 @@ import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import { InPlace } from '../inPlace/inPlace.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import type { Undo } from '../../lease/leaseRecord.js';
-import { acquireLease, readRolloutLease, recordProgress, releaseLease } from '../../lease/rolloutLease.js';
+import { acquireLease, ownRecord, recordProgress, releaseLease } from '../../lease/rolloutLease.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { LeaseLost, messageOf, PreconditionFailed, StepError } from '../../runtime/errors.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 import { ClusterChecks } from './clusterChecks.js';
-import { riskyChanges, takesEffect, withoutBootChanges, type SettingChange } from './differences.js';
+import { takesEffect, type SettingChange } from './differences.js';
 import { changesOn, refusals } from './permanent.js';
 import { refuseBlockers } from '../../runtime/finding.js';
 import { checkBeforeRestart, rebootWith, restartVm, takesPendingChanges, whileHeld } from './machine.js';
 import { MachineChecks } from './machineChecks.js';
 import { APPLY_STEP, takeBack } from './takeBack.js';
 import { NewFailures } from './talosLogs.js';
-import { restartsApiServer, tryConfiguration } from './trial.js';
+import { restartsApiServer, tryConfiguration, type Recorded } from './trial.js';
 import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { named } from '../../runtime/words.js';
@@ -44,11 +44,8 @@ export interface NewSettings {
 }
 
 /** What the node had and could do before the change. */
-interface Before {
-  configuration: string;
+interface Before extends Recorded {
   changes: SettingChange[];
-  machine: MachineChecks;
-  failures: NewFailures;
   /** Only without a drain. */
   cluster?: ClusterChecks;
 }
@@ -91,7 +88,7 @@ export class SettingsChange extends InPlace {
   change(): Promise<void> {
     const { steps, settings, before } = this;
     if (!before) throw new Error(`${this.name} has not left`);
-    const { method, configuration, previousVm, grows = false } = settings;
+    const { method, configuration, previousVm, grows = false, timeout } = settings;
     const restarts = method === 'restart';
     const changesVm = previousVm !== undefined || grows;
     const { changes } = before;
@@ -113,7 +110,9 @@ export class SettingsChange extends InPlace {
       if (restarts) await steps.phase('join', () => this.step((step) => awaitApiServer(step, false)));
       if (restarts && changes.length > 0) await this.awaitBoot(before);
       if (configuration !== undefined && changes.length > 0)
-        await steps.phase('configure', () => this.step((step) => this.configure(step, before, configuration)));
+        await steps.phase('configure', () =>
+          this.step((step) => tryConfiguration(step, before, configuration, timeout)),
+        );
       if (reboots)
         await steps.phase('change', async () => {
           // The trial may have taken minutes.
@@ -171,7 +170,7 @@ export class SettingsChange extends InPlace {
 
   private async takeLease(): Promise<void> {
     await this.steps.withoutLease(APPLY_STEP, async (step) => {
-      if ((await readRolloutLease(step))?.inProgress.some(({ node }) => node === this.name))
+      if (await ownRecord(step))
         throw new PreconditionFailed({ message: 'Another change of it is not finished.', remedy: proxOps('roll') });
       await acquireLease(step);
       this.machine = 'old';
@@ -190,11 +189,8 @@ export class SettingsChange extends InPlace {
     const configuration = await session.talos.machineConfiguration(node.address);
     const next = this.settings.configuration ?? configuration;
     const { controlPlanes } = inputs.access;
-    const changes = await changesOn(
-      { talos: session.talos, address: node.address, controlPlanes },
-      configuration,
-      next,
-    );
+    const { talos } = session;
+    const changes = await changesOn({ talos, address: node.address, controlPlanes }, configuration, next);
     refuseBlockers(refusals(node.name, changes, node.metal ? 'never' : 'possible'));
     const later = changes.filter(takesEffect('new pods', 'next boot')).map(({ name }) => name);
     if (!this.isDrained && later.length > 0)
@@ -236,19 +232,6 @@ export class SettingsChange extends InPlace {
   private async awaitBoot(before: Before): Promise<void> {
     await this.steps.join(stepsFor('machine'));
     before.failures = await this.step((step) => NewFailures.fromNow(step));
-  }
-
-  private async configure(step: Step, before: Before, configuration: string): Promise<void> {
-    const after = withoutBootChanges(before.configuration, configuration);
-    if (riskyChanges(before.configuration, after).length === 0) return;
-    const { machine: checks, failures } = before;
-    await tryConfiguration(step, {
-      before: before.configuration,
-      after,
-      checks,
-      failures,
-      timeout: this.settings.timeout,
-    });
   }
 
   /** Its writes check the lease themselves: while the only API server is down, no step could take it. */

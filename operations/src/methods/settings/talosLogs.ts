@@ -1,4 +1,5 @@
 import { TalosError } from '../../clients/talos.js';
+import { onError } from '../../runtime/errors.js';
 import type { Step } from '../../step/step.js';
 
 /** Controllers of Talos that put settings into effect. Others also fail for a while when an API server restarts. */
@@ -72,12 +73,8 @@ function apiServerLog({ node }: Step): typeof FAILURES {
 /** A log that cannot be read has none: the other checks notice a machine that does not answer. */
 async function failuresIn({ session, node }: Step, logs: typeof FAILURES): Promise<string[]> {
   const read = async ([log, failure]: (typeof FAILURES)[number]): Promise<string[]> => {
-    try {
-      return (await session.talos.logs(node.address, log)).filter((line) => failure.test(line));
-    } catch (error) {
-      if (error instanceof TalosError) return [];
-      throw error;
-    }
+    const lines = await session.talos.logs(node.address, log).catch(onError([TalosError], (): string[] => []));
+    return lines.filter((line) => failure.test(line));
   };
   return (await Promise.all(logs.map(read))).flat();
 }

@@ -1,6 +1,6 @@
 import { awaitApiServer } from '../../node/apiServer.js';
 import type { Step } from '../../step/step.js';
-import { riskyChanges } from './differences.js';
+import { riskyChanges, withoutBootChanges } from './differences.js';
 import { whileHeld } from './machine.js';
 import type { MachineChecks } from './machineChecks.js';
 import type { NewFailures } from './talosLogs.js';
@@ -8,14 +8,12 @@ import type { NewFailures } from './talosLogs.js';
 /** Seconds for the last round of checks, whose requests may all run into their timeouts. */
 const MARGIN = 45;
 
-export interface Trial {
-  /** The configuration that the machine runs, and the one to try. Secrets. */
-  before: string;
-  after: string;
-  checks: MachineChecks;
+/** What a machine had and could do before a change. */
+export interface Recorded {
+  /** A secret. */
+  configuration: string;
+  machine: MachineChecks;
   failures: NewFailures;
-  /** Seconds: `rollout.applyTimeout`. */
-  timeout: number;
 }
 
 /** Whether the change restarts the API server of the step's node. */
@@ -24,17 +22,20 @@ export function restartsApiServer({ node }: Step, before: string, after: string)
 }
 
 /**
- * Applies a configuration in Talos' mode `try`, and keeps it only if the machine works with it. Otherwise Talos returns to
- * the previous one, also when the machine is cut off the network or this process is killed.
- * @throws Error with what does not work.
+ * Applies what a running machine accepts of a configuration in Talos' mode `try`, and keeps it only if the machine works with
+ * it. Otherwise Talos returns to the previous one, also when the machine is cut off the network or this process is killed.
+ * @param timeout in seconds: `rollout.applyTimeout`. @throws Error with what does not work.
  */
-export async function tryConfiguration(step: Step, { before, after, checks, failures, timeout }: Trial): Promise<void> {
+export async function tryConfiguration(step: Step, recorded: Recorded, next: string, timeout: number): Promise<void> {
   const { session, node, settings } = step;
+  const { configuration: before, machine, failures } = recorded;
+  const after = withoutBootChanges(before, next);
+  if (riskyChanges(before, after).length === 0) return;
   const forApiServer = restartsApiServer(step, before, after) ? settings.healthTimeout : 0;
   const seconds = timeout + forApiServer + MARGIN;
   await whileHeld(step, () => session.talos.applyConfiguration(node.address, after, 'try', seconds));
   step.report(`trying the new configuration. Talos takes it back after ${seconds} s unless it works`);
-  await checks.awaitWorking(step, timeout, failures);
+  await machine.awaitWorking(step, timeout, failures);
   if (forApiServer > 0)
     await awaitApiServer({ ...step, settings: { ...settings, nodeReadyTimeout: forApiServer } }, false, () =>
       failures.assertNoneLasts(step),

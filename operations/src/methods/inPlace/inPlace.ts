@@ -9,11 +9,11 @@ import { schematicOf } from '../../node/runningRelease.js';
 import type { Method } from '../../procedure/changeNodes.js';
 import type { Progress } from '../../procedure/recovery.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
-import { rebootMachine, upgradeMachine } from '../../node/reboots.js';
+import { rebootMachine } from '../../node/reboots.js';
 import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { checkBeforeStop } from './beforeStop.js';
-import { addNewParts, prepareFor, readableBy } from './otherForm.js';
+import { addNewParts, installRelease, readableBy } from './otherForm.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
 export abstract class InPlace implements Method {
@@ -131,8 +131,7 @@ export class Upgrade extends InPlace {
     // An earlier run may have installed it.
     const { installBoot = '' } = (await requireLease(step)).progress;
     if (installBoot !== '') this.machine = 'changed';
-    await prepareFor(step, this.inputs.release.talos);
-    await upgradeMachine(step, this.image, fenced, async (boot) => {
+    await installRelease(step, { talos: this.inputs.release.talos, image: this.image }, fenced, async (boot) => {
       if (installBoot !== '' && boot === '') return;
       await recordProgress(step, { installBoot: boot });
       this.machine = boot === '' ? 'old' : 'changed';
@@ -177,10 +176,8 @@ export class UpgradeRollback extends InPlace {
     const { steps, previous } = this;
     this.machine = 'changed';
     const write = this.withoutApi ? onlyWithoutApi : fenced;
-    const install = async (step: Step): Promise<void> => {
-      await prepareFor(step, previous.release.talos, write);
-      await upgradeMachine(step, previous.image, write);
-    };
+    const install = (step: Step): Promise<void> =>
+      installRelease(step, { talos: previous.release.talos, image: previous.image }, write);
     return steps.phase('roll back', () => steps[this.withoutApi ? 'withoutLease' : 'underLease']('upgrade', install));
   }
 

@@ -1,5 +1,6 @@
-import { fenced } from '../../lease/rolloutLease.js';
-import { PreconditionFailed } from '../../runtime/errors.js';
+import type { fenced } from '../../lease/rolloutLease.js';
+import { upgradeMachine } from '../../node/reboots.js';
+import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import { named } from '../../runtime/words.js';
 import type { Step } from '../../step/step.js';
 import { forOlderTalos } from '../../talosForm/documents.js';
@@ -9,16 +10,19 @@ import { rebootWith, whileHeld } from '../settings/machine.js';
 import { isPermanent } from '../settings/permanent.js';
 
 /**
- * The machine's configuration without what this release cannot read; undefined if it can read all.
+ * The machine's configuration, and the same without what this release cannot read; undefined if it can read all.
  * @throws PreconditionFailed if the machine cannot do without those parts.
  */
-export async function readableBy({ session, node }: Step, talos: string): Promise<string | undefined> {
+export async function readableBy(
+  { session, node }: Step,
+  talos: string,
+): Promise<Record<'live' | 'readable', string> | undefined> {
   if (readsNewForm(talos)) return undefined;
   const live = await session.talos.machineConfiguration(node.address);
   const readable = forOlderTalos(live);
   if (readable === live) return undefined;
   const needed = riskyChanges(live, readable).filter(isPermanent);
-  if (needed.length === 0) return readable;
+  if (needed.length === 0) return { live, readable };
   const found = named(needed.map(({ name }) => name));
   throw new PreconditionFailed({
     message: `${node.name} cannot return to Talos ${talos}, because that cannot read its ${found}.`,
@@ -28,12 +32,36 @@ export async function readableBy({ session, node }: Step, talos: string): Promis
   });
 }
 
-/** Call before an installation: the installer of an older release refuses what it cannot read, and so would its boot. */
-export async function prepareFor(step: Step, talos: string, write = fenced): Promise<void> {
-  const readable = await readableBy(step, talos);
-  if (readable === undefined) return;
+/**
+ * Like `upgradeMachine`. The installer of an older release refuses what it cannot read, and so would its boot. So those
+ * settings are removed first. They return only if the release is certainly not installed.
+ */
+export async function installRelease(
+  step: Step,
+  { talos, image }: { talos: string; image: string },
+  write: typeof fenced,
+  note?: (installBoot: string) => Promise<void>,
+): Promise<void> {
+  const forms = await readableBy(step, talos);
+  if (!forms) return upgradeMachine(step, image, write, note);
+  const apply = (text: string): Promise<void> =>
+    write(step, () => step.session.talos.applyConfiguration(step.node.address, text, 'no-reboot'));
+  let mayBeInstalled = false;
   step.report(`removing the settings that Talos ${talos} cannot read`);
-  await write(step, () => step.session.talos.applyConfiguration(step.node.address, readable, 'no-reboot'));
+  try {
+    await apply(forms.readable);
+    await upgradeMachine(step, image, write, async (boot) => {
+      await note?.(boot);
+      mayBeInstalled = boot !== '';
+    });
+  } catch (error) {
+    // The next run would take the missing settings for a change by hand, and would not restore them.
+    if (!mayBeInstalled)
+      await apply(forms.live).catch((cause: unknown) =>
+        step.report(`the removed settings could not be restored: ${messageOf(cause)}`),
+      );
+    throw error;
+  }
 }
 
 /** Call after an upgrade, while the node is still drained. @param configuration with what its earlier release could not read. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { Upgrade } from '../../../../operations/src/methods/inPlace/inPlace';
+import { TalosError } from '../../../../operations/src/clients/talos';
+import { Upgrade, UpgradeRollback } from '../../../../operations/src/methods/inPlace/inPlace';
 import { changeNodes } from '../../../../operations/src/procedure/changeNodes';
 import { addressOf, RELEASE, World } from '../../support/world';
 
@@ -37,6 +38,31 @@ describe('an installation across Talos 1.14', () => {
     const live = withDocument('kind: FilesystemTrimConfig\ninterval: 1h\n---\nkind: SysctlConfig\nparams: { a: b }');
     assert.deepEqual(await install('v1.14.8', 'v1.13.9', live), ['changed', 'apply no-reboot', 'upgrade v1.13.9']);
     assert.equal(await world.talos.machineConfiguration(addressOf('w1')), `${MAIN}  sysctls:\n    a: b\n`);
+  });
+
+  describe('that fails', () => {
+    const live = withDocument('kind: FilesystemTrimConfig\ninterval: 1h');
+    const failWith = (text: string): void =>
+      void (world.talos.upgrade = () => Promise.reject(new TalosError('other', text)));
+
+    it('returns the node to service with the settings that it had', async () => {
+      failWith('upgrade failed with exit code 1');
+      const [ending] = await install('v1.14.8', 'v1.13.9', live);
+      assert.deepEqual([ending, world.machine('w1').configuration], ['restored', live]);
+    });
+
+    it('in a rollback also leaves the node with the settings that it had', async () => {
+      failWith('error pulling upgrade image');
+      Object.assign(world.machine('w1'), { version: 'v1.14.8', configuration: live });
+      const method = new UpgradeRollback(world.inputs('w1'), world.run('run-1'), { image: 'old', release: RELEASE });
+      const ending = await world.clock.run(changeNodes([method], { report: () => undefined, ended: () => undefined }));
+      assert.deepEqual([ending, world.machine('w1').configuration], ['unfinished', live]);
+    });
+
+    it('keeps the older form if the next boot may start the older release', async () => {
+      failWith('connection reset by peer');
+      assert.deepEqual(await install('v1.14.8', 'v1.13.9', live), ['unfinished', 'apply no-reboot']);
+    });
   });
 
   it('refuses before the drain if the node cannot do without it', async () => {

@@ -21,7 +21,8 @@ export class CacheSlot {
     readonly spec: ToolSpec,
     inputs: readonly string[],
   ) {
-    this.directory = join(cacheDir, 'tools', spec.name, `${spec.version}-${hash(inputs)}`);
+    const hash = createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 12);
+    this.directory = join(cacheDir, 'tools', spec.name, `${spec.version}-${hash}`);
     this.program = join(this.directory, spec.name);
     this.lock = join(this.directory, 'lock');
     this.stamp = join(this.directory, 'complete.json');
@@ -69,8 +70,4 @@ export class CacheSlot {
     renameSync(partial, this.program);
     writeFileSync(this.stamp, `${JSON.stringify({ size, version: found })}\n`);
   }
-}
-
-function hash(inputs: readonly string[]): string {
-  return createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 12);
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { root } from './locations';
 import { pinnedTool } from './pins';
-import type { Download, ToolSpec } from './spec';
+import type { ToolSpec } from './spec';
 import { sameMinor } from './version';
 
 /** Programs that every lab needs. */
@@ -30,26 +30,20 @@ const KWOK = pinnedTool('kwok');
 const VERSITYGW = pinnedTool('versitygw');
 const ACTIONLINT = pinnedTool('actionlint');
 
-/** Operating system and architecture with Go's names, for example linux/amd64. */
-interface Platform {
-  readonly os: string;
-  readonly arch: string;
-}
-
-function thisPlatform(): Platform {
-  return { os: process.platform, arch: process.arch === 'x64' ? 'amd64' : process.arch };
-}
+/** Operating system and architecture of this machine with Go's names, for example linux and amd64. */
+const OS = process.platform;
+const ARCH = process.arch === 'x64' ? 'amd64' : process.arch;
 
 /** All tools for this machine, slowest builds first. */
-export function catalog(platform: Platform = thisPlatform()): Record<AnyToolName, ToolSpec> {
+export function catalog(): Record<AnyToolName, ToolSpec> {
   return {
-    pulumi: pulumi(platform),
-    talosctl: talosctl(platform),
-    etcd: etcd(platform),
-    'kube-apiserver': kubernetes('kube-apiserver', platform),
-    'kube-controller-manager': kubernetes('kube-controller-manager', platform),
-    'kube-scheduler': kubernetes('kube-scheduler', platform),
-    kubectl: kubernetes('kubectl', platform),
+    pulumi: pulumi(),
+    talosctl: talosctl(),
+    etcd: etcd(),
+    'kube-apiserver': kubernetes('kube-apiserver'),
+    'kube-controller-manager': kubernetes('kube-controller-manager'),
+    'kube-scheduler': kubernetes('kube-scheduler'),
+    kubectl: kubernetes('kubectl'),
     kwok: kwok(),
     versitygw: versitygw(),
     actionlint: actionlint(),
@@ -60,14 +54,9 @@ function goModule(name: string): string {
   return join(root(), 'tools', name);
 }
 
-/** Adds the download, if there is one. An optional property must not be set to undefined. */
-function withDownload(spec: ToolSpec, download: Download | undefined): ToolSpec {
-  return download ? { ...spec, download } : spec;
-}
-
-function pulumi({ os, arch }: Platform): ToolSpec {
+function pulumi(): ToolSpec {
   const releases = 'https://get.pulumi.com/releases/sdk';
-  const spec: ToolSpec = {
+  return {
     name: 'pulumi',
     version: PULUMI,
     // A newer engine supports an older SDK, but not the reverse.
@@ -78,17 +67,17 @@ function pulumi({ os, arch }: Platform): ToolSpec {
       packagePath: 'github.com/pulumi/pulumi/pkg/v3/cmd/pulumi',
       ldflags: `-X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=${PULUMI}`,
     },
+    download: {
+      url: `${releases}/pulumi-${PULUMI}-${OS}-${process.arch}.tar.gz`,
+      checksumUrl: `${releases}/pulumi-${PULUMI.slice(1)}-checksums.txt`,
+      archiveMember: 'pulumi/pulumi',
+    },
   };
-  return withDownload(spec, {
-    url: `${releases}/pulumi-${PULUMI}-${os}-${arch === 'amd64' ? 'x64' : arch}.tar.gz`,
-    checksumUrl: `${releases}/pulumi-${PULUMI.slice(1)}-checksums.txt`,
-    archiveMember: 'pulumi/pulumi',
-  });
 }
 
-function talosctl({ os, arch }: Platform): ToolSpec {
+function talosctl(): ToolSpec {
   const release = `https://github.com/siderolabs/talos/releases/download/${TALOS}`;
-  const spec: ToolSpec = {
+  return {
     name: 'talosctl',
     version: TALOS,
     // By default, talosctl generates machine configurations for its own minor version.
@@ -100,39 +89,27 @@ function talosctl({ os, arch }: Platform): ToolSpec {
       // The published module already contains its version; -X has no effect.
       ldflags: '',
     },
+    download: { url: `${release}/talosctl-${OS}-${ARCH}`, checksumUrl: `${release}/sha256sum.txt` },
   };
-  return withDownload(spec, {
-    url: `${release}/talosctl-${os}-${arch}`,
-    checksumUrl: `${release}/sha256sum.txt`,
-  });
 }
 
-function etcd({ os, arch }: Platform): ToolSpec {
+function etcd(): ToolSpec {
   const release = `https://github.com/etcd-io/etcd/releases/download/${ETCD}`;
-  const spec: ToolSpec = {
+  const folder = `etcd-${ETCD}-${OS}-${ARCH}`;
+  const archive = { url: `${release}/${folder}.tar.gz`, checksumUrl: `${release}/SHA256SUMS` };
+  return {
     name: 'etcd',
     version: ETCD,
     accepts: sameMinor(ETCD),
     probe: { args: ['--version'], pattern: /etcd Version:\s+(\S+)/ },
     recipe: { moduleDir: goModule('etcd'), packagePath: 'go.etcd.io/etcd/server/v3', ldflags: '' },
+    download: OS === 'linux' ? { ...archive, archiveMember: `${folder}/etcd` } : undefined,
   };
-  const folder = `etcd-${ETCD}-${os}-${arch}`;
-  const published = os === 'linux';
-  return withDownload(
-    spec,
-    published
-      ? {
-          url: `${release}/${folder}.tar.gz`,
-          checksumUrl: `${release}/SHA256SUMS`,
-          archiveMember: `${folder}/etcd`,
-        }
-      : undefined,
-  );
 }
 
-function kubernetes(name: ToolName, { os, arch }: Platform): ToolSpec {
-  const url = `https://dl.k8s.io/release/${KUBERNETES}/bin/${os}/${arch}/${name}`;
-  const spec: ToolSpec = {
+function kubernetes(name: ToolName): ToolSpec {
+  const url = `https://dl.k8s.io/release/${KUBERNETES}/bin/${OS}/${ARCH}/${name}`;
+  return {
     name,
     version: KUBERNETES,
     accepts: sameMinor(KUBERNETES),
@@ -145,9 +122,9 @@ function kubernetes(name: ToolName, { os, arch }: Platform): ToolSpec {
       packagePath: `k8s.io/kubernetes/cmd/${name}`,
       ldflags: kubernetesVersionFlags(),
     },
+    // The server programs are only published for Linux, kubectl for every system.
+    download: OS === 'linux' || name === 'kubectl' ? { url, checksumUrl: `${url}.sha256` } : undefined,
   };
-  // The server programs are only published for Linux, kubectl for every system.
-  return withDownload(spec, os === 'linux' || name === 'kubectl' ? { url, checksumUrl: `${url}.sha256` } : undefined);
 }
 
 /**

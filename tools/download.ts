@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { createReadStream, createWriteStream, rmSync } from 'node:fs';
+import { createReadStream, createWriteStream, renameSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
@@ -13,10 +14,7 @@ const RESPONSE_TIMEOUT_MS = 4000;
 /** Time limit without new data during a download. */
 const STALL_TIMEOUT_MS = 20_000;
 
-export interface DownloadOptions {
-  readonly onBytes?: (received: number, total: number | undefined) => void;
-  readonly signal?: AbortSignal | undefined;
-}
+type OnBytes = (received: number, total: number | undefined) => void;
 
 /** Downloads official releases. Remembers unreachable hosts, so that only the first tool waits for them. */
 export class Downloader {
@@ -26,14 +24,16 @@ export class Downloader {
    * Downloads a program to `target` and verifies its checksum. Leaves no files behind on failure.
    * @throws Error when the site is unreachable, the status is not 200, or the checksum is missing or wrong.
    */
-  async fetch(source: Download, target: string, options: DownloadOptions = {}): Promise<void> {
+  async fetch(source: Download, target: string, onBytes?: OnBytes): Promise<void> {
     const archive = `${target}.download`;
     try {
-      const expected = checksumFor(basename(source.url), await this.text(source.checksumUrl, options));
+      const checksums = await buffer(this.chunks(source.checksumUrl));
+      const expected = checksumFor(basename(source.url), checksums.toString());
       if (expected === undefined) throw new Error(`${source.checksumUrl} has no checksum for ${basename(source.url)}`);
-      const found = await this.save(source.url, archive, options);
+      const found = await this.save(source.url, archive, onBytes);
       if (found !== expected) throw new Error(`${source.url} is damaged: its SHA-256 is ${found}, not ${expected}`);
-      await unpack(archive, source.archiveMember, target);
+      if (source.archiveMember === undefined) renameSync(archive, target);
+      else await unpack(archive, source.archiveMember, target);
     } catch (error) {
       rmSync(target, { force: true });
       throw error;
@@ -42,17 +42,11 @@ export class Downloader {
     }
   }
 
-  private async text(url: string, options: DownloadOptions): Promise<string> {
-    const chunks: Uint8Array[] = [];
-    await this.stream(url, options, (chunk) => chunks.push(chunk));
-    return Buffer.concat(chunks).toString('utf8');
-  }
-
   /** @returns the file's SHA-256 in hexadecimal. */
-  private async save(url: string, file: string, options: DownloadOptions): Promise<string> {
+  private async save(url: string, file: string, onBytes?: OnBytes): Promise<string> {
     const hash = createHash('sha256');
     const output = createWriteStream(file);
-    const chunks = this.chunks(url, options, options.onBytes);
+    const chunks = this.chunks(url, onBytes);
     await pipeline(async function* () {
       for await (const chunk of chunks) {
         hash.update(chunk);
@@ -62,16 +56,8 @@ export class Downloader {
     return hash.digest('hex');
   }
 
-  private async stream(url: string, options: DownloadOptions, take: (chunk: Uint8Array) => void): Promise<void> {
-    for await (const chunk of this.chunks(url, options)) take(chunk);
-  }
-
-  private async *chunks(
-    url: string,
-    { signal }: DownloadOptions,
-    onBytes?: DownloadOptions['onBytes'],
-  ): AsyncGenerator<Uint8Array> {
-    const limit = new Timeout(signal);
+  private async *chunks(url: string, onBytes?: OnBytes): AsyncGenerator<Uint8Array> {
+    const limit = new Timeout();
     try {
       const response = await this.answer(url, limit);
       const total = Number(response.headers.get('content-length')) || undefined;
@@ -93,7 +79,6 @@ export class Downloader {
     if (known !== undefined) throw new Error(known);
     limit.restart(RESPONSE_TIMEOUT_MS, `${host} did not answer within ${RESPONSE_TIMEOUT_MS / 1000} s`);
     const response = await get(url, limit.signal).catch((error: unknown) => {
-      limit.throwIfCancelled();
       const message = `${host} is unreachable (${reason(error)})`;
       this.unreachable.set(host, message);
       throw new Error(message);
@@ -107,15 +92,11 @@ export class Downloader {
   }
 }
 
-/** A restartable timeout, combined with the caller's abort signal. */
+/** A timeout that can be restarted. */
 class Timeout {
   private readonly controller = new AbortController();
   private timer: NodeJS.Timeout | undefined;
-  readonly signal: AbortSignal;
-
-  constructor(private readonly outer: AbortSignal | undefined) {
-    this.signal = outer ? AbortSignal.any([outer, this.controller.signal]) : this.controller.signal;
-  }
+  readonly signal = this.controller.signal;
 
   restart(ms: number, message: string): void {
     this.clear();
@@ -124,11 +105,6 @@ class Timeout {
 
   clear(): void {
     clearTimeout(this.timer);
-  }
-
-  /** A cancelled download must not mark the host as unreachable. */
-  throwIfCancelled(): void {
-    this.outer?.throwIfAborted();
   }
 }
 
@@ -148,11 +124,7 @@ export function checksumFor(name: string, text: string): string | undefined {
   return line?.[0]?.toLowerCase();
 }
 
-async function unpack(archive: string, member: string | undefined, target: string): Promise<void> {
-  if (member === undefined) {
-    await pipeline(createReadStream(archive), createWriteStream(target));
-    return;
-  }
+async function unpack(archive: string, member: string, target: string): Promise<void> {
   let found = false;
   const entries = extract();
   const reading = pipeline(createReadStream(archive), createGunzip(), entries);

@@ -6,7 +6,7 @@ import { buildInputs, canBuild, findGo, goBuild, type GoInstallation, requiredGo
 import { defaultCacheDirectory } from './locations';
 import { withLock } from './lock';
 import { findOnPath } from './probe';
-import type { Source, Subject, ToolReporter } from './progress';
+import type { Phase, Source, Subject, ToolReporter } from './progress';
 import type { Download, ToolSpec } from './spec';
 import { isAtLeast } from './version';
 
@@ -15,22 +15,15 @@ export interface EnsureOptions {
   readonly cacheDir?: string;
   /** Called for every step. */
   readonly progress?: ToolReporter;
-  /** Cancels downloads and builds. The cache stays consistent. */
-  readonly signal?: AbortSignal;
-  /** Whether to use compatible programs on PATH; yes, unless PROX_OPS_TOOLS_FROM_PATH=0. */
-  readonly fromPath?: boolean;
-  /** Whether to try official downloads; yes, unless PROX_OPS_TOOLS_DOWNLOAD=0. */
-  readonly downloads?: boolean;
   /** Whether to build a tool that no other source has; yes by default. */
   readonly builds?: boolean;
 }
 
 /**
  * Returns the absolute paths of the tools. Each tool is taken from the first source that works: a compatible version on
- * PATH, the cache, the official download, a Go build.
+ * PATH (unless PROX_OPS_TOOLS_FROM_PATH=0), the cache, the official download (unless PROX_OPS_TOOLS_DOWNLOAD=0), a Go build.
  *
  * @throws ToolsError when a tool is not available. The message lists all that need a newer Go.
- * @throws AbortError when `signal` is aborted.
  */
 export async function ensureTools<N extends AnyToolName>(
   names: readonly N[],
@@ -40,27 +33,16 @@ export async function ensureTools<N extends AnyToolName>(
   const unknown = names.filter((name) => !(name in known));
   if (unknown.length > 0)
     throw new ToolsError(`unknown tools ${unknown.join(', ')}; known: ${Object.keys(known).join(', ')}`);
-  const paths = await ensureSpecs(
-    [...new Set(names)].map((name) => known[name]),
-    options,
-  );
-  return Object.fromEntries(paths) as Record<N, string>;
+  const specs = [...new Set(names)].map((name) => known[name]);
+  return Object.fromEntries(await ensureSpecs(specs, options)) as Record<N, string>;
 }
 
 /** Like `ensureTools`, for any tool specification. @returns path by name. */
 export async function ensureSpecs(
   specs: readonly ToolSpec[],
-  options: EnsureOptions = {},
+  { cacheDir = defaultCacheDirectory(), progress = () => undefined, builds = true }: EnsureOptions = {},
 ): Promise<Map<string, string>> {
-  const run = new ToolRun(specs, {
-    cacheDir: options.cacheDir ?? defaultCacheDirectory(),
-    progress: options.progress ?? (() => undefined),
-    signal: options.signal,
-    fromPath: options.fromPath ?? switchIsOn('PROX_OPS_TOOLS_FROM_PATH'),
-    downloads: options.downloads ?? switchIsOn('PROX_OPS_TOOLS_DOWNLOAD'),
-    builds: options.builds ?? true,
-  });
-  return run.resolve();
+  return new ToolRun(specs, { cacheDir, progress, builds }).resolve();
 }
 
 function switchIsOn(name: string): boolean {
@@ -69,17 +51,12 @@ function switchIsOn(name: string): boolean {
   return value !== '0';
 }
 
-interface Settings {
-  readonly cacheDir: string;
-  readonly progress: ToolReporter;
-  readonly signal: AbortSignal | undefined;
-  readonly fromPath: boolean;
-  readonly downloads: boolean;
-  readonly builds: boolean;
-}
+const UNWRITABLE = ['EACCES', 'EPERM', 'EROFS', 'ENOTDIR'];
 
 /** State of one call of `ensureTools`. */
 class ToolRun {
+  private readonly usesPath = switchIsOn('PROX_OPS_TOOLS_FROM_PATH');
+  private readonly downloads = switchIsOn('PROX_OPS_TOOLS_DOWNLOAD');
   private readonly started = Date.now();
   private readonly downloader = new Downloader();
   private readonly paths = new Map<string, string>();
@@ -88,20 +65,18 @@ class ToolRun {
 
   constructor(
     private readonly specs: readonly ToolSpec[],
-    private readonly settings: Settings,
+    private readonly settings: Required<EnsureOptions>,
   ) {}
 
   async resolve(): Promise<Map<string, string>> {
-    await this.findAllOnPath();
+    if (this.usesPath) await this.findAllOnPath();
     if (this.missing().length > 0) {
       this.go = await findGo();
       this.findInCache();
     }
     if (!this.settings.builds) await this.downloadAll();
-    if (this.missing().length > 0) {
-      await this.downloadUnbuildable();
-      for (const spec of this.missing()) await this.install(spec);
-    }
+    await this.downloadUnbuildable();
+    for (const spec of this.missing()) await this.install(spec);
     this.settings.progress({ kind: 'finished', total: this.specs.length, ms: Date.now() - this.started });
     return this.paths;
   }
@@ -111,7 +86,6 @@ class ToolRun {
   }
 
   private async findAllOnPath(): Promise<void> {
-    if (!this.settings.fromPath) return;
     const found = await Promise.all(this.specs.map((spec) => findOnPath(spec)));
     for (const [index, spec] of this.specs.entries()) {
       const hit = found[index];
@@ -170,19 +144,13 @@ class ToolRun {
   /** Adds advice to file system errors. */
   private withAdvice(spec: ToolSpec, error: unknown): unknown {
     const { cacheDir } = this.settings;
-    switch ((error as NodeJS.ErrnoException).code) {
-      case 'ENOSPC':
-        return new ToolsError(`${spec.name}: the disk of ${cacheDir} is full. Free some space and try again`);
-      case 'EACCES':
-      case 'EPERM':
-      case 'EROFS':
-      case 'ENOTDIR':
-        return new ToolsError(
-          `${spec.name}: cannot write to the cache ${cacheDir} (${reason(error)}). Set PROX_OPS_CACHE to a writable folder`,
-        );
-      default:
-        return error;
-    }
+    const { code = '' } = error as NodeJS.ErrnoException;
+    if (code === 'ENOSPC')
+      return new ToolsError(`${spec.name}: the disk of ${cacheDir} is full. Free some space and try again`);
+    if (!UNWRITABLE.includes(code)) return error;
+    return new ToolsError(
+      `${spec.name}: cannot write to the cache ${cacheDir} (${reason(error)}). Set PROX_OPS_CACHE to a writable folder`,
+    );
   }
 
   /** @returns false when the download failed. It is reported as a note, and the caller builds the tool instead. */
@@ -194,7 +162,6 @@ class ToolRun {
       await this.fill(spec, slot, 'download', (partial) => this.fetch(spec, download, partial));
       return true;
     } catch (error) {
-      this.settings.signal?.throwIfAborted();
       this.noteOnce(spec, `no download: ${reason(error)}`);
       return false;
     }
@@ -202,11 +169,10 @@ class ToolRun {
 
   private async fetch(spec: ToolSpec, source: Download, partial: string): Promise<void> {
     this.phase(spec, 'downloading', new URL(source.url).host);
-    const onBytes = (received: number, total: number | undefined) => {
-      const megabytes = (bytes: number) => `${Math.round(bytes / 1e6)} MB`;
-      this.phase(spec, 'downloading', megabytes(received) + (total === undefined ? '' : ` of ${megabytes(total)}`));
-    };
-    await this.downloader.fetch(source, partial, { onBytes, signal: this.settings.signal });
+    const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`;
+    await this.downloader.fetch(source, partial, (received, total) =>
+      this.phase(spec, 'downloading', megabytes(received) + (total === undefined ? '' : ` of ${megabytes(total)}`)),
+    );
   }
 
   private async build(spec: ToolSpec): Promise<void> {
@@ -214,7 +180,7 @@ class ToolRun {
     if (!slot) throw new ToolsError(this.goMissing([spec]));
     await this.fill(spec, slot, 'build', async (partial) => {
       this.phase(spec, 'building', 'Go');
-      await goBuild(spec, partial, this.settings.signal);
+      await goBuild(spec, partial);
     });
   }
 
@@ -226,11 +192,8 @@ class ToolRun {
   ): Promise<void> {
     const startedAt = Date.now();
     const onWait = (pid: number) => this.phase(spec, 'waiting', `process ${pid} is installing it`);
-    await withLock(slot.lock, { onWait, signal: this.settings.signal }, async () => {
-      if (slot.isComplete()) {
-        this.ready(spec, 'cache', slot.program, Date.now() - startedAt);
-        return;
-      }
+    await withLock(slot.lock, { onWait }, async () => {
+      if (slot.isComplete()) return this.ready(spec, 'cache', slot.program, Date.now() - startedAt);
       const partial = slot.prepare();
       await make(partial);
       await slot.finish(partial);
@@ -239,7 +202,7 @@ class ToolRun {
   }
 
   private downloadSlot(spec: ToolSpec): CacheSlot | undefined {
-    if (!this.settings.downloads || !spec.download) return undefined;
+    if (!this.downloads || !spec.download) return undefined;
     const { url, checksumUrl, archiveMember } = spec.download;
     return new CacheSlot(this.settings.cacheDir, spec, ['download', url, checksumUrl, archiveMember ?? '']);
   }
@@ -253,15 +216,14 @@ class ToolRun {
     this.settings.progress({ kind: 'ready', source, path, ms, ...this.subject(spec) });
   }
 
-  private phase(spec: ToolSpec, phase: 'waiting' | 'downloading' | 'building', detail: string): void {
+  private phase(spec: ToolSpec, phase: Phase, detail: string): void {
     this.settings.progress({ kind: 'phase', phase, detail, ...this.subject(spec) });
   }
 
   private noteOnce(spec: ToolSpec, text: string): void {
-    if (!this.printedNotes.has(text)) {
-      this.printedNotes.add(text);
-      this.settings.progress({ kind: 'note', text, ...this.subject(spec) });
-    }
+    if (this.printedNotes.has(text)) return;
+    this.printedNotes.add(text);
+    this.settings.progress({ kind: 'note', text, ...this.subject(spec) });
   }
 
   private subject({ name, version }: ToolSpec): Subject {

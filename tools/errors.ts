@@ -12,7 +12,3 @@ export function reason(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
 }
-
-export function isDiskFull(text: string): boolean {
-  return /ENOSPC|no space left on device/i.test(text);
-}

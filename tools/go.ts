@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDiskFull, lastLines, reason, ToolsError } from './errors';
+import { lastLines, reason, ToolsError } from './errors';
 import { run } from './process';
 import type { GoRecipe, ToolSpec } from './spec';
 import { isAtLeast } from './version';
@@ -45,23 +45,24 @@ export function canBuild(go: GoInstallation | undefined, recipe: GoRecipe): bool
 /** Everything that affects the built program. */
 export function buildInputs(spec: GoProgram, go: GoInstallation): string[] {
   const { moduleDir, packagePath } = spec.recipe;
-  const files = ['go.mod', 'go.sum'].map((name) => readIfExists(join(moduleDir, name)));
-  return ['go', ...files, packagePath, ...buildFlags(spec.recipe), go.version, go.platform];
+  const files = [join(moduleDir, 'go.mod'), join(moduleDir, 'go.sum')];
+  const contents = files.map((file) => (existsSync(file) ? readFileSync(file, 'utf8') : ''));
+  return ['go', ...contents, packagePath, ...buildFlags(spec.recipe), go.version, go.platform];
 }
 
 /**
  * Builds a program into the file `output`.
  * @throws ToolsError with the last lines of the compiler's output, or saying that the disk is full.
  */
-export async function goBuild(spec: GoProgram, output: string, signal?: AbortSignal): Promise<void> {
+export async function goBuild(spec: GoProgram, output: string): Promise<void> {
   const { moduleDir, packagePath } = spec.recipe;
   const args = ['build', ...buildFlags(spec.recipe), '-o', output, packagePath];
   const env = { ...goEnv(), ...(spec.recipe.cgo && { CGO_ENABLED: '1' }) };
-  const { code, stderr } = await run('go', args, { cwd: moduleDir, env, signal }).catch((error: unknown) => {
-    throw signal?.aborted ? error : new ToolsError(`${spec.name}: starting go failed: ${reason(error)}`);
+  const { code, stderr } = await run('go', args, { cwd: moduleDir, env }).catch((error: unknown) => {
+    throw new ToolsError(`${spec.name}: starting go failed: ${reason(error)}`);
   });
   if (code === 0) return;
-  if (isDiskFull(stderr))
+  if (/ENOSPC|no space left on device/i.test(stderr))
     throw new ToolsError(
       `${spec.name}: the disk is full. The first build of all tools needs about 8 GB in Go's ` +
         `caches (go env GOCACHE GOMODCACHE) and 1 GB in the folder of ${output}. Free some space and try again`,
@@ -89,13 +90,4 @@ function goEnv(): NodeJS.ProcessEnv {
   delete env['GOARCH'];
   // With an empty GOFLAGS, Go uses the value set by `go env -w`. So set a harmless flag.
   return { ...env, GOFLAGS: '-buildvcs=false', GOTOOLCHAIN: 'local', GOWORK: 'off', CGO_ENABLED: '0' };
-}
-
-function readIfExists(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
-    throw error;
-  }
 }

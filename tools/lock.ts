@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAlive, processStart } from './alive';
 
@@ -12,7 +12,6 @@ const UNKNOWN = 'unknown';
 export interface LockOptions {
   /** Called once for each process that holds the lock meanwhile. */
   readonly onWait?: (pid: number) => void;
-  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -22,8 +21,6 @@ export interface LockOptions {
  * running process has a file there; otherwise it deletes its file and retries. Files of dead processes are deleted.
  * With a single lock file, one process could delete another's new lock when both find the old one stale; unique names
  * avoid that.
- *
- * @throws AbortError when `signal` is aborted while waiting.
  */
 export async function withLock<T>(directory: string, options: LockOptions, work: () => Promise<T>): Promise<T> {
   const claim = await acquire(directory, options);
@@ -34,39 +31,32 @@ export async function withLock<T>(directory: string, options: LockOptions, work:
   }
 }
 
-async function acquire(directory: string, { onWait, signal }: LockOptions): Promise<string> {
+async function acquire(directory: string, { onWait }: LockOptions): Promise<string> {
   let reported: number | undefined;
   for (;;) {
     const claim = createClaim(directory);
     const holder = otherHolder(directory, claim);
-    if (holder === undefined) return claim.path;
-    rmSync(claim.path, { force: true });
-    if (reported !== holder) {
-      reported = holder;
-      onWait?.(holder);
-    }
+    if (holder === undefined) return claim;
+    rmSync(claim, { force: true });
+    if (reported !== holder) onWait?.(holder);
+    reported = holder;
     // A random delay: two processes that retry at the same time would block each other forever.
-    await sleep(RETRY_MS * (0.5 + Math.random()), undefined, signal ? { signal } : undefined);
+    await sleep(RETRY_MS * (0.5 + Math.random()));
   }
 }
 
-interface Claim {
-  readonly name: string;
-  readonly path: string;
-}
-
-function createClaim(directory: string): Claim {
+/** @returns the path of its file. */
+function createClaim(directory: string): string {
   mkdirSync(directory, { recursive: true });
-  const name = `${process.pid}.${processStart(process.pid) ?? UNKNOWN}.${randomUUID()}`;
-  const path = join(directory, name);
-  writeFileSync(path, '', { flag: 'wx' });
-  return { name, path };
+  const claim = join(directory, `${process.pid}.${processStart(process.pid) ?? UNKNOWN}.${randomUUID()}`);
+  writeFileSync(claim, '', { flag: 'wx' });
+  return claim;
 }
 
-function otherHolder(directory: string, own: Claim): number | undefined {
+function otherHolder(directory: string, ownClaim: string): number | undefined {
   for (const name of readdirSync(directory)) {
     const [pid, started] = name.split('.');
-    if (name === own.name || pid === undefined || started === undefined) continue;
+    if (name === basename(ownClaim) || pid === undefined || started === undefined) continue;
     if (isAlive(Number(pid), started === UNKNOWN ? undefined : started)) return Number(pid);
     rmSync(join(directory, name), { force: true });
   }

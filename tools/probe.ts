@@ -9,30 +9,22 @@ const PROBE_TIMEOUT_MS = 60_000;
 
 /** The version that a program prints; undefined when it does not run or prints none. Never throws. */
 export async function probeVersion(program: string, probe: VersionProbe): Promise<string | undefined> {
+  // By default, `pulumi version` also checks for updates online.
+  const env = { ...process.env, PULUMI_SKIP_UPDATE_CHECK: 'true' };
   try {
-    const { code, stdout, stderr } = await run(program, probe.args, { env: probeEnv(), killAfterMs: PROBE_TIMEOUT_MS });
+    const { code, stdout, stderr } = await run(program, probe.args, { env, killAfterMs: PROBE_TIMEOUT_MS });
     return code === 0 ? probe.pattern.exec(`${stdout}\n${stderr}`)?.[1] : undefined;
   } catch {
     return undefined;
   }
 }
 
-/** By default, `pulumi version` also checks for updates online. */
-function probeEnv(): NodeJS.ProcessEnv {
-  return { ...process.env, PULUMI_SKIP_UPDATE_CHECK: 'true' };
-}
-
-export interface Found {
-  readonly path: string;
-  readonly version: string;
-}
-
 /**
  * The first program on PATH with a compatible version. PATH often has an old one first, for example a distribution's
  * package.
  */
-export async function findOnPath(spec: ToolSpec, path = process.env['PATH'] ?? ''): Promise<Found | undefined> {
-  for (const candidate of executablesOnPath(spec.name, path)) {
+export async function findOnPath(spec: ToolSpec): Promise<{ path: string; version: string } | undefined> {
+  for (const candidate of executablesOnPath(spec.name)) {
     const version = await probeVersion(candidate, spec.probe);
     if (version !== undefined && fits(version, spec.accepts)) return { path: candidate, version };
   }
@@ -40,8 +32,8 @@ export async function findOnPath(spec: ToolSpec, path = process.env['PATH'] ?? '
 }
 
 /** Absolute paths of all executables with that name, in the order of PATH. */
-export function executablesOnPath(name: string, path: string): string[] {
-  const folders = path.split(delimiter).filter((folder) => folder !== '');
+function executablesOnPath(name: string): string[] {
+  const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
   return [...new Set(folders.map((folder) => resolve(folder, name)))].filter(isExecutable);
 }
 

@@ -21,14 +21,10 @@ export interface RunOptions {
  * @throws Error when it cannot be started (code ENOENT, EACCES) or when `signal` is aborted (name AbortError).
  */
 export function run(program: string, args: readonly string[], options: RunOptions = {}): Promise<Finished> {
+  const { cwd, env, signal, killAfterMs: timeout } = options;
+  const killSignal = timeout === undefined ? 'SIGTERM' : 'SIGKILL';
   return new Promise((resolve, reject) => {
-    const child = spawn(program, args, {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
-      ...(options.env === undefined ? {} : { env: options.env }),
-      ...(options.signal === undefined ? {} : { signal: options.signal }),
-      ...(options.killAfterMs === undefined ? {} : { timeout: options.killAfterMs, killSignal: 'SIGKILL' as const }),
-    });
+    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], cwd, env, signal, timeout, killSignal });
     let stdout = '';
     let stderr = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));

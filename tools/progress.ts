@@ -30,32 +30,16 @@ export type ToolReporter = (event: ToolEvent) => void;
 export function printProgress(stream: Output = process.stderr): ToolReporter {
   const line = new StatusLine(stream);
   return (event) => {
-    switch (event.kind) {
-      case 'phase':
-        line.update(`${label(event)}: ${phaseText(event.phase, event.detail)}`);
-        break;
-      case 'note':
-        line.finish(`${label(event)}: ${event.text}`);
-        break;
-      case 'ready':
-        line.finish(`${label(event)}: ${resultText(event)}`);
-        break;
-      case 'failed':
-        line.finish(`${label(event)}: failed`);
-        break;
-      case 'finished':
-        line.finish(`${event.total} ${event.total === 1 ? 'tool' : 'tools'} ready in ${duration(event.ms)}`);
-        break;
-    }
+    if (event.kind === 'finished')
+      line.finish(`${event.total} ${event.total === 1 ? 'tool' : 'tools'} ready in ${duration(event.ms)}`);
+    else if (event.kind === 'phase') line.update(`${label(event)}: ${event.phase} (${event.detail}) …`);
+    else if (event.kind === 'note') line.finish(`${label(event)}: ${event.text}`);
+    else line.finish(`${label(event)}: ${event.kind === 'ready' ? resultText(event) : 'failed'}`);
   };
 }
 
 function label({ index, total, name, version }: Subject): string {
   return `[${index}/${total}] ${name} ${version}`;
-}
-
-function phaseText(phase: Phase, detail: string): string {
-  return detail === '' ? `${phase} …` : `${phase} (${detail}) …`;
 }
 
 function resultText({ source, path, ms }: Extract<ToolEvent, { kind: 'ready' }>): string {
@@ -87,13 +71,14 @@ class StatusLine {
   constructor(private readonly stream: Output) {}
 
   update(text: string): void {
+    // A change in parentheses (bytes received) is not printed to a log, and does not restart the timer.
+    const isNextStep = withoutDetail(text) !== withoutDetail(this.text);
+    this.text = text;
     if (!this.stream.isTTY) {
-      this.printOnce(text);
+      if (isNextStep) this.stream.write(`${text}\n`);
       return;
     }
-    // A change in parentheses (bytes received) does not restart the timer.
-    if (withoutDetail(text) !== withoutDetail(this.text)) this.since = Date.now();
-    this.text = text;
+    if (isNextStep) this.since = Date.now();
     this.draw();
     // Updates the elapsed time. unref: the timer must not keep the process running.
     this.ticker ??= setInterval(() => this.draw(), 1000).unref();
@@ -104,13 +89,6 @@ class StatusLine {
     this.ticker = undefined;
     this.text = '';
     this.stream.write(this.stream.isTTY ? `\r\u001b[K${wrapped(text, terminalWidth(this.stream))}\n` : `${text}\n`);
-  }
-
-  private printOnce(text: string): void {
-    if (withoutDetail(text) !== withoutDetail(this.text)) {
-      this.text = text;
-      this.stream.write(`${text}\n`);
-    }
   }
 
   private draw(): void {

@@ -38,5 +38,5 @@ export interface ToolSpec {
   readonly probe: VersionProbe;
   readonly recipe: GoRecipe;
   /** Download for this machine, if there is one. */
-  readonly download?: Download;
+  readonly download?: Download | undefined;
 }

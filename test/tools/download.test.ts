@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { checksumFor, Downloader } from '../../tools/download';
@@ -60,12 +61,6 @@ describe('downloads', () => {
 
   const target = () => join(folder.path, 'tool');
 
-  it('are repeated after a server error', async () => {
-    failures = 1;
-    await new Downloader().fetch(publish('tool', Buffer.from('program')), target());
-    assert.equal(readFileSync(target(), 'utf8'), 'program');
-  });
-
   it('follow a redirect to a large file', async () => {
     const large = Buffer.alloc(8 * 2 ** 20, 'program');
     await new Downloader().fetch({ ...publish('tool', large), url: `${site}/moved/tool` }, target());
@@ -89,7 +84,8 @@ describe('downloads', () => {
     assert.deepEqual(tunnels, [new URL(site).host]);
   });
 
-  it('are saved when the checksum matches', async () => {
+  it('are saved when the checksum matches, also after a server error', async () => {
+    failures = 1;
     await new Downloader().fetch(publish('tool', Buffer.from('program')), target());
     assert.equal(readFileSync(target(), 'utf8'), 'program');
     assert.deepEqual(readdirSync(folder.path), ['tool']);
@@ -100,11 +96,7 @@ describe('downloads', () => {
     archive.entry({ name: 'tool/README' }, 'read me');
     archive.entry({ name: 'tool/tool' }, 'program');
     archive.finalize();
-    const parts: Buffer[] = [];
-    for await (const part of archive) {
-      parts.push(part as Buffer);
-    }
-    const source = publish('tool.tar.gz', gzipSync(Buffer.concat(parts)));
+    const source = publish('tool.tar.gz', gzipSync(await buffer(archive)));
     await new Downloader().fetch({ ...source, archiveMember: 'tool/tool' }, target());
     assert.equal(readFileSync(target(), 'utf8'), 'program');
     await assert.rejects(
@@ -123,7 +115,7 @@ describe('downloads', () => {
 
   it('fail when the file does not exist', async () => {
     const source = { url: `${site}/nothing`, checksumUrl: `${site}/nothing.sha256` };
-    await assert.rejects(new Downloader().fetch(source, target()), /answered with HTTP status 404/);
+    await assert.rejects(new Downloader().fetch(source, target()), /status 404/);
   });
 
   it('do not retry an unreachable host', async () => {

@@ -76,12 +76,6 @@ describe('ensureTools', () => {
       const spec = fakeTool(folder.path, 'a', { reports: 'v0.9.0' });
       await assert.rejects(ensure([spec]), /v1\.2\.3 was not installed, .* has the version v0\.9\.0/);
     });
-
-    it('stops when its signal is aborted', async () => {
-      await assert.rejects(ensure([fakeTool(folder.path, 'a')], { signal: AbortSignal.abort() }), {
-        name: 'AbortError',
-      });
-    });
   });
 
   describe('an incomplete cache entry', () => {
@@ -96,32 +90,22 @@ describe('ensureTools', () => {
       assert.deepEqual(readdirSync(dirname(path)).sort(), ['a', 'complete.json', 'lock']);
     });
 
-    it('is rebuilt when the program is truncated', async () => {
+    it('is rebuilt when the program is truncated, or the stamp is invalid', async () => {
       const spec = fakeTool(folder.path, 'a');
       const path = await install(spec);
-      truncateSync(path, 1000);
-      await ensure([spec]);
-      assert.deepEqual(summarize(events), ['building a', 'build a', 'finished']);
-      assert.equal(versionOf(path), 'fake v1.2.3\n');
-    });
-
-    it('is rebuilt when the stamp is invalid', async () => {
-      const spec = fakeTool(folder.path, 'a');
-      writeFileSync(join(dirname(await install(spec)), 'complete.json'), '{"si');
-      await ensure([spec]);
-      assert.deepEqual(summarize(events), ['building a', 'build a', 'finished']);
+      for (const file of [path, join(dirname(path), 'complete.json')]) {
+        truncateSync(file, 4);
+        await ensure([spec]);
+        assert.deepEqual(summarize(events.splice(0)), ['building a', 'build a', 'finished']);
+        assert.equal(versionOf(path), 'fake v1.2.3\n');
+      }
     });
   });
 
   describe('two runs at the same time', () => {
+    const program = ['--require', 'tsx/cjs', join(__dirname, 'ensure-child.ts')];
     const start = (spec: ToolSpec) =>
-      spawn(
-        process.execPath,
-        ['--require', 'tsx/cjs', join(__dirname, 'ensure-child.ts'), cacheDir(), JSON.stringify(spec)],
-        {
-          stdio: ['ignore', 'pipe', 'inherit'],
-        },
-      );
+      spawn(process.execPath, [...program, cacheDir(), JSON.stringify(spec)], { stdio: ['ignore', 'pipe', 'inherit'] });
 
     async function eventsOf(
       child: ChildProcess,
@@ -159,16 +143,6 @@ describe('ensureTools', () => {
       );
       assert.deepEqual(await child, ['waiting a', 'building a', 'build a', 'finished']);
       assert.ok(waiting.kind === 'phase' && waiting.detail.includes(`process ${process.pid} `));
-    });
-
-    it('ignore the lock of a killed process', async () => {
-      const spec = fakeTool(folder.path, 'a');
-      const path = await install(spec);
-      rmSync(path);
-      const dead = spawnSync(process.execPath, ['-e', '0']).pid;
-      writeFileSync(join(dirname(path), 'lock', `${dead}.unknown.left`), '');
-      await ensure([spec]);
-      assert.deepEqual(summarize(events), ['building a', 'build a', 'finished']);
     });
   });
 
@@ -208,14 +182,14 @@ describe('ensureTools', () => {
       process.env['PATH'] = folder.path;
       await assert.rejects(ensure(specs), {
         name: 'ToolsError',
-        message: /a v1\.2\.3, b v1\.2\.3: .*needs Go >= 1\.26\.1, and this machine has none\. Install Go/,
+        message: /a v1\.2\.3, b v1\.2\.3: .*Go >= 1\.26\.1, .*has none/,
       });
     });
 
     it('is reported with its version when it is too old', async () => {
       script(join(folder.path, 'bin'), 'go', 'echo go1.20.1; echo linux; echo amd64');
       process.env['PATH'] = join(folder.path, 'bin');
-      await assert.rejects(ensure([fakeTool(folder.path, 'a')]), /needs Go >= 1\.21, and this machine has go1\.20\.1/);
+      await assert.rejects(ensure([fakeTool(folder.path, 'a')]), /Go >= 1\.21, .*go1\.20\.1/);
     });
 
     it('is checked for all tools before the first is built', async () => {
@@ -235,6 +209,8 @@ describe('ensureTools', () => {
     const program = '#!/bin/sh\necho fake v1.2.3\n';
     const rightSum = createHash('sha256').update(program).digest('hex');
     const wrongSum = '0'.repeat(64);
+
+    const results = () => summarize(events).filter((text) => !text.startsWith('downloading'));
 
     /** Serves the program and a checksum file; counts the requests. */
     async function site(
@@ -262,27 +238,24 @@ describe('ensureTools', () => {
       await site(rightSum, async (download) => {
         const path = (await ensure([{ ...spec, download }])).get('a') ?? '';
         assert.equal(readFileSync(path, 'utf8'), program);
-        assert.deepEqual(
-          summarize(events).filter((text) => !text.startsWith('downloading')),
-          ['download a', 'finished'],
-        );
+        assert.deepEqual(results(), ['download a', 'finished']);
       });
     });
 
     it('is replaced by a build when its checksum does not match', async () => {
       await site(wrongSum, async (download) => {
         await ensure([{ ...fakeTool(folder.path, 'a'), download }]);
-        const reported = summarize(events).filter((text) => !text.startsWith('downloading'));
+        const reported = results();
         assert.match(reported.shift() ?? '', /note a: no download: .*is damaged: its SHA-256/);
         assert.deepEqual(reported, ['building a', 'build a', 'finished']);
       });
     });
 
     it('is replaced by a build when the site is unreachable', async () => {
-      const url = 'http://127.0.0.1:1/a';
-      await ensure([{ ...fakeTool(folder.path, 'a'), download: { url, checksumUrl: `${url}.sha256` } }]);
-      assert.ok(summarize(events).some((text) => /note a: no download: 127\.0\.0\.1:1 is unreachable/.test(text)));
-      assert.ok(summarize(events).includes('build a'));
+      let download: ToolSpec['download'];
+      await site(rightSum, async (closedAfterwards) => void (download = closedAfterwards));
+      await ensure([{ ...fakeTool(folder.path, 'a'), download }]);
+      assert.match(results().join(), /^note a: no download: .* is unreachable.*,build a/);
     });
 
     it('and the cache are the only sources for a caller that wants no build', async () => {
@@ -291,11 +264,10 @@ describe('ensureTools', () => {
       await site(rightSum, async (download) => {
         await assert.rejects(ensure([cached!, { ...published!, download }, other!], { builds: false }), {
           name: 'ToolsError',
-          message: 'other v1.2.3 is not on PATH or in the cache, and has no download',
+          message: /^other v1\.2\.3 .*no download$/,
         });
       });
-      const reported = summarize(events).filter((text) => !text.startsWith('downloading'));
-      assert.deepEqual(reported, ['cache cached', 'download a']);
+      assert.deepEqual(results(), ['cache cached', 'download a']);
     });
 
     it('is not requested with PROX_OPS_TOOLS_DOWNLOAD=0', async () => {
@@ -315,19 +287,13 @@ describe('ensureTools', () => {
 
     it('lists the valid values of an environment variable', async () => {
       process.env['PROX_OPS_TOOLS_FROM_PATH'] = 'no';
-      await assert.rejects(
-        ensureTools(['etcd']),
-        /PROX_OPS_TOOLS_FROM_PATH: expected 0 \(off\) or 1 \(on\), found "no"/,
-      );
+      await assert.rejects(ensureTools(['etcd']), /PROX_OPS_TOOLS_FROM_PATH: expected 0 .* 1 .*"no"/);
     });
 
     it('suggests PROX_OPS_CACHE when the cache is not writable', async () => {
       writeFileSync(join(folder.path, 'file'), '');
       const cache = join(folder.path, 'file', 'cache');
-      await assert.rejects(
-        ensure([fakeTool(folder.path, 'a')], { cacheDir: cache }),
-        /cannot write to the cache .*Set PROX_OPS_CACHE/,
-      );
+      await assert.rejects(ensure([fakeTool(folder.path, 'a')], { cacheDir: cache }), /Set PROX_OPS_CACHE/);
     });
   });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { platform } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -49,16 +49,14 @@ describe('lock', () => {
     assert.equal(await withLock(directory(), { onWait }, () => Promise.resolve('done')), 'done');
   });
 
-  it('reports the process that holds it once, and stops waiting when aborted', async () => {
+  it('reports the process that holds it once, and waits until it is released', async () => {
     claimOf(process.ppid, 'unknown');
-    const stop = new AbortController();
     const waitedFor: number[] = [];
     const onWait = (pid: number) => {
       waitedFor.push(pid);
-      setTimeout(() => stop.abort(), 700);
+      setTimeout(() => rmSync(directory(), { recursive: true }), 700);
     };
-    const waiting = withLock(directory(), { onWait, signal: stop.signal }, () => Promise.resolve());
-    await assert.rejects(waiting, { name: 'AbortError' });
+    await withLock(directory(), { onWait }, () => Promise.resolve());
     assert.deepEqual(waitedFor, [process.ppid]);
   });
 });

@@ -5,6 +5,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { excuse, type Exception } from '../../config/values/exceptions';
 import { isControlPlane, metalIn, talosOf, type Change } from '../engine/changes';
 import { IDENTITY_TYPE, NODE_READY_TYPE, VM_TYPE } from '../engine/state';
+import { SECRETS_TYPE } from '../engine/stateEntries';
 
 /** The pending changes of a preview. */
 export interface Upcoming {
@@ -34,7 +35,6 @@ export interface ChangePolicy {
   check: (upcoming: Upcoming, config: ChangePolicyConfig) => Violation[];
 }
 
-const SECRETS = 'talos:machine/secrets:Secrets';
 const BUCKET = /^aws:s3\/bucket(V2)?:/;
 
 /** The identity of a node without a VM is created and deleted when its VM would be. */
@@ -94,28 +94,16 @@ export const clusterIdentityKept: ChangePolicy = {
   description: 'Without its Talos secrets and its state, a cluster can no longer be managed.',
   check: ({ changes }) =>
     changes
-      .filter(({ type }) => type === SECRETS || BUCKET.test(type))
-      .flatMap((change): Violation[] => {
-        const what = change.type === SECRETS ? 'the Talos secrets' : 'the state bucket';
-        if (isDeleted(change))
-          return [
-            {
-              change,
-              message:
-                `${change.name}: The cluster could no longer be managed, because ${what} would be ` +
-                `${isReplaced(change) ? 'replaced' : 'deleted'}. Revert the change that causes this.`,
-            },
-          ];
-        if (change.after && change.retained !== true)
-          return [
-            {
-              change,
-              message:
-                `${change.name}: A later update could delete ${what}, because retainOnDelete is not set. ` +
-                'Set it in the program, where the resource is created.',
-            },
-          ];
-        return [];
+      .filter((change) => change.type === SECRETS_TYPE || BUCKET.test(change.type))
+      .filter((change) => isDeleted(change) || (change.after && change.retained !== true))
+      .map((change) => {
+        const what = change.type === SECRETS_TYPE ? 'the Talos secrets' : 'the state bucket';
+        const message = isDeleted(change)
+          ? `${change.name}: The cluster could no longer be managed, because ${what} would be ` +
+            `${isReplaced(change) ? 'replaced' : 'deleted'}. Revert the change that causes this.`
+          : `${change.name}: A later update could delete ${what}, because retainOnDelete is not set. ` +
+            'Set it in the program, where the resource is created.';
+        return { change, message };
       }),
 };
 
@@ -131,14 +119,10 @@ export const vmIdNotReused: ChangePolicy = {
         return [{ change: vm, unknown: true, message: `${name}: the VM id is not known yet` }];
       const owner = owners.get(vm.after?.vmId);
       if (!owner || owner.urn === vm.urn) return [];
-      return [
-        {
-          change: vm,
-          message:
-            `${name}: This node could get the disks and backups of ${owner.node ?? owner.name}, because the VM ` +
-            `id ${String(vm.after?.vmId)} belongs to that node. Set nodes.${name}.vmId to an unused id.`,
-        },
-      ];
+      const message =
+        `${name}: This node could get the disks and backups of ${owner.node ?? owner.name}, because the VM ` +
+        `id ${String(vm.after?.vmId)} belongs to that node. Set nodes.${name}.vmId to an unused id.`;
+      return [{ change: vm, message }];
     });
   },
 };
@@ -154,14 +138,10 @@ export const noDowngrade: ChangePolicy = {
         if (!semver.valid(from) || !semver.valid(to) || !semver.lt(to ?? '', from ?? '')) return [];
         const verdict = excuse(exceptions, node);
         if (verdict.excused) return [];
-        return [
-          {
-            change,
-            message:
-              `${node}: ${what} would be downgraded from ${from} to ${to}, and ${verdict.hint}. ` +
-              'Change prox-ops:releases, or add an exception to no-downgrade.exceptions in the policy configuration.',
-          },
-        ];
+        const message =
+          `${node}: ${what} would be downgraded from ${from} to ${to}, and ${verdict.hint}. ` +
+          'Change prox-ops:releases, or add an exception to no-downgrade.exceptions in the policy configuration.';
+        return [{ change, message }];
       }),
     ),
 };
@@ -196,13 +176,10 @@ export const controlPlanesByOne: ChangePolicy = {
     const after = vms.filter((change) => !isRemoved(change) && isControlPlane(change.after, change.role)).length;
     // A first build and a teardown have no quorum to protect.
     if (before === 0 || after === 0 || Math.abs(after - before) <= 1) return [];
-    return [
-      {
-        message:
-          `etcd could lose its quorum, because one update takes the control planes from ${before} to ${after}. ` +
-          'Add or remove them one by one in prox-ops:nodes.',
-      },
-    ];
+    const message =
+      `etcd could lose its quorum, because one update takes the control planes from ${before} to ${after}. ` +
+      'Add or remove them one by one in prox-ops:nodes.';
+    return [{ message }];
   },
 };
 

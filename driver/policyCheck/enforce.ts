@@ -25,11 +25,8 @@ export async function enforceChangePolicies(
   if (!policyPacks.includes(OWN_PACK)) return;
   const files = packConfigs(policyPacks, stack.workspace.workDir, stack.name);
   const shipped = await changeConfigs(files);
-  const configs = {
-    ...shipped,
-    ...DEFAULTS,
-    ...(await changeConfigs(files.filter((file) => dirname(file) !== OWN_PACK))),
-  };
+  const ofUser = await changeConfigs(files.filter((file) => dirname(file) !== OWN_PACK));
+  const configs = { ...shipped, ...DEFAULTS, ...ofUser };
   const { nodes: known } = await stackConfig(stack);
   const { findings } = checkChanges({ changes: plan.changes ?? [], open: [], oneByOne: true }, configs);
   const due = findings.filter(({ policy, node: name }) => {

@@ -1,6 +1,7 @@
 import type { PolicyReport } from './check';
 import { byNode, findingsByNode, type Lines, place, rolloutHint, summary } from './text';
 import { markdownCode, markdownTable, markdownText, shortened } from '../show/markdown';
+import { groupedBy } from '../run/format';
 import { ACTIONS, type PlannedChange } from './plannedChanges';
 
 /** Maximum number of changed properties to list for a resource. */
@@ -28,26 +29,23 @@ function findings(report: PolicyReport, lines: Lines): string {
 
 /** Collapsed, because a first build changes hundreds of resources. */
 function changes({ changes: planned, resources }: PolicyReport): string {
-  const counts = ACTIONS.map(
-    (action) => [action, planned.filter((change) => change.action === action).length] as const,
-  );
-  const text = counts
-    .flatMap(([action, count]) =>
-      count === 0 ? [] : [action === 'other' ? `${count} other` : `${count} to ${action}`],
-    )
+  const text = byAction(planned)
+    .map(([action, { length }]) => (action === 'other' ? `${length} other` : `${length} to ${action}`))
     .join(', ');
   if (text === '') return `#### Changes\n\nNone of ${resources} resources.\n`;
-  const rows = byNode(planned).map(([node, list]) => [
-    node,
-    {
-      markup: ACTIONS.flatMap((action) => {
-        const found = list.filter((change) => change.action === action);
-        return found.length === 0 ? [] : [`**${action}** ${markdownText(found.map(described).join(', '))}`];
-      }).join('\n'),
-    },
-  ]);
+  const rows = byNode(planned).map(([node, ofNode]) => {
+    const lines = byAction(ofNode).map(
+      ([action, same]) => `**${action}** ${markdownText(same.map(described).join(', '))}`,
+    );
+    return [node, { markup: lines.join('\n') }];
+  });
   const body = markdownTable(['Node', 'Changes'], rows);
   return `#### Changes\n\n<details><summary>${text}</summary>\n\n${body}\n</details>\n`;
+}
+
+function byAction(planned: PlannedChange[]): [PlannedChange['action'], PlannedChange[]][] {
+  const groups = [...groupedBy(planned, ({ action }) => action)];
+  return groups.sort(([left], [right]) => ACTIONS.indexOf(left) - ACTIONS.indexOf(right));
 }
 
 /** `vm (description, clone)`. The name of the resource without that of its node. */

@@ -19,13 +19,8 @@ export function plannedChanges(changes: Change[]): PlannedChange[] {
   return real.map((change) => {
     const action = actionOf(change);
     const paths = action === 'update' || action === 'replace' ? (change.paths ?? []) : [];
-    return {
-      action,
-      type: change.type.split(/[:/]/).at(-1) ?? change.type,
-      name: change.name,
-      node: change.node,
-      paths,
-    };
+    const type = change.type.split(/[:/]/).at(-1) ?? change.type;
+    return { action, type, name: change.name, node: change.node, paths };
   });
 }
 

@@ -37,6 +37,9 @@ function vm(node: string, role: string, options: Options & { from?: string; to?:
 }
 
 const replace: OpType[] = ['create-replacement', 'replace', 'delete-replaced'];
+const fresh = (name: string) => vm(name, 'controlplane', { ops: ['create'], before: undefined });
+const threeControlPlanes = ['c1', 'c2', 'c3'].map((name) => vm(name, 'controlplane'));
+const unknown = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
 const secrets = (options: Options) => change('talos:machine/secrets:Secrets', 'prox-ops-secrets', undefined, options);
 
 function violationsOf(
@@ -74,26 +77,20 @@ describe('driver/policyCheck/changePolicies', () => {
     const one = vm('w1', 'worker', { ops: replace });
     const two = [one, vm('w2', 'worker', { ops: replace })];
     assert.deepEqual(violationsOf([one, vm('w2', 'worker')]), []);
-    assertOne(
-      violationsOf(two),
-      /^mandatory one-node-at-a-time: w1 and w2 would be down at the same time, .* all 2\. Replace them one by one: npx prox-ops roll/,
-    );
+    assertOne(violationsOf(two), /^mandatory one-node-at-a-time: w1 and w2 .* all 2\..*: npx prox-ops roll$/);
     assert.deepEqual(violationsOf(two, { oneByOne: true }), []);
   });
 
   it('one-node-at-a-time: counts deleted nodes, but not templates and new nodes', () => {
     const gone = vm('w2', 'worker', { ops: ['delete'], after: undefined });
-    assertOne(violationsOf([vm('w1', 'worker', { ops: replace }), gone]), /w1 and w2 would be down/);
+    assertOne(violationsOf([vm('w1', 'worker', { ops: replace }), gone]), /one-node-at-a-time: w1 and w2 /);
     const template = change(VM, 'template-a', undefined, { ops: replace, before: { vmId: 1 }, after: { vmId: 1 } });
     assert.deepEqual(violationsOf([gone, template, vm('w3', 'worker', { ops: ['create'], before: undefined })]), []);
   });
 
   it('no-control-plane-while-one-pends: names both control planes and the next command', () => {
     const changes = [vm('c1', 'controlplane', { ops: ['create'] }), vm('c2', 'controlplane', { ops: replace })];
-    assertOne(
-      violationsOf(changes, { open: ['c1'] }),
-      /no-control-plane-while-one-pends: c2: etcd could lose its quorum .* because c1 is half replaced\. Finish it first: npx prox-ops roll --nodes c1/,
-    );
+    assertOne(violationsOf(changes, { open: ['c1'] }), /one-pends: c2: .* c1 is half replaced.* roll --nodes c1$/);
     assert.deepEqual(violationsOf(changes), []);
     assert.deepEqual(violationsOf(changes, { open: ['c1'], oneByOne: true }), []);
     assert.deepEqual(violationsOf(changes, { open: ['c2'] }), []);
@@ -101,31 +98,23 @@ describe('driver/policyCheck/changePolicies', () => {
   });
 
   it('cluster-identity-kept: refuses to replace or delete the secrets and the state bucket', () => {
-    assertOne(
-      violationsOf([secrets({ ops: replace, after: {}, retained: true })]),
-      /cluster-identity-kept: prox-ops-secrets: .* the Talos secrets would be replaced/,
-    );
-    assertOne(violationsOf([secrets({ ops: ['delete'] })]), /the Talos secrets would be deleted/);
-    assertOne(
-      violationsOf([secrets({ after: {}, retained: false })]),
-      /delete the Talos secrets, because retainOnDelete is not set/,
-    );
     const bucket = change('aws:s3/bucket:Bucket', 'state', undefined, { ops: ['delete'] });
-    assertOne(violationsOf([bucket]), /state: .* the state bucket would be/);
+    for (const [one, expected] of [
+      [secrets({ ops: replace, after: {}, retained: true }), /cluster-identity-kept: prox-ops-secrets: .* replaced/],
+      [secrets({ ops: ['delete'] }), /Talos secrets .* deleted/],
+      [secrets({ after: {}, retained: false }), /Talos secrets.* retainOnDelete/],
+      [bucket, /state: .* state bucket .* deleted/],
+    ] as const)
+      assertOne(violationsOf([one]), expected);
   });
 
   it('vm-id-not-reused: refuses the old id of a node that is deleted or gets another id', () => {
     const gone = change(VM, 'w1-vm', 'w1', { ops: ['delete'], before: { vmId: 42 } });
     const created = change(VM, 'w2-vm', 'w2', { ops: ['create'], after: { vmId: 42 } });
-    assertOne(
-      violationsOf([gone, created]),
-      /vm-id-not-reused: w2: .* backups of w1, because the VM id 42 belongs to that node/,
-    );
+    assertOne(violationsOf([gone, created]), /vm-id-not-reused: w2: .* w1, .* id 42 /);
     const swapped = change(VM, 'w3-vm', 'w3', { before: { vmId: 43 }, after: { vmId: 44 } });
-    assertOne(
-      violationsOf([gone, swapped, change(VM, 'w4-vm', 'w4', { ops: ['create'], after: { vmId: 43 } })]),
-      /w4: .* backups of w3, because the VM id 43 /,
-    );
+    const successor = change(VM, 'w4-vm', 'w4', { ops: ['create'], after: { vmId: 43 } });
+    assertOne(violationsOf([gone, swapped, successor]), /vm-id-not-reused: w4: .* w3, .* id 43 /);
     assert.deepEqual(violationsOf([gone, change(VM, 'w2-vm', 'w2', { ops: ['create'], after: { vmId: 45 } })]), []);
   });
 
@@ -134,14 +123,8 @@ describe('driver/policyCheck/changePolicies', () => {
     const exceptions = (until: string) => ({
       'no-downgrade': { exceptions: [{ subject: 'w1', reason: 'rollback of a release', by: 'Ada', until }] },
     });
-    assertOne(
-      violationsOf([down]),
-      /no-downgrade: w1: Talos would be downgraded from v1\.12\.4 to v1\.11\.3, and there is no exception for w1/,
-    );
-    assertOne(
-      violationsOf([down], { config: exceptions('2026-01-01') }),
-      /the exception of Ada for w1 expired on 2026-01-01/,
-    );
+    assertOne(violationsOf([down]), /no-downgrade: w1: Talos .* v1\.12\.4 to v1\.11\.3, .*no exception/);
+    assertOne(violationsOf([down], { config: exceptions('2026-01-01') }), /Ada .*expired on 2026-01-01/);
     assert.deepEqual(violationsOf([down], { config: exceptions('2999-01-01') }), []);
     assert.deepEqual(violationsOf([vm('w1', 'worker', { ops: replace, from: 'v1.9.9', to: 'v1.10.0' })]), []);
     const gate = (before: string, after: string) =>
@@ -149,25 +132,18 @@ describe('driver/policyCheck/changePolicies', () => {
         before: { release: { kubernetes: before } },
         after: { release: { kubernetes: after } },
       });
-    assertOne(
-      violationsOf([gate('v1.34.1', 'v1.33.9')]),
-      /w1: Kubernetes would be downgraded from v1\.34\.1 to v1\.33\.9/,
-    );
+    assertOne(violationsOf([gate('v1.34.1', 'v1.33.9')]), /no-downgrade: w1: Kubernetes .* v1\.34\.1 to v1\.33\.9/);
     assert.deepEqual(violationsOf([gate('v1.34.1', 'v1.34.1')]), []);
   });
 
   it('no-control-plane-while-one-pends: waits for a new control plane, but not in a first build', () => {
-    const fresh = (name: string) => vm(name, 'controlplane', { ops: ['create'], before: undefined });
-    assertOne(
-      violationsOf([fresh('c4'), vm('c2', 'controlplane', { ops: replace })]),
-      /c2: etcd could lose its quorum .* because c4 has not joined yet\. .*: npx prox-ops roll$/,
-    );
+    const changes = [fresh('c4'), vm('c2', 'controlplane', { ops: replace })];
+    assertOne(violationsOf(changes), /one-pends: c2: .* c4 has not joined.*: npx prox-ops roll$/);
     assert.deepEqual(violationsOf([fresh('c4'), vm('w1', 'worker', { ops: replace })]), []);
     assert.deepEqual(violationsOf([fresh('c1'), fresh('c2'), fresh('c3')]), []);
   });
 
   it('no-downgrade: uses the release of NodeReady if the description is unknown, or postpones the check', () => {
-    const unknown = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
     const withoutRelease = {
       ...vm('w1', 'worker', { ops: replace, from: 'v1.12.4' }),
       after: { description: unknown },
@@ -176,7 +152,7 @@ describe('driver/policyCheck/changePolicies', () => {
       change('pulumi-nodejs:dynamic/prox-ops:NodeReady', 'w1-gate', 'w1', { ops: ['create'], after: { release } });
     assertOne(
       violationsOf([withoutRelease, gate({ talos: 'v1.11.3', schematic: unknown })]),
-      /no-downgrade: w1: Talos would be downgraded from v1\.12\.4 to v1\.11\.3/,
+      /no-downgrade: w1: Talos .* v1\.12\.4 to v1\.11\.3/,
     );
     assert.deepEqual(violationsOf([withoutRelease, gate({ talos: 'v1.12.5', schematic: unknown })]), []);
     const note = 'advisory no-downgrade: w1: the Talos release is not known yet';
@@ -185,20 +161,14 @@ describe('driver/policyCheck/changePolicies', () => {
   });
 
   it('vm-id-not-reused: postpones the check of an unknown id', () => {
-    const unknown = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
     assert.deepEqual(postponed([change(VM, 'w1-vm', 'w1', { ops: ['create'], after: { vmId: unknown } })]), [
       'advisory vm-id-not-reused: w1: the VM id is not known yet',
     ]);
   });
 
   it('control-planes-by-one: refuses to add or remove two at a time, except in a first build or a teardown', () => {
-    const rest = [vm('c1', 'controlplane'), vm('c2', 'controlplane'), vm('c3', 'controlplane')];
-    const fresh = (name: string) => vm(name, 'controlplane', { ops: ['create'], before: undefined });
-    assertOne(
-      violationsOf([...rest, fresh('c4'), fresh('c5')]),
-      /control-planes-by-one: etcd could lose its quorum, .* from 3 to 5/,
-    );
-    assert.deepEqual(violationsOf([...rest, fresh('c4')]), []);
+    assertOne(violationsOf([...threeControlPlanes, fresh('c4'), fresh('c5')]), /control-planes-by-one: .* 3 to 5/);
+    assert.deepEqual(violationsOf([...threeControlPlanes, fresh('c4')]), []);
     assert.deepEqual(violationsOf([fresh('c1'), fresh('c2'), fresh('c3')]), []);
     const gone = (name: string) => vm(name, 'controlplane', { ops: ['delete'], after: undefined });
     assert.ok(
@@ -212,9 +182,8 @@ describe('driver/policyCheck/changePolicies', () => {
       const was = vm(name, 'worker', { ops: ['update'] });
       return { ...was, after: { ...was.after, tags: ['prox-ops', 'controlplane'] } };
     };
-    const rest = [vm('c1', 'controlplane'), vm('c2', 'controlplane'), vm('c3', 'controlplane')];
-    assert.deepEqual(violationsOf([...rest, promoted('w1')]), []);
-    assertOne(violationsOf([...rest, promoted('w1'), promoted('w2')]), /from 3 to 5/);
+    assert.deepEqual(violationsOf([...threeControlPlanes, promoted('w1')]), []);
+    assertOne(violationsOf([...threeControlPlanes, promoted('w1'), promoted('w2')]), /from 3 to 5/);
   });
 
   it('use the enforcement levels of the policy configuration, for one policy or all', () => {

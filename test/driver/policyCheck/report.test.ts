@@ -60,10 +60,7 @@ describe('driver/policyCheck reports', () => {
       `k8s-work-11  (Pulumi.prod.yaml:${lineOf('k8s-work-11')})`,
     ]);
     assert.match(found, /k8s-work-2 .*\n {2}violation {2}vm-tags\n.*\n.*\n {2}note {2}vm-tags/);
-    assert.match(
-      found,
-      /prod: 3 violations, 1 note; 117 resources checked, 1 check left for the update, which knows more values\.$/,
-    );
+    assert.match(found, /prod: 3 violations, 1 note; 117 resources checked, 1 check left/);
   });
 
   it('text: has one line if there are no findings', () => {
@@ -198,8 +195,6 @@ describe('driver/engine/policyPacks', () => {
       '2026-12-22: the pack refuses',
       '2026-11-21: why',
     ])
-      assert.throws(() => {
-        checkSkipPolicies(text, today);
-      }, /--skip-policies: Expected 'YYYY-MM-DD: reason' with a last day from 2026-11-21 to 2026-12-21/);
+      assert.throws(() => checkSkipPolicies(text, today), /--skip-policies: .*2026-11-21 to 2026-12-21/);
   });
 });

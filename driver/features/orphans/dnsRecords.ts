@@ -73,31 +73,20 @@ async function ofServices(gone: Gone[], kubernetes: Lister): Promise<Leftover[]>
     const { namespace, name, labels = {} } = slice.metadata;
     const machine = gone.find(({ address }) => slice.endpoints?.some(({ addresses }) => addresses?.includes(address)));
     if (!machine || CONTROLLERS.includes(labels['endpointslice.kubernetes.io/managed-by'] ?? '')) return [];
-    return [
-      inObject(machine, `${labels['kubernetes.io/service-name'] ?? name}.${namespace}.svc`, 'EndpointSlice', slice),
-    ];
+    const service = labels['kubernetes.io/service-name'] ?? name;
+    return [inObject(machine, `${service}.${namespace}.svc`, 'EndpointSlice', slice)];
   });
 }
 
-function inObject(
-  machine: Gone,
-  dnsName: string,
-  kind: string,
-  { metadata: { namespace, name } }: KubeObject,
-): Leftover {
+function inObject(machine: Gone, dnsName: string, kind: string, { metadata }: KubeObject): Leftover {
+  const { namespace, name } = metadata;
   const remedy = `kubectl --namespace ${namespace} edit ${kind.toLowerCase()} ${name}`;
   return record(machine, dnsName, `${kind} ${namespace}/${name}`, remedy);
 }
 
 function record(machine: Gone, name: string, where: string, remedy: string): Leftover {
-  return {
-    kind: 'DNS record',
-    name,
-    where,
-    verdict: 'stale',
-    evidence: `leads to ${machine.name}, which no host has`,
-    remedy,
-  };
+  const evidence = `leads to ${machine.name}, which no host has`;
+  return { kind: 'DNS record', name, where, verdict: 'stale', evidence, remedy };
 }
 
 /** The addresses of a name, or the names of an address. */

@@ -1,4 +1,3 @@
-import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { messageOf } from '../../run/exit';
 
 /** A file or an image on a storage. */
@@ -48,16 +47,16 @@ export interface Evidence {
   images: Image[];
   /** Snippets, and images for boot or import. */
   files: StoredFile[];
-  /** Ids of guests in the lists of the cluster and of each host, with the source. */
-  guests: Map<number, string>;
+  /** Ids of guests in the lists of the cluster and of each host. */
+  guests: Set<number>;
   /** Guests whose configuration could be read. */
   machines: Guest[];
-  /** Volumes in the configuration or snapshots of a guest, with that guest. */
-  attached: Map<string, string>;
+  /** Volumes in the configuration or snapshots of a guest. */
+  attached: Set<string>;
   /** Base images of linked clones. */
   bases: Set<string>;
   /** VM ids in replication and backup jobs. */
-  jobs: Map<number, string>;
+  jobs: Set<number>;
   /** Sources that could not be read, with the error. */
   unknown: string[];
 }
@@ -66,11 +65,11 @@ export function noEvidence(): Evidence {
   return {
     images: [],
     files: [],
-    guests: new Map(),
+    guests: new Set(),
     machines: [],
-    attached: new Map(),
+    attached: new Set(),
     bases: new Set(),
-    jobs: new Map(),
+    jobs: new Set(),
     unknown: [],
   };
 }
@@ -86,12 +85,5 @@ export async function ask<T>(
   } catch (error) {
     found.unknown.push(`${what}: ${messageOf(error)}`);
     return undefined;
-  }
-}
-
-export function noteGuests(found: Evidence, source: string, rows: Partial<ResourceRow>[]): void {
-  for (const { vmid, type } of rows) {
-    if (vmid === undefined || (type !== 'qemu' && type !== 'lxc')) continue;
-    if (!found.guests.has(vmid)) found.guests.set(vmid, source);
   }
 }

@@ -10,20 +10,21 @@ import {
   type StorageRow,
   type VolumeRow,
 } from '@prox-ops/operations/clients/proxmox/reads';
-import { ask, type Evidence, type Guest, noEvidence, noteGuests, type Volume } from './evidence';
+import { ask, type Evidence, type Guest, noEvidence, type Volume } from './evidence';
 
 /** Reads every host, guest and job of the Proxmox cluster. Changes nothing and never throws. */
 export async function gather(proxmox: ProxmoxClient): Promise<Evidence> {
   const found = noEvidence();
   if (proxmox.endpoint === '') return found;
-  const rows = await ask(found, 'the cluster', () => proxmox.get<ResourceRow[]>('/cluster/resources'));
-  const hosts = (rows ?? []).filter(({ type }) => type === 'node');
-  noteGuests(found, 'the cluster', rows ?? []);
+  const rows = (await ask(found, 'the cluster', () => proxmox.get<ResourceRow[]>('/cluster/resources'))) ?? [];
+  const hosts = rows.filter(({ type }) => type === 'node');
+  for (const { vmid, type } of rows)
+    if (vmid !== undefined && (type === 'qemu' || type === 'lxc')) found.guests.add(vmid);
   await Promise.all([
     ask(found, 'the token', () => assertSeesAllGuests(proxmox)),
     ...hosts.map((row) => gatherHost(found, proxmox, row)),
-    jobs(found, proxmox, '/cluster/replication', (job: { guest?: number }) => [job.guest]),
-    jobs(found, proxmox, '/cluster/backup', (job: { vmid?: string }) => (job.vmid ?? '').split(',').map(Number)),
+    gatherJobs(found, proxmox, '/cluster/replication'),
+    gatherJobs(found, proxmox, '/cluster/backup'),
   ]);
   await gatherStorages(found, proxmox, hosts);
   return found;
@@ -43,64 +44,44 @@ async function gatherHost(found: Evidence, proxmox: ProxmoxClient, { node, statu
     found.unknown.push(`the host ${node} is ${status ?? 'not online'}`);
     return;
   }
-  for (const kind of ['qemu', 'lxc'] as const) {
-    const rows = (await ask(found, node, () => proxmox.get<ResourceRow[]>(`/nodes/${node}/${kind}`))) ?? [];
-    noteGuests(
-      found,
-      node,
-      rows.map((row) => ({ ...row, type: kind })),
-    );
-    await gatherGuests(found, proxmox, node, kind, rows);
+  for (const type of ['qemu', 'lxc'] as const) {
+    const rows = (await ask(found, node, () => proxmox.get<ProxmoxRow[]>(`/nodes/${node}/${type}`))) ?? [];
+    for (const row of rows) await gatherGuest(found, proxmox, { ...row, node, type });
   }
 }
 
-async function jobs<T>(
-  found: Evidence,
-  proxmox: ProxmoxClient,
-  path: string,
-  idsOf: (job: T) => (number | undefined)[],
-): Promise<void> {
-  const list = await ask(found, path, () => proxmox.get<T[]>(path));
-  for (const job of list ?? []) for (const id of idsOf(job)) if (id) found.jobs.set(id, path);
+/** A replication job has one `guest`, and a backup job lists several in `vmid`. */
+async function gatherJobs(found: Evidence, proxmox: ProxmoxClient, path: string): Promise<void> {
+  const jobs = (await ask(found, path, () => proxmox.get<{ guest?: number; vmid?: string }[]>(path))) ?? [];
+  const ids = jobs.flatMap(({ guest, vmid }) => guest ?? (vmid ?? '').split(',').map(Number));
+  for (const id of ids) if (id) found.jobs.add(id);
 }
 
-/** Reads the guests of one host, and the volumes in their configurations and snapshots. */
-async function gatherGuests(
-  found: Evidence,
-  proxmox: ProxmoxClient,
-  host: string,
-  kind: 'qemu' | 'lxc',
-  rows: ResourceRow[],
-): Promise<void> {
-  for (const { vmid = 0, name = '', template } of rows) {
-    const guest = { node: host, type: kind, vmid };
-    const config = await ask(found, `guest ${vmid}`, () => readConfig(proxmox, guest));
-    noteAttached(found, `guest ${vmid}`, config ?? {});
-    if (config) found.machines.push(guestOf(vmid, host, name, template === 1, config));
-    await gatherSnapshots(found, proxmox, guest);
-  }
-}
-
-/** A snapshot may need volumes that are no longer in the guest's configuration. */
-async function gatherSnapshots(found: Evidence, proxmox: ProxmoxClient, guest: ProxmoxRow): Promise<void> {
-  const who = `a snapshot of guest ${guest.vmid}`;
-  for (const name of (await ask(found, who, () => readSnapshotNames(proxmox, guest))) ?? [])
-    noteAttached(found, who, (await ask(found, who, () => readConfig(proxmox, guest, name))) ?? {});
+/** Reads a guest, and the volumes in its configuration and snapshots. */
+async function gatherGuest(found: Evidence, proxmox: ProxmoxClient, guest: ProxmoxRow): Promise<void> {
+  found.guests.add(guest.vmid);
+  const config = await ask(found, `guest ${guest.vmid}`, () => readConfig(proxmox, guest));
+  noteAttached(found, config ?? {});
+  if (config) found.machines.push(guestOf(guest, config));
+  // A snapshot may need volumes that are no longer in the guest's configuration.
+  const snapshot = `a snapshot of guest ${guest.vmid}`;
+  for (const name of (await ask(found, snapshot, () => readSnapshotNames(proxmox, guest))) ?? [])
+    noteAttached(found, (await ask(found, snapshot, () => readConfig(proxmox, guest, name))) ?? {});
 }
 
 /**
  * Every value that looks like a volume counts. A disk may belong to a guest with another id, or be listed as unused.
  * Snippets are in `cicustom` (`user=local:snippets/x.yaml,network=...`) and `hookscript`.
  */
-function noteAttached(found: Evidence, guest: string, config: GuestConfig): void {
+function noteAttached(found: Evidence, config: GuestConfig): void {
   const values = Object.values(config).filter((value) => typeof value === 'string');
   for (const part of values.flatMap((value) => value.split(','))) {
     const volid = /^(?:[\w-]+=)?([\w.-]+:\S+)$/.exec(part)?.[1];
-    if (volid !== undefined) found.attached.set(volid, guest);
+    if (volid !== undefined) found.attached.add(volid);
   }
 }
 
-function guestOf(vmId: number, host: string, name: string, template: boolean, config: GuestConfig): Guest {
+function guestOf({ vmid: vmId, node: host, name = '', template }: ProxmoxRow, config: GuestConfig): Guest {
   const created = optionParts(config['meta'])['ctime'];
   const pci = Object.keys(config).flatMap((slot) => {
     const mapping = /^hostpci\d+$/.test(slot) ? optionParts(config[slot])['mapping'] : undefined;
@@ -110,7 +91,7 @@ function guestOf(vmId: number, host: string, name: string, template: boolean, co
     vmId,
     host,
     name: config.name || config.hostname || name,
-    template,
+    template: template === 1,
     uuid: uuidIn(config['smbios1']) ?? '',
     description: config.description ?? '',
     tags: tagsIn(config.tags),

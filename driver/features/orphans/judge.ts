@@ -21,49 +21,45 @@ export function judge(found: Evidence, own: Own): Leftover[] {
  * the only copy of someone's data, so `--delete` never removes them.
  */
 function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
-  return found.machines.flatMap(({ vmId, host, name, tags }) => {
+  return found.machines.flatMap(({ vmId, host, name, tags }): Leftover | [] => {
     const held = diskOfHolder(tags, own.cluster);
-    if (!held) return [];
-    const { node, slot } = held;
-    const isKnown = own.nodes.has(node) || own.nodesInState.has(node);
-    const isDropped = own.nodes.has(node) && !own.dataDisks.has(holderName(held));
-    const moved = isDropped
-      ? `has no data disk scsi${slot} any more`
-      : isKnown
-        ? otherDisk(held, host, found, own)
-        : undefined;
-    const again = isDropped ? `if its dataDisk lists the disk again, ${node}` : `if it moves back, ${node}`;
-    if (isKnown && moved === undefined) return [];
-    const [disk] = found.images.filter((image) => image.vmId === vmId);
-    return [
-      {
-        kind: 'data disk' as const,
-        name: disk?.volid ?? `${vmId} ${name}`,
-        where: host,
-        verdict: 'stale' as const,
-        evidence: `${node} had it and ${moved ?? 'is no longer in the stack file'}; VM ${vmId} (${name}) owns it`,
-        remedy:
-          `${isKnown ? again : `a new node named ${node}`} gets it back. To delete its data for good, on ${host}: ` +
-          `qm set ${vmId} --protection 0 && qm destroy ${vmId}`,
-        ...(disk && { size: disk.size, ...(disk.created !== undefined && { created: disk.created }) }),
-      },
-    ];
+    const unused = held && whyUnused(held, host, found, own);
+    if (!unused) return [];
+    const disk = found.images.find((image) => image.vmId === vmId);
+    return {
+      kind: 'data disk',
+      name: disk?.volid ?? `${vmId} ${name}`,
+      where: host,
+      verdict: 'stale',
+      evidence: `${held.node} had it and ${unused.why}; VM ${vmId} (${name}) owns it`,
+      remedy:
+        `${unused.nextUser} gets it back. To delete its data for good, on ${host}: ` +
+        `qm set ${vmId} --protection 0 && qm destroy ${vmId}`,
+      size: disk?.size,
+      created: disk?.created,
+    };
   });
 }
 
-/** Where the node has its disk now, if that is on another host: a disk on local storage could not follow it. */
-function otherDisk(
+/** Undefined if its node still uses the disk. */
+function whyUnused(
   disk: { node: string; slot: number },
   host: string,
   { machines }: Evidence,
   own: Own,
-): string | undefined {
-  const current = machines.find(({ name }) => name === disk.node)?.host;
+): { why: string; nextUser: string } | undefined {
+  const { node, slot } = disk;
+  if (!own.nodes.has(node) && !own.nodesInState.has(node))
+    return { why: 'is no longer in the stack file', nextUser: `a new node named ${node}` };
+  if (own.nodes.has(node) && !own.dataDisks.has(holderName(disk)))
+    return { why: `has no data disk scsi${slot} any more`, nextUser: `if its dataDisk lists the disk again, ${node}` };
+  // A disk on local storage cannot follow its node to another host.
+  const current = machines.find(({ name }) => name === node)?.host;
   const hasOther = machines.some(
     (other) =>
       other.host === current && other.host !== host && isDeepStrictEqual(diskOfHolder(other.tags, own.cluster), disk),
   );
-  return hasOther ? `has another one on ${current} now` : undefined;
+  return hasOther ? { why: `has another one on ${current} now`, nextUser: `if it moves back, ${node}` } : undefined;
 }
 
 /**
@@ -74,7 +70,7 @@ function judgeTemplates(found: Evidence, own: Own): Leftover[] {
   return found.machines.flatMap((guest) => {
     const release = releaseInDescription(guest.description);
     if (!guest.template || release === undefined || !isOurs(guest, release, own)) return [];
-    return user(guest, release, found, own) === undefined ? [judged(guest, release, found)] : [];
+    return isUsed(guest, release, found, own) ? [] : [judged(guest, release, found)];
   });
 }
 
@@ -83,15 +79,10 @@ function isOurs({ vmId, name, tags }: Guest, release: string, own: Own): boolean
   return nameOf?.(release) === name && tags.includes('prox-ops') && tags.includes('template');
 }
 
-function user({ vmId }: Guest, release: string, found: Evidence, own: Own): string | undefined {
-  if (own.releases.has(release)) return `release ${release} of the stack file`;
-  if (own.inState.has(vmId)) return 'the state';
-  const linked = [...found.bases].find((base) => new RegExp(`[:/]base-${vmId}-`).test(base));
-  if (linked !== undefined) return 'a linked clone';
-  const running = found.machines.find(
-    ({ template, description }) => !template && releaseInDescription(description) === release,
-  );
-  return running === undefined ? found.jobs.get(vmId) : `${running.name} runs ${release}`;
+function isUsed({ vmId }: Guest, release: string, { bases, machines, jobs }: Evidence, own: Own): boolean {
+  const hasLinkedClone = [...bases].some((base) => new RegExp(`[:/]base-${vmId}-`).test(base));
+  const runs = machines.some(({ template, description }) => !template && releaseInDescription(description) === release);
+  return own.releases.has(release) || own.inState.has(vmId) || hasLinkedClone || runs || jobs.has(vmId);
 }
 
 function judged(guest: Guest, release: string, found: Evidence): Leftover {
@@ -99,7 +90,6 @@ function judged(guest: Guest, release: string, found: Evidence): Leftover {
   const disks = found.images.filter((image) => image.vmId === vmId);
   const verdict: Verdict = found.unknown.length > 0 ? 'unknown' : guest.protected ? 'stale' : 'orphan';
   const proof = `Talos ${release} is not in the stack file and no guest runs it; id, name and tags are those of this stack's templates; no linked clone, no job, not in the state`;
-  const created = guest.created ?? disks.find((disk) => disk.created !== undefined)?.created;
   return {
     kind: 'template',
     name: `${vmId} ${name}`,
@@ -109,7 +99,7 @@ function judged(guest: Guest, release: string, found: Evidence): Leftover {
     size: disks
       .filter((disk, index) => disks.findIndex(({ volid }) => volid === disk.volid) === index)
       .reduce((sum, { size }) => sum + size, 0),
-    ...(created !== undefined && { created }),
+    created: guest.created ?? disks.find((disk) => disk.created !== undefined)?.created,
     ...(verdict === 'stale' && {
       remedy: `it is protected: qm set ${vmId} --protection 0, then run the same command again`,
     }),

@@ -33,24 +33,15 @@ function judgeNodes(evidence: MemberEvidence): Leftover[] {
     .map((node) => {
       const machine = machineOf(node);
       const { creationTimestamp } = node.metadata;
-      const judged = judgeOne(
-        evidence,
-        machine,
-        node,
-        holds(node, 'Ready') ? 'its kubelet reports it Ready' : undefined,
-      );
-      return leftover('Kubernetes node', machine, judged, {
+      const alive = holds(node, 'Ready') ? 'its kubelet reports it Ready' : undefined;
+      const ready = node.status?.conditions?.find(({ type }) => type === 'Ready');
+      return leftover('Kubernetes node', machine, judgeOne(evidence, machine, node, alive), {
         remedy: `if its machine never returns: kubectl delete node ${machine.name}`,
-        proof: `not Ready (${conditionOf(node)})`,
+        proof: `not Ready (${ready ? `Ready is ${ready.status}` : 'no condition'})`,
         target: { kind: 'node', what: 'Kubernetes node', machine },
         ...(creationTimestamp !== undefined && { created: Date.parse(creationTimestamp) / 1000 }),
       });
     });
-}
-
-function conditionOf({ status }: KubernetesNode): string {
-  const ready = status?.conditions?.find(({ type }) => type === 'Ready');
-  return ready === undefined ? 'no condition' : `Ready is ${ready.status}`;
 }
 
 function judgeSatellites(evidence: MemberEvidence): Leftover[] {
@@ -185,7 +176,7 @@ function leftover(
     where: address,
     verdict,
     evidence: verdict === 'orphan' ? `${evidence}; ${proof}` : evidence,
-    ...(created !== undefined && { created }),
+    created,
     ...(verdict === 'orphan' && { target }),
     // Its machine may be on a host that does not answer, with the only copy of some data.
     ...(verdict !== 'orphan' && verdict !== 'unknown' && { remedy: own ?? remedy }),

@@ -1,12 +1,13 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import type { Evidence, Image, StoredFile, Volume } from './evidence';
+import { groupedBy } from '../../run/format';
+import type { Evidence, Image, Volume } from './evidence';
 import type { Kind, Leftover } from './leftover';
 import type { Own } from './own';
 
 /** Disk images without an owner. An image belongs to this stack if it has one of the stack's VM ids. */
 export function judgeImages(found: Evidence, own: Own): Leftover[] {
   return once(found.images)
-    .filter((image) => imageOwner(image, found, own) === undefined)
+    .filter((image) => !hasOwner(image, found, own))
     .map((image) => {
       const { vmId } = image;
       const proof = `no guest ${vmId} in the cluster or on any host; not in a guest's configuration, a job or the state; not a base image`;
@@ -15,12 +16,8 @@ export function judgeImages(found: Evidence, own: Own): Leftover[] {
     });
 }
 
-function imageOwner({ volid, vmId }: Image, found: Evidence, own: Own): string | undefined {
-  const guest = found.guests.get(vmId);
-  if (guest !== undefined) return `guest ${vmId}, by ${guest}`;
-  if (own.inState.has(vmId)) return `VM ${vmId} of the state`;
-  if (found.bases.has(volid)) return 'a linked clone';
-  return found.attached.get(volid) ?? found.jobs.get(vmId);
+function hasOwner({ volid, vmId }: Image, { guests, bases, attached, jobs }: Evidence, own: Own): boolean {
+  return guests.has(vmId) || own.inState.has(vmId) || bases.has(volid) || attached.has(volid) || jobs.has(vmId);
 }
 
 /**
@@ -32,7 +29,7 @@ export function judgeSnippets(found: Evidence, own: Own): Leftover[] {
     .filter(({ volid }) => !found.attached.has(volid))
     .flatMap((snippet) => {
       const whose = snippetOwner(snippet.volid, own);
-      if (whose !== undefined && whose.vmId !== undefined && found.guests.has(whose.vmId)) return [];
+      if (whose?.vmId !== undefined && found.guests.has(whose.vmId)) return [];
       const foreign = whose === undefined ? 'no guest uses it; its name does not belong to this stack' : undefined;
       const proof = `${whose?.why ?? ''}; no guest or snapshot uses it`;
       return [judged('snippet', snippet, found, own, { proof, foreign })];
@@ -64,32 +61,19 @@ export function judgeBootImages(found: Evidence, own: Own): Leftover[] {
   const files = found.files.filter(({ content, storage }) => content !== 'snippets' && own.imageStorages.has(storage));
   return once(files).flatMap((file) => {
     const [, release = '', schematic = ''] = BOOT_IMAGE.exec(file.volid) ?? [];
-    if (release === '' || imageUser(file, release, schematic, found, own) !== undefined) return [];
-    const proof = `Talos ${release}, schematic ${schematic}: not in the stack file; no guest was created from it or has it in its configuration; not in the state`;
+    if (release === '' || own.releases.has(release)) return [];
+    if (own.filesInState.has(`${file.host} ${file.volid}`) || found.attached.has(file.volid)) return [];
+    const origin = `Talos ${release}, schematic ${schematic}`;
+    if (found.machines.some(({ description }) => description.startsWith(origin))) return [];
+    const proof = `${origin}: not in the stack file; no guest was created from it or has it in its configuration; not in the state`;
     return [judged('boot image', file, found, own, { proof, foreign: undefined })];
   });
 }
 
-function imageUser(
-  { volid, host }: StoredFile,
-  release: string,
-  schematic: string,
-  found: Evidence,
-  own: Own,
-): string | undefined {
-  if (own.releases.has(release)) return `release ${release} of the stack file`;
-  if (own.filesInState.has(`${host} ${volid}`)) return 'the state';
-  const made = `Talos ${release}, schematic ${schematic}`;
-  const guest = found.machines.find(({ description }) => description.startsWith(made));
-  return guest === undefined ? found.attached.get(volid) : `guest ${guest.vmId}`;
-}
-
 /** Removes duplicates: every host lists the files of a shared storage. Files of local storages are different ones. */
 function once<T extends Volume>(volumes: T[]): T[] {
-  const key = ({ volid, host, shared }: T) => (shared ? volid : `${host} ${volid}`);
-  const first = new Map<string, T>();
-  for (const volume of volumes) if (!first.has(key(volume))) first.set(key(volume), volume);
-  return [...first.values()];
+  const copies = groupedBy(volumes, ({ volid, host, shared }) => (shared ? volid : `${host} ${volid}`));
+  return [...copies.values()].flatMap((same) => same.slice(0, 1));
 }
 
 /** @param proof that it has no owner. @param foreign why it does not belong to this stack. */
@@ -100,13 +84,7 @@ function judged(
   { exclusive }: Own,
   { proof, foreign }: { proof: string; foreign: string | undefined },
 ): Leftover {
-  const common = {
-    kind,
-    name: volid,
-    where: shared ? 'every host' : host,
-    size,
-    ...(created !== undefined && { created }),
-  };
+  const common = { kind, name: volid, where: shared ? 'every host' : host, size, created };
   if (foreign !== undefined) return { ...common, verdict: 'foreign', evidence: foreign };
   if (unknown.length > 0) return { ...common, verdict: 'unknown', evidence: unknown.join('; ') };
   // VM ids are only unique within one Proxmox cluster.

@@ -44,9 +44,9 @@ export interface Leftover {
   verdict: Verdict;
   evidence: string;
   /** Bytes. */
-  size?: number;
+  size?: number | undefined;
   /** Seconds since the epoch. */
-  created?: number;
+  created?: number | undefined;
   /** What the operator should do if prox-ops does not delete it. */
   remedy?: string;
   /** Only orphans have this. */

@@ -13,8 +13,6 @@ import { bytesText } from '../../run/format';
 import { isSame, type Leftover, type Machine, type Target } from './leftover';
 import { survey, type Surveyed } from './survey';
 
-type NodeTarget = Extract<Target, { kind: 'node' }>;
-
 /** Kubernetes nodes are removed last, because their UUIDs prove that the other records belong to this stack. */
 const LAST = 'Kubernetes node';
 
@@ -44,32 +42,20 @@ async function confirmOrphan(surveyed: Surveyed, leftover: Leftover): Promise<Le
   );
 }
 
-async function remove({ stack, config }: Surveyed, target: Target, session: Session): Promise<void> {
+/** @throws CommandError. */
+async function remove(surveyed: Surveyed, target: Target, session: Session): Promise<void> {
   if (target.kind === 'node') {
-    await forget({ stack, config }, target, session);
+    // This takes the rollout lease, so that no other run changes the cluster.
+    await forgetOrphan(await inputsOf(surveyed, target.machine), target, contextOf(session)).catch(unfinished);
     return;
   }
-  const api = new ProxmoxWriter(config.proxmox.endpoint, await proxmoxToken(stack), realClock);
-  const { host } = target;
-  if (target.kind === 'vm') {
-    // Unreferenced disks are not deleted, because another guest may use them. If not, the next survey lists them.
-    await api.task(host, 'DELETE', `/nodes/${host}/qemu/${target.vmId}?purge=1`);
-    return;
-  }
-  const { storage, volid } = target;
-  await api.task(host, 'DELETE', `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volid)}`);
-}
-
-/**
- * Removes the records of a machine under the rollout lease, so that no other run changes the cluster. @throws
- * CommandError.
- */
-async function forget(
-  surveyed: Pick<Surveyed, 'stack' | 'config'>,
-  target: NodeTarget,
-  session: Session,
-): Promise<void> {
-  await forgetOrphan(await inputsOf(surveyed, target.machine), target, contextOf(session)).catch(unfinished);
+  const api = new ProxmoxWriter(surveyed.config.proxmox.endpoint, await proxmoxToken(surveyed.stack), realClock);
+  // The unreferenced disks of a VM are not deleted, because another guest may use them. If not, the next survey lists them.
+  const path =
+    target.kind === 'vm'
+      ? `qemu/${target.vmId}?purge=1`
+      : `storage/${target.storage}/content/${encodeURIComponent(target.volid)}`;
+  await api.task(target.host, 'DELETE', `/nodes/${target.host}/${path}`);
 }
 
 /** The machine whose removal was interrupted; undefined if there is none, or if the cluster does not answer. */
@@ -87,7 +73,7 @@ export async function finishRemoval(surveyed: Surveyed, machine: Machine, sessio
 const unfinished = failAs([StepError], ExitCode.outOfService);
 
 /** Inputs for a machine that no host has, so it has no VM id. */
-async function inputsOf({ stack, config }: Pick<Surveyed, 'stack' | 'config'>, { name, uuid, address }: Machine) {
+async function inputsOf({ stack, config }: Surveyed, { name, uuid, address }: Machine) {
   const access = await clusterAccess(stack, config);
   const settings = { ...settingsOfSteps(stack, config), linstorGuardEnabled: true };
   const node = { name, uuid, address, role: 'worker' as const, vmId: 0, host: '', satellite: false };

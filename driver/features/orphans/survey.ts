@@ -45,10 +45,8 @@ export async function survey(
     const kubernetes = async (): Promise<Kubernetes> =>
       (await connect(await clusterAccess(stack, config), realClock, { patient: false })).kubernetes;
     const gone = goneMachines(members, history.keys(), proxmox, own);
-    parts.push(
-      ...(hasProxmox(config) ? [await stalePci(client, proxmox, mappings)] : []),
-      await staleRecords(gone, { kubernetes, nameservers: config.cluster.nameservers }),
-    );
+    if (hasProxmox(config)) parts.push(await stalePci(client, proxmox, mappings));
+    parts.push(await staleRecords(gone, { kubernetes, nameservers: config.cluster.nameservers }));
   }
   return {
     leftovers: parts.flatMap(({ leftovers }) => leftovers).sort(byKind),

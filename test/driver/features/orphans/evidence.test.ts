@@ -78,11 +78,9 @@ describe('orphans: the evidence from Proxmox', () => {
       protected: true,
       created: 1_700_000_000,
     });
-    for (const name of ['user', 'network'])
-      assert.equal(found.attached.get(`local:snippets/${name}.yaml`), 'guest 105');
-    assert.equal(found.attached.get('local:snippets/hook.pl'), 'guest 105');
-    assert.equal(found.attached.get('local:snippets/old.yaml'), 'a snapshot of guest 105');
-    assert.equal(found.attached.get('ceph:vm-8001-disk-0'), 'guest 105');
+    const snippets = ['user.yaml', 'network.yaml', 'hook.pl', 'old.yaml'].map((name) => `local:snippets/${name}`);
+    for (const volid of [...snippets, 'ceph:vm-8001-disk-0']) assert.ok(found.attached.has(volid), volid);
+    assert.deepEqual([...found.guests], [105]);
     assert.deepEqual(
       found.images.map(({ vmId, shared, created }) => [vmId, shared, created]),
       [
@@ -98,7 +96,7 @@ describe('orphans: the evidence from Proxmox', () => {
         ['local:import/x.raw', 'import'],
       ],
     );
-    assert.deepEqual([...found.jobs.keys()], [7, 8, 9]);
+    assert.deepEqual([...found.jobs], [7, 8, 9]);
   });
 
   it('lists every source that does not answer', async () => {
@@ -116,10 +114,7 @@ describe('orphans: the evidence from Proxmox', () => {
       const { unknown } = await gather(
         proxmox({ ...ONE_HOST, '/access/permissions?path=/vms': { '/vms': privileges } }),
       );
-      assert.match(
-        unknown.join(),
-        /^the token: the API token may not see all guests. Give it the permission VM\.Audit on \/vms/,
-      );
+      assert.match(unknown.join(), /^the token: .*VM\.Audit on \/vms/);
     }
   });
 

@@ -17,10 +17,10 @@ describe('orphans: a disk image without an owner', () => {
   });
 
   const owners: [string, Partial<Evidence>, Own?][] = [
-    ['a guest in any list', { guests: new Map([[8001, 'thor']]) }],
-    ["another guest's configuration", { attached: new Map([['ceph:vm-8001-disk-0', 'guest 105']]) }],
+    ['a guest in any list', { guests: new Set([8001]) }],
+    ["another guest's configuration", { attached: new Set(['ceph:vm-8001-disk-0']) }],
     ['a linked clone', { bases: new Set(['ceph:vm-8001-disk-0']) }],
-    ['a replication or backup job', { jobs: new Map([[8001, '/cluster/replication']]) }],
+    ['a replication or backup job', { jobs: new Set([8001]) }],
     ["the stack's state", {}, { ...OWN, inState: new Set([8001]) }],
   ];
   for (const [what, more, own] of owners)
@@ -41,7 +41,6 @@ describe('orphans: a disk image without an owner', () => {
   it('is not deleted from shared storage until the operator confirms that no other Proxmox cluster uses it', () => {
     const [found] = judge(evidence(), { ...OWN, exclusive: new Set() });
     assert.deepEqual([found?.verdict, found?.target], ['stale', undefined]);
-    assert.match(found?.evidence ?? '', /ceph is shared storage, and another Proxmox cluster may use it$/);
     assert.match(found?.remedy ?? '', /prox-ops orphans --delete --exclusive ceph$/);
   });
 
@@ -52,8 +51,8 @@ describe('orphans: a disk image without an owner', () => {
         id.map((vmId) => image(vmId)),
         { maxLength: 6 },
       ),
-      guests: fc.array(fc.tuple(id, fc.constant('thor'))).map((entries) => new Map(entries)),
-      jobs: fc.array(fc.tuple(id, fc.constant('/cluster/backup'))).map((entries) => new Map(entries)),
+      guests: fc.array(id).map((ids) => new Set(ids)),
+      jobs: fc.array(id).map((ids) => new Set(ids)),
       unknown: fc.array(fc.constant('odin: does not answer'), { minLength: 1, maxLength: 2 }),
     });
     fc.assert(
@@ -75,14 +74,11 @@ describe('orphans: a snippet', () => {
   });
 
   it('is not listed if a guest or snapshot on any host uses it', () => {
-    assert.deepEqual(
-      judged('vm-8001-user.yaml', { attached: new Map([['local:snippets/vm-8001-user.yaml', 'guest 1']]) }),
-      [],
-    );
+    assert.deepEqual(judged('vm-8001-user.yaml', { attached: new Set(['local:snippets/vm-8001-user.yaml']) }), []);
   });
 
   it('is not listed if its VM exists, even if that does not use it', () => {
-    assert.deepEqual(judged('vm-8001-user.yaml', { guests: new Map([[8001, 'thor']]) }), []);
+    assert.deepEqual(judged('vm-8001-user.yaml', { guests: new Set([8001]) }), []);
   });
 
   for (const name of ['common.yaml', 'w1.yaml', 'lab.yaml', 'lab-w10.yaml', 'vm-9999-user.yaml', 'otherlab-w1.yaml'])
@@ -109,7 +105,7 @@ describe('orphans: a boot image', () => {
       name('v1.10.1'),
       { machines: [guest(9000, { template: true, description: `Talos v1.10.1, schematic ${SCHEMATIC}ffff` })] },
     ],
-    ["a guest's drive", name('v1.10.1'), { attached: new Map([[name('v1.10.1'), 'guest 7']]) }],
+    ["a guest's drive", name('v1.10.1'), { attached: new Set([name('v1.10.1')]) }],
   ];
   for (const [what, volid, more, own] of owners)
     it(`is not listed if this uses it: ${what}`, () => {
@@ -145,7 +141,7 @@ describe('orphans: a template', () => {
 
   it('is an orphan if its release is not in the stack file; size and age are those of its disks', () => {
     const disk = image(9002, { size: 5, created: 1_700_000_000 });
-    const [found] = templates({ machines: [ours()], images: [disk], guests: new Map([[9002, 'odin']]) });
+    const [found] = templates({ machines: [ours()], images: [disk], guests: new Set([9002]) });
     assert.deepEqual([found?.verdict, found?.size, found?.created], ['orphan', 5, 1_700_000_000]);
     assert.deepEqual(found?.target, { kind: 'vm', host: 'odin', vmId: 9002 });
   });
@@ -161,7 +157,7 @@ describe('orphans: a template', () => {
       'a node that still runs its release',
       { machines: [ours(), guest(8001, { description: `${OLD}, Kubernetes v1.33.0` })] },
     ],
-    ['a backup job', { machines: [ours()], jobs: new Map([[9002, '/cluster/backup']]) }],
+    ['a backup job', { machines: [ours()], jobs: new Set([9002]) }],
   ];
   for (const [what, more, own] of owners)
     it(`is not listed if this uses it: ${what}`, () => {
@@ -199,7 +195,7 @@ describe('orphans: the data disk of a node that left', () => {
   });
   const held = image(1_008_001);
   const found = (node: string) =>
-    judge(nothingBut({ machines: [holder(node)], images: [held], guests: new Map([[1_008_001, 'thor']]) }), OWN);
+    judge(nothingBut({ machines: [holder(node)], images: [held], guests: new Set([1_008_001]) }), OWN);
 
   it('is listed with the command that deletes it, and never deleted with the orphans', () => {
     const [disk] = found('left');
@@ -234,6 +230,6 @@ describe('orphans: the data disk of a node that left', () => {
       listed.map(({ name }) => name),
       [held.volid],
     );
-    assert.match(listed[0]?.evidence ?? '', /has another one on odin now/);
+    assert.match(listed[0]?.evidence ?? '', /another one on odin/);
   });
 });

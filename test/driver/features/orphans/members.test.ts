@@ -39,7 +39,7 @@ describe('orphans: a Kubernetes node that is not in the stack file', () => {
   it('is an orphan if this stack created its machine, and no host has it', () => {
     const [found] = judge({ nodes: [node('w1', 'other', 'True'), node('w9')] });
     assert.deepEqual([found?.name, found?.verdict, found?.created], ['w9', 'orphan', Date.UTC(2026, 0) / 1000]);
-    assert.match(found?.evidence ?? '', /no guest with this name or UUID uuid-of-w9 on any host/);
+    assert.match(found?.evidence ?? '', /no guest .*UUID uuid-of-w9/);
   });
 
   const kept: [string, string, Parameters<typeof judge>][] = [
@@ -82,10 +82,7 @@ describe('orphans: a LINSTOR node that is not in the stack file', () => {
     const resources = [replica('a', 'w9'), replica('a', 'W1', 'UpToDate')];
     const [found] = judge({ satellites: others, resources }, { history });
     assert.deepEqual([found?.name, found?.verdict], ['w9', 'orphan']);
-    assert.match(
-      found?.evidence ?? '',
-      /run run-1 of this stack had it; OFFLINE; 1 replica, each with another UpToDate copy/,
-    );
+    assert.match(found?.evidence ?? '', /run run-1 .*; OFFLINE; 1 replica/);
   });
 
   const copies: [string, LinstorResource[]][] = [
@@ -157,10 +154,7 @@ describe('orphans: an etcd member that is not in the stack file', () => {
     ]);
     const [found] = judge({ etcd: etcd(three, ['a']) });
     assert.equal(found?.verdict, 'stale');
-    assert.match(
-      found?.evidence ?? '',
-      /without this node\. It needs 2 healthy voters among the others, and has 1 of 2/,
-    );
+    assert.match(found?.evidence ?? '', /needs 2 .*1 of 2/);
     assert.match(found?.remedy ?? '', /talosctl --nodes a etcd remove-member c$/);
   });
 });

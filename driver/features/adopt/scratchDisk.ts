@@ -5,6 +5,11 @@ import { at, text } from './liveCluster';
 import type { Pair } from './pairing';
 
 const GIB = 2 ** 30;
+/**
+ * A selector that does not exclude the system disk may match either disk. Its volume counts as being on the further disk
+ * only if it would fill this share of it: a disk that is much larger was probably added for something else.
+ */
+const LEAST_SHARE = 0.5;
 
 /**
  * The slot of the VM's only further disk, if its machine configuration shows that it holds nothing but swap or EPHEMERAL.
@@ -18,7 +23,7 @@ export function scratchSlotOf({ options, documents }: Pick<Pair, 'options' | 'do
   const volumes = documents.filter((one) => /VolumeConfig$/.test(String(one['kind'])) && mayBeOnIt(one));
   const isOnIt = (volume: Mapping): boolean => {
     const { maxSize, minSize } = at(volume, 'provisioning') as Mapping;
-    return /!\s*system_disk/.test(selectorOf(volume) ?? '') || bytesOf(maxSize ?? minSize) * 2 >= size;
+    return /!\s*system_disk/.test(selectorOf(volume) ?? '') || bytesOf(maxSize ?? minSize) >= size * LEAST_SHARE;
   };
   return volumes.every(holdsNoData) && volumes.some(isOnIt) ? slot : undefined;
 }

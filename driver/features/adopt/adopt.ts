@@ -9,11 +9,9 @@ import { counted } from '@prox-ops/operations/runtime/words';
 import { nodeImage, templateImage } from '../../../config/nodes/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';
-import { Blocked, type CommandError } from '../../run/exit';
+import { Blocked } from '../../run/exit';
 import type { Project } from '../../engine/project';
-import type { Plaintexts } from '../../engine/stackSecrets';
 import { compose, type Composed } from './compose';
-import type { Deployment } from '../../engine/deployment';
 import { describeMachines, type Described } from './describe';
 import { Findings } from './findings';
 import { readNodes, type LiveNode } from './liveCluster';
@@ -24,7 +22,7 @@ import { policyWarnings } from './policyWarnings';
 import { Scratch } from './scratch';
 import { readSecrets } from './secretsYaml';
 import { stackDocument } from './stackDocument';
-import { tryOut, type Entry } from './trial';
+import { tryOut, type KeptProperties, type Trial } from './trial';
 import { readMetal } from './metal';
 
 export interface AdoptOptions {
@@ -47,19 +45,11 @@ export interface AdoptOptions {
   report: (line: string) => void;
 }
 
-export interface Adoption {
-  /** With placeholders for `plaintexts`. */
-  stackFile: string;
-  plaintexts: Plaintexts;
-  differences: Described['differences'];
-  /** Contains secrets in plain text. Only import it into the stack. */
-  deployment: Deployment;
+export interface Adoption extends Trial, Pick<Described, 'plaintexts' | 'differences'> {
   findings: Findings;
   nodes: string[];
   hasVms: boolean;
   templates: string[];
-  /** Resources that the first update will create. */
-  creates: string[];
 }
 
 interface Live extends Described {
@@ -78,26 +68,25 @@ interface Live extends Described {
 export async function adopt(options: AdoptOptions): Promise<Adoption> {
   const findings = new Findings();
   const live = await readLive(options, findings);
-  const entries = entriesOf(live);
-  const stackFile = (known: Entry[], kept: string[]): string =>
-    stackDocument({ ...live.raw, adopted: adopted(live, known, kept) });
+  const keep = keptAlways(live);
+  const stackFile = (configurations: string[]): string =>
+    stackDocument({ ...live.raw, adopted: adopted(live, keep, configurations) });
   options.report('checking that the first update would change no machine');
   const environment = { ...process.env, PROXMOX_VE_API_TOKEN: options.proxmoxToken };
-  const scratch = await Scratch.open(options.project, stackFile(entries, []), live.plaintexts, environment);
+  const scratch = await Scratch.open(options.project, stackFile([]), live.plaintexts, environment);
   try {
     const { nodes, kubeconfig, plaintexts, differences } = live;
     const trial = await withSecretPipe(live.secrets, (secrets) =>
-      tryOut({ scratch, findings, entries, nodes, kubeconfig, secrets, stackFile }),
+      tryOut({ scratch, findings, keep, nodes, kubeconfig, secrets, stackFile }),
     );
     refuse(findings);
     findings.differences.push(...policyWarnings(live.config, options.project.stackName));
-    const names = nodes.map(({ name }) => name);
     return {
       ...trial,
       plaintexts,
       differences,
       findings,
-      nodes: names,
+      nodes: nodes.map(({ name }) => name),
       hasVms: live.pairs.some(({ metal }) => !metal),
       templates: [...live.composed.templates.keys()],
     };
@@ -130,39 +119,27 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
     for (const { path, message } of inspect(raw).problems) findings.problem(`${path}: ${message}`);
     refuse(findings);
   };
-  return {
-    nodes,
-    pairs,
-    composed,
-    kubeconfig,
-    secrets,
-    ...(await describeMachines(composed.raw, pairs, secrets, check)),
-  };
+  const described = await describeMachines(composed.raw, pairs, secrets, check);
+  return { nodes, pairs, composed, kubeconfig, secrets, ...described };
 }
 
-function refuse(findings: Findings): void {
-  if (findings.problems.length > 0) throw refusal(findings);
-}
-
-function refusal({ problems }: Findings): CommandError {
+function refuse({ problems }: Findings): void {
+  if (problems.length === 0) return;
   const lines = problems.map((problem) => `  ${problem}`).join('\n');
-  return new Blocked(
+  throw new Blocked(
     `${counted(problems.length, 'problem prevents', 'problems prevent')} the adoption. ` +
       `Nothing was changed.\n${lines}`,
   );
 }
 
 /** The description is always kept. prox-ops stores the name of the image in it, which these VMs do not have. */
-function entriesOf({ pairs, composed }: Live): Entry[] {
+function keptAlways({ pairs, composed }: Live): KeptProperties {
+  const vms = pairs.map(({ node }) => `${node.name}-vm`);
   const templates = [...composed.templates.keys()].map((key) => `template-${key}`);
-  return [...pairs.map(({ node }) => `${node.name}-vm`), ...templates].map((resource) => ({
-    resource,
-    keep: ['description'],
-  }));
+  return new Map([...vms, ...templates].map((resource) => [resource, ['description']]));
 }
 
-function adopted({ pairs, composed, config, differences }: Live, entries: Entry[], kept: string[]): object {
-  const keepOf = (resource: string): string[] => entries.find((entry) => entry.resource === resource)?.keep ?? [];
+function adopted({ pairs, composed, config, differences }: Live, keep: KeptProperties, kept: string[]): object {
   const nodes = pairs.map(({ node: { name }, vm }): [string, object] => {
     const node = config.nodes[name];
     return [
@@ -170,14 +147,14 @@ function adopted({ pairs, composed, config, differences }: Live, entries: Entry[
       {
         image: node ? nodeImage(config, node) : '',
         ...(vm.name !== name && { vmName: vm.name }),
-        keep: keepOf(`${name}-vm`),
+        keep: keep.get(`${name}-vm`),
         ...(kept.includes(name) && { keepConfiguration: true }),
         undescribed: differences.filter((one) => one.node === name && one.vanishes).map(({ setting }) => setting),
       },
     ];
   });
   const templates = [...composed.templates].map(([key, { vmId, variant }]): [string, object] => {
-    return [key, { image: templateImage(config, 'a', variant), vmId, keep: keepOf(`template-${key}`) }];
+    return [key, { image: templateImage(config, 'a', variant), vmId, keep: keep.get(`template-${key}`) }];
   });
   return { nodes: Object.fromEntries(nodes), templates: Object.fromEntries(templates) };
 }

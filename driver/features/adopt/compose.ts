@@ -8,7 +8,7 @@ import type { Mapping } from '../../../config/reading/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
 import { composeImages } from './composeImages';
 import { apiAddress, clusterNetwork } from './composeNetwork';
-import { composeNode, overrides, placesOf, roleHardware, type Places } from './composeNodes';
+import { composeNode, mappingsOf, overrides, placesOf, roleHardware, type Places } from './composeNodes';
 import { findTemplates, templateIds, type FoundTemplate } from './composeTemplates';
 import { composeVariants, type Variants } from './composeVariants';
 import type { Findings } from './findings';
@@ -89,29 +89,23 @@ interface RawRelease {
 
 /** Slot a is the release of most nodes. During an upgrade, the others are in slot b. */
 function composeReleases(pairs: Pair[], { of }: Variants, findings: Findings): { a: RawRelease; b?: RawRelease } {
-  const counts = [...new Set(pairs.map(({ node }) => node.talos))];
+  const versions = [...new Set(pairs.map(({ node }) => node.talos))];
   const main = mostCommon(pairs.map(({ node }) => node.talos)) ?? '';
-  const others = counts.filter((version) => version !== main);
+  const others = versions.filter((version) => version !== main);
   if (others.length > 1)
     findings.problem(
-      `The nodes run Talos ${named(counts)}, but a stack has at most two releases. ` +
+      `The nodes run Talos ${named(versions)}, but a stack has at most two releases. ` +
         'Upgrade the oldest nodes first.',
     );
-  const release = (talos: string): RawRelease => ({
-    talos,
-    kubernetes: kubernetesOf(pairs, talos, findings),
-    images: composeImages(
-      pairs.filter(({ node }) => node.talos === talos),
-      of,
-      findings,
-    ),
-  });
+  const release = (talos: string): RawRelease => {
+    const own = pairs.filter(({ node }) => node.talos === talos);
+    return { talos, kubernetes: kubernetesOf(own, findings), images: composeImages(own, of, findings) };
+  };
   const [other] = others;
   return { a: release(main), ...(other !== undefined && { b: release(other) }) };
 }
 
-function kubernetesOf(pairs: Pair[], talos: string, findings: Findings): string {
-  const own = pairs.filter(({ node }) => node.talos === talos);
+function kubernetesOf(own: Pair[], findings: Findings): string {
   const main = mostCommon(own.map(({ node }) => node.kubernetes)) ?? '';
   for (const { node } of own.filter(({ node: { kubernetes } }) => kubernetes !== main))
     findings.problem(
@@ -124,11 +118,8 @@ function kubernetesOf(pairs: Pair[], talos: string, findings: Findings): string 
 function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: string } {
   const { documents = [], node, options } = pairs.find((pair) => pair.node.role === 'controlplane') ?? {};
   const main = mainDocument(documents);
-  const ofKind = (wanted: string, ...path: string[]): unknown =>
-    at(
-      documents.find(({ kind }) => kind === wanted),
-      ...path,
-    );
+  const ofKind = (wanted: string): Mapping | undefined => documents.find(({ kind }) => kind === wanted);
+  const ntpServers = at(ofKind('TimeSyncConfig'), 'ntp', 'servers');
   const firstOf = (...lists: unknown[]): string[] | undefined => lists.map(strings).find(({ length }) => length > 0);
   const network = clusterNetwork(pairs, main, findings);
   return {
@@ -137,14 +128,12 @@ function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: st
     ...network,
     nameservers: firstOf(
       at(main, 'machine', 'network', 'nameservers'),
-      objects(ofKind('ResolverConfig', 'nameservers')).map(({ address }) => address),
+      objects(at(ofKind('ResolverConfig'), 'nameservers')).map(({ address }) => address),
       node?.nameservers,
       options?.['nameserver']?.['']?.split(/[ ,;]+/),
       ['1.1.1.1', '8.8.8.8'],
     ),
-    timeServers: firstOf(at(main, 'machine', 'time', 'servers'), ofKind('TimeSyncConfig', 'ntp', 'servers'), [
-      'time.cloudflare.com',
-    ]),
+    timeServers: firstOf(at(main, 'machine', 'time', 'servers'), ntpServers, ['time.cloudflare.com']),
     cni: (at(main, 'cluster', 'network', 'cni', 'name') ?? 'flannel') === 'flannel' ? 'flannel' : 'none',
     allowSchedulingOnControlPlanes:
       (at(main, 'cluster', 'allowSchedulingOnControlPlanes') ?? at(main, 'cluster', 'allowSchedulingOnMasters')) ===
@@ -175,8 +164,7 @@ function composeProxmox(pairs: Pair[], live: Details, findings: Findings): Mappi
         `${host.name} cannot download Talos images, because none of its storages has the content type ` +
           '`import`. Add it to a directory storage in Proxmox: Datacenter > Storage.',
       );
-    const used = (kind: string): string[] =>
-      own.flatMap(({ options }) => numbered(options, kind)).flatMap(({ value }) => value['mapping'] ?? []);
+    const used = (kind: string): string[] => own.flatMap((pair) => mappingsOf(pair, kind));
     const places = { ...placesOn(host.name, pairs), imageStorage: able.includes(imageStorage) ? undefined : able[0] };
     return filled({
       ...{ name: host.name, memory: host.memory, cores: host.cores, bridges: host.bridges },
@@ -228,6 +216,5 @@ function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, fi
         'linstor.storagePool.',
     );
   }
-  const secret = clientSecret !== undefined && { clientSecret };
-  return { ...(url !== undefined && { url }), namespace, ...secret, ...(storagePool !== undefined && { storagePool }) };
+  return { url, namespace, clientSecret, storagePool };
 }

@@ -51,10 +51,8 @@ function hardwareOf(pair: Pair): Mapping {
 export function roleHardware(pairs: Pair[], role: 'controlplane' | 'worker'): Mapping {
   const own = pairs.filter(({ node }) => node.role === role);
   const all = (own.length > 0 ? own : pairs).map(hardwareOf);
-  const common = Object.keys(all[0] ?? {}).map((key): [string, unknown] => [
-    key,
-    mostCommon(all.map((one) => one[key])),
-  ]);
+  const usual = (key: string): unknown => mostCommon(all.map((one) => one[key]));
+  const common = Object.keys(all[0] ?? {}).map((key): [string, unknown] => [key, usual(key)]);
   return Object.fromEntries(common.filter(([key, value]) => key !== 'dataDisk' || value !== 0));
 }
 
@@ -77,7 +75,6 @@ export function composeNode(
 ): Mapping {
   const { node, vm, options } = pair;
   const machine = at(mainDocument(pair.documents), 'machine');
-  const mappings = (kind: string): string[] => numbered(options, kind).flatMap(({ value }) => value['mapping'] ?? []);
   const ownTags = reservedTags({ cluster: { name: clusterName } }, { role: node.role, variant });
   const labels = textMap(at(machine, 'nodeLabels'));
   const common = {
@@ -100,8 +97,8 @@ export function composeNode(
     ...furtherNics(pair, networks),
     ...overrides(placesOf(pair), places),
     pool: vm.pool,
-    pci: mappings('hostpci'),
-    usb: mappings('usb'),
+    pci: mappingsOf(pair, 'hostpci'),
+    usb: mappingsOf(pair, 'usb'),
     hardware: overrides(hardwareOf(pair), { dataDisk: 0, ...role }),
     vm: scratchDiskOf(pair),
     bios: options['bios']?.[''],
@@ -110,6 +107,11 @@ export function composeNode(
     tags: Object.keys(options['tags'] ?? {}).filter((tag) => !ownTags.includes(tag) && TAG.test(tag)),
     ...common,
   });
+}
+
+/** The names of the resource mappings that a VM uses. @param kind `hostpci` or `usb`. */
+export function mappingsOf({ options }: Pair, kind: string): string[] {
+  return numbered(options, kind).flatMap(({ value }) => value['mapping'] ?? []);
 }
 
 function scratchDiskOf(pair: Pair): Mapping | undefined {

@@ -45,12 +45,9 @@ export function templateIds(
   const own = [...templates.values()].filter(({ variant }) => BUILT_IN_VARIANTS.includes(variant));
   const used = [...vms.map(({ vmId }) => vmId), ...containerIds];
   const ids: Record<string, number> = {};
+  const namedVariants = Object.keys(variants.extensions).filter((one) => !BUILT_IN_VARIANTS.includes(one));
   let first = 9000;
-  for (const range of [
-    'a',
-    'b',
-    ...Object.keys(variants.extensions).filter((one) => !BUILT_IN_VARIANTS.includes(one)),
-  ]) {
+  for (const range of ['a', 'b', ...namedVariants]) {
     const fits = (id: number): boolean =>
       range === 'a' && own.some((one) => one.vmId === id && first + offsetOf(one) === id);
     while (used.some((id) => id >= first && id < first + width && !fits(id))) first += step;

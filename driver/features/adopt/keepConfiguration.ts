@@ -51,10 +51,8 @@ export async function withPatches(
   const needed = new Map<LiveNode, SettingChange[]>();
   for (const pair of pairs) {
     const changes = (await changesOf(config, pair, secrets)).map((change) => withImpliedDhcp(change, pair));
-    needed.set(
-      pair.node,
-      changes.filter((change) => needsPatch(change, pair)),
-    );
+    const toPatch = changes.filter((change) => needsPatch(change, pair));
+    needed.set(pair.node, toPatch);
   }
   const plaintexts: Plaintexts = new Map();
   const encrypted = (text: string, path: string[]): unknown => {

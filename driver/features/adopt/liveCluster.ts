@@ -1,5 +1,5 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
+import { holds, talosAddress, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Link } from '@prox-ops/operations/clients/talosOutput';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
@@ -21,7 +21,6 @@ export interface LiveNode extends LiveImage {
   /** Lower case. */
   uuid: string;
   ready: boolean;
-  cordoned: boolean;
   kubernetes: string;
   talos: string;
   /** Those in use, also if they are from DHCP. */
@@ -43,9 +42,9 @@ export async function readNodes(kubernetes: Kubernetes, talos: TalosCli): Promis
 }
 
 async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode> {
-  const { status, spec, metadata } = node;
+  const { status, metadata } = node;
   const own = (status?.addresses ?? []).filter(({ type }) => type === 'InternalIP').map((one) => one.address);
-  const address = own.find((one) => familyOf(one) === 4) ?? own[0] ?? '';
+  const address = talosAddress(node) ?? '';
   // Only needed if the machine configuration lacks them.
   const inUse = (kind: string): Promise<Mapping[]> =>
     talos.specs(address, kind).catch((error: unknown) => {
@@ -70,8 +69,7 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     addresses: addresses.map((found) => found.address),
     links,
     uuid: status?.nodeInfo?.systemUUID.toLowerCase() ?? '',
-    ready: status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True') ?? false,
-    cordoned: spec?.unschedulable === true,
+    ready: holds(node, 'Ready'),
     kubernetes: status?.nodeInfo?.kubeletVersion ?? '',
     talos: version,
     ...image,

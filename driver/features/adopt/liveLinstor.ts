@@ -23,22 +23,16 @@ export async function readLinstor(
   const namespace = pods[0]?.metadata.namespace;
   if (namespace === undefined && url === undefined) return undefined;
   const where = namespace ?? 'piraeus-datastore';
-  const access = { namespace: where, selector: CONTROLLER, ...(url !== undefined && { url }) };
   // The client secret of the Piraeus operator. It exists if the controller has TLS (`apiTLS`).
   const tls = await kubernetes.get(`/api/v1/namespaces/${where}/secrets/${CLIENT_SECRET}`);
-  const secret = tls ? { clientSecret: CLIENT_SECRET } : {};
+  const access = { namespace: where, ...(url !== undefined && { url }), ...(tls && { clientSecret: CLIENT_SECRET }) };
   try {
-    const transport = linstorTransport(kubernetes, { ...access, ...secret });
-    const pools = await new LinstorClient(transport).pools();
-    const diskful = pools.filter(({ provider_kind }) => provider_kind !== DISKLESS);
-    const [named, nodes] = [
-      diskful.map((pool) => pool.storage_pool_name),
-      diskful.map((pool) => pool.node_name.toLowerCase()),
-    ];
-    return { namespace: where, pools: named, nodes, ...(url !== undefined && { url }), ...secret };
+    const client = new LinstorClient(linstorTransport(kubernetes, { ...access, selector: CONTROLLER }));
+    const diskful = (await client.pools()).filter(({ provider_kind }) => provider_kind !== DISKLESS);
+    const pools = diskful.map((pool) => pool.storage_pool_name);
+    return { ...access, pools, nodes: diskful.map((pool) => pool.node_name.toLowerCase()) };
   } catch (error) {
-    const message = messageOf(error);
-    findings.problem(`The LINSTOR controller in the namespace ${where} does not answer: ${message}`);
+    findings.problem(`The LINSTOR controller in the namespace ${where} does not answer: ${messageOf(error)}`);
     return undefined;
   }
 }

@@ -67,13 +67,10 @@ async function commandFor(api: Reader, name: string, host: string, path: string)
   const found = all?.find(({ id }) => id === first || id === `${first}.0`);
   if (!found) return 'Datacenter, Resource Mappings';
   const ids = (...parts: (string | undefined)[]): string => parts.join(':').replaceAll('0x', '');
-  const map = [
-    `node=${host},path=${path},id=${ids(found.vendor, found.device)}`,
-    ...(found.subsystem_vendor === undefined
-      ? []
-      : [`subsystem-id=${ids(found.subsystem_vendor, found.subsystem_device)}`]),
-    ...(found.iommugroup < 0 ? [] : [`iommugroup=${found.iommugroup}`]),
-  ];
+  const map = [`node=${host},path=${path},id=${ids(found.vendor, found.device)}`];
+  if (found.subsystem_vendor !== undefined)
+    map.push(`subsystem-id=${ids(found.subsystem_vendor, found.subsystem_device)}`);
+  if (found.iommugroup >= 0) map.push(`iommugroup=${found.iommugroup}`);
   return `pvesh create /cluster/mapping/pci --id ${name} --map '${map.join(',')}'${found.mdev ? ' --mdev 1' : ''}`;
 }
 

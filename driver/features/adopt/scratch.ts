@@ -107,14 +107,9 @@ export class Scratch {
   async read(orders: ImportOrder[]): Promise<void> {
     if (orders.length === 0) return;
     const urns = [...new Set(orders.flatMap(({ parent, provider }) => [parent, provider]))];
-    const names = new Map(urns.map((urn, index) => [urn, `resource${index}`]));
-    const resources = orders.map(({ parent, provider, ...order }) => ({
-      ...order,
-      parent: names.get(parent),
-      provider: names.get(provider),
-    }));
-    const nameTable: Record<string, string> = {};
-    for (const [urn, name] of names) nameTable[name] = urn;
+    const nameOf = (urn: string): string => `resource${urns.indexOf(urn)}`;
+    const nameTable = Object.fromEntries(urns.map((urn) => [nameOf(urn), urn]));
+    const resources = orders.map((one) => ({ ...one, parent: nameOf(one.parent), provider: nameOf(one.provider) }));
     const file = join(this.root, 'import.json');
     writeFileSync(file, JSON.stringify({ nameTable, resources }), { mode: 0o600 });
     const options = ['--yes', '--skip-preview', '--protect=false', '--generate-code=false'];

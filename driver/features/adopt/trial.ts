@@ -22,19 +22,16 @@ import type { LiveNode } from './liveCluster';
 import type { ImportOrder, Scratch } from './scratch';
 import { isRead, SECRETS_TYPE, writtenEntry } from '../../engine/stateEntries';
 
-/** An entry of `adopted` in the stack file. */
-export interface Entry {
-  /** Name of its VM's resource: `k8s-work-1-vm`, `template-a-thor-gpu`. */
-  resource: string;
-  keep: string[];
-}
+/** The lists `keep` of `adopted` in the stack file, by the name of the VM's resource: `k8s-work-1-vm`, `template-a-thor-gpu`. */
+export type KeptProperties = Map<string, string[]>;
 
 export interface TrialOptions {
   scratch: Scratch;
   findings: Findings;
   /** Creates the stack file. @param keepConfiguration nodes whose machine configuration is not changed. */
-  stackFile: (entries: Entry[], keepConfiguration: string[]) => string;
-  entries: Entry[];
+  stackFile: (keepConfiguration: string[]) => string;
+  /** The trial adds to them, and `stackFile` writes them. */
+  keep: KeptProperties;
   nodes: LiveNode[];
   /** Path of a secrets.yaml. */
   secrets: string;
@@ -43,7 +40,9 @@ export interface TrialOptions {
 }
 
 export interface Trial {
+  /** With placeholders for its secrets. */
   stackFile: string;
+  /** Contains secrets in plain text. Only import it into the stack. */
   deployment: Deployment;
   /** Resources that the first update will create, as `type name`. */
   creates: string[];
@@ -67,10 +66,9 @@ export async function tryOut(options: TrialOptions): Promise<Trial> {
   await readLive(options, await scratch.plan());
   keepWhatDiffers(options, await scratch.plan());
   // From here on, no VM would be replaced, so the values that depend on their ids are known.
-  scratch.describe(options.stackFile(options.entries, []));
+  scratch.describe(options.stackFile([]));
   await writeEntries(options, await scratch.plan());
-  const kept = await keepConfigurations(options);
-  const stackFile = options.stackFile(options.entries, kept);
+  const stackFile = options.stackFile(await keepConfigurations(options));
   scratch.describe(stackFile);
   const last = await acceptFormatting(scratch);
   refuseChanges(options.findings, last);
@@ -89,10 +87,8 @@ async function replaceState(scratch: Scratch, resources: StateEntry[]): Promise<
 const NOT_READ = ['clone', 'deleteUnreferencedDisksOnDestroy', 'purgeOnDestroy'];
 
 /** Imports VMs, templates and secrets through their providers. */
-async function readLive(options: TrialOptions, plan: PlannedResource[]): Promise<void> {
-  const { scratch, entries, secrets } = options;
-  const names = new Set(entries.map(({ resource }) => resource));
-  const imported = plan.filter((one) => isRead(one) && (one.type === SECRETS_TYPE || names.has(one.name)));
+async function readLive({ scratch, keep, secrets }: TrialOptions, plan: PlannedResource[]): Promise<void> {
+  const imported = plan.filter((one) => isRead(one) && (one.type === SECRETS_TYPE || keep.has(one.name)));
   await scratch.read(imported.map((one) => importOrder(one, secrets)));
   const { deployment } = await scratch.export(false);
   const resources = (deployment.resources ?? []).map((entry) => {
@@ -116,11 +112,11 @@ function importOrder(planned: PlannedResource, secrets: string): ImportOrder {
   return { type, name, id, parent, provider: provider.replace(/::[^:]*$/, '') };
 }
 
-function keepWhatDiffers({ entries }: TrialOptions, plan: PlannedResource[]): void {
-  for (const entry of entries) {
-    const { differences = {} } = plan.find(({ type, name }) => type === VM_TYPE && name === entry.resource) ?? {};
+function keepWhatDiffers({ keep }: TrialOptions, plan: PlannedResource[]): void {
+  for (const [resource, kept] of keep) {
+    const { differences = {} } = plan.find(({ type, name }) => type === VM_TYPE && name === resource) ?? {};
     const properties = Object.keys(differences).flatMap((path) => (isFromGuest(path) ? [] : propertyOf(path)));
-    entry.keep = [...new Set([...entry.keep, ...properties])].sort();
+    keep.set(resource, [...new Set([...kept, ...properties])].sort());
   }
 }
 

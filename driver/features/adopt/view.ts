@@ -7,15 +7,8 @@ import type { Deviation } from './findings';
 
 type Shown = Pick<Adoption, 'findings' | 'nodes' | 'differences' | 'hasVms'>;
 
-function asFinding({
-  node,
-  of,
-  setting,
-  live = '(none)',
-  next = '(none)',
-  vanishes,
-  toKeep,
-}: Adoption['differences'][number]): Deviation {
+function asFinding(difference: Adoption['differences'][number]): Deviation {
+  const { node, of, setting, live = '(none)', next = '(none)', vanishes, toKeep } = difference;
   const what = `${node} ${of === 'configuration' ? 'machine configuration ' : ''}${setting}`;
   if (!vanishes) {
     const message = `The first rollout changes ${setting} of ${node} from ${live} to ${next}.`;

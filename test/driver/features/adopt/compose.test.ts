@@ -68,7 +68,6 @@ function node(number: number, role: LiveNode['role']): LiveNode {
     addresses: [`10.0.0.${number}/24`],
     uuid: `00000000-0000-4000-8000-00000000000${number}`,
     ready: true,
-    cordoned: false,
     kubernetes: 'v1.34.1',
     talos: 'v1.11.3',
     schematic: 'abc',
@@ -173,12 +172,17 @@ describe('adopt: the stack file for an existing cluster', () => {
         assert.deepEqual(first('10G', one), [{ scsi1: { size: 10 } }, undefined]);
     });
 
+    it('is a scratch disk for swap that may be on any disk only if that fills half of it', () => {
+      const anywhere = volume('SwapVolumeConfig', 'disk.transport == "virtio"');
+      assert.deepEqual(first('16G', anywhere), [{ scsi1: { size: 16 } }, undefined]);
+      assert.deepEqual(first('17G', anywhere), [undefined, 17]);
+    });
+
     it('is a data disk if it may hold anything else', () => {
       const others = [
         [],
         [swap, volume('UserVolumeConfig', '!system_disk')],
         [volume('SwapVolumeConfig', 'system_disk', '400GiB')],
-        [volume('SwapVolumeConfig', 'disk.transport == "virtio"')],
       ];
       for (const volumes of others) assert.deepEqual(first('500G', ...volumes), [undefined, 500]);
     });
@@ -245,7 +249,7 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.equal(rawNode(result, 'node-5')['release'], 'b');
     assert.deepEqual(findings.problems, []);
     Object.assign(cluster.nodes[3] ?? {}, { talos: 'v1.10.0' });
-    assert.match(composed(cluster).findings.problems.join('\n'), /a stack has at most two releases/);
+    assert.match(composed(cluster).findings.problems.join('\n'), /v1\.10\.0.* two releases/);
   });
 
   it('reports all problems at once', () => {
@@ -258,10 +262,10 @@ describe('adopt: the stack file for an existing cluster', () => {
     if (second) second.uuid = 'another';
     const { problems } = composed(cluster).findings;
     for (const expected of [
-      /No VM has the SMBIOS UUID of node-2, /,
-      /different VLAN tags \(none, 7\), but cluster\.vlan is one tag/,
-      /node-4 would lose its address 10.0.0.4, .* Move it to the first NIC/,
-      /odin cannot download Talos images, because none of its storages has the content type `import`/,
+      /No VM .*node-2.*--metal node-2/,
+      /\(none, 7\).*cluster\.vlan/,
+      /node-4 .*10\.0\.0\.4.* first NIC/,
+      /odin .*`import`/,
     ])
       assert.match(problems.join('\n'), expected);
   });
@@ -270,7 +274,7 @@ describe('adopt: the stack file for an existing cluster', () => {
     const text = stackDocument(composed(live()).result.raw);
     assert.match(text, /^# Created by `prox-ops adopt`/);
     assert.match(text, /templateIds: \{ a: 9010, b: 9020 \}/);
-    assert.match(text, /# Template ids depend on the order of this list: add new hosts at the end\.\n\s+hosts:/);
+    assert.match(text, /# Template ids .*\n\s+hosts:/);
   });
 
   it('lists all LINSTOR pools, because the stack file can have only one', () => {

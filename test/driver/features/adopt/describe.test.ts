@@ -83,14 +83,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       join(root, shape.name),
     );
     const nodes = spec.nodes.map((node) => ({
-      ...{
-        ...spec,
-        ...node,
-        uuid: stableUuid(node.name),
-        addresses: [`${node.address}/23`],
-        ready: true,
-        cordoned: false,
-      },
+      ...{ ...spec, ...node, uuid: stableUuid(node.name), addresses: [`${node.address}/23`], ready: true },
       ...{ schematic: 'abc', kernelArgs: [], gateways: [], nameservers: [], configuration: '' },
       links: [{ name: node.platform ? 'ens18' : 'eth0', type: 'ether', mac: macOf(node.options['net0']), up: true }],
       documents: documentsOf(inForm(read(`${node.name}.yaml`))),
@@ -109,12 +102,8 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       ...pairNodes(onVms, proxmox, findings),
       ...(await readMetal(COMPUTER, nodes, metal, metal, findings)),
     ];
-    const { raw } = compose(
-      pairs,
-      proxmox,
-      { endpoint: 'https://pve:8006', imageFactory: undefined, linstor: undefined },
-      findings,
-    );
+    const options = { endpoint: 'https://pve:8006', imageFactory: undefined, linstor: undefined };
+    const { raw } = compose(pairs, proxmox, options, findings);
     assert.deepEqual(findings.problems, []);
     const secrets = await new TalosCli('').secretsOf(inForm(read(`${spec.nodes[0].name}.yaml`)));
     assert.deepEqual(parse(secrets), parse(read('secrets.yaml')));

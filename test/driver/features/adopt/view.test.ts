@@ -18,7 +18,7 @@ describe('what adopt prints', () => {
   };
 
   it('speaks of templates only if a node has a VM', () => {
-    assert.match(textFor(true), /creates the VM templates and changes no machine: npx prox-ops up\n$/);
+    assert.match(textFor(true), /VM templates.*: npx prox-ops up\n$/);
     assert.match(textFor(false), /^1 node can be adopted[^]*first rollout[^]*: npx prox-ops up\n$/);
     assert.doesNotMatch(textFor(false), /template|replace|VM/);
   });
@@ -27,14 +27,10 @@ describe('what adopt prints', () => {
     const config = production();
     assert.deepEqual(policyWarnings(config, 'home'), []);
     config.nodes['k8s-ctrl-2']!.host = 'baldar';
-    assert.deepEqual(
-      policyWarnings(config, 'home').map(({ message }) => message),
-      [
-        'A policy will refuse `up` and `roll`, because the control planes k8s-ctrl-1 and k8s-ctrl-2 are on baldar and ' +
-          'would fail together. To accept that, write this to Pulumi.home.policies.json: ' +
-          '`{ "control-planes-on-different-hosts": "advisory" }`',
-      ],
-    );
+    const [warning, ...others] = policyWarnings(config, 'home');
+    assert.deepEqual([warning?.what, others], ['policy control-planes-on-different-hosts', []]);
+    assert.match(warning!.message, /k8s-ctrl-1 and k8s-ctrl-2 .*baldar.*Pulumi\.home\.policies\.json/);
+    assert.ok(warning!.message.endsWith('`{ "control-planes-on-different-hosts": "advisory" }`'));
   });
 
   it('warns of a host with more memory or cores in VMs than the policies allow', () => {

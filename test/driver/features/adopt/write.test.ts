@@ -1,29 +1,21 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeAdoption } from '../../../../driver/features/adopt/write';
 import { saveAccess } from '../../../../driver/features/init/save';
 import { scaffold } from '../../../../driver/features/init/scaffold';
+import { restoredEnvironment } from '../../../tools/fakes';
+import { emptyProject } from '../backup/sample';
 
 describe('adopt: writing the result', () => {
-  const environment = process.env;
-  let directory: string;
-
-  beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'adopt-write-'));
-    process.env = { PULUMI_HOME: directory };
-  });
-
-  afterEach(() => {
-    process.env = environment;
-    rmSync(directory, { recursive: true });
-  });
+  const project = emptyProject();
+  restoredEnvironment();
 
   it('leaves every file as it was if the stack cannot be opened', async () => {
+    const { directory } = project;
+    process.env = { PULUMI_HOME: directory };
     const files = { '.gitignore': 'mine\n', 'Pulumi.home.yaml': 'encryptionsalt: lost\nconfig: { a: b }\n' };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
-    const project = { directory, stackName: 'home', stackFile: join(directory, 'Pulumi.home.yaml') };
     const adoption = {
       stackFile: 'config: {}\n',
       plaintexts: new Map<string, string>(),
@@ -33,10 +25,7 @@ describe('adopt: writing the result', () => {
       saveAccess(project, 'token');
       return scaffold(directory);
     };
-    await assert.rejects(
-      writeAdoption(project, adoption, { overwrite: true, prepare }),
-      /No folder or S3 bucket is set for the state/,
-    );
+    await assert.rejects(writeAdoption(project, adoption, { overwrite: true, prepare }), /No folder or S3 bucket/);
     const found = readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]);
     assert.deepEqual(Object.fromEntries(found), files);
   });

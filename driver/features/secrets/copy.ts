@@ -37,12 +37,9 @@ export async function writeCopy(bundle: SecretsBundle, cluster: string, target: 
     keepOutOfGit(target.file);
     await write(partial, own === undefined ? text : await encrypted(text, [...target.recipients, own]));
     const written = await bundleIn(partial, own === undefined ? [] : [own]);
-    const wrong = differences(bundle, written);
-    if (wrong.length > 0)
-      throw refused(
-        target.file,
-        `was not saved, because it had other values for ${named(wrong)} when it was read back`,
-      );
+    const wrong = named(differences(bundle, written));
+    if (wrong !== '')
+      throw refused(target.file, `was not saved, because it had other values for ${wrong} when it was read back`);
     await rename(partial, target.file);
   } catch (error) {
     await rm(partial, { force: true });
@@ -83,11 +80,7 @@ async function bundleIn(file: string, identities: string[], directory?: string):
   if (head && sum(text.slice(head.index + head[0].length)) !== head[1])
     throw refused(file, 'has a wrong checksum, so it was truncated or changed');
   const read = readBundle(text);
-  if ('problems' in read)
-    throw refused(
-      file,
-      ['is not a complete secrets.yaml:', ...read.problems.map((problem) => `  ${problem}`)].join('\n'),
-    );
+  if ('problems' in read) throw refused(file, ['is not a complete secrets.yaml:', ...read.problems].join('\n  '));
   secrets.addDocument(bundleText(read.bundle));
   return read.bundle;
 }
@@ -103,20 +96,15 @@ export function mustBeSame(file: string, found: SecretsBundle, expected: Secrets
 
 async function encrypted(text: string, recipients: string[]): Promise<string> {
   const encrypter = new Encrypter();
-  for (const recipient of recipients) await addRecipient(encrypter, recipient);
+  for (const key of recipients) {
+    const recipient = key.startsWith('AGE-SECRET-KEY-') ? await identityToRecipient(key) : key;
+    try {
+      encrypter.addRecipient(recipient);
+    } catch {
+      throw new CommandError(`--recipient: expected an age recipient (age1...), found ${recipient}`);
+    }
+  }
   return armor.encode(await encrypter.encrypt(text));
-}
-
-async function addRecipient(encrypter: Encrypter, recipient: string): Promise<void> {
-  if (recipient.startsWith('AGE-SECRET-KEY-')) {
-    encrypter.addRecipient(await identityToRecipient(recipient));
-    return;
-  }
-  try {
-    encrypter.addRecipient(recipient);
-  } catch {
-    throw new CommandError(`--recipient: expected an age recipient (age1...), found ${recipient}`);
-  }
 }
 
 async function decrypted(file: string, armored: string, identities: string[]): Promise<string> {

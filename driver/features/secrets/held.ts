@@ -8,62 +8,53 @@ import { decryptedConfig } from '../../engine/stackSecrets';
 
 /** The Talos secrets in the stack's state. */
 export interface HeldSecrets {
-  urn: string;
   bundle: SecretsBundle;
   /** When they were created or imported. */
-  created?: Date;
+  created?: Date | undefined;
   /** Client certificate of the administrator's talosconfig (PEM in base64). */
-  clientCertificate?: string;
+  clientCertificate?: string | undefined;
   /** Client certificate of the administrator's kubeconfig (PEM in base64). */
-  kubeconfigCertificate?: string;
+  kubeconfigCertificate?: string | undefined;
   /** When the Proxmox provider got its current token. */
-  tokenSince?: Date;
+  tokenSince?: Date | undefined;
   /** The file that may have the token, if the stack's secrets do not. */
-  tokenFile?: string;
+  tokenFile?: string | undefined;
   /** Whether Pulumi protects the resource from deletion. */
   protected: boolean;
+}
+
+/** The outputs of the Talos secrets and of the kubeconfig. */
+interface Outputs {
+  machineSecrets?: Parameters<typeof bundleOf>[0];
+  clientConfiguration?: { clientCertificate?: string };
+  kubernetesClientConfiguration?: { clientCertificate?: string };
 }
 
 /** @returns undefined if the state has none. @throws CommandError if the state cannot be read. */
 export async function heldSecrets(stack: Stack): Promise<HeldSecrets | undefined> {
   const entries = (await stateEntries(stack)).filter(({ delete: doomed }) => doomed !== true);
-  const entry = entries.find(({ type }) => type === SECRETS_TYPE);
-  if (!entry) return undefined;
-  const outputs = plain(entry.outputs ?? {}) as {
-    machineSecrets?: Parameters<typeof bundleOf>[0];
-    clientConfiguration?: { clientCertificate?: string };
-  };
-  if (!outputs.machineSecrets) return undefined;
-  const bundle = bundleOf(outputs.machineSecrets);
+  const entryOf = (wanted: string): StateEntry | undefined => entries.find(({ type }) => type === wanted);
+  const outputsOf = (type: string): Outputs => plain(entryOf(type)?.outputs ?? {}) as Outputs;
+  const [entry, provider] = [entryOf(SECRETS_TYPE), entryOf(PROXMOX_PROVIDER)];
+  const { machineSecrets, clientConfiguration } = outputsOf(SECRETS_TYPE);
+  if (!entry || !machineSecrets) return undefined;
+  const bundle = bundleOf(machineSecrets);
   secrets.addDocument(bundleText(bundle));
-  const { created } = entry;
-  const certificate = outputs.clientConfiguration?.clientCertificate;
+  const isTokenInStack = 'prox-ops:proxmoxToken' in (await decryptedConfig(stack));
   return {
-    urn: entry.urn,
     bundle,
     protected: entry.protect === true,
-    ...(typeof created === 'string' && { created: new Date(created) }),
-    ...(certificate !== undefined && { clientCertificate: certificate }),
-    ...kubeconfigOf(entries),
-    ...tokenOf(entries),
-    ...(!('prox-ops:proxmoxToken' in (await decryptedConfig(stack))) && {
-      tokenFile: `.prox-ops/stacks/${stack.name}/proxmox-token`,
-    }),
+    created: dateOf(entry.created),
+    clientCertificate: clientConfiguration?.clientCertificate,
+    kubeconfigCertificate: outputsOf(KUBECONFIG_TYPE).kubernetesClientConfiguration?.clientCertificate,
+    // The state has a new modification time for the provider when its endpoint or token changes.
+    tokenSince: dateOf(provider?.modified ?? provider?.created),
+    tokenFile: isTokenInStack ? undefined : `.prox-ops/stacks/${stack.name}/proxmox-token`,
   };
 }
 
-function kubeconfigOf(entries: StateEntry[]): Pick<HeldSecrets, 'kubeconfigCertificate'> {
-  const entry = entries.find(({ type }) => type === KUBECONFIG_TYPE);
-  const outputs = plain(entry?.outputs ?? {}) as { kubernetesClientConfiguration?: { clientCertificate?: string } };
-  const certificate = outputs.kubernetesClientConfiguration?.clientCertificate;
-  return certificate === undefined ? {} : { kubeconfigCertificate: certificate };
-}
-
-/** The state has a new modification time for the provider when its endpoint or token changes. */
-function tokenOf(entries: StateEntry[]): Pick<HeldSecrets, 'tokenSince'> {
-  const provider = entries.find(({ type }) => type === PROXMOX_PROVIDER);
-  const since = provider?.modified ?? provider?.created;
-  return typeof since === 'string' ? { tokenSince: new Date(since) } : {};
+function dateOf(time: unknown): Date | undefined {
+  return typeof time === 'string' ? new Date(time) : undefined;
 }
 
 /** Every resource of the state. Contains secrets in plain text, which must not be logged. */

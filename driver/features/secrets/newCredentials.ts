@@ -1,5 +1,4 @@
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
-import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
@@ -27,16 +26,12 @@ export async function newCredentials(bundle: SecretsBundle, controlPlanes: strin
   );
   secrets.addDocument(kubeconfig);
   assertSignedBy(bundle.certs.k8s.crt, kubeconfigClient(kubeconfig).client.clientCertificate, 'kubeconfig');
-  await assertWorks(kubeconfig);
-  return { talosconfig, kubeconfig };
-}
-
-async function assertWorks(kubeconfig: string): Promise<void> {
   try {
-    await new KubernetesClient(kubeconfig, realClock, 0).list<KubernetesNode>('/api/v1/nodes');
+    await new KubernetesClient(kubeconfig, realClock, 0).list('/api/v1/nodes');
   } catch (error) {
     throw refused(`The Kubernetes API does not accept the new kubeconfig: ${messageOf(error)}`);
   }
+  return { talosconfig, kubeconfig };
 }
 
 /** A certificate from another authority would belong to another cluster. */

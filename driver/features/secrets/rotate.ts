@@ -44,9 +44,8 @@ export async function wasInterrupted(stack: Stack): Promise<boolean> {
 /** @throws CommandError if the stack has pending changes, because a rotation would apply them, too. */
 export async function refusePendingChanges(stack: Stack, interrupted: boolean): Promise<void> {
   const plan = await planRoll(stack);
-  const pending = interrupted
-    ? notInPlace(plan)
-    : [...notInPlace(plan), ...[...plan.prepare, ...plan.remaining].map(named)];
+  const pending = notInPlace(plan);
+  if (!interrupted) pending.push(...[...plan.prepare, ...plan.remaining].map(named));
   if (pending.length === 0) return;
   throw new Blocked(
     `The credentials cannot be rotated while other changes are pending (${listed(pending)}). ` +
@@ -60,23 +59,24 @@ export async function refusePendingChanges(stack: Stack, interrupted: boolean): 
  * @throws CommandError. If it happens before the update, nothing is changed.
  */
 export async function rotate(rotation: Rotation, interrupted: boolean, session: Session): Promise<void> {
-  const { stack, config, held, token } = rotation;
+  const { stack, config, held } = rotation;
+  const token = rotation.token?.from === rotation.token?.to ? undefined : rotation.token;
   const { progress: report } = session.log;
   if (interrupted) report('finishing an earlier rotation that was interrupted');
   const before = interrupted ? undefined : await putIntoState(rotation, report);
-  if (token && token.from !== token.to) await setSecret(stack, TOKEN_KEY, token.to);
+  if (token) await setSecret(stack, TOKEN_KEY, token.to);
   try {
     // New credentials must only cause updates in place: nothing is created, replaced or deleted.
     const more = notInPlace(await planRoll(stack));
     if (more.length > 0)
       throw new Blocked(`The rotation would do more than replace credentials (${listed(more)}). Nothing was changed.`);
   } catch (error) {
-    if (token && token.from !== token.to) await setSecret(stack, TOKEN_KEY, token.from);
+    if (token) await setSecret(stack, TOKEN_KEY, token.from);
     if (before) await restoreCredentials(stack, before, { report });
     throw error;
   }
   // The engine does not count a new token as a change of the provider, so it would keep the old time.
-  if (token && token.from !== token.to) await recordNewToken(stack, { report });
+  if (token) await recordNewToken(stack, { report });
   await updateUsers(stack, session);
   forgetOutputs(stack);
   const after = await heldSecrets(stack);

@@ -13,10 +13,17 @@ export function rotationText(
 ): { table: string; facts: string[] } {
   const rows = after.map(({ name, days, expires, due }) => {
     const old = before.find((one) => one.name === name);
-    return [name, text(old?.days), text(days), date(expires), due ? 'due' : ''];
+    return [name, old?.days ?? 'unknown', days ?? 'unknown', date(expires), due ? 'due' : ''];
   });
   const table = textTable(['secret', 'days old before', 'now', 'expires', ''], rows);
-  return { table, facts: [...formerCertificates(before, after), ...others(formerToken)] };
+  const facts = formerCertificates(before, after);
+  if (formerToken !== undefined)
+    facts.push(`Proxmox API token: ${formerToken} is no longer used, but stays valid until you remove it in Proxmox.`);
+  facts.push(
+    'Copies of the Talos secrets (secrets export) contain no client certificates: they stay valid, and you need no new one.',
+    `To get the new ones: ${proxOps('talosconfig --merge')} && ${proxOps('kubeconfig --merge')}`,
+  );
+  return { table, facts };
 }
 
 function formerCertificates(before: SecretAge[], after: SecretAge[]): string[] {
@@ -28,22 +35,6 @@ function formerCertificates(before: SecretAge[], after: SecretAge[]): string[] {
         `${date(expires)}. If it was stolen, only a new cluster with new authorities helps.`,
     ];
   });
-}
-
-function others(formerToken: string | undefined): string[] {
-  const token =
-    formerToken === undefined
-      ? []
-      : [`Proxmox API token: ${formerToken} is no longer used, but stays valid until you remove it in Proxmox.`];
-  return [
-    ...token,
-    'Copies of the Talos secrets (secrets export) contain no client certificates: they stay valid, and you need no new one.',
-    `To get the new ones: ${proxOps('talosconfig --merge')} && ${proxOps('kubeconfig --merge')}`,
-  ];
-}
-
-function text(days: number | undefined): string {
-  return days === undefined ? 'unknown' : `${days}`;
 }
 
 function date(day: Date | undefined): string {

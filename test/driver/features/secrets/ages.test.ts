@@ -14,7 +14,7 @@ describe('ages of the Talos secrets', () => {
 
   const dueIn = (days: number) => {
     const clients = { clientCertificate: bundle.certs.os.crt, kubeconfigCertificate: bundle.certs.k8s.crt };
-    const held = { urn: '', bundle, protected: true, created: new Date(), tokenSince: new Date(), ...clients };
+    const held = { bundle, protected: true, created: new Date(), tokenSince: new Date(), ...clients };
     return agesOf(held, new Date(Date.now() + days * DAY + 60_000));
   };
 
@@ -28,20 +28,12 @@ describe('ages of the Talos secrets', () => {
   });
 
   it('marks secrets as due on the 91st day, not on the 90th', () => {
-    assert.deepEqual(
-      dueIn(90).filter(({ due }) => due),
-      [],
-    );
-    assert.equal(
-      dueIn(91).every(({ due, days }) => due && days === 91),
-      true,
-    );
+    assert.ok(dueIn(90).every(({ due }) => !due));
+    assert.ok(dueIn(91).every(({ due, days }) => due && days === 91));
   });
 
   it('marks a secret as due if its age is not known', () => {
-    const token = agesOf({ urn: '', bundle, protected: true }, new Date()).find(
-      ({ name }) => name === 'trustdinfo.token',
-    );
+    const token = agesOf({ bundle, protected: true }, new Date()).find(({ name }) => name === 'trustdinfo.token');
     assert.deepEqual([token?.days, token?.due], [undefined, true]);
   });
 });

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, parseDocument } from 'yaml';
 import { save } from '../../../../driver/cli/commands/clientConfig';
 import { KUBECONFIG, merged, TALOSCONFIG, type ClientConfig } from '../../../../driver/features/secrets/clientConfig';
+import { temporaryFolder } from '../../../tools/fakes';
 
 /** The form in which Talos writes a kubeconfig. */
 function kubeconfig(name: string, authority: string, key = 'a2V5'): string {
@@ -66,10 +66,7 @@ describe('a merged kubeconfig', () => {
 
   it('does not replace another cluster of the same name, unless asked to', () => {
     const [other, own] = [kubeconfig('home', 'QQ=='), kubeconfig('home', 'Qg==')];
-    assert.throws(
-      () => merge(KUBECONFIG, other, own),
-      /^CommandError: config: The file already has another cluster named 'home' \(https:/,
-    );
+    assert.throws(() => merge(KUBECONFIG, other, own), { exitCode: 2, message: /^config: .*'home' \(https:/ });
     assert.deepEqual(merge(KUBECONFIG, other, own, true), parse(own));
   });
 
@@ -119,31 +116,23 @@ describe('a merged talosconfig', () => {
 });
 
 describe('a file with credentials', () => {
-  let folder: string;
-
-  beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-client-'));
-  });
-
-  afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
-  });
+  const folder = temporaryFolder();
 
   const own = () => parseDocument(kubeconfig('home', 'Qg=='));
 
   it('has mode 0600, and is not replaced unless asked to', () => {
-    const file = join(folder, 'new', 'config');
+    const file = join(folder.path, 'new', 'config');
     save(KUBECONFIG, own(), file, {});
     assert.equal(statSync(file).mode & 0o777, 0o600);
     writeFileSync(file, 'mine');
-    assert.throws(() => save(KUBECONFIG, own(), file, {}), /already exists. It was not changed/);
+    assert.throws(() => save(KUBECONFIG, own(), file, {}), /already exists/);
     assert.equal(readFileSync(file, 'utf8'), 'mine');
     save(KUBECONFIG, own(), file, { overwrite: true });
     assert.deepEqual(parse(readFileSync(file, 'utf8')), own().toJS());
   });
 
   it('can be a link to the real file', () => {
-    const [file, link] = [join(folder, 'config'), join(folder, 'link')];
+    const [file, link] = [join(folder.path, 'config'), join(folder.path, 'link')];
     writeFileSync(file, kubeconfig('work', 'QQ=='));
     chmodSync(file, 0o644);
     symlinkSync(file, link);

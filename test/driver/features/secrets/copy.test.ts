@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { CommandError, ExitCode } from '../../../../driver/run/exit';
 import { bundleText, type SecretsBundle } from '../../../../driver/features/secrets/bundle';
 import { mustBeSame, readCopy, readIdentities, writeCopy } from '../../../../driver/features/secrets/copy';
 import { someSecrets } from '../../../support/secrets-bundle';
+import { temporaryFolder } from '../../../tools/fakes';
 
 describe('a copy of the Talos secrets', () => {
-  let folder: string;
+  const folder = temporaryFolder();
   let bundle: SecretsBundle;
   let file: string;
 
@@ -20,12 +20,7 @@ describe('a copy of the Talos secrets', () => {
   });
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-copy-'));
-    file = join(folder, 'copy');
-  });
-
-  afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
+    file = join(folder.path, 'copy');
   });
 
   async function refused(act: Promise<unknown>, ...patterns: RegExp[]): Promise<void> {
@@ -41,7 +36,7 @@ describe('a copy of the Talos secrets', () => {
     await writeCopy(bundle, 'prod', { file, recipients: [] });
     assert.equal(statSync(file).mode & 0o777, 0o600);
     assert.deepEqual(await readCopy(file, []), bundle);
-    assert.deepEqual(readdirSync(folder), ['copy']);
+    assert.deepEqual(readdirSync(folder.path), ['copy']);
   });
 
   it('contains no plain text when it is encrypted, and only the recipient can decrypt it', async () => {
@@ -49,7 +44,7 @@ describe('a copy of the Talos secrets', () => {
     await writeCopy(bundle, 'prod', { file, recipients: [await identityToRecipient(ours)] });
     const text = readFileSync(file, 'utf8');
     for (const value of values()) assert.equal(text.includes(value), false);
-    const identities = join(folder, 'identity');
+    const identities = join(folder.path, 'identity');
     writeFileSync(identities, `# public key: age1...\n${ours}\n`);
     assert.deepEqual(await readCopy(file, await readIdentities(identities)), bundle);
     await refused(readCopy(file, [another]), /encrypted for another identity/);
@@ -58,12 +53,12 @@ describe('a copy of the Talos secrets', () => {
 
   it('refuses an invalid recipient and leaves no file', async () => {
     await refused(writeCopy(bundle, 'prod', { file, recipients: ['age1nonsense'] }), /--recipient.*age1nonsense/);
-    assert.deepEqual(readdirSync(folder), []);
+    assert.deepEqual(readdirSync(folder.path), []);
   });
 
   it('does not overwrite an existing file', async () => {
     writeFileSync(file, 'another cluster');
-    await refused(writeCopy(bundle, 'prod', { file, recipients: [] }), /already exists, and was not changed/);
+    await refused(writeCopy(bundle, 'prod', { file, recipients: [] }), /already exists/);
     assert.equal(readFileSync(file, 'utf8'), 'another cluster');
   });
 
@@ -81,7 +76,7 @@ describe('a copy of the Talos secrets', () => {
     await writeCopy(bundle, 'prod', { file, recipients: [await identityToRecipient(identity)] });
     const text = readFileSync(file, 'utf8');
     writeFileSync(file, text.slice(0, text.length / 2));
-    await refused(readCopy(file, [identity]), /is damaged, or was encrypted for another identity/);
+    await refused(readCopy(file, [identity]), /is damaged/);
   });
 
   it('is refused after a manual change, because of its checksum', async () => {
@@ -99,24 +94,15 @@ describe('a copy of the Talos secrets', () => {
     const { certs } = await someSecrets();
     const mixed = { ...bundle, certs: { ...bundle.certs, etcd: { ...bundle.certs.etcd, key: certs.etcd.key } } };
     writeFileSync(file, bundleText(mixed));
-    await refused(readCopy(file, []), /certs\.etcd: the key does not belong to the certificate/);
+    await refused(readCopy(file, []), /:\n {2}certs\.etcd: the key /);
   });
 
   it('is refused if it is from another cluster, or if a value differs', async () => {
     const foreign = await someSecrets();
-    const refusal = (found: SecretsBundle, pattern: RegExp) => {
-      assert.throws(
-        () => mustBeSame(file, found, bundle),
-        (error: unknown) => {
-          assert.ok(error instanceof CommandError);
-          assert.equal(error.exitCode, ExitCode.blocked);
-          assert.match(error.message, pattern);
-          return true;
-        },
-      );
-    };
-    refusal(foreign, /has the secrets of another cluster/);
-    refusal({ ...bundle, trustdinfo: foreign.trustdinfo }, /other values than this stack for trustdinfo\.token/);
+    const refusal = (found: SecretsBundle, message: RegExp) =>
+      assert.throws(() => mustBeSame(file, found, bundle), { exitCode: ExitCode.blocked, message });
+    refusal(foreign, /another cluster/);
+    refusal({ ...bundle, trustdinfo: foreign.trustdinfo }, /other values .* trustdinfo\.token/);
     mustBeSame(file, structuredClone(bundle), bundle);
   });
 });

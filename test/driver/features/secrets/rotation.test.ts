@@ -103,7 +103,6 @@ describe('the result of a rotation', () => {
   it('explains that the old certificate stays valid and that copies need no update, without any secrets', async () => {
     const bundle = await someSecrets();
     const held = (crt: string, tokenSince: Date): HeldSecrets => ({
-      urn: '',
       bundle,
       protected: true,
       clientCertificate: crt,
@@ -116,11 +115,8 @@ describe('the result of a rotation', () => {
     const certificate = old.find(({ name }) => name.includes('talosconfig')) ?? assert.fail();
     now[0] = { ...certificate, expires: new Date('2027-11-29') };
     const { table, facts } = rotationText(old, now, 'root@pam!old');
-    assert.match(
-      facts[0] ?? '',
-      new RegExp(`cannot be revoked, and gives access until ${certificate.expires?.toISOString().slice(0, 10)}`),
-    );
-    assert.match(facts.join('\n'), /root@pam!old is no longer used, but stays valid until you remove it/);
+    assert.ok(facts[0]?.includes(`access until ${certificate.expires?.toISOString().slice(0, 10)}`));
+    assert.match(facts.join('\n'), /root@pam!old .*stays valid/);
     assert.match(facts.join('\n'), /you need no new one/);
     assert.match(table, /Proxmox API token +│ 332 +│ 0 /);
     const text = table + facts.join('\n');

@@ -26,11 +26,8 @@ export async function followReleases(
       .map(({ node, release }) => [nodes[node]?.variant ?? 'standard', { installer: release.schematic }] as const);
     const isKnown = [releases.a, releases.b].some((slot) => slot?.talos === talos && slot.images);
     const own = installers.length > 0 ? Object.fromEntries(installers) : undefined;
-    await (isFar ? setOnlyRelease : setRelease)(
-      stackFile,
-      { talos, kubernetes },
-      isKnown ? undefined : { images: own },
-    );
+    const set = isFar ? setOnlyRelease : setRelease;
+    await set(stackFile, { talos, kubernetes }, isKnown ? undefined : { images: own });
     written.push(`Stack file: set Talos ${talos} and Kubernetes ${kubernetes}, which nodes run.`);
   }
   const { releases, nodes } = await readStackFile(stackFile);

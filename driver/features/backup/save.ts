@@ -66,32 +66,25 @@ interface Target {
 }
 
 /** Saves an archive. Changes nothing in the cluster. @throws CommandError; then no archive is left. */
-export async function saveBackup(project: Project, stack: Stack, target: Target): Promise<SavedBackup> {
+export async function saveBackup(project: Project, stack: Stack, { place, key, keep }: Target): Promise<SavedBackup> {
+  const warnings: string[] = [];
+  const warn = (what: string) => (error: unknown) => void warnings.push(`${what}: ${messageOf(error)}`);
   const folder = await scratchFolder(settingsOfSteps(stack, await stackConfig(stack)).snapshotDirectory);
   try {
-    return await saveCollected(project, stack, await collect(project, stack, folder), target);
+    const archive = await collect(project, stack, folder);
+    // A cluster without an API server needs a backup, too.
+    const flux = await fluxText(stack).catch(warn('The objects of Flux are only in its etcd snapshot'));
+    if (flux) archive.flux = flux;
+    const { store, name = archiveName(archive.manifest) } = place;
+    const bytes = await writeArchive(archive, { store, name }, key);
+    const last = { address: store.address(name), created: archive.manifest.created };
+    await lastBackup(project).write(last).catch(warn('prox-ops status will not show it'));
+    const pruned =
+      keep === undefined ? [] : await prune(store, name, keep).catch(warn('Old archives were not removed'));
+    return { ...last, bytes, files: archive.files.map(({ path }) => path), pruned: pruned ?? [], warnings };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
-}
-
-async function saveCollected(
-  project: Project,
-  stack: Stack,
-  collected: Archive,
-  { place, key, keep }: Target,
-): Promise<SavedBackup> {
-  const warnings: string[] = [];
-  const warn = (what: string) => (error: unknown) => void warnings.push(`${what}: ${messageOf(error)}`);
-  // A cluster without an API server needs a backup, too.
-  const flux = await fluxText(stack).catch(warn('The objects of Flux are only in its etcd snapshot'));
-  const archive = { ...collected, ...(flux && { flux }) };
-  const { store, name = archiveName(archive.manifest) } = place;
-  const bytes = await writeArchive(archive, { store, name }, key);
-  const last = { address: store.address(name), created: archive.manifest.created };
-  await lastBackup(project).write(last).catch(warn('prox-ops status will not show it'));
-  const pruned = keep === undefined ? [] : await prune(store, name, keep).catch(warn('Old archives were not removed'));
-  return { ...last, bytes, files: archive.files.map(({ path }) => path), pruned: pruned ?? [], warnings };
 }
 
 export function savedText({ address, bytes, pruned, warnings }: SavedBackup): string {
@@ -125,11 +118,10 @@ export async function writeArchive(
   }
   try {
     await store.write(name, sealed());
-    const saved = await unpackArchive(() => decrypt(storedBytes({ store, name }), opens, address), address).catch(
-      (error: unknown) => {
-        if (error instanceof ReadFailure) throw error.cause;
-      },
-    );
+    const readBack = (): Bytes => decrypt(storedBytes({ store, name }), opens, address);
+    const saved = await unpackArchive(readBack, address).catch((error: unknown) => {
+      if (error instanceof ReadFailure) throw error.cause;
+    });
     if (saved?.etcd.sha256 !== archive.etcd.sha256) throw new Error('it has other contents when it is read back');
     return size;
   } catch (error) {

@@ -113,10 +113,8 @@ function clusterOf(name: string): string | undefined {
 export async function prune(store: Store, saved: string, keep: number): Promise<string[]> {
   const older = (await store.list()).filter((name) => name < saved).sort();
   const isOurs = (name: string): boolean => NAME.test(name) && clusterOf(name) === clusterOf(saved);
-  const surplus = older
-    .filter(isOurs)
-    .reverse()
-    .slice(keep - 1);
+  const newestFirst = older.filter(isOurs).reverse();
+  const surplus = newestFirst.slice(keep - 1);
   const unfinished = older.filter((name) => name.endsWith(PARTIAL) && isOurs(name.slice(0, -PARTIAL.length)));
   for (const name of [...surplus, ...unfinished]) await store.remove(name);
   return surplus;
@@ -141,17 +139,17 @@ export async function* storedBytes({ store, name }: Required<Place>): Bytes {
   }
 }
 
-/** Finds an archive, or the newest one of a folder. @returns its first bytes, too. @throws ReadFailure. */
-export async function findArchive({
-  store,
-  name,
-}: Place): Promise<{ address: string; start: Buffer; read: () => Bytes }> {
-  const listed = (): Promise<string> =>
-    store
-      .list()
-      .then(newest)
-      .catch((error: unknown) => Promise.reject(new ReadFailure(store.address(''), error)));
-  const place = { store, name: name ?? (await listed()) };
+interface FoundArchive {
+  address: string;
+  /** Its first bytes. */
+  start: Buffer;
+  read: () => Bytes;
+}
+
+/** Finds an archive, or the newest one of a folder. @throws ReadFailure. */
+export async function findArchive({ store, name }: Place): Promise<FoundArchive> {
+  const unreadable = (error: unknown): Promise<never> => Promise.reject(new ReadFailure(store.address(''), error));
+  const place = { store, name: name ?? (await store.list().then(newest).catch(unreadable)) };
   let start = Buffer.alloc(0);
   for await (const chunk of storedBytes(place)) if ((start = Buffer.concat([start, chunk])).length >= 64) break;
   return { address: store.address(place.name), start, read: () => storedBytes(place) };

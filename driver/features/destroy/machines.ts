@@ -32,30 +32,19 @@ interface Inputs {
   disks?: { pathInDatastore?: string }[];
 }
 
+type Proxmox = Pick<ProxmoxClient, 'vm' | 'isIdFree'>;
+type Site = Pick<ProxmoxSite, 'guests' | 'hosts'>;
+
 /** Compares every VM of a state with Proxmox, by id, name and SMBIOS UUID. Reads only. */
-export async function machinesOf(
-  resources: StateEntry[],
-  proxmox: Pick<ProxmoxClient, 'vm' | 'isIdFree'>,
-  site: Pick<ProxmoxSite, 'guests' | 'hosts'>,
-): Promise<Machine[]> {
+export async function machinesOf(resources: StateEntry[], proxmox: Proxmox, site: Site): Promise<Machine[]> {
   // The engine has already deleted VMs with a pending replacement.
   const vms = resources.filter(({ type, pendingReplacement }) => type === VM_TYPE && pendingReplacement !== true);
   return Promise.all(vms.map((vm) => machineOf(vm, proxmox, site)));
 }
 
-async function machineOf(
-  resource: StateEntry,
-  proxmox: Pick<ProxmoxClient, 'vm' | 'isIdFree'>,
-  site: Pick<ProxmoxSite, 'guests' | 'hosts'>,
-): Promise<Machine> {
-  const {
-    vmId = 0,
-    name = '',
-    nodeName: host = '',
-    template = false,
-    smbios,
-    disks,
-  } = plain(resource.inputs) as Inputs;
+async function machineOf(resource: StateEntry, proxmox: Proxmox, site: Site): Promise<Machine> {
+  const inputs = plain(resource.inputs) as Inputs;
+  const { vmId = 0, name = '', nodeName: host = '', template = false, smbios, disks } = inputs;
   const [, ...data] = disks ?? [];
   const losesData = data.some(({ pathInDatastore: path = '' }) => path === '' || path.includes(`vm-${vmId}-`));
   const machine = { urn: resource.urn, vmId, name, host, template, losesData };
@@ -64,9 +53,13 @@ async function machineOf(
   const where = site.hosts.find((known) => known.name === (guest?.host ?? host));
   if (where?.online !== true)
     return { ...machine, found: 'unknown', evidence: `${guest?.host ?? host} does not answer` };
-  if (!guest) return { ...machine, ...(await checkMissing(vmId, proxmox)) };
   const uuid = smbios?.uuid?.toLowerCase();
   try {
+    // The list has only guests that the token may see, so also ask whether the id is free.
+    if (!guest)
+      return (await proxmox.isIdFree(vmId))
+        ? { ...machine, found: 'gone', evidence: 'its host answers, and the id is free' }
+        : { ...machine, found: 'foreign', evidence: 'another guest has the id, and the API token may not read it' };
     const vm = await proxmox.vm(vmId);
     const found = `${vm?.name ?? guest.name} on ${vm?.host ?? guest.host}`;
     // An adopted VM may have no UUID in the state. A clone that was never configured has the planned name, but another
@@ -80,18 +73,5 @@ async function machineOf(
     return { ...machine, found: 'ours', evidence: 'id, name and SMBIOS UUID match' };
   } catch (error) {
     return { ...machine, found: 'unknown', evidence: messageOf(error) };
-  }
-}
-
-/** The list has only guests that the token may see, so also ask whether the id is free. */
-async function checkMissing(
-  vmId: number,
-  proxmox: Pick<ProxmoxClient, 'isIdFree'>,
-): Promise<Pick<Machine, 'found' | 'evidence'>> {
-  try {
-    if (await proxmox.isIdFree(vmId)) return { found: 'gone', evidence: 'its host answers, and the id is free' };
-    return { found: 'foreign', evidence: 'another guest has the id, and the API token may not read it' };
-  } catch (error) {
-    return { found: 'unknown', evidence: messageOf(error) };
   }
 }

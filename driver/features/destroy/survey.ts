@@ -21,10 +21,8 @@ const ANSWER_TIMEOUT = 20_000;
 /** Reports which workloads and volumes will be deleted, if Kubernetes and LINSTOR still answer. Never throws. */
 export async function survey(access: ClusterAccess): Promise<SourceReport[]> {
   const session = () => connect(access, realClock, { patient: false });
-  const reports: Promise<SourceReport>[] = [
-    ask('Kubernetes', async () => podsText(await session())),
-    ...(access.linstor ? [ask('LINSTOR', async () => volumesText(await session()))] : []),
-  ];
+  const reports = [ask('Kubernetes', async () => podsText(await session()))];
+  if (access.linstor) reports.push(ask('LINSTOR', async () => volumesText(await session())));
   return Promise.all(reports);
 }
 

@@ -1,7 +1,7 @@
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { realClock } from '@prox-ops/operations/runtime/clock';
-import type { Stack } from '@pulumi/pulumi/automation';
+import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { proxmoxToken } from '../../engine/access';
@@ -69,33 +69,21 @@ function keepReason(resource: StateEntry, machines: Machine[], silent: string[])
  * @throws UpdateError when a step fails. Run it again to continue.
  */
 export async function tearDown(stack: Stack, config: StackConfig, session: Session): Promise<TeardownPlan> {
-  const { reconciled: report } = session.log;
+  const { log, signal, runId } = session;
   const before = await planTeardown(stack, config);
-  if (before.silent.length === 0) await reconcile({ stack, log: session.log, signal: session.signal, destroys: true });
-  await recordDeletedVms(stack, before.machines, report);
+  if (before.silent.length === 0) await reconcile({ stack, log, signal, destroys: true });
+  await recordDeletedVms(stack, before.machines, log.reconciled);
   const plan = await planTeardown(stack, config);
   if (plan.scope.deleted.length === 0) return plan;
   const vmIds = deletedVms(plan);
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
-  const { log, signal } = session;
   const wait = { clock: realClock, signal, report: log.progress };
   await waitForLocks(proxmox, vmIds, wait);
   if (hasProxmox(config)) await removeMemberships(proxmox.memberships, vmIds, wait);
-  const progress = new ClusterProgress(session.log, runNodes(config), 'delete VM');
-  await destroy(
-    stack,
-    {
-      targets: plan.scope.deleted,
-      cluster: config.cluster.name,
-      run: { runId: session.runId },
-      onEvent: (event) => {
-        progress.add(event);
-      },
-      signal: session.signal,
-      message: 'prox-ops destroy',
-    },
-    report,
-  );
+  const progress = new ClusterProgress(log, runNodes(config), 'delete VM');
+  const onEvent = (event: EngineEvent): void => progress.add(event);
+  const what = { targets: plan.scope.deleted, cluster: config.cluster.name, run: { runId } };
+  await destroy(stack, { ...what, onEvent, signal, message: 'prox-ops destroy' }, log.reconciled);
   for (const message of await danglingSettings(proxmox, vmIds))
     log.emit({ type: 'notice', subject: 'Proxmox', message });
   return plan;

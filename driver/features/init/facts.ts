@@ -4,6 +4,7 @@ import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
 import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { contains, hostOf, networkOf, parseNetwork } from '../../../config/values/ip';
+import { numbered } from '../adopt/properties';
 
 /** What a new cluster can use. */
 export interface InitFacts extends Details {
@@ -44,11 +45,8 @@ export async function readInitFacts(client: ProxmoxClient): Promise<InitFacts> {
   const { hosts, vms } = details;
   const interfaces = await Promise.all(hosts.map(({ name }) => client.get<Interface[]>(`/nodes/${name}/network`)));
   const own = interfaces.flat().flatMap(({ cidr }) => (cidr === undefined ? [] : [cidr]));
-  const guestAddresses = vms.flatMap(({ config }) =>
-    Object.entries(config).flatMap(([key, value]) =>
-      /^ipconfig\d+$/.test(key) ? [optionParts(value)['ip'] ?? ''] : [],
-    ),
-  );
+  const ipconfigs = vms.flatMap(({ config }) => numbered(config, 'ipconfig'));
+  const guestAddresses = ipconfigs.map(({ value }) => optionParts(value)['ip'] ?? '');
   return {
     ...details,
     usedIds: new Set(site.guests.map(({ vmid }) => vmid)),

@@ -61,6 +61,7 @@ export async function propose(project: Project, answers: Answers, dialog: Dialog
   const storages = chooseStorages(connected, answers.storage);
   for (const line of leftOut(facts, network.bridge, storages)) dialog.report(line);
   const size = await chooseSize(storages, answers, dialog);
+  const { gitops: tool, repository, repositoryPath: path = `clusters/${project.stackName}` } = answers;
   const stack: NewStack = {
     ...{ name: project.stackName, endpoint, certificate, network, storages, cni: answers.cni },
     nameservers: nameserversFor(network, facts.nameservers),
@@ -72,7 +73,7 @@ export async function propose(project: Project, answers: Answers, dialog: Dialog
     ),
     release: releaseOf(answers),
     imageFactory: answers.imageFactory,
-    gitops: answers.repository === undefined ? undefined : gitopsOf(answers.repository, answers, project),
+    gitops: repository === undefined ? undefined : { tool, repository, path },
   };
   const text = stackText(stack);
   const config = configOf(text, project);
@@ -148,10 +149,6 @@ function configOf(text: string, { directory }: Project): StackConfig {
   throw refused(
     `${option}: ${problem ? mismatchText(problem).replace(/\.$/, '') : 'The stack file would not be valid'}`,
   );
-}
-
-function gitopsOf(repository: string, { gitops: tool, repositoryPath }: Answers, { stackName }: Project) {
-  return { tool, repository, path: repositoryPath ?? `clusters/${stackName}` };
 }
 
 async function chooseSize(storages: Storages, answers: Answers, dialog: Dialog): Promise<Size> {

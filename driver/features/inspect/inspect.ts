@@ -125,23 +125,17 @@ function gapsOf({ nodes, snapshot, refused, gaps }: LiveCluster, admission: Find
   const silent = nodes.filter(({ name }) => dataDisks[name] === undefined).map(({ name }) => name);
   const gap = (essential: boolean, what: string, why: string | false | undefined): Gap[] =>
     why ? [{ what, why, essential }] : [];
+  const whyNoDisks = silent.length > 0 && 'Talos did not answer, so all their data counts as being on the system disk';
+  const whyNoAdmission = refused.dryRuns
+    ? 'this kubeconfig may not send the dry runs that would show it'
+    : admission.find(({ topic }) => topic === 'reachability')?.found;
   return [
     ...gap(true, 'etcd and the API servers', 'trouble' in etcd && whyNoEtcd(etcd.trouble)),
     ...gap(true, 'The volumes in LINSTOR', linstor && 'trouble' in linstor && linstor.trouble),
     ...gap(true, [...refused.kinds].sort().join(', '), refused.kinds.size > 0 && 'this kubeconfig may not read them'),
     ...gaps,
-    ...gap(
-      false,
-      `The disks of ${silent.join(', ')}`,
-      silent.length > 0 && 'Talos did not answer, so all their data counts as being on the system disk',
-    ),
-    ...gap(
-      false,
-      'Whether a webhook or a policy refuses evictions',
-      refused.dryRuns
-        ? 'this kubeconfig may not send the dry runs that would show it'
-        : admission.find(({ topic }) => topic === 'reachability')?.found,
-    ),
+    ...gap(false, `The disks of ${silent.join(', ')}`, whyNoDisks),
+    ...gap(false, 'Whether a webhook or a policy refuses evictions', whyNoAdmission),
   ];
 }
 

@@ -25,16 +25,15 @@ const SAFE: Partial<Record<NodeStorage['fate'], string>> = {
 /** The report for a person. The result comes last, where a terminal shows it. */
 export function inspectionText(context: string, found: Inspection): string {
   const none = isIncomplete(found) ? 'None found, but see NOT CHECKED.' : 'None found.';
+  const outages = outageLines(found.outages);
+  const gaps = found.notChecked.map(({ what, why, essential }) => `${essential ? '?' : '-'} ${what}: ${why}.`);
   const lines = [
     ...heading(context, found),
-    ...section('BLOCKERS', blockerLines(found), none),
+    ...section('BLOCKERS', orElse(blockerLines(found), none)),
     ...section('DATA AT RISK', dataLines(found, none)),
-    ...section('APPLICATIONS THAT WOULD BE DOWN (in place and in a replacement)', outageLines(found.outages), none),
+    ...section('APPLICATIONS THAT WOULD BE DOWN (in place and in a replacement)', orElse(outages, none)),
     ...section('WARNINGS', byWay(found, 'warnings')),
-    ...section(
-      'NOT CHECKED',
-      found.notChecked.map(({ what, why, essential }) => `${essential ? '?' : '-'} ${what}: ${why}.`),
-    ),
+    ...section('NOT CHECKED', gaps),
     ...section('RESULT', result(found)),
   ];
   const width = process.stdout.isTTY ? Math.min(process.stdout.columns || 80, WIDEST) : Infinity;
@@ -56,9 +55,12 @@ function heading(context: string, { nodes, target }: Inspection): string[] {
   ];
 }
 
-function section(title: string, lines: string[], otherwise?: string): string[] {
-  const body = lines.length > 0 ? lines : otherwise === undefined ? [] : [otherwise];
-  return body.length > 0 ? ['', title, ...indented(body)] : [];
+function section(title: string, lines: string[]): string[] {
+  return lines.length > 0 ? ['', ...under(title, lines)] : [];
+}
+
+function orElse(lines: string[], none: string): string[] {
+  return lines.length > 0 ? lines : [none];
 }
 
 function under(title: string, lines: string[]): string[] {
@@ -116,7 +118,7 @@ function dataLines({ emptyDirs, replacement }: Inspection, none: string): string
   ];
   const lost = lossLines(replacement);
   return [
-    ...under(WAYS.both, ofDrain.length > 0 ? ofDrain : [none]),
+    ...under(WAYS.both, orElse(ofDrain, none)),
     ...(lost.length > 0
       ? under('Only in a replacement (an upgrade in place keeps this data):', lost)
       : under(WAYS.replacement, [none])),
@@ -125,7 +127,7 @@ function dataLines({ emptyDirs, replacement }: Inspection, none: string): string
 }
 
 function explained(items: string[], ...explanation: string[]): string[] {
-  return items.length > 0 ? [...items, ...explanation.map((line) => `  ${line}`)] : [];
+  return items.length > 0 ? [...items, ...indented(explanation)] : [];
 }
 
 /** Each volume once. A reason and a remedy follow all volumes that they are for. */
@@ -141,12 +143,10 @@ function lossLines({ lost }: Outlook): string[] {
         reason: `${sentence(why)}${others.length > 0 ? ` The same applies to ${others.join(', ')}.` : ''}`,
       };
     });
-    const lines = [...groupedBy(volumes, ({ reason }) => reason)].flatMap(([reason, same]) =>
-      explained(
-        same.map(({ title }) => title),
-        reason,
-      ),
-    );
+    const lines = [...groupedBy(volumes, ({ reason }) => reason)].flatMap(([reason, same]) => [
+      ...same.map(({ title }) => title),
+      ...indented([reason]),
+    ]);
     return [...lines, adviceOf({ remedy })];
   });
 }

@@ -36,19 +36,16 @@ export async function shutDownCluster(run: PowerRun, seconds: number): Promise<E
 
 /** Starts control planes, then workers, and waits until the cluster is healthy. */
 export async function startCluster(run: PowerRun): Promise<ExitCode> {
-  if (run.access.talosconfig === '' || (run.access.proxmoxToken === '' && run.access.proxmoxEndpoint !== ''))
+  const { talosconfig, proxmoxToken, proxmoxEndpoint, clusterName } = run.access;
+  if (talosconfig === '')
     throw new Blocked(
-      run.access.talosconfig === ''
-        ? 'No node was started, because there is no talosconfig to check the nodes with. Pass --talosconfig FILE.'
-        : 'No node was started, because there is no token for Proxmox. Set PROXMOX_VE_API_TOKEN.',
+      'No node was started, because there is no talosconfig to check the nodes with. Pass --talosconfig FILE.',
     );
+  if (proxmoxToken === '' && proxmoxEndpoint !== '')
+    throw new Blocked('No node was started, because there is no token for Proxmox. Set PROXMOX_VE_API_TOKEN.');
   const { method, unit } = await unitOf(run, 'start', 0);
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
-  run.log.emit({
-    type: 'notice',
-    subject: run.access.clusterName,
-    message: 'All nodes run, and the cluster is healthy.',
-  });
+  run.log.emit({ type: 'notice', subject: clusterName, message: 'All nodes run, and the cluster is healthy.' });
   return ExitCode.ok;
 }
 

@@ -59,19 +59,13 @@ export function bySeverity({ findings }: HostPlan): Record<'blockers' | 'warning
 
 export function hostPlanText(host: string, plan: HostPlan): string {
   const { blockers, warnings } = bySeverity(plan);
-  const nodes = named(
-    plan.nodes.map(({ name, role }) => `${name} (${role})`),
-    Infinity,
-  );
-  const lines = nodes === '' ? [] : [`The drain of ${host} shuts down ${nodes}.`];
+  const nodes = plan.nodes.map(({ name, role }) => `${name} (${role})`);
+  const lines = nodes.length === 0 ? [] : [`The drain of ${host} shuts down ${named(nodes, Infinity)}.`];
+  const exception = warnings.length > 0 ? ', except as above' : '';
   if (warnings.length > 0) lines.push('', ...warningLines(warnings));
   if (blockers.length > 0) lines.push('', ...blockerLines(`The drain of ${host}`, blockers));
-  else if (nodes === '') lines.push(`No node runs on ${host}.`);
-  else
-    lines.push(
-      '',
-      `etcd, the volumes and the workloads can do without ${host}${warnings[0] ? ', except as above' : ''}.`,
-    );
+  else if (nodes.length === 0) lines.push(`No node runs on ${host}.`);
+  else lines.push('', `etcd, the volumes and the workloads can do without ${host}${exception}.`);
   return `${lines.join('\n').trimStart()}\n`;
 }
 

@@ -4,15 +4,11 @@ import { exitCodeOf } from '../../rollout/common/outcome';
 import { CommandError } from '../../run/exit';
 import type { Session } from '../../run/session';
 
-/** A node with the Talos release of the stack file, for the event log. */
-export interface UnitNode extends Pick<NodeTarget, 'name' | 'role'> {
-  talos: string;
-}
-
 export interface Unit {
   command: string;
   stack: string;
-  nodes: UnitNode[];
+  /** With their Talos releases, for the event log. */
+  nodes: (Pick<NodeTarget, 'name' | 'role'> & { talos: string })[];
   /** Ctrl-C, if it may undo the change. */
   signal?: AbortSignal;
   isLocked?: () => Promise<boolean>;

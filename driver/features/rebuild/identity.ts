@@ -25,19 +25,19 @@ export async function identityChecks(
   bundle: SecretsBundle,
   endpoint: string,
   now: ClusterAccess,
-  old: OldAccess,
+  { kubeconfig, talosconfig }: OldAccess,
   controlPlane: string,
 ): Promise<IdentityCheck[]> {
   const { host, caCertificate } = kubeconfigClient(now.kubeconfig).client;
-  return [
+  const checks = [
     compared('Kubernetes CA', caCertificate, bundle.certs.k8s.crt),
     compared('Talos CA', talosClient(now.talosconfig).caCertificate, bundle.certs.os.crt),
     { what: 'endpoint', ok: host === endpoint, found: host },
-    ...(old.kubeconfig === undefined ? [] : [await attempt('old kubeconfig', () => countNodes(old.kubeconfig ?? ''))]),
-    ...(old.talosconfig === undefined
-      ? []
-      : [await attempt('old talosconfig', () => new TalosCli(old.talosconfig ?? '').version(controlPlane))]),
   ];
+  if (kubeconfig !== undefined) checks.push(await attempt('old kubeconfig', () => countNodes(kubeconfig)));
+  if (talosconfig !== undefined)
+    checks.push(await attempt('old talosconfig', () => new TalosCli(talosconfig).version(controlPlane)));
+  return checks;
 }
 
 /** Compares two certificates. The result does not repeat them. */

@@ -49,10 +49,10 @@ export function missingNodes(state: StackState, plan: ClusterPlan): RunNode[] {
 }
 
 /** The credentials of the destroyed cluster. A teardown leaves them in the outputs of the stack. */
-export async function oldAccess(stack: Stack): Promise<OldAccess> {
+async function oldAccess(stack: Stack): Promise<OldAccess> {
   const outputs = await stack.outputs();
-  const text = (name: string) => {
-    const value = outputs[name]?.value as unknown;
+  const text = (name: string): string | undefined => {
+    const value: unknown = outputs[name]?.value;
     return typeof value === 'string' ? value : undefined;
   };
   return { kubeconfig: text('kubeconfig'), talosconfig: text('talosconfig') };
@@ -63,21 +63,20 @@ export async function oldAccess(stack: Stack): Promise<OldAccess> {
  * name, CAs and addresses.
  * @throws CommandError that names the machines with an etcd member.
  */
-export async function refuseOldMembers(state: StackState, plan: ClusterPlan, old: OldAccess): Promise<void> {
-  if (old.talosconfig === undefined || state.isBootstrapped()) return;
-  const talos = new TalosCli(old.talosconfig);
-  const answers = await Promise.all(
-    plan.controlPlanes.map(async ({ name, address }) => {
-      const members = await talos.etcdMembers(address).catch(() => []);
-      return members.length > 0 ? [name] : [];
-    }),
-  );
-  const running = answers.flat();
+async function refuseOldMembers(state: StackState, plan: ClusterPlan, talosconfig: string | undefined): Promise<void> {
+  if (talosconfig === undefined || state.isBootstrapped()) return;
+  const talos = new TalosCli(talosconfig);
+  const answers = await Promise.all(plan.controlPlanes.map(({ address }) => runsEtcd(talos, address)));
+  const running = plan.controlPlanes.filter((_, index) => answers[index]).map(({ name }) => name);
   if (running.length === 0) return;
   throw new Blocked(
     `etcd of this cluster still runs on ${running.join(', ')}. Nothing was changed. If the cluster is in use and only its ` +
       `state was lost: ${LOST_STATE}. If a destroy was interrupted: ${proxOps('destroy')}`,
   );
+}
+
+async function runsEtcd(talos: TalosCli, address: string): Promise<boolean> {
+  return (await talos.etcdMembers(address).catch(() => [])).length > 0;
 }
 
 /** Builds the missing nodes with the existing secrets. Resumes an interrupted run. */
@@ -111,7 +110,7 @@ async function saveRecord(options: RebuildOptions, state: StackState, nodes: Run
   const { kubeconfig, talosconfig } = known ?? (await oldAccess(stack));
   // etcd may already run from an interrupted rebuild, before the state has its bootstrap.
   const resumes = known?.begun === true;
-  if (!resumes) await refuseOldMembers(state, planCluster(config), { talosconfig });
+  if (!resumes) await refuseOldMembers(state, planCluster(config), talosconfig);
   const made = known?.made ?? [];
   const added = nodes.map(({ name }) => name).filter((name) => !made.includes(name));
   const saved: RebuildRecord = {
@@ -150,14 +149,11 @@ async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], 
   const { stack, config, policyPacks, snapshot } = options;
   const { log, signal } = session;
   const progress = new ClusterProgress(log, nodes, 'health', kept);
-  const onEvent = (event: EngineEvent) => {
-    progress.add(event);
-  };
+  const onEvent = (event: EngineEvent): void => progress.add(event);
   if (snapshot && nodes.length > 0)
     await recoverCluster({ stack, config, policyPacks, snapshot: snapshot.file, onEvent }, session);
   else await adoptBootstrap(options, log.reconciled);
-  const run = contextOf(session);
-  const what = { run, onEvent, signal, message: 'prox-ops rebuild', policyPacks };
+  const what = { run: contextOf(session), onEvent, signal, message: 'prox-ops rebuild', policyPacks };
   await stage(log, 'cluster', () => update(stack, what, log.reconciled));
 }
 
@@ -170,10 +166,9 @@ async function adoptBootstrap({ stack, config }: RebuildOptions, report: (what: 
   const { first } = planCluster(config);
   const configured = state.ofNode(first.name).some(({ type, urn }) => type === CONFIGURATION_TYPE && state.exists(urn));
   if (state.isBootstrapped() || !configured) return;
-  const members = await new TalosCli(await talosAccess(stack)).etcdMembers(first.address).catch(() => []);
-  if (members.length === 0) return;
+  if (!(await runsEtcd(new TalosCli(await talosAccess(stack)), first.address))) return;
   report(`a killed run already bootstrapped etcd on ${first.name}: added to the state`);
-  await recordBootstrap(stack, first, { report: report });
+  await recordBootstrap(stack, first, { report });
 }
 
 /** Checks the identity, health and volumes of the rebuilt cluster. Runs all checks, also after a failure. */
@@ -195,22 +190,19 @@ async function checkIdentity(
   { log }: Session,
 ): Promise<boolean> {
   const { endpoint, first } = planCluster(config);
-  const found = await identityChecks(held.bundle, endpoint, now, old, first.address);
-  const restored = snapshot ? [await checkRestored(now.kubeconfig, snapshot)] : [];
-  for (const { what, ok, found: text } of [...found, ...restored])
-    log.emit({ type: ok ? 'progress' : 'notice', subject: 'identity', message: `${what}: ${text}` });
+  const checks = await identityChecks(held.bundle, endpoint, now, old, first.address);
+  if (snapshot) checks.push(await checkRestored(now.kubeconfig, snapshot));
+  for (const { what, ok, found } of checks)
+    log.emit({ type: ok ? 'progress' : 'notice', subject: 'identity', message: `${what}: ${found}` });
   for (const missing of ['kubeconfig', 'talosconfig'] as const)
     if (old[missing] === undefined) log.progress(`the old ${missing} is not available, so it was not tested`);
-  return [...found, ...restored].every(({ ok }) => ok);
+  return checks.every(({ ok }) => ok);
 }
 
 /** Checks that objects of the snapshot exist again. */
 async function checkRestored(kubeconfig: string, { contents }: ChosenSnapshot): Promise<IdentityCheck> {
   const missing = await missingOfSnapshot(new KubernetesClient(kubeconfig, realClock), contents);
   if (missing.length > 0) return { what: 'snapshot', ok: false, found: `missing: ${missing.join(', ')}` };
-  return {
-    what: 'snapshot',
-    ok: true,
-    found: `restored: kube-system has its old UID, and all ${contents.namespaces.length} namespaces exist`,
-  };
+  const found = `restored: kube-system has its old UID, and all ${contents.namespaces.length} namespaces exist`;
+  return { what: 'snapshot', ok: true, found };
 }

@@ -16,7 +16,7 @@ import { preview, update } from '../../engine/engine';
 import { NODE_READY_TYPE, readState } from '../../engine/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { contextOf } from '../../rollout/common/update';
-import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, ExitCode, failAs } from '../../run/exit';
 import { CLUSTER_TARGETS } from '../../run/urn';
 import { type Session, stage } from '../../run/session';
 
@@ -71,11 +71,10 @@ async function buildMachines(options: RecoveryOptions, session: Session): Promis
 }
 
 async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, signal }: Session): Promise<void> {
-  const { first } = planCluster(config);
+  const { name, address } = planCluster(config).first;
   const talos = new TalosCli(await talosAccess(stack));
   const { etcdTimeout, nodeReadyTimeout } = stepSettings(config);
   try {
-    const { name, address } = first;
     const timeout = Math.max(etcdTimeout, nodeReadyTimeout);
     await recoverEtcd({ talos, name, address, snapshot, timeout, clock: realClock, signal, report: log.progress });
   } catch (error) {
@@ -106,23 +105,9 @@ async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal
     }
   };
   const onWaiting = (): void => log.progress('waiting for the Kubernetes API');
-  const timeout = nodeReadyTimeout * 1000;
-  const { cleaned, toDecide } = await until({
-    clock: realClock,
-    signal,
-    timeout,
-    every: 2_000,
-    look,
-    onWaiting,
-  }).catch(failWithRetry);
+  const waiting = { clock: realClock, signal, timeout: nodeReadyTimeout * 1000, every: 2_000, look, onWaiting };
+  const noStart = (why: string): string => `Kubernetes does not start on the restored etcd: ${ended(why)} ${retry()}`;
+  const { cleaned, toDecide } = await until(waiting).catch(failAs([WaitTimeout], ExitCode.outOfService, noStart));
   cleaned.forEach(log.reconciled);
   for (const message of toDecide) log.emit({ type: 'notice', subject: 'snapshot', message });
-}
-
-function failWithRetry(error: unknown): never {
-  if (!(error instanceof WaitTimeout)) throw error;
-  throw new CommandError(
-    `Kubernetes does not start on the restored etcd: ${ended(error.message)} ${retry()}`,
-    ExitCode.outOfService,
-  );
 }

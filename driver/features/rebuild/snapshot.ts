@@ -1,7 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { resolve } from 'node:path';
 import { readSnapshot, type SnapshotContents } from '@prox-ops/operations/etcd/contents';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { orUndefined, PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import semver from 'semver';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -45,18 +45,14 @@ function otherCluster(
   if (authority === undefined)
     return [`This snapshot may not belong to ${cluster}, because it has no Kubernetes CA (${contents})`];
   const other = fingerprintOf(authority);
-  return other === own
-    ? []
-    : [`This snapshot is not of ${cluster}, but of another cluster (Kubernetes CA ${other}; ${contents})`];
+  if (other === own) return [];
+  return [`This snapshot is not of ${cluster}, but of another cluster (Kubernetes CA ${other}; ${contents})`];
 }
 
 /** First half of the certificate's SHA-256. */
 function fingerprintOf(pem: string): string {
-  try {
-    return createHash('sha256').update(new X509Certificate(pem).raw).digest('hex').slice(0, 16);
-  } catch {
-    return 'unreadable';
-  }
+  const certificate = orUndefined(() => new X509Certificate(pem));
+  return certificate ? createHash('sha256').update(certificate.raw).digest('hex').slice(0, 16) : 'unreadable';
 }
 
 /**
@@ -69,21 +65,19 @@ function wrongVersions({ etcd, kubelets }: SnapshotContents, config: StackConfig
   const written = [...kubelets].sort(semver.compare).at(-1);
   const difference = written === undefined ? undefined : minors(written, planned);
   const newestEtcd = etcdOf(config, first.name, first.release.talos);
-  return [
-    ...(difference === 0 || difference === 1
-      ? []
-      : [
-          `Kubernetes v${minorOf(planned)} can start only from a snapshot of that or the previous minor ` +
-            `version, and this one has ${written ?? 'no node with a version'}. Set a matching release with ` +
-            `${proxOps('release')} first`,
-        ]),
-    ...(etcd === '' || semver.gt(`${etcd}.0`, `${newestEtcd}.0`)
-      ? [
-          `${first.name} could not read this snapshot, because Talos ${first.release.talos} has etcd ` +
-            `${newestEtcd} and the snapshot has ${etcd || 'no version'}. Choose a newer Talos release`,
-        ]
-      : []),
-  ];
+  const problems: string[] = [];
+  if (difference !== 0 && difference !== 1)
+    problems.push(
+      `Kubernetes v${minorOf(planned)} can start only from a snapshot of that or the previous minor ` +
+        `version, and this one has ${written ?? 'no node with a version'}. Set a matching release with ` +
+        `${proxOps('release')} first`,
+    );
+  if (etcd === '' || semver.gt(`${etcd}.0`, `${newestEtcd}.0`))
+    problems.push(
+      `${first.name} could not read this snapshot, because Talos ${first.release.talos} has etcd ` +
+        `${newestEtcd} and the snapshot has ${etcd || 'no version'}. Choose a newer Talos release`,
+    );
+  return problems;
 }
 
 /** Number of minor versions between two releases. */

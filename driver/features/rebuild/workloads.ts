@@ -64,7 +64,7 @@ export async function reportStorage(
   if (!linstor) return true;
   const report = await newDisks(talos, config, rebuilt)
     .then((disks) => storageReport(kubernetes, linstor, disks))
-    .catch((error: unknown) => messageOf(error));
+    .catch(messageOf);
   const lines = typeof report === 'string' ? [`The volumes could not be checked: ${report}`] : storageLines(report);
   for (const message of lines) log.emit({ type: 'notice', subject: 'LINSTOR', message });
   if (typeof report === 'string') return false;

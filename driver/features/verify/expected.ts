@@ -1,5 +1,5 @@
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
-import type { ExpectedCluster, HeldCertificate } from '@prox-ops/operations/verify/expected';
+import type { ExpectedCluster } from '@prox-ops/operations/verify/expected';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
@@ -16,7 +16,13 @@ export function expectedCluster(
   snapshotDirectory: string,
 ): ExpectedCluster {
   const { nodes, endpoint } = planCluster(config);
-  const { certificates, authorities } = credentials(access);
+  const [kubernetes, talos] = [kubeconfigClient(access.kubeconfig).client, talosClient(access.talosconfig)];
+  const certificates = [
+    { what: "client certificate of the administrator's kubeconfig", base64: kubernetes.clientCertificate },
+    { what: "client certificate of the administrator's talosconfig", base64: talos.clientCertificate },
+    { what: 'Kubernetes CA', base64: kubernetes.caCertificate },
+    { what: 'Talos CA', base64: talos.caCertificate },
+  ];
   return {
     nodes: nodes.map((node) => {
       // An adopted machine keeps the image that it was found with, and an own image has no schematic.
@@ -30,29 +36,12 @@ export function expectedCluster(
     endpoint,
     snapshotDirectory,
     backupDataDisks: config.proxmox.backupDataDisks,
-    certificates,
-    authorities,
+    // A kubeconfig may use a token instead of a client certificate.
+    certificates: certificates.flatMap(({ what, base64 }) => (base64 ? { what, pem: pem(base64) } : [])),
+    authorities: { kubernetes: pem(kubernetes.caCertificate), talos: pem(talos.caCertificate) },
   };
 }
 
-function credentials({ kubeconfig, talosconfig }: Pick<ClusterAccess, 'kubeconfig' | 'talosconfig'>) {
-  const { client } = kubeconfigClient(kubeconfig);
-  const { caCertificate: ca, clientCertificate: crt } = talosClient(talosconfig);
-  const clients = [
-    certificateOf("client certificate of the administrator's kubeconfig", client.clientCertificate),
-    certificateOf("client certificate of the administrator's talosconfig", crt),
-    certificateOf('Kubernetes CA', client.caCertificate),
-    certificateOf('Talos CA', ca),
-  ];
-  const authorities = { kubernetes: pem(client.caCertificate), talos: pem(ca) };
-  return { certificates: clients.flat(), authorities };
-}
-
-/** Empty if the user has no client certificate, because a kubeconfig may use a token instead. */
-function certificateOf(what: string, base64: string | undefined): HeldCertificate[] {
-  return !base64 ? [] : [{ what, pem: pem(base64) }];
-}
-
-function pem(base64 = ''): string {
+function pem(base64: string): string {
   return Buffer.from(base64, 'base64').toString('utf8');
 }

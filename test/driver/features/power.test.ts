@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { nodeImage } from '../../../config/nodes/adopted';
@@ -9,31 +8,27 @@ import { powerAccess } from '../../../driver/features/power/access';
 import { refuseDrainedHost } from '../../../driver/rollout/common/lease';
 import { fromLease, toLease } from '../../../operations/src/lease/leaseRecord';
 import { StackFile } from '../../simulation/stackFile';
+import { restoredEnvironment, temporaryFolder } from '../../tools/fakes';
 
 const { config } = new StackFile({ nodes: [] }).read();
 const TOKEN = 'prox-ops@pve!prox-ops=11111111-2222-3333-4444-555555555555';
 
 describe('the credentials for a shutdown without a state', () => {
-  const before = { ...process.env };
-  let folder: string;
+  const folder = temporaryFolder();
+  restoredEnvironment();
   let file: string;
   let reports: string[];
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'power-'));
-    file = join(folder, 'talosconfig');
+    file = join(folder.path, 'talosconfig');
     reports = [];
     Object.assign(process.env, { TALOSCONFIG: file, PROXMOX_VE_API_TOKEN: TOKEN });
-  });
-  afterEach(() => {
-    for (const name of ['TALOSCONFIG', 'PROXMOX_VE_API_TOKEN']) delete process.env[name];
-    Object.assign(process.env, before);
-    rmSync(folder, { recursive: true });
   });
 
   function access(given?: string) {
     const lost = () => Promise.reject(new Error('the bucket does not answer'));
-    const stack = { name: 'home', workspace: { workDir: folder, envVars: {} }, exportStack: lost, getAllConfig: lost };
+    const workspace = { workDir: folder.path, envVars: {} };
+    const stack = { name: 'home', workspace, exportStack: lost, getAllConfig: lost };
     return powerAccess(stack, config, given, (line) => reports.push(line));
   }
 
@@ -59,7 +54,7 @@ describe('the credentials for a shutdown without a state', () => {
 
   it('are refused if there are none', async () => {
     delete process.env['PROXMOX_VE_API_TOKEN'];
-    await assert.rejects(access(), /neither a talosconfig nor a Proxmox token/);
+    await assert.rejects(access(), { exitCode: 2, message: /--talosconfig FILE/ });
   });
 });
 

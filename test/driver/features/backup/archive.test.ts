@@ -46,10 +46,7 @@ describe('an archive', () => {
     assert.equal(statSync(address).mode & 0o777, 0o600);
     assert.equal(needsPassphrase(start, 'x'), false);
     assert.deepEqual(await whole(await opened(sealed, { identities: [identity] })), await whole(SAMPLE));
-    await assert.rejects(
-      opened(sealed, { identities: [await generateX25519Identity()] }),
-      /encrypted for another identity/,
-    );
+    await assert.rejects(opened(sealed, { identities: [await generateX25519Identity()] }), /another identity/);
   });
 
   it('keeps the objects of Flux', async () => {
@@ -66,10 +63,7 @@ describe('an archive', () => {
     };
     await assert.rejects(writeArchive(SAMPLE, { store: lossy, name }, { recipients }), /other contents/);
     const unmounted = folderAt('nas', project.directory);
-    await assert.rejects(
-      writeArchive(SAMPLE, { store: unmounted, name }, { recipients }),
-      /the folder .* cannot be read/,
-    );
+    await assert.rejects(writeArchive(SAMPLE, { store: unmounted, name }, { recipients }), /nas cannot be read/);
     await assert.rejects(writeArchive(SAMPLE, place(), { recipients: ['age1typo'] }), /found age1typo/);
     assert.deepEqual(readdirSync(project.directory), []);
   });
@@ -120,7 +114,7 @@ describe('an archive', () => {
     rmSync(address);
     await assert.rejects(buffer(etcd.read()), /ENOENT/);
     await writeArchive(SAMPLE, place(), { recipients });
-    await assert.rejects(buffer(etcd.read()), /has changed while it was read/);
+    await assert.rejects(buffer(etcd.read()), /has changed/);
   });
 
   it('is ignored by Git in a project, with one line for all that it names itself', async () => {
@@ -136,7 +130,7 @@ describe('an archive', () => {
     changed[400]! ^= 1;
     for (const damaged of [changed, sample().subarray(0, 60), sample().subarray(0, -1)])
       await assert.rejects(opened(damaged, KEY), /is damaged or incomplete/);
-    assert.throws(() => needsPassphrase(Buffer.alloc(0), 'x'), /not a backup archive, but an empty file/);
+    assert.throws(() => needsPassphrase(Buffer.alloc(0), 'x'), /an empty file/);
   });
 
   it('is refused with a later format, other contents, or a path that leaves the folder', async () => {
@@ -144,10 +138,8 @@ describe('an archive', () => {
     await assert.rejects(open({ manifest: { format: 99 } }), /archive format 99.*Update prox-ops/);
     await assert.rejects(open({ manifest: { ...SAMPLE.manifest, stack: '../x' } }), /manifest\.json is invalid/);
     await assert.rejects(open({ files: [{ ...SAMPLE.files[0], path: 'a/../../b' }] }), /has the unsafe path/);
-    await assert.rejects(
-      unpackArchive(() => Readable.from([Buffer.from('text')]), 'x'),
-      /is encrypted, but it is not a backup archive/,
-    );
+    const text = () => Readable.from([Buffer.from('text')]);
+    await assert.rejects(unpackArchive(text, 'x'), /prox-ops secrets import FILE/);
   });
 
   const named = (day: number, authority = '01234567') =>

@@ -67,7 +67,7 @@ describe('the project of a backup', () => {
     const own = process.env;
     process.env = { PATH: own.PATH, PROX_OPS_TALOSCTL: at('talosctl') };
     const restoring = restore(project, archive, () => undefined).finally(() => (process.env = own));
-    await assert.rejects(restoring, /machines at 127.0.0.1 do not belong to it/);
+    await assert.rejects(restoring, { exitCode: 2, message: /machines at 127\.0\.0\.1 / });
     assert.deepEqual(readdirSync(project.directory), ['talosctl']);
   });
 
@@ -105,12 +105,8 @@ describe('the project of a backup', () => {
       return [release, runContext(stack.workspace.envVars).slots, notices.length];
     };
     await checkOut('v1.13.0');
-    await withRollbacks(
-      project,
-      () => undefined,
-      () => setNodeSlot(project.stackFile, 'lab-work-1', 'a'),
-      true,
-    );
+    const rollBack = () => setNodeSlot(project.stackFile, 'lab-work-1', 'a');
+    await withRollbacks(project, () => undefined, rollBack, true);
     await checkOut('v1.13.0');
     assert.deepEqual(await planned(), ['a', { 'lab-work-1': 'a' }, 1]);
     assert.equal((await config()).nodes['lab-work-1']?.release, undefined);

@@ -78,10 +78,9 @@ describe('the state of an archive', () => {
     const withCopy = await survey([same, { ...same, vmid: 500 }]);
     assert.deepEqual((await survey([{ ...same, description: `${String(same.description)}\nnotes` }])).changed, []);
     assert.deepEqual([withCopy.changed, openPoints(withCopy)], [[], []]);
-    assert.match(
-      openPoints(await survey([{ ...W1, vmid: 102, name: 'w2' }])).join(),
-      /101 does not exist.*does not know w2, added/,
-    );
+    const [missing = '', added = ''] = openPoints(await survey([{ ...W1, vmid: 102, name: 'w2' }]));
+    assert.match(missing, /VM 101 .*roll --replace w1/);
+    assert.match(added, /w2.*adopt --overwrite/);
     assert.match(openPoints(await survey([], false)).join(), /w1 could not be compared/);
   });
 

@@ -28,7 +28,7 @@ describe('driver/features/destroy/machines', () => {
       const machines = await machinesOf([{ ...entry, inputs }], proxmox, site);
       return planText({ cluster: 'home', machines, deleted: 1, kept: [], sources: [], deletesSecrets: false });
     };
-    const deleted = /ALSO DELETED: the data disks of w1/;
+    const deleted = /ALSO DELETED: .*disks of w1/;
     assert.match(await text({}), deleted);
     assert.match(await text({ pathInDatastore: 'vm-8004-disk-1' }), deleted);
     assert.doesNotMatch(await text({ pathInDatastore: 'vm-1008004-disk-0' }), deleted);
@@ -38,6 +38,17 @@ describe('driver/features/destroy/machines', () => {
     assert.equal(await found({}, {}), 'ours');
     assert.equal(await found({}, { name: 'nas' }), 'foreign');
     assert.equal(await found({}, { uuid: 'another' }), 'foreign');
+  });
+
+  it('takes a VM that is not listed for deleted only if its id is free', async () => {
+    for (const [isIdFree, expected] of [
+      [async () => true, 'gone'],
+      [async () => false, 'foreign'],
+      [() => Promise.reject(new Error('timeout')), 'unknown'],
+    ] as const) {
+      const [machine] = await machinesOf([entry], { vm: () => assert.fail(), isIdFree }, { ...site, guests: [] });
+      assert.equal(machine?.found, expected);
+    }
   });
 
   it('recognises a clone that was never configured, which has another UUID', async () => {

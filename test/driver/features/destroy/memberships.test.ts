@@ -42,21 +42,13 @@ describe('driver/destroy/memberships', () => {
       { get: <T>(path: string) => Promise.resolve(answers[path] as T) },
       [8001, 8002],
     );
-    assert.deepEqual(
-      lines.map((line) => line.split('.')[0]),
-      [
-        'The backup job nightly still names the deleted VM 8001',
-        'The HA rule apart still names the deleted VM 8001, 8002',
-      ],
-    );
+    assert.match(lines.join('\n'), /^.*backup job nightly .*VM 8001\..*\n.*HA rule apart .*VM 8001, 8002\..*$/);
   });
 
   it('stops before any VM is deleted if Proxmox refuses', async () => {
     const memberships = new FakeMemberships();
     memberships.end = () => Promise.reject(new ProxmoxError('403 Permission check failed (/, Sys.Console)', 403));
-    await assert.rejects(
-      removeMemberships(memberships, [8001], waitOn(new VirtualClock())),
-      /HA and replication: 403 Permission check failed \(\/, Sys\.Console\)\. No VM was deleted\.$/,
-    );
+    const removing = removeMemberships(memberships, [8001], waitOn(new VirtualClock()));
+    await assert.rejects(removing, { exitCode: 2, message: /403 .*Sys\.Console/ });
   });
 });

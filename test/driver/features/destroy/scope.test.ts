@@ -50,10 +50,7 @@ describe('resources that a teardown deletes or keeps', () => {
         for (const resource of resources.filter(({ urn }) => !deleted.includes(urn)))
           for (const urn of [resource.parent, ...(resource.dependencies ?? [])])
             assert.equal(urn !== undefined && deleted.includes(urn), false);
-        assert.equal(
-          [...kept].some((urn) => deleted.includes(urn)),
-          false,
-        );
+        assert.ok(deleted.every((urn) => !kept.has(urn)));
       }),
     );
   });

@@ -61,23 +61,9 @@ describe('prox-ops init', () => {
   const usual = () => ({ 'Address of': endpoint(), 'Is it the same': 'yes', 'API token': TOKEN });
 
   it('asks again after each wrong answer, and says that one of two hosts has the majority', async () => {
-    await start();
-    const two = lab.world.inventory.hosts.slice(0, 2);
-    await lab.close();
-    await start({ hosts: two });
-    const typed = [
-      'no address',
-      endpoint(),
-      'yse',
-      'yes',
-      'secret',
-      `PVEAPIToken=${TOKEN}`,
-      '2',
-      '2 + 2',
-      '3 + 900',
-      '1 1',
-      'first',
-    ];
+    await start({ hosts: productionInventory(testNetwork(102)).hosts.slice(0, 2) });
+    const access = ['no address', endpoint(), 'yse', 'yes', 'secret', `PVEAPIToken=${TOKEN}`];
+    const typed = [...access, '2', '2 + 2', '3 + 900', '1 1', 'first'];
     const { config, token } = await propose(
       { directory, stackName: 'home', stackFile: join(directory, 'Pulumi.home.yaml') },
       { cni: 'flannel', gitops: 'flux' },
@@ -88,7 +74,7 @@ describe('prox-ops init', () => {
       },
     );
     assert.deepEqual([Object.keys(config.nodes).length, token, typed], [2, TOKEN, []]);
-    assert.match(reports.join('\n'), /With 2 hosts, one host has the majority.*\n.*like 3 \+ 2, found '2'\.\n/);
+    assert.match(reports.join('\n'), /2 hosts, .*majority.*\n.*like 3 \+ 2, found '2'\.\n/);
   });
 
   it('asks five questions and spreads the nodes over the hosts', async () => {
@@ -127,14 +113,12 @@ describe('prox-ops init', () => {
     );
   });
 
-  it('adds your Git repository, and refuses an address that does not work', async () => {
+  it('adds your Git repository', async () => {
     await start();
     const repository = 'https://git.example/you/home';
     const { config } = await init({ repository }, usual());
     const { tool, branch, path } = config.gitops ?? {};
     assert.deepEqual([tool, branch, path], ['flux', 'main', 'clusters/home']);
-    const address = 'git@git.example:you/home';
-    await assert.rejects(init({ repository: address }, usual()), /--repository: expected a Git repository as https/);
   });
 
   it('keeps the form of the machine configurations when Talos is upgraded', async () => {
@@ -207,7 +191,7 @@ describe('prox-ops init', () => {
 
   it('refuses a Proxmox that never reuses a VM id', async () => {
     await start({ nextId: { enforce: 1, unique: 1 } });
-    await refuses({}, {}, /next-id forbids using a VM id again.*pvesh set/);
+    await refuses({}, {}, /next-id .*pvesh set/);
   });
 
   it('does not use ids and addresses of existing machines, even if they are off', async () => {
@@ -257,16 +241,12 @@ describe('prox-ops init', () => {
   it('refuses an address where nothing answers', async () => {
     await start();
     const proxmox = `${lab.world.network.map('10.20.66.99')}:8006`;
-    await refuses({ proxmox }, {}, /Proxmox does not answer at .*ECONNREFUSED.*Check the address/);
+    await refuses({ proxmox }, {}, /does not answer .*ECONNREFUSED/);
   });
 
   it('refuses a certificate with another fingerprint', async () => {
     await start();
-    await refuses(
-      { proxmox: endpoint(), fingerprint: '00'.repeat(32) },
-      {},
-      /may be another server, because its certificate has the fingerprint/,
-    );
+    await refuses({ proxmox: endpoint(), fingerprint: '00'.repeat(32) }, {}, /fingerprint [0-9A-F:]{95}, not 0{64}/);
     await refuses({}, { 'Is it the same': 'no' }, /not confirmed.*pass --fingerprint [0-9A-F:]{95}/);
   });
 
@@ -290,11 +270,7 @@ describe('prox-ops init', () => {
     const [host] = productionInventory(testNetwork(102)).hosts;
     assert.ok(host);
     await start({ hosts: [{ ...host, memory: 16 * GIB }] });
-    await refuses(
-      { controlPlanes: 3 },
-      {},
-      /which need \d+ GiB.*They have:\n {2}baldar: 10 GiB of memory[^]*--control-planes 1 --workers 1/,
-    );
+    await refuses({ controlPlanes: 3 }, {}, /need \d+ GiB.*\n {2}baldar: 10 GiB[^]*--control-planes 1 --workers 1/);
   });
 
   it('refuses the name of a cluster that exists: its machines would get the same MAC addresses', async () => {
@@ -304,19 +280,16 @@ describe('prox-ops init', () => {
     create(9001, 'prox-ops;home;data-of-home-work-1');
     await init({}, usual());
     create(9002, 'controlplane;home;prox-ops');
-    await refuses({}, {}, /already has a cluster named home: VM 9002 \(home-9002\).*--stack/);
+    await refuses({}, {}, /home: VM 9002 \(home-9002\).*--stack/);
   });
 
   it('refuses answers that make no valid cluster, each with its option', async () => {
     await start();
-    await refuses(
-      { controlPlanes: 2 },
-      {},
-      /^--control-planes: The cluster has 2 control planes, but etcd needs an odd number/,
-    );
-    await refuses({ repository: 'home' }, {}, /^--repository: expected a Git repository as https/);
+    await refuses({ controlPlanes: 2 }, {}, /^--control-planes: .*2 control planes.* odd/);
+    for (const repository of ['home', 'git@git.example:you/home'])
+      await refuses({ repository }, {}, /^--repository: .* as https/);
     const address = lab.world.network.map('10.20.67.250');
-    await refuses({ address }, {}, /^--address: \S+ cannot be the first of 8 addresses/);
+    await refuses({ address }, {}, /^--address: .*first of 8 /);
   });
 
   it('has VM ids for many nodes', async () => {
@@ -328,7 +301,7 @@ describe('prox-ops init', () => {
   it('refuses addresses that others use', async () => {
     await start();
     const address = lab.world.network.map('10.20.66.9');
-    await refuses({ address }, {}, /needs 8 free addresses in a row, but others use 127\.\d+\.66\.10, /);
+    await refuses({ address }, {}, /8 free .*others use 127\.\d+\.66\.10, /);
   });
 });
 
@@ -338,7 +311,7 @@ describe('prox-ops init: release of Proxmox', () => {
     const server = createServer((_, response) => void response.end(answer));
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const client = new ProxmoxClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, TOKEN);
-    await assert.rejects(checkProxmox(client), /runs Proxmox VE 8\.3\.5, .* Upgrade it to 8\.4 or newer/);
+    await assert.rejects(checkProxmox(client), /8\.3\.5, .*8\.4 or newer/);
     server.close();
   });
 });

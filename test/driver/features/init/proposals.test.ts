@@ -110,6 +110,6 @@ describe('the proposals of prox-ops init', () => {
 
   it('never download to an ESXi import source', () => {
     const storages = [storage('esxi', 0, ['import']), storage('zfspool', 200)];
-    assert.throws(() => chooseStorages([{ ...host('a', 8, 32, []), storages }]), /has no storage for images to import/);
+    assert.throws(() => chooseStorages([{ ...host('a', 8, 32, []), storages }]), /content type 'import'/);
   });
 });

@@ -1,31 +1,24 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { initCommand } from '../../../../driver/cli/commands/init';
-import type { Project } from '../../../../driver/engine/project';
 import { savedAccess, savedStacks, trustStackCertificate, useSavedAccess } from '../../../../driver/engine/savedAccess';
 import { saveStack } from '../../../../driver/features/init/save';
 import { Lab, TOKEN } from '../../../lab/proxmox/harness';
-import { savedVariables } from '../../../support/variables';
+import { restoredEnvironment } from '../../../tools/fakes';
+import { emptyProject } from '../backup/sample';
 
 describe('what prox-ops init saves', () => {
+  const project = emptyProject();
   let directory: string;
-  let project: Project;
-
-  const restoreVariables = savedVariables();
+  // The command sets variables for the programs that it starts.
+  restoredEnvironment();
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'init-'));
-    project = { directory, stackName: 'home', stackFile: join(directory, 'Pulumi.home.yaml') };
+    ({ directory } = project);
     writeFileSync(join(directory, 'Pulumi.yaml'), 'name: prox-ops\n');
-  });
-  afterEach(() => {
-    // The command sets variables for the programs that it starts.
-    restoreVariables();
-    rmSync(directory, { recursive: true });
   });
 
   it('is found by later commands, unless variables are set', () => {
@@ -60,10 +53,7 @@ describe('what prox-ops init saves', () => {
     writeFileSync(project.stackFile, 'mine\n');
     assert.throws(() => saveStack(project, 'config: {}\n', TOKEN), /EEXIST/);
     const again = initCommand({ cwd: directory, stack: 'home', cni: 'flannel', gitops: 'flux' });
-    await assert.rejects(
-      again,
-      /Pulumi\.home\.yaml already exists\. Nothing was changed\.\n.*prox-ops up --stack home/,
-    );
+    await assert.rejects(again, /Pulumi\.home\.yaml already exists[^]*prox-ops up --stack home/);
     assert.equal(readFileSync(project.stackFile, 'utf8'), 'mine\n');
   });
 

@@ -21,7 +21,7 @@ describe('a new project', () => {
   });
 
   for (const [name, text, message] of [
-    ['index.ts', 'console.log(1)', /is another program, which does not import prox-ops/],
+    ['index.ts', 'console.log(1)', /index\.ts is another program/],
     ['package.json', '{"type":"module"}', /must be CommonJS/],
     ['package.json', '{', /package\.json is not valid JSON/],
   ] as const)

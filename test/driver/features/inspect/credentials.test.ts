@@ -1,20 +1,17 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { currentEntries } from '@prox-ops/operations/clients/kubeconfig';
 import { stringify } from 'yaml';
 import { findKubeconfig, findTalosconfig } from '../../../../driver/features/inspect/credentials';
+import { temporaryFolder } from '../../../tools/fakes';
 
 describe('the credentials of prox-ops inspect', () => {
-  let folder: string;
-
-  beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'prox-ops-inspect-'))));
-  afterEach(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
 
   function file(name: string, content: object | string): string {
-    writeFileSync(join(folder, name), typeof content === 'string' ? content : stringify(content));
-    return join(folder, name);
+    writeFileSync(join(folder.path, name), typeof content === 'string' ? content : stringify(content));
+    return join(folder.path, name);
   }
 
   const kubeconfig = (name: string): string =>
@@ -26,16 +23,13 @@ describe('the credentials of prox-ops inspect', () => {
     });
 
   it('merges the files of KUBECONFIG, and resolves their paths, as kubectl does', () => {
-    const env = { KUBECONFIG: [join(folder, 'absent'), kubeconfig('home'), kubeconfig('work')].join(delimiter) };
+    const env = { KUBECONFIG: [join(folder.path, 'absent'), kubeconfig('home'), kubeconfig('work')].join(delimiter) };
     assert.equal(findKubeconfig({}, env).context, 'home');
     const { cluster, user } = currentEntries(findKubeconfig({ context: 'work' }, env).text);
-    assert.deepEqual(cluster, { server: 'https://work.invalid', 'certificate-authority': join(folder, 'ca.crt') });
+    assert.deepEqual(cluster, { server: 'https://work.invalid', 'certificate-authority': join(folder.path, 'ca.crt') });
     assert.deepEqual(user, { token: 'token-work' });
     assert.equal(findKubeconfig({ kubeconfig: kubeconfig('lab') }, env).context, 'lab');
-    assert.throws(
-      () => findKubeconfig({ context: 'hom' }, env),
-      /no context hom\. Choose one with --context: home, work/,
-    );
+    assert.throws(() => findKubeconfig({ context: 'hom' }, env), /no context hom\..*--context: home, work/);
   });
 
   it('selects a context of the talosconfig', () => {
@@ -46,7 +40,7 @@ describe('the credentials of prox-ops inspect', () => {
   });
 
   it('names a missing or a wrong file, without quoting it', () => {
-    const [absent, broken] = [join(folder, 'absent'), file('broken', 'key: [hunter2\n  b: }')];
+    const [absent, broken] = [join(folder.path, 'absent'), file('broken', 'key: [hunter2\n  b: }')];
     assert.throws(() => findKubeconfig({ kubeconfig: absent }), /There is no kubeconfig at .*absent/);
     assert.throws(() => findTalosconfig({ talosconfig: absent }), /There is no talosconfig at .*absent/);
     assert.throws(() => findTalosconfig({ talosconfig: kubeconfig('home') }), /is not a talosconfig/);

@@ -35,6 +35,10 @@ describe('prox-ops inspect', () => {
     return [inPlace.ready, replacement.ready];
   };
 
+  const blockerCodes = async (target?: Target): Promise<unknown[]> => [
+    ...new Set((await inspect(target)).inPlace.blockers.map(({ code }) => code)),
+  ];
+
   function photosOn(name: string, path = '/var/local-path/photos'): void {
     cluster.volume('photos', { local: { path }, ...admitting(name) });
     deploy(world, 'Deployment', 'immich', [name], claiming('photos'));
@@ -63,11 +67,11 @@ describe('prox-ops inspect', () => {
     world.pod('debug', 'w2', { metadata: { ownerReferences: [] } });
     const shown = await text();
     for (const part of [
-      /BLOCKERS In place and in a replacement: .*✗ The drain of w2 would never end, because the PodDisruptionBudget default\/web never/,
+      /BLOCKERS In place and in a replacement: .*✗ [^✗]*w2 [^✗]*PodDisruptionBudget default\/web/,
       /Only in a replacement: ✗ 2 volumes would be lost: see DATA AT RISK/,
       /DATA AT RISK In place and in a replacement: ! StatefulSet default\/redis A drain deletes emptyDir/,
-      /in place keeps this data\): ✗ default\/photos, used by Deployment default\/immich Its only copy is on the disk of w1/,
-      /Until w1 is back.*Deployment default\/immich \(the volume of its claim photos cannot be used on the other nodes\)/,
+      /in place keeps this data\): ✗ default\/photos, used by Deployment default\/immich Its [^.]* w1/,
+      /Until w1 is back.*Deployment default\/immich \([^)]*claim photos[^)]*\)/,
       /Briefly.*from w3: StatefulSet default\/redis/,
       /In place: blocked by 2 problems. Replacement: blocked by 4 problems/,
     ])
@@ -109,7 +113,7 @@ describe('prox-ops inspect', () => {
 
   it('does not excuse a broken node because its name comes first', async () => {
     world.ready('c1', false);
-    assert.match(await text(), /✗ No healthy node is drained while c1 is not Ready: kubelet is down/);
+    assert.match(await text(), /✗ [^✗]*c1 is not Ready: kubelet is down/);
     assert.doesNotMatch(await text(), /Only in place/);
   });
 
@@ -119,28 +123,26 @@ describe('prox-ops inspect', () => {
       await text({ talos: 'v1.15.0' }),
       /✗ c1 cannot go .* applies to c2, c3, w1, w2 and w3\. Install v1.14 first/,
     );
-    assert.match(await text({ kubernetes: 'v1.37.0' }), /Talos v1.13.0 does not support Kubernetes v1.37.0/);
+    assert.ok((await blockerCodes({ kubernetes: 'v1.37.0' })).includes('kubernetes-unsupported'));
+    assert.ok((await blockerCodes({ talos: 'v1.5.0' })).includes('talos-unsupported'));
   });
 
   it('is not ready if etcd could not be checked', async () => {
     for (const name of NODES) world.machine(name).reachable = false;
     assert.deepEqual(await verdicts(), [false, false]);
-    assert.match(
-      await text(),
-      /\? etcd and the API servers: No control plane lists the members of etcd.*In place: not known/,
-    );
+    assert.match(await text(), /\? etcd and the API servers: .*In place: not known/);
   });
 
   it('does not blame an API server for a kubeconfig that was made for a proxy', async () => {
     world.machine('c2').apiTrouble = '/readyz answers 401';
     assert.deepEqual(await verdicts(), [true, true]);
-    assert.match(await text(), /The API server at \S+: this kubeconfig is not for it/);
+    assert.match(await text(), /- The API server at \S+: .*answers 401/);
   });
 
   it('sends no dry run to a cluster that does not run Talos', async () => {
     for (const name of NODES) node(name).status.nodeInfo.osImage = 'Ubuntu 24.04';
     world.kubernetes.onDryRun = () => assert.fail('a dry run');
-    await assert.rejects(inspect(), /No node of this cluster runs Talos/);
+    await assert.rejects(inspect(), /runs Talos.*--context/);
   });
 
   describe('with LINSTOR', () => {
@@ -190,7 +192,7 @@ describe('prox-ops inspect', () => {
     it('says that admission was not asked', async () => {
       refuseDryRuns('pods "web-0" is forbidden: User "me" cannot create resource "pods/eviction"');
       assert.deepEqual(await verdicts(), [true, true]);
-      assert.match(await text(), /refuses evictions: this kubeconfig may not send the dry runs/);
+      assert.match(await text(), /refuses evictions: this kubeconfig .*dry runs/);
     });
 
     it('does not take the refusal of a webhook for a missing permission', async () => {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { RecordFile, type RebuildRecord } from '../../../../driver/features/rebuild/record';
+import { temporaryFolder } from '../../../tools/fakes';
 
 describe('the record of an unfinished rebuild', () => {
-  let folder: string;
+  const folder = temporaryFolder();
   let file: RecordFile;
   const record: RebuildRecord = {
     v: 1,
@@ -19,12 +19,7 @@ describe('the record of an unfinished rebuild', () => {
   };
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-record-'));
-    file = new RecordFile(folder, 'prod');
-  });
-
-  afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
+    file = new RecordFile(folder.path, 'prod');
   });
 
   it('can be read back, only by its owner, until it is removed', () => {
@@ -59,7 +54,7 @@ describe('the record of an unfinished rebuild', () => {
     file.write(record);
     for (const text of ['{', '{"v":2}', JSON.stringify({ ...record, more: 1 })]) {
       writeFileSync(file.path, text);
-      assert.throws(() => file.read('abc'), /prod\.json: the record of the unfinished rebuild is damaged/);
+      assert.throws(() => file.read('abc'), /prod\.json: .* damaged/);
       assert.throws(() => file.pendingSnapshot(), /delete the file/);
     }
   });

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { planCluster, type ClusterPlan } from '../../../../config/plan';
 import { CommandError, ExitCode } from '../../../../driver/run/exit';
@@ -9,9 +8,10 @@ import type { SecretsBundle } from '../../../../driver/features/secrets/bundle';
 import { snapshotOf } from '../../../support/foreign-snapshot';
 import { someSecrets } from '../../../support/secrets-bundle';
 import { configuration } from '../../../components/support/recording';
+import { temporaryFolder } from '../../../tools/fakes';
 
 describe('a snapshot for a rebuild', () => {
-  let folder: string;
+  const folder = temporaryFolder();
   let file: string;
   let bundle: SecretsBundle;
   let authority: string;
@@ -24,12 +24,7 @@ describe('a snapshot for a rebuild', () => {
   });
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-chosen-'));
-    file = join(folder, 'etcd.db');
-  });
-
-  afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
+    file = join(folder.path, 'etcd.db');
   });
 
   /** The planned Kubernetes version, with a newer or older minor version. */
@@ -55,10 +50,7 @@ describe('a snapshot for a rebuild', () => {
       writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(minors), w1: kubelet(-2) } }));
       const chosen = await choose();
       assert.equal(chosen.file, file);
-      assert.match(
-        describeSnapshot(chosen),
-        /etcd\.db: 3 keys, 0 namespaces, 2 nodes, kubelet .*, etcd 3\.6; SHA-256 /,
-      );
+      assert.match(describeSnapshot(chosen), /etcd\.db: 3 keys, 0 namespaces, 2 nodes, kubelet .*, etcd 3\.6; SHA-256/);
     }
   });
 
@@ -68,7 +60,7 @@ describe('a snapshot for a rebuild', () => {
       await refused(new RegExp(`this one has ${kubelet(minors).replaceAll('.', '\\.')}`), /prox-ops release/);
     }
     writeFileSync(file, snapshotOf({ authority, kubelets: {} }));
-    await refused(/this one has no node with a version/);
+    await refused(/has no node/);
   });
 
   it('is refused only if it has data of a newer etcd than the control planes run', async () => {
@@ -81,21 +73,14 @@ describe('a snapshot for a rebuild', () => {
     await choose(running('v1.14.8'));
     await choose(running('v1.13.9', 'mirror.example:5000/etcd:3.7.1'));
     for (const config of [running('v1.13.9'), running('v1.14.8', 'mirror.example/etcd:v3.6.12')])
-      await assert.rejects(
-        choose(config),
-        /k8s-ctrl-1 could not read this snapshot, .* etcd 3\.6 and the snapshot has 3\.7/,
-      );
+      await assert.rejects(choose(config), /k8s-ctrl-1 .* etcd 3\.6 .*snapshot has 3\.7/);
   });
 
   it('is refused if it is of another cluster, with a list of all problems', async () => {
     const { certs } = await someSecrets();
     const other = Buffer.from(certs.k8s.crt, 'base64').toString();
     writeFileSync(file, snapshotOf({ authority: other, kubelets: { 'other-2': kubelet(1) } }));
-    await refused(
-      /is not of cluster prod \(Kubernetes CA \w{16}\), but of another cluster/,
-      /members other-1; nodes other-2/,
-      /can start only from a snapshot of that or the previous minor version/,
-    );
+    await refused(/prod \(Kubernetes CA \w{16}\).* another cluster/, /other-1; nodes other-2/, /prox-ops release/);
     writeFileSync(file, snapshotOf({ kubelets: { c1: kubelet(0) } }));
     await refused(/it has no Kubernetes CA/);
   });

@@ -61,7 +61,7 @@ describe('kubeconfig', () => {
 
   it('must have a current cluster', () => {
     for (const wrong of ['', 'kind: Config', text(TALOS).replace('current-context: b', 'current-context: c')])
-      assert.throws(() => readKubeconfig(wrong), /expected a current context with a cluster, found none/);
+      assert.throws(() => readKubeconfig(wrong), /current context/);
   });
 
   it('never sends credentials without TLS, unless the user allows it', async () => {

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import { KubernetesClient } from '../../../operations/src/clients/kubernetes';
-import { KubernetesError, KubernetesUnreachable } from '../../../operations/src/index';
+import { KubernetesUnreachable } from '../../../operations/src/index';
 import { VirtualClock } from '../support/virtualClock';
+import { kubeconfigOf, localServer, type Handler } from './localServer';
 
 const LEASE = '/apis/coordination.k8s.io/v1/namespaces/a/leases/prox-ops-rollout';
-
-type Handler = (request: IncomingMessage, response: ServerResponse, body: string) => void;
 
 /** Listens, and then blocks its thread. Once its queue is full, the kernel ignores new connections. */
 const SILENT_SERVER = `
@@ -19,28 +18,17 @@ const SILENT_SERVER = `
   });`;
 
 describe('Kubernetes client', () => {
-  let server: Server;
   let client: KubernetesClient;
   let clock: VirtualClock;
   let handle: Handler;
   const sockets = new Set<Socket>();
+  const api = localServer((...request) => handle(...request));
+  api.server.on('connection', (socket) => sockets.add(socket));
 
-  beforeEach(async () => {
-    server = createServer((request, response) => {
-      let body = '';
-      request.on('data', (chunk) => (body += chunk));
-      request.on('end', () => handle(request, response, body));
-    });
-    server.on('connection', (socket) => sockets.add(socket));
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    clock = new VirtualClock();
-    client = new KubernetesClient(kubeconfig(`http://127.0.0.1:${(server.address() as AddressInfo).port}`), clock);
-  });
-
-  afterEach(async () => {
-    for (const socket of sockets) socket.destroy();
+  beforeEach(() => {
     sockets.clear();
-    await new Promise((resolve) => server.close(resolve));
+    clock = new VirtualClock();
+    client = new KubernetesClient(kubeconfigOf(api.url), clock);
   });
 
   const answer = (response: ServerResponse, status: number, body: object): void => {
@@ -50,7 +38,7 @@ describe('Kubernetes client', () => {
   it('reaches an API with an IPv6 address', async () => {
     const own = createServer((_, response) => void response.end('{}')).listen(0, '::1');
     await once(own, 'listening');
-    const there = new KubernetesClient(kubeconfig(`http://[::1]:${(own.address() as AddressInfo).port}`), clock, 0);
+    const there = new KubernetesClient(kubeconfigOf(`http://[::1]:${(own.address() as AddressInfo).port}`), clock, 0);
     assert.deepEqual(await there.get(LEASE), {});
     own.close();
   });
@@ -60,13 +48,12 @@ describe('Kubernetes client', () => {
     ['has no etcd', (response: ServerResponse) => answer(response, 500, { message: 'etcdserver: request timed out' })],
   ] as const)
     it(`uses another control plane for a while if the API server at the VIP ${what}`, async () => {
-      const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
       const asked: string[] = [];
       handle = ({ url = '' }, response) => {
         asked.push(url.split('/')[1] ?? '');
         return url.startsWith('/c2') ? answer(response, 200, {}) : fail(response);
       };
-      client = new KubernetesClient(kubeconfig(`${base}/vip`), clock, 0, [`${base}/c1`, `${base}/c2`]);
+      client = new KubernetesClient(kubeconfigOf(`${api.url}/vip`), clock, 0, [`${api.url}/c1`, `${api.url}/c2`]);
       await client.get(LEASE);
       await client.get(LEASE);
       assert.notEqual(await client.notReady(), undefined);
@@ -80,11 +67,11 @@ describe('Kubernetes client', () => {
     const [port] = await once(silent, 'message');
     const queue = [1, 2, 3].map(() => connect(port, '127.0.0.1').on('error', () => undefined));
     const ask = (host: string, other: number) =>
-      new KubernetesClient(kubeconfig(`http://${host}:${port}`), clock, 0, [`http://127.0.0.1:${other}`]).get(LEASE);
+      new KubernetesClient(kubeconfigOf(`http://${host}:${port}`), clock, 0, [`http://127.0.0.1:${other}`]).get(LEASE);
     handle = (_, response) => answer(response, 200, {});
     try {
       const [found] = await Promise.all([
-        ask('127.0.0.1', (server.address() as AddressInfo).port),
+        ask('127.0.0.1', api.port),
         assert.rejects(ask('127.0.0.1', 1), /no connection within 4 s/),
         assert.rejects(ask('localhost', 1), /no connection within 4 s/),
       ]);
@@ -142,7 +129,7 @@ describe('Kubernetes client', () => {
     assert.equal(await client.notReady(), 'not ready: etcd, poststarthook/rbac');
     handle = (_request, response) => void response.writeHead(200).end('ok');
     assert.equal(await client.notReady(), undefined);
-    const absent = new KubernetesClient(kubeconfig('http://127.0.0.1:1'), clock);
+    const absent = new KubernetesClient(kubeconfigOf('http://127.0.0.1:1'), clock);
     assert.match((await absent.notReady()) ?? '', /^no answer from 127\.0\.0\.1:1: .*ECONNREFUSED/);
   });
 
@@ -179,12 +166,7 @@ describe('Kubernetes client', () => {
       answer(response, 429, { reason: 'TooManyRequests', message: 'Cannot evict pod.', details });
     };
     const evicting = client.create('/api/v1/namespaces/a/pods/b/eviction', {});
-    await assert.rejects(evicting, (error) => {
-      assert.ok(error instanceof KubernetesError);
-      assert.equal(error.status, 429);
-      assert.match(error.explanation, /Cannot evict pod\. The disruption budget web needs 2/);
-      return true;
-    });
+    await assert.rejects(evicting, { name: 'KubernetesError', status: 429, explanation: /evict pod.*budget web/ });
     assert.equal(requests, 1);
   });
 
@@ -251,14 +233,3 @@ describe('Kubernetes client', () => {
     await client.watch('/api/v1/pods', {}, () => assert.fail(), new AbortController().signal);
   });
 });
-
-function kubeconfig(server: string): string {
-  return JSON.stringify({
-    apiVersion: 'v1',
-    kind: 'Config',
-    'current-context': 'test',
-    clusters: [{ name: 'test', cluster: { server, 'insecure-skip-tls-verify': true } }],
-    users: [{ name: 'test', user: { token: 'token-of-the-test' } }],
-    contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
-  });
-}

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TalosCli } from '../../../operations/src/clients/talos';
 import { TalosError } from '../../../operations/src/index';
@@ -14,6 +13,7 @@ import {
   parseVolumes,
   UnexpectedOutput,
 } from '../../../operations/src/clients/talosOutput';
+import { temporaryFolder } from '../../tools/fakes';
 
 const CONFIG = 'contexts:\n  test:\n    key: c2VjcmV0\n';
 
@@ -67,28 +67,22 @@ describe('the contents of the data disk that talosctl prints', () => {
 });
 
 describe('talosctl client', () => {
-  let directory: string;
+  const folder = temporaryFolder();
   let talos: TalosCli;
 
-  beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'prox-ops-test-talosctl-'));
-    talos = new TalosCli(CONFIG, join(directory, 'talosctl'));
-  });
-
-  afterEach(() => rmSync(directory, { recursive: true, force: true }));
+  beforeEach(() => void (talos = new TalosCli(CONFIG, join(folder.path, 'talosctl'))));
 
   /** A fake talosctl that records its call, and then runs `script`. */
   const program = (script: string): void => {
     const record = `const fs = require('node:fs'); const args = process.argv.slice(2);
       const file = args[args.indexOf('--talosconfig') + 1];
       const has = args.includes('--talosconfig');
-      fs.writeFileSync('${directory}/call.json', JSON.stringify({ args, config: has && fs.readFileSync(file, 'utf8'),
+      fs.writeFileSync('${folder.path}/call.json', JSON.stringify({ args, config: has && fs.readFileSync(file, 'utf8'),
         mode: has && (fs.statSync(file).mode & 0o777), dirMode: has && (fs.statSync(require('node:path').dirname(file)).mode & 0o777) }));`;
-    writeFileSync(join(directory, 'talosctl'), `#!${process.execPath}\n${record}\n${script}\n`);
-    chmodSync(join(directory, 'talosctl'), 0o755);
+    writeFileSync(join(folder.path, 'talosctl'), `#!${process.execPath}\n${record}\n${script}\n`, { mode: 0o755 });
   };
   const call = (): { args: string[]; config: string; mode: number; dirMode: number } =>
-    JSON.parse(readFileSync(join(directory, 'call.json'), 'utf8'));
+    JSON.parse(readFileSync(join(folder.path, 'call.json'), 'utf8'));
   const prints = (text: string): void => program(`process.stdout.write(${JSON.stringify(text)});`);
 
   it('passes the talosconfig in a private temporary file, and no secrets in the arguments (I7)', async () => {
@@ -205,7 +199,7 @@ describe('talosctl client', () => {
   });
 
   it('reports what to do if talosctl is missing', async () => {
-    await assert.rejects(talos.version('10.0.0.1'), /install talosctl in PATH, or set PROX_OPS_TALOSCTL to its path/);
+    await assert.rejects(talos.version('10.0.0.1'), /install talosctl.*PROX_OPS_TALOSCTL/);
   });
 
   it('ends a pull when its signal is aborted', async () => {
@@ -256,7 +250,7 @@ describe('talosctl client', () => {
     });
 
     it('a table with other columns causes an error', () => {
-      assert.throws(() => parseMembers('NODE   NAME\na   b\n'), /talosctl printed a table without ID, HOSTNAME/);
+      assert.throws(() => parseMembers('NODE   NAME\na   b\n'), /UnexpectedOutput: .*ID, HOSTNAME/);
       assert.throws(() => parseMembers(''), UnexpectedOutput);
     });
 

@@ -16,9 +16,6 @@ describe('the Kubernetes API of a new cluster', () => {
   it('causes an error with the next command if it never answers', async () => {
     const clock = new VirtualClock();
     const waiting = awaitApi(() => Promise.resolve('not ready: etcd'), { clock, timeout: 60, report: () => undefined });
-    await assert.rejects(
-      clock.run(waiting),
-      /not ready within 60 s \(rollout\.nodeReadyTimeout\): not ready: etcd\. .*talosctl services/,
-    );
+    await assert.rejects(clock.run(waiting), /60 s \(rollout\.nodeReadyTimeout\): not ready: etcd.*talosctl services/);
   });
 });

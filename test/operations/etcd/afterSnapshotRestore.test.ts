@@ -78,8 +78,8 @@ describe('after an etcd snapshot was restored', () => {
     world.kubernetes.put('/api/v1/nodes/w9', {});
     const { cleaned, toDecide } = await settle();
     assert.deepEqual(cleaned, []);
-    assert.match(toDecide.join('\n'), /w1 was not cordoned by prox-ops: it stays cordoned/);
-    assert.match(toDecide.join('\n'), /node w9 is in the snapshot but not in the stack file.*kubectl delete node w9/);
+    assert.match(toDecide.join('\n'), /w1 .*stays cordoned/);
+    assert.match(toDecide.join('\n'), /kubectl delete node w9/);
     assert.deepEqual(world.kubernetes.writes, []);
   });
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EtcdCluster } from '../../../lab/talos/etcd/cluster.js';
 import { restoreSnapshot, takeSnapshot } from '../../../lab/talos/etcd/snapshot.js';
 import { EventLog } from '../../../lab/world/events.js';
 import type { KeyValue } from '../../../lab/world/world.js';
 import { readSnapshot } from '../../../operations/src/index';
+import { temporaryFolder } from '../../tools/fakes';
 
 const PEM = '-----BEGIN CERTIFICATE-----\nMIIB\nAAAA\n-----END CERTIFICATE-----';
 
@@ -23,17 +23,10 @@ function node(kubelet: string): Buffer {
 }
 
 describe('contents of an etcd snapshot', () => {
-  let folder: string;
+  const folder = temporaryFolder();
   let file: string;
 
-  beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-contents-'));
-    file = join(folder, 'etcd.db');
-  });
-
-  afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
-  });
+  beforeEach(() => void (file = join(folder.path, 'etcd.db')));
 
   const entry = (key: string, value: Buffer | string): KeyValue => ({
     key: Buffer.from(key),

@@ -56,12 +56,7 @@ describe('etcd membership (I2)', () => {
 
   it('does not leave if the other members that answer have no quorum', async () => {
     world.machine('c3').reachable = false;
-    await expectStepError(
-      leaveEtcd(),
-      /lose its quorum without this node\. It needs 2 healthy voters/,
-      /has 1 of 2/,
-      /10\.0\.0\.3/,
-    );
+    await expectStepError(leaveEtcd(), /quorum.* 2 healthy voters.* 1 of 2.*10\.0\.0\.3/);
     assert.deepEqual(world.talos.writes, []);
   });
 
@@ -70,11 +65,7 @@ describe('etcd membership (I2)', () => {
     await expectStepError(leaveEtcd(), /has 1 of 2/);
     member('c3').errors = '';
     member('c3').learner = true;
-    await expectStepError(
-      leaveEtcd(),
-      /etcd did not become healthy without this node within 600 s/,
-      /c3 is still a learner/,
-    );
+    await expectStepError(leaveEtcd(), /600 s \(rollout\.etcdTimeout\).*c3 is still a learner/);
   });
 
   it('checks the member list if the call failed but worked', async () => {
@@ -104,22 +95,16 @@ describe('etcd membership (I2)', () => {
     assert.deepEqual(world.talos.writes, ['remove a1']);
   });
 
-  it('does not remove a member with the node’s name at another address', async () => {
-    delete world.machine('c1').member;
-    world.talos.dead.push({ id: 'ff', hostname: 'c1', peerUrls: ['https://10.9.9.9:2380'], learner: false });
-    await expectStepError(
-      leaveEtcd(),
-      /not clear which etcd member is that of c1 at 10\.0\.0\.1/,
-      /c1 at https:\/\/10\.9\.9\.9:2380/,
-    );
-    assert.deepEqual(world.talos.writes, []);
-  });
-
-  it('does not remove a member with the node’s address and another name', async () => {
-    delete world.machine('c1').member;
-    world.talos.dead.push({ id: 'ff', hostname: 'other', peerUrls: ['https://10.0.0.1:2380'], learner: false });
-    await expectStepError(leaveEtcd(), /not clear which etcd member is that of c1/, /other at/);
-  });
+  for (const [title, hostname, address] of [
+    ['name at another address', 'c1', '10.9.9.9'],
+    ['address and another name', 'other', '10.0.0.1'],
+  ] as const)
+    it(`does not remove a member with the node’s ${title}`, async () => {
+      delete world.machine('c1').member;
+      world.talos.dead.push({ id: 'ff', hostname, peerUrls: [`https://${address}:2380`], learner: false });
+      const { details } = await expectStepError(leaveEtcd());
+      assert.deepEqual([details.found, world.talos.writes], [`${hostname} at https://${address}:2380`, []]);
+    });
 
   it('finds a member that never started by its address, because it has no name', async () => {
     delete world.machine('c1').member;
@@ -148,12 +133,12 @@ describe('etcd membership (I2)', () => {
     const { talos } = world;
     const members = talos.etcdMembers.bind(talos);
     talos.etcdMembers = async (address) => (await members(address)).slice(address === '10.0.0.2' ? 1 : 0);
-    await expectStepError(leaveEtcd(), /The control planes list different etcd members/);
+    await expectStepError(leaveEtcd(), /different etcd members/);
   });
 
   it('fails if no control plane answers', async () => {
     for (const node of ['c1', 'c2', 'c3']) world.machine(node).reachable = false;
-    await expectStepError(leaveEtcd(), /No control plane lists the members of etcd/, /connection refused/);
+    await expectStepError(leaveEtcd(), /No control plane .*connection refused/);
   });
 
   it('does nothing for a worker', async () => {
@@ -196,8 +181,8 @@ describe('etcd membership (I2)', () => {
       await world.clock.run(leave('gate', world.inputs('c1'), run.ctx, run.deps));
       Object.assign(world.machine('c1'), { stage: 'booting', etcdStopped: false, member: learner });
       const joining = world.clock.run(join('gate', world.inputs('c1'), run.ctx, run.deps));
-      await expectStepError(joining, /not Ready within 600 s \(rollout\.nodeReadyTimeout\): Talos/);
-      assert.match(world.log, /is not rebooted while its etcd member is a learner/);
+      await expectStepError(joining, /600 s \(rollout\.nodeReadyTimeout\): Talos/);
+      assert.match(world.log, /not rebooted .*learner/);
       assert.doesNotMatch(world.talos.writes.join(), /reboot/);
     });
 

@@ -139,7 +139,7 @@ describe('replacing the only control plane', () => {
 
   it('is refused in an update without prox-ops, which could not resume it', async () => {
     run = { ...run, deps: { ...run.deps, env: {} } };
-    await expectStepError(take('turn'), /etcd would stop without this node, because it has no other voter/);
+    await expectStepError(take('turn'), /no other voter/);
   });
 
   it('is refused in a CI job and in a pod, which could lose the snapshot', async () => {
@@ -149,17 +149,13 @@ describe('replacing the only control plane', () => {
       ['KUBERNETES_SERVICE_HOST', 'a pod'],
     ] as const) {
       run = { ...run, deps: { ...run.deps, env: { ...env, [variable]: '1' } } };
-      await expectStepError(
-        take('turn'),
-        new RegExp(`cannot be replaced from ${found}.* the rollout lease was released`),
-        /your own machine/,
-      );
+      await expectStepError(take('turn'), new RegExp(`from ${found}.* lease was released`), /your own machine/);
     }
   });
 
   it('is refused if the node leaves for good', async () => {
     run.ctx.successor = null;
-    await expectStepError(take('turn'), /etcd would stop without this node, because it has no other voter/);
+    await expectStepError(take('turn'), /no other voter/);
   });
 
   it('restores exactly this snapshot before the new node joins, and keeps the file', async () => {
@@ -197,27 +193,18 @@ describe('replacing the only control plane', () => {
   it('does not delete a later VM whose etcd does not answer, and names the snapshot', async () => {
     await takeAll();
     recreateVm();
-    await expectStepError(
-      take('turn'),
-      /etcd service is not running/,
-      /saved etcd in .*for-next-vm\.db/,
-      /Next: start VM 8001 in Proxmox if it is off/,
-    );
+    await expectStepError(take('turn'), /etcd service is not running.*for-next-vm\.db/, /Next: start VM 8001/);
   });
 
   it('does not create the next VM without a snapshot, and shows where to put one', async () => {
     world.proxmox.vms.clear();
-    await expectStepError(
-      take('turn'),
-      /its snapshot .*for-next-vm\.db/,
-      /copy your latest etcd snapshot to that path/,
-    );
+    await expectStepError(take('turn'), /snapshot .*for-next-vm\.db/, /Next: .*copy/);
   });
 
   it('does not count as deleted while its host is offline', async () => {
     world.proxmox.vms.clear();
     world.proxmox.offline.add('pve1');
-    await expectStepError(take('turn'), /whether VM 8001 still exists, because its host pve1 is offline/);
+    await expectStepError(take('turn'), /VM 8001 .*pve1 is offline/);
   });
 
   it('does not repeat the leave steps after its VM was deleted, when no cluster answers', async () => {
@@ -225,7 +212,7 @@ describe('replacing the only control plane', () => {
     world.proxmox.vms.clear();
     run = { ...run, deps: { ...run.deps, connect: () => Promise.reject(new Error('no cluster')) } };
     await takeAll();
-    assert.match(world.log, /\[c1\] drain: skipped, its VM was deleted and its etcd is saved/);
+    assert.match(world.log, /\[c1\] drain: skipped/);
   });
 
   describe('ignores its snapshot if the cluster has more control planes by now', () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { recoverEtcd, TalosError } from '../../../operations/src/index';
-import { PreconditionFailed } from '../../../operations/src/runtime/errors';
 import { VirtualClock } from '../support/virtualClock';
 
 type Answer = Error | undefined;
@@ -68,12 +67,7 @@ describe('restoring etcd from a snapshot', () => {
       }),
     );
 
-  const stopped = (pattern: RegExp) =>
-    assert.rejects(recover(), (error: unknown) => {
-      assert.ok(error instanceof PreconditionFailed);
-      assert.match(error.message, pattern);
-      return true;
-    });
+  const stopped = (message: RegExp) => assert.rejects(recover(), { name: 'PreconditionFailed', message });
 
   const recoveries = () => machine.calls.filter((call) => call.startsWith('recover')).length;
 
@@ -100,14 +94,14 @@ describe('restoring etcd from a snapshot', () => {
 
   it('does not retry if the machine rejects the snapshot', async () => {
     machine.takes.unshift(other('snapshot file integrity check failed'));
-    await stopped(/The machine refused the snapshot: .*integrity/);
+    await stopped(/refused .*integrity/);
     assert.equal(recoveries(), 1);
   });
 
   it('reports the state of the etcd service if the snapshot is invalid', async () => {
     machine.runs.splice(0, 1, away);
     machine.service = 'Failed: error recovering from the snapshot: invalid database';
-    await stopped(/cannot start from the snapshot on c1 \(Failed: error recovering from the snapshot/);
+    await stopped(/cannot start .*c1 \(Failed: .*invalid database/);
   });
 
   it('continues if the etcd service is Failed only for a moment', async () => {
@@ -120,7 +114,7 @@ describe('restoring etcd from a snapshot', () => {
 
   it('fails if the machine never answers', async () => {
     machine.up.splice(0, 1, away);
-    await stopped(/c1 did not accept the snapshot within 60 s: connection refused/);
+    await stopped(/not accept .* 60 s: connection refused/);
     assert.equal(recoveries(), 0);
   });
 });

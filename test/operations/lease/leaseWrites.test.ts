@@ -51,7 +51,7 @@ describe('writes of the rollout lease', () => {
 
   it('gives up if the conflicts never end, and lets the next write proceed', async () => {
     conflictFor(Infinity);
-    await expectStepError(world.opened('w1', run), /another program changed it during every attempt for 30 s/);
+    await expectStepError(world.opened('w1', run), /another program .* 30 s/);
     conflictFor(0);
     await world.opened('w1', run);
     assert.equal(inProgress()[0]?.node, 'w1');

@@ -18,6 +18,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
 
   const leaveTurn = (node: string, by = run): Promise<void> =>
     world.clock.run(leave('turn', world.inputs(node), by.ctx, by.deps));
+  const joinTurn = (by = run): Promise<unknown> => world.clock.run(join('turn', world.inputs('w1'), by.ctx, by.deps));
 
   /** Another run takes the lease. */
   const takeOver = (): void => {
@@ -70,12 +71,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
 
   it('is refused for a second node while another one is out of service, with the two possible next commands', async () => {
     await leaveTurn('w1');
-    const error = await expectStepError(
-      leaveTurn('w2'),
-      /node w1 is out of service/,
-      /prox-ops roll/,
-      /prox-ops abort/,
-    );
+    const error = await expectStepError(leaveTurn('w2'), /node w1 is out/, /prox-ops roll/, /prox-ops abort/);
     assert.equal(error.node, 'w2');
     assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], 'w1');
   });
@@ -91,7 +87,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     world.proofs.set('run-1', true);
     await leaveTurn('w1', world.run('run-2'));
     assert.equal(world.lease()?.spec['holderIdentity'], 'tester@here:run-2');
-    assert.match(world.log, /took the lease over from tester@here:run-1, which is gone/);
+    assert.match(world.log, /over from tester@here:run-1/);
   });
 
   it('is refused if a holder on another machine has renewed it recently', async () => {
@@ -142,14 +138,48 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     assert.equal(world.lease()?.metadata.annotations['team'], 'storage');
   });
 
+  describe('that is lost', () => {
+    const next = (step: 'drain' | 'evacuation'): Promise<void> =>
+      world.clock.run(leave(step, world.inputs('w1'), run.ctx, run.deps));
+
+    beforeEach(() => leaveTurn('w1'));
+
+    it('during a step prevents all further writes, including an undo', async () => {
+      world.pod('web', 'w1');
+      world.kubernetes.onEvict = () => assert.fail('evicted');
+      world.kubernetes.onWrite = (line) => {
+        if (!line.startsWith('PATCH')) return;
+        world.kubernetes.onWrite = () => undefined;
+        takeOver();
+      };
+      await expectStepError(next('drain'), /run run-2/, /Nothing was undone/);
+      assert.equal(world.node('w1').spec?.unschedulable, true);
+    });
+
+    it('with the engine prevents the next write', async () => {
+      world.engineAlive = false;
+      await expectStepError(next('drain'), /engine .* is gone/);
+      assert.equal(world.node('w1').spec?.unschedulable, undefined);
+    });
+
+    it('while another run restored the node is not taken again in a later step', async () => {
+      world.kubernetes.remove(LEASE);
+      await expectStepError(next('evacuation'), /another run released/);
+      assert.deepEqual([world.linstor.writes, world.lease()], [[], undefined]);
+    });
+
+    it('is not taken back from the other run, even if that has ended', async () => {
+      takeOver();
+      world.proofs.set('run-1', true);
+      await expectStepError(next('evacuation'), /another run released/);
+      assert.equal(world.lease()?.metadata.annotations['prox-ops.io/run'], 'run-2');
+    });
+  });
+
   describe('preflight', () => {
     it('releases the lease if another node is not Ready', async () => {
       world.ready('c2', false);
-      await expectStepError(
-        leaveTurn('w1'),
-        /while c2 is not Ready/,
-        /Nothing was changed, and the rollout lease was released/,
-      );
+      await expectStepError(leaveTurn('w1'), /while c2 is not Ready/, /Nothing was changed.* released/);
       assert.equal(world.lease()?.spec['holderIdentity'], '');
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], undefined);
     });
@@ -169,23 +199,16 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
         spec,
         status: crashing,
       });
-      const joinTurn = (): Promise<unknown> => world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
 
       it('are reported and ignored, also for recreated pods of the same owner', async () => {
         world.pod('web-1', 'w1', owned('web'));
         world.kubernetes.put(KUSTOMIZATION, { metadata: { namespace: 'flux' }, status: { conditions: [] } });
         await leaveTurn('w1');
-        assert.match(
-          world.log,
-          /will ignore what already fails before this change\. The pod default\/web-1 does not start \(Crash/,
-        );
+        assert.match(world.log, /will ignore .*default\/web-1 .*CrashLoopBackOff/);
         world.kubernetes.remove('/api/v1/namespaces/default/pods/web-1');
         world.pod('web-2', 'w2', owned('web'));
         await joinTurn();
-        assert.match(
-          world.log,
-          /'pods' ignores what already failed before: default\/web-2: .*'flux' ignores .*: Kustomization flux\/apps/,
-        );
+        assert.match(world.log, /'pods' ignores .*default\/web-2.*'flux' ignores .*flux\/apps/);
         assert.equal(world.lease()?.spec['holderIdentity'], '');
         assert.equal(world.lease()?.metadata.annotations['prox-ops.io/before'], undefined);
       });
@@ -195,17 +218,14 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
         await leaveTurn('w1');
         world.pod('web-2', 'w2', owned('web'));
         world.pod('db-0', 'w2', owned('db'));
-        await expectStepError(
-          joinTurn(),
-          /passed\. The pod default\/web-2 does not start \(CrashLoopBackOff\)\. The pod default\/db-0 does not start \(CrashLoopBackOff\)/,
-        );
+        await expectStepError(joinTurn(), /default\/web-2 .*CrashLoopBackOff.*default\/db-0 .*CrashLoopBackOff/);
       });
 
       it('are recorded only before the drain, because a node that is out of service may cause new ones', async () => {
         await leaveTurn('w1');
         world.pod('web-1', 'w2', owned('web'));
         await leaveTurn('w1');
-        await expectStepError(joinTurn(), /The pod default\/web-1 does not start \(CrashLoopBackOff\)/);
+        await expectStepError(joinTurn(), /default\/web-1 .*CrashLoopBackOff/);
       });
 
       it('prevent the replacement if they concern Ceph', async () => {
@@ -213,11 +233,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
           metadata: { namespace: 'rook' },
           status: { ceph: { health: 'HEALTH_WARN', details: { OSD_DOWN: { message: '1 osds down' } } } },
         });
-        await expectStepError(
-          leaveTurn('w1'),
-          /The Ceph cluster rook\/rook reports HEALTH_WARN, OSD_DOWN/,
-          /Nothing was changed/,
-        );
+        await expectStepError(leaveTurn('w1'), /rook\/rook .*HEALTH_WARN, OSD_DOWN/, /Nothing was changed/);
       });
     });
 
@@ -229,21 +245,17 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('fails if any other node is cordoned', async () => {
       const node = world.kubernetes.at('/api/v1/nodes/w2');
       world.kubernetes.put('/api/v1/nodes/w2', { ...node, spec: { unschedulable: true } });
-      await expectStepError(leaveTurn('w1'), /w2 is cordoned\. prox-ops did not cordon it/);
+      await expectStepError(leaveTurn('w1'), /w2 .* did not cordon/);
       world.kubernetes.put('/api/v1/nodes/w2', {
         ...node,
         metadata: { ...node.metadata, annotations: { 'prox-ops.io/cordoned-by': 'x' } },
       });
-      await expectStepError(leaveTurn('w1'), /w2 is still marked as cordoned by an earlier run/);
+      await expectStepError(leaveTurn('w1'), /w2 .*cordoned by an earlier run/);
     });
 
     it('fails if etcd would lose its quorum', async () => {
       world.machine('c2').reachable = false;
-      await expectStepError(
-        leaveTurn('c1'),
-        /lose its quorum without this node\. It needs 2 healthy voters/,
-        /has 1 of 2/,
-      );
+      await expectStepError(leaveTurn('c1'), /quorum.* 2 healthy voters.* 1 of 2/);
     });
 
     it('fails if an etcd member is still a learner', async () => {
@@ -277,11 +289,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('fails if another satellite is offline or has a flag', async () => {
       world.linstor.find('w2').connection_status = 'OFFLINE';
       world.linstor.find('w3').flags = ['EVACUATE'];
-      await expectStepError(
-        leaveTurn('w1'),
-        /satellite w2: OFFLINE \(if its machine is dead: docs\/outages/,
-        /satellite w3: EVACUATE/,
-      );
+      await expectStepError(leaveTurn('w1'), /satellite w2: OFFLINE .*docs\/outages/, /satellite w3: EVACUATE/);
     });
 
     it('fails soon if the LINSTOR controller does not answer', async () => {
@@ -303,16 +311,16 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
   describe('join', () => {
     it('does nothing for a node that never left', async () => {
       world.ready('w3', false);
-      const found = await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
+      const found = await joinTurn();
       assert.deepEqual(found, { checks: 'not due' });
       assert.deepEqual(world.kubernetes.writes, []);
     });
 
     it('releases the lease when all checks have passed', async () => {
       await leaveTurn('w1');
-      const found = await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
+      const found = await joinTurn();
       assert.deepEqual(found, { checks: '4/4' });
-      assert.match(world.log, /4 of 4 checks passed\. 4 checks were skipped: longhorn, flux, network and gpu\./);
+      assert.match(world.log, /4 of 4 .*skipped: longhorn, flux, network and gpu/);
       await leaveTurn('w2');
     });
 
@@ -327,7 +335,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       it('runs once on the replaced node, although the checks must pass twice', async () => {
         await leaveTurn('w1');
         jobs.made.length = 0;
-        const found = await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
+        const found = await joinTurn();
         assert.deepEqual(found, { checks: '5/5' });
         assert.deepEqual(
           jobs.made
@@ -348,12 +356,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
           if (path.endsWith('/endpointslices')) takeOver();
           return list(path, query);
         };
-        const joining = world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
-        await expectStepError(
-          joining,
-          /may no longer change the cluster/,
-          /Nothing was undone, because this run no longer holds the rollout lease/,
-        );
+        await expectStepError(joinTurn(), /run run-2/, /Nothing was undone/);
         assert.deepEqual(jobs.made, []);
         assert.ok(world.clock.now() - began < 10_000);
       });
@@ -361,12 +364,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       it('keeps the node out of service if a connection fails', async () => {
         await leaveTurn('w1');
         jobs.outcome = (job) => ended(job, { 'service-network': { exitCode: 1, message: 'TIMEOUT' } });
-        const joining = world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
-        await expectStepError(
-          joining,
-          /A test pod on w1 cannot connect through service network \(the API's address\): TIMEOUT/,
-          /prox-ops rollback/,
-        );
+        await expectStepError(joinTurn(), /on w1 .*service network.*TIMEOUT/, /prox-ops rollback/);
         assert.ok(jobs.made.length > 0);
         assert.deepEqual(
           [...world.kubernetes.objects.keys()].filter((path) => path.includes('/jobs/')),
@@ -378,23 +376,21 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('keeps the lease if a check fails, so that no other node is replaced', async () => {
       await leaveTurn('w1');
       world.ready('w3', false);
-      const joining = world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
-      await expectStepError(joining, /passed\. w3 is not Ready\./, /w1 itself is healthy, so do not roll it back/);
+      await expectStepError(joinTurn(), /w3 is not Ready/, /w1 itself is healthy/);
       await expectStepError(leaveTurn('w2'), /node w1 is out/);
     });
 
     it('lets the next run finish a node after the first run was killed', async () => {
       await leaveTurn('w1');
       world.proofs.set('run-1', true);
-      const next = world.run('run-2');
-      await world.clock.run(join('turn', world.inputs('w1'), next.ctx, next.deps));
+      await joinTurn(world.run('run-2'));
       assert.equal(world.lease()?.spec['holderIdentity'], '');
     });
 
     it('uncordons the node after a killed drain', async () => {
       await leaveTurn('w1');
       await world.clock.run(leave('drain', world.inputs('w1'), run.ctx, run.deps));
-      await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
+      await joinTurn();
       assert.notEqual(world.node('w1').spec?.unschedulable, true);
       assert.equal(world.lease()?.spec['holderIdentity'], '');
     });
@@ -403,7 +399,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       await leaveTurn('w1');
       world.kubernetes.at(LEASE).metadata.annotations['prox-ops.io/evacuation'] = 'asked';
       world.linstor.find('w1').flags = ['EVACUATE'];
-      await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
+      await joinTurn();
       assert.deepEqual(world.linstor.writes, ['restore w1']);
       assert.deepEqual(world.linstor.find('w1').flags ?? [], []);
     });
@@ -427,7 +423,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('does not cancel a cordon or an evacuation that prox-ops did not start', async () => {
       await leaveTurn('w1');
       world.node('w1').spec = { unschedulable: true };
-      await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
+      await joinTurn();
       assert.equal(world.node('w1').spec?.unschedulable, true);
       assert.deepEqual(world.linstor.writes, []);
     });
@@ -435,8 +431,8 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('waits for the Kubernetes API, because no answer does not mean that the node never left', async () => {
       world.kubernetes.down = true;
       world.clock.after(60_000, () => void (world.kubernetes.down = false));
-      await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
-      assert.match(world.log, /waiting: the Kubernetes API does not answer yet/);
+      await joinTurn();
+      assert.match(world.log, /waiting: .*Kubernetes API/);
     });
   });
 });

@@ -28,7 +28,7 @@ describe('gate', () => {
 
     it('accepts the planned machine', async () => {
       await check();
-      assert.match(world.log, /\[w1\] last check: the VM and the Kubernetes node are the planned ones/);
+      assert.match(world.log, /\[w1\] last check: .* can be deleted/);
     });
 
     it('stops if a data disk that should stay would be deleted with the VM', async () => {
@@ -36,12 +36,7 @@ describe('gate', () => {
       world.proxmox.answers.set('/cluster/resources?type=vm', []);
       world.proxmox.answers.set('/qemu/8011/config', { scsi1: 'local-lvm:vm-8011-disk-1,size=20G' });
       const deleted = world.clock.run(leave('gate', inputs, run.ctx, run.deps));
-      await expectStepError(
-        deleted,
-        /data disk of w1 \(local-lvm:vm-8011-disk-1\) could be lost with its VM, because the VM w1-data/,
-        /that keeps it does not exist/,
-        /qm create 1008011 --name w1-data/,
-      );
+      await expectStepError(deleted, /vm-8011-disk-1.*w1-data.* does not exist/, /qm create 1008011 --name w1-data/);
       assert.deepEqual(world.proxmox.writes, []);
     });
 
@@ -55,11 +50,7 @@ describe('gate', () => {
     it('stops if a disk was detached from the VM, whose data nothing in the cluster shows', async () => {
       const detached = 'local-lvm:vm-8011-disk-1';
       world.proxmox.answers.set('/qemu/8011/config', { scsi0: 'local-lvm:vm-8011-disk-0', unused0: detached });
-      await expectStepError(
-        check(),
-        /would delete 1 detached disk with VM 8011/,
-        /unused0 \(local-lvm:vm-8011-disk-1\)/,
-      );
+      await expectStepError(check(), /1 detached disk/, /unused0 \(local-lvm:vm-8011-disk-1\)/);
       // Proxmox deletes only disks that belong to the VM.
       world.proxmox.answers.set('/qemu/8011/config', { unused0: 'local-lvm:vm-300-disk-1' });
       await check();
@@ -82,27 +73,18 @@ describe('gate', () => {
     ] as const) {
       it(`refuses a VM with the same id, but another ${what}`, async () => {
         Object.assign(vm(), change);
-        await expectStepError(
-          check(),
-          /VM 8011 is another machine: .* not w1 on pve1 with UUID/,
-          /find out whose machine it is/,
-        );
+        await expectStepError(check(), /VM 8011 is another machine.* w1 on pve1/, /whose machine/);
       });
     }
 
     it('refuses a VM that was moved to another host, and reports the right host', async () => {
       Object.assign(vm(), { host: 'pve2' });
-      await expectStepError(
-        check(),
-        /VM 8011 \(w1\)/,
-        /\(w1\) was moved from pve1 to pve2/,
-        /roll\nThat command finds the VM on pve2/,
-      );
+      await expectStepError(check(), /VM 8011 \(w1\).* from pve1 to pve2/, /prox-ops roll\n.* on pve2/);
     });
 
     it('does not delete the VM of a node that was restored', async () => {
       world.node('w1').spec = {};
-      await expectStepError(check(), /w1 is not cordoned any more, so it may have pods again/, /abort w1/);
+      await expectStepError(check(), /w1 is not cordoned/, /abort w1/);
     });
 
     it('evicts a pod that returned to the cordoned node', async () => {
@@ -125,7 +107,7 @@ describe('gate', () => {
       memberships.managed.add(8011);
       world.clock.after(20_000, () => world.kubernetes.remove(LEASE));
       world.clock.after(30_000, () => void memberships.managed.delete(8011));
-      await expectStepError(check(), /may no longer change the cluster, because the lease is free/);
+      await expectStepError(check(), /the lease is free/);
     });
 
     it('refuses if the Kubernetes node runs on another machine', async () => {
@@ -154,10 +136,7 @@ describe('gate', () => {
     it('fails if the VM is not listed and its host is offline', async () => {
       world.proxmox.vms.delete(8011);
       world.proxmox.offline.add('pve1');
-      await expectStepError(
-        check(),
-        /its host pve1 is offline.*\nNext: start pve1\. If it never returns, see docs\/outages/,
-      );
+      await expectStepError(check(), /pve1 is offline.*\nNext: start pve1.*docs\/outages/);
     });
 
     it('fails if the host does not answer', async () => {
@@ -168,7 +147,7 @@ describe('gate', () => {
 
     it('names the command that stores the current API token if Proxmox does not know the old one', async () => {
       world.proxmox.vm = () => Promise.reject(new ProxmoxError('GET /cluster/resources: 401 no such token', 401));
-      await expectStepError(check(), /401 no such token.*\nNext: store the current API token: npx prox-ops up\nThen/);
+      await expectStepError(check(), /401 no such token.*\nNext: .*token: npx prox-ops up\n/);
     });
   });
 
@@ -236,7 +215,7 @@ describe('gate', () => {
     it('fails soon if the machine stays in maintenance mode, and names where to look', async () => {
       machine().stage = 'maintenance';
       const start = world.clock.now();
-      await expectStepError(joinNode(), /in maintenance mode.*The console of its VM shows why/);
+      await expectStepError(joinNode(), /stays in maintenance mode.*console/);
       assert.ok(world.clock.now() - start <= 15_000);
     });
 
@@ -255,19 +234,14 @@ describe('gate', () => {
       world.talos.onReboot = () => world.clock.after(20_000, () => Object.assign(machine(), { stage: 'running' }));
       await joinNode();
       assert.deepEqual(world.talos.writes, ['reboot 10.0.1.1 powercycle']);
-      assert.match(world.log, /stuck \(Talos is booting\), so Talos reboots it \(reboot 1 of 2, mode powercycle\)/);
+      assert.match(world.log, /Talos is booting.*reboot 1 of 2, mode powercycle/);
     });
 
     it('fails after maxRemediations reboots, within nodeReadyTimeout', async () => {
       await left();
       machine().stage = 'booting';
       const start = world.clock.now();
-      await expectStepError(
-        joinNode(),
-        /w1 could not join .* not Ready within 600 s/,
-        /also after 2 reboots: Talos is booting/,
-        /prox-ops rollback/,
-      );
+      await expectStepError(joinNode(), /600 s.* 2 reboots: Talos is booting/, /prox-ops rollback/);
       assert.equal(world.talos.writes.length, 2);
       assert.ok(world.clock.now() - start <= 610_000);
       // Only then the driver may roll it back.
@@ -285,7 +259,7 @@ describe('gate', () => {
 
     it('never reboots a node that prox-ops has not drained', async () => {
       machine().stage = 'booting';
-      await expectStepError(joinNode(), /not Ready within 600 s \(rollout\.nodeReadyTimeout\): Talos/);
+      await expectStepError(joinNode(), /600 s \(rollout\.nodeReadyTimeout\): Talos/);
       assert.deepEqual(world.talos.writes, []);
     });
 
@@ -307,17 +281,17 @@ describe('gate', () => {
       });
 
       it('waits in any other cluster', async () => {
-        await expectStepError(joinWith(false), /w1 could not join .* not Ready within 600 s/);
+        await expectStepError(joinWith(false), /600 s \(rollout\.nodeReadyTimeout\)/);
       });
 
       it('waits if the cluster already has a network', async () => {
         world.ready('c1', true);
-        await expectStepError(joinWith(true), /w1 could not join .* not Ready within 600 s/);
+        await expectStepError(joinWith(true), /600 s \(rollout\.nodeReadyTimeout\)/);
       });
 
       it('waits for a replaced node', async () => {
         await left();
-        await expectStepError(joinWith(true), /w1 could not join .* not Ready within 600 s/);
+        await expectStepError(joinWith(true), /600 s \(rollout\.nodeReadyTimeout\)/);
       });
     });
 

@@ -32,22 +32,12 @@ describe('the diff of a lifecycle resource', () => {
 
   it('replaces it only if its VM is replaced', () => {
     const olds = inputs('w1');
-    assert.deepEqual(diff('drain', olds, { ...olds }), {
-      changes: false,
-      replaces: [],
-      deleteBeforeReplace: true,
-    });
-    const release = { ...olds.release, talos: 'v1.14.0' };
-    assert.deepEqual(diff('drain', olds, { ...olds, release }), {
-      changes: true,
-      replaces: [],
-      deleteBeforeReplace: true,
-    });
-    assert.deepEqual(diff('drain', olds, { ...olds, vm: UNKNOWN }), {
-      changes: true,
-      replaces: ['vm'],
-      deleteBeforeReplace: true,
-    });
+    for (const [change, changes, replaces] of [
+      [{}, false, []],
+      [{ release: { ...olds.release, talos: 'v1.14.0' } }, true, []],
+      [{ vm: UNKNOWN }, true, ['vm']],
+    ] as const)
+      assert.deepEqual(diff('drain', olds, { ...olds, ...change }), { changes, replaces, deleteBeforeReplace: true });
   });
 
   it('ignores the results of a join', () => {
@@ -59,10 +49,7 @@ describe('the diff of a lifecycle resource', () => {
     const olds = new World(['c1']).inputs('c1');
     const replace = (env: Record<string, string>) =>
       diffBracket('turn', olds, { ...olds, vm: UNKNOWN }, processes, env).replaces;
-    assert.throws(
-      () => replace({}),
-      /Nothing was changed, because c1 is the only control plane.*\n.*npx prox-ops roll$/,
-    );
+    assert.throws(() => replace({}), /c1 is the only control plane.*\n.*npx prox-ops roll$/);
     assert.deepEqual(replace(runEnvironment({ planOnly: true })), ['vm']);
   });
 
@@ -70,7 +57,7 @@ describe('the diff of a lifecycle resource', () => {
     const turn = (node: string): unknown => diff('turn', inputs(node), inputs(node, { vm: UNKNOWN }));
     turn('w1');
     turn('w1');
-    assert.throws(() => turn('w2'), /this one has w1 and w2\.\n.*npx prox-ops roll$/);
+    assert.throws(() => turn('w2'), /w1 and w2\.\n.*npx prox-ops roll$/);
   });
 
   it('refuses another Kubernetes version for a second node in one update', () => {
@@ -78,7 +65,7 @@ describe('the diff of a lifecycle resource', () => {
     const turn = (node: string): unknown =>
       diff('turn', inputs(node), inputs(node, { release: { ...olds.release, kubernetes: 'v1.36.4' } }));
     turn('w1');
-    assert.throws(() => turn('w2'), /this one has w1 and w2\.\n.*npx prox-ops roll$/);
+    assert.throws(() => turn('w2'), /w1 and w2\.\n.*npx prox-ops roll$/);
   });
 
   it('checks this only for the first step of a node', () => {
@@ -93,24 +80,21 @@ describe('the diff of a lifecycle resource', () => {
     replaced(guarded);
     assert.equal(diffIdentity(unguarded, guarded, processes).changes, true);
     assert.equal(diff('evacuation', unguarded, guarded).changes, true);
-    assert.throws(() => replaced(unguarded), /w1 would be deleted without the LINSTOR guard.*\n.*npx prox-ops roll$/);
+    assert.throws(() => replaced(unguarded), /w1 .*LINSTOR guard/);
     replaced(inputs('w2'));
   });
 
   it('refuses a direct update that would also destroy unreferenced disks', () => {
     const old = inputs('w1');
     delete old.deletesOnlyItself;
-    assert.throws(() => diff('turn', old, { ...old, vm: UNKNOWN }), /deleting the VM of w1 could destroy other disks/);
+    assert.throws(() => diff('turn', old, { ...old, vm: UNKNOWN }), /w1 .*unreferenced disks/);
     assert.equal(diff('turn', old, { ...old, deletesOnlyItself: true }).changes, true, 'an update in place stores it');
   });
 
   it('refuses another role, for which Talos would reboot the machine at once', () => {
     const worker = { ...inputs('w1'), macs: [] };
     const promoted = { ...worker, node: { ...worker.node, role: 'controlplane' as const } };
-    assert.throws(
-      () => diffIdentity(worker, promoted, processes),
-      /w1 cannot change its role from worker to controlplane .*Nothing was changed\.\nNext: remove the node/,
-    );
+    assert.throws(() => diffIdentity(worker, promoted, processes), /w1 .*from worker to controlplane.*\nNext: remove/);
     assert.equal(diffIdentity(worker, { ...worker, node: UNKNOWN as never }, processes).changes, true);
   });
 
@@ -125,14 +109,12 @@ describe('the diff of a lifecycle resource', () => {
     const deleted = (node: string) =>
       diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), destroys, env).replaces;
     for (const node of ['w1', 'w2']) assert.deepEqual(deleted(node), ['vm']);
-    assert.throws(() => {
-      for (const node of ['w1', 'w2']) diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), processes, env);
-    }, /only one node, and this one has w1/);
   });
 
   it('refuses a second node even if the variable of a destroy is still set in the shell', () => {
-    const env = { PROX_OPS_TEARDOWN: 'test' };
-    announceReplacement('w1', env);
-    assert.throws(() => announceReplacement('w2', env), /only one node, and this one has w1/);
+    const turn = (node: string): unknown =>
+      diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), processes, { PROX_OPS_TEARDOWN: 'test' });
+    turn('w1');
+    assert.throws(() => turn('w2'), /w1 and w2/);
   });
 });

@@ -40,11 +40,7 @@ describe('removing the records of a machine that no longer exists', () => {
   });
 
   it('does not remove a Kubernetes node that is Ready or runs on another machine', async () => {
-    await expectStepError(
-      forget('w1', { what: 'Kubernetes node' }),
-      /The machine of w1 still runs/,
-      /rollout lease was released/,
-    );
+    await expectStepError(forget('w1', { what: 'Kubernetes node' }), /w1 still runs/, /lease was released/);
     gone('w1');
     world.kubernetes.at('/api/v1/nodes/w1').status.nodeInfo.systemUUID = 'ffffffff-0000-4000-8000-000000000000';
     await expectStepError(forget('w1', { what: 'Kubernetes node' }), /it runs on ffffffff/);
@@ -65,25 +61,16 @@ describe('removing the records of a machine that no longer exists', () => {
     world.linstor.replica('pvc-1', 'w1');
     world.linstor.replica('pvc-2', 'w1');
     world.linstor.replica('pvc-2', 'w2');
-    await expectStepError(
-      forget('w1', { what: 'LINSTOR node' }),
-      /LINSTOR node w1 has the only/,
-      /only UpToDate copy of pvc-1/,
-    );
+    await expectStepError(forget('w1', { what: 'LINSTOR node' }), /w1 .*only UpToDate copy of pvc-1\./);
     assert.deepEqual(world.linstor.writes, []);
   });
 
   it('removes its etcd member by id, even if another member is dead, too', async () => {
-    world.talos.machines.set('10.0.0.4', {
-      ...world.machine('c1'),
-      address: '10.0.0.4',
-      member: { ...world.machine('c1').member!, id: 'a4', hostname: 'c4', peerUrls: ['https://10.0.0.4:2380'] },
-    });
-    world.talos.machines.set('10.0.0.5', {
-      ...world.machine('c1'),
-      address: '10.0.0.5',
-      member: { ...world.machine('c1').member!, id: 'a5', hostname: 'c5', peerUrls: ['https://10.0.0.5:2380'] },
-    });
+    for (const number of [4, 5]) {
+      const [address, first] = [`10.0.0.${number}`, world.machine('c1')];
+      const own = { id: `a${number}`, hostname: `c${number}`, peerUrls: [`https://${address}:2380`] };
+      world.talos.machines.set(address, { ...first, address, member: { ...first.member!, ...own } });
+    }
     const id = deadMember('c1');
     deadMember('c2');
     const inputs = world.inputs('c1');
@@ -105,10 +92,7 @@ describe('removing the records of a machine that no longer exists', () => {
   it('does not remove an etcd member if a machine of this cluster answers at its address', async () => {
     const id = deadMember('c1');
     world.machine('c1').reachable = true;
-    await expectStepError(
-      forget('c1', { what: 'etcd member', id }),
-      /A machine of this cluster still answers at 10\.0\.0\.1/,
-    );
+    await expectStepError(forget('c1', { what: 'etcd member', id }), /still answers at 10\.0\.0\.1/);
     assert.deepEqual(world.talos.writes, []);
   });
 
@@ -121,23 +105,16 @@ describe('removing the records of a machine that no longer exists', () => {
 
   it('shows which command finishes an interrupted removal', async () => {
     gone('w1');
-    const { ctx, deps } = run;
     const broken = world.kubernetes;
     const remove = broken.delete.bind(broken);
     broken.delete = () => Promise.reject(new Error('connection lost'));
     const write = broken.replace.bind(broken);
     broken.replace = () => Promise.reject(new Error('connection lost'));
-    const { node, access, settings } = world.inputs('w1');
-    await assert.rejects(
-      world.clock.run(forgetOrphan({ node, access, settings }, { what: 'Kubernetes node' }, ctx, deps)),
-    );
+    await assert.rejects(forget('w1', { what: 'Kubernetes node' }));
     broken.delete = remove;
     broken.replace = write;
-    await expectStepError(
-      world.clock.run(leave('turn', world.inputs('w2'), run.ctx, run.deps)),
-      /node w1 is out of service \(step orphan/,
-      /prox-ops orphans --delete/,
-    );
+    const next = world.clock.run(leave('turn', world.inputs('w2'), run.ctx, run.deps));
+    await expectStepError(next, /node w1 .*step orphan/, /prox-ops orphans --delete/);
     await forget('w1', { what: 'Kubernetes node' });
     assert.equal(free(), '');
   });

@@ -16,10 +16,7 @@ describe('operations/interrupted', () => {
     await leave('turn', world.inputs('w1'), ctx, deps);
     const open = () => Promise.resolve({ kubernetes: world.kubernetes });
     for (const node of ['w1', 'w2'])
-      await assert.rejects(
-        refuseInterrupted(world.inputs(node), {}, open),
-        /the change of w1 was interrupted \(last step: preflight\)\.\n.*prox-ops roll$/,
-      );
+      await assert.rejects(refuseInterrupted(world.inputs(node), {}, open), /w1 .*step: preflight.*\n.*prox-ops roll$/);
     await refuseInterrupted(world.inputs('w1'), runEnvironment({ planOnly: true }), open);
   });
 
@@ -52,7 +49,7 @@ describe('operations/interrupted', () => {
     await refuseInterrupted(world.inputs('w2'), {}, open);
   });
 
-  it('reads the lease again for the next node if the API server did not answer', async () => {
+  it('allows an update without an API server, which may build or repair it, and asks again for the next node', async () => {
     const { ctx, deps } = world.run('killed');
     await leave('turn', world.inputs('w1'), ctx, deps);
     let answers = false;
@@ -63,17 +60,12 @@ describe('operations/interrupted', () => {
     await assert.rejects(refuseInterrupted(world.inputs('w2'), {}, open), /last step: preflight/);
   });
 
-  it('does not block an update that builds or repairs a cluster without an API server', async () => {
-    const open = () => Promise.reject(new Error('connection refused'));
-    await refuseInterrupted(world.inputs('w1'), {}, open);
-  });
-
   it('refuses a direct update if the VM of a node was deleted by hand, because a new VM would not join', async () => {
     const open = () => Promise.resolve(world);
     const refuse = (env = {}) => refuseDeletedVm(world.inputs('w1'), env, open);
     await refuse();
     world.proxmox.vms.delete(8011);
-    await assert.rejects(refuse(), /VM 8011 of w1 was deleted in Proxmox\.\n.*prox-ops roll --replace w1$/);
+    await assert.rejects(refuse(), /VM 8011 .*deleted.*\n.*prox-ops roll --replace w1$/);
     await refuse(runEnvironment({ planOnly: true }));
     // An interrupted first build has not created the VM yet.
     world.kubernetes.remove('/api/v1/nodes/w1');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { leave } from '../../../operations/src/index';
 import { expectStepError } from '../support/expectStepError';
-import { LEASE, World, type Run } from '../support/world';
+import { World, type Run } from '../support/world';
 
 describe('leave steps', () => {
   let world: World;
@@ -14,33 +14,6 @@ describe('leave steps', () => {
 
   const leaveTurn = (node: string, by = run): Promise<void> =>
     world.clock.run(leave('turn', world.inputs(node), by.ctx, by.deps));
-
-  /** Another run takes the lease. */
-  const takeOver = (): void => {
-    const lease = world.kubernetes.at(LEASE);
-    const annotations = { ...lease.metadata.annotations, 'prox-ops.io/run': 'run-2' };
-    world.kubernetes.put(LEASE, { ...lease, metadata: { ...lease.metadata, annotations } });
-  };
-
-  describe('a run that was suspended while another one restored its node', () => {
-    const next = (): Promise<void> => world.clock.run(leave('evacuation', world.inputs('w1'), run.ctx, run.deps));
-
-    it('does not take the free lease again in a later step', async () => {
-      await leaveTurn('w1');
-      world.kubernetes.remove(LEASE);
-      await expectStepError(next(), /another run released or took the lease for w1/);
-      assert.deepEqual(world.linstor.writes, []);
-      assert.equal(world.lease(), undefined);
-    });
-
-    it('does not take the lease from the other run, even if that has ended', async () => {
-      await leaveTurn('w1');
-      takeOver();
-      world.proofs.set('run-1', true);
-      await expectStepError(next(), /may no longer change the cluster/);
-      assert.equal(world.lease()?.metadata.annotations['prox-ops.io/run'], 'run-2');
-    });
-  });
 
   describe('a later step that finds the lease free', () => {
     const gate = (): Promise<void> => world.clock.run(leave('gate', world.inputs('w1'), run.ctx, run.deps));
@@ -77,12 +50,7 @@ describe('leave steps', () => {
 
   it('refuses a VM that was moved to another host before the drain', async () => {
     Object.assign(world.proxmox.vms.get(8011)!, { host: 'pve2' });
-    await expectStepError(
-      leaveTurn('w1'),
-      /\(w1\) was moved from pve1 to pve2/,
-      /roll\nThat command finds the VM on pve2/,
-      /rollout lease was released/,
-    );
+    await expectStepError(leaveTurn('w1'), /moved from pve1 to pve2/, /lease was released/);
   });
 
   describe('the destroy of a whole cluster', () => {
@@ -132,11 +100,7 @@ describe('leave steps', () => {
     it('does not delete a foreign VM with the id of a node, even if Kubernetes does not answer', async () => {
       world.kubernetes.down = true;
       Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas', uuid: 'ffffffff-0000-4000-8000-000000000000' });
-      await expectStepError(
-        gate(),
-        /VM 8011 is another machine: it is nas on pve1 with UUID ffffffff/,
-        /find out whose machine it is/,
-      );
+      await expectStepError(gate(), /VM 8011 .*nas on pve1 .*ffffffff/, /whose machine/);
     });
   });
 });

@@ -31,7 +31,7 @@ describe('a node without a VM', () => {
       assert.equal(world.machine('c1').member, undefined);
       assert.equal(world.node('c1'), undefined);
       assert.doesNotMatch(world.talos.writes.join(), /reboot|shutdown|reset/);
-      assert.match(world.log, /would join the cluster again when it boots/);
+      assert.match(world.log, /left to do: .*talosctl .* reset/);
     });
 
     it('leaves LINSTOR after its Kubernetes node, whose deletion stops its satellite', async () => {
@@ -70,14 +70,9 @@ describe('a node without a VM', () => {
     it('gets another release only from a run that has installed it', () => {
       const olds = metal('w1');
       const news = { ...olds, release: { ...olds.release, talos: 'v1.99.0' } };
-      assert.throws(() => diffStep('gate', olds, news, processes, {}), /w1 has no VM, so an update cannot give it/);
-      const { changes, replaces } = diffStep(
-        'gate',
-        olds,
-        news,
-        processes,
-        runEnvironment({ upgradedInPlace: ['w1'] }),
-      );
+      assert.throws(() => diffStep('gate', olds, news, processes, {}), /w1 has no VM.*prox-ops roll$/);
+      const installed = runEnvironment({ upgradedInPlace: ['w1'] });
+      const { changes, replaces } = diffStep('gate', olds, news, processes, installed);
       assert.deepEqual([changes, replaces], [true, []]);
     });
 

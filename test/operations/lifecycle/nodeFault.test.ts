@@ -32,13 +32,13 @@ describe('health checks after a join', () => {
     await leaveTurn();
     await world.clock.pass(10 * MINUTE);
     await joinTurn();
-    assert.match(world.log, /'pods' ignores what already failed before: default\/pending: Pending for 1\d min/);
+    assert.match(world.log, /'pods' ignores .*default\/pending: Pending for 1\d min/);
   });
 
   it('blame the node for a crashing DaemonSet pod on it', async () => {
     await leaveTurn();
     world.pod('cni', 'w1', { metadata: ownedBy('DaemonSet'), status: crashing });
-    await expectStepError(joinTurn(), /its previous release instead, run npx prox-ops rollback w1\n/);
+    await expectStepError(joinTurn(), /npx prox-ops rollback w1\n/);
     assert.equal(fault(), 'default/cni: CrashLoopBackOff');
   });
 
@@ -51,7 +51,7 @@ describe('health checks after a join', () => {
     it(`do not blame the node for ${title}`, async () => {
       await leaveTurn();
       breakIt();
-      await expectStepError(joinTurn(), /w1 itself is healthy, so do not roll it back/);
+      await expectStepError(joinTurn(), /w1 itself is healthy/);
       assert.equal(fault(), undefined);
     });
 

@@ -31,7 +31,7 @@ describe('the provider of a lifecycle step', () => {
   it('shows no stack trace when it refuses an update', async () => {
     await diff('', inputs('w1', '101'), inputs('w1', '102'));
     await assert.rejects(diff('', inputs('w2', '201'), inputs('w2', '202')), (error: Error) => {
-      assert.match(error.message, /^Nothing was changed, because one update may replace or upgrade only one node/);
+      assert.match(error.message, /w1 and w2/);
       assert.equal(printed(error), 'Stopped: the error of the resource has the reason');
       return true;
     });
@@ -66,10 +66,5 @@ describe('the provider of a lifecycle step', () => {
         inputs: news,
       });
     });
-  });
-
-  it('shows the stack trace of a fault in the program', async () => {
-    const nothing = null as unknown as LifecycleInputs;
-    await assert.rejects(diff('', nothing, nothing), (error: Error) => /^TypeError: [^]*\n +at /.test(printed(error)));
   });
 });

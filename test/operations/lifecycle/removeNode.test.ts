@@ -37,7 +37,7 @@ describe('removing a node for good', () => {
     world.proxmox.memberships.jobs.set(8011, ['nightly']);
     vmGone(8011, 'w1');
     await forget('w1');
-    assert.match(world.log, /backup job nightly still names VM 8011: remove it there/);
+    assert.match(world.log, /left to do: .*job nightly .*VM 8011/);
   });
 
   it('removes a stale etcd member', async () => {
@@ -56,7 +56,7 @@ describe('removing a node for good', () => {
   });
 
   it('refuses while its VM exists', async () => {
-    await expectStepError(forget('w1'), /VM 8011 still exists, and must be deleted before its node is removed/);
+    await expectStepError(forget('w1'), /VM 8011 still exists/);
     assert.ok(world.node('w1'));
   });
 
@@ -73,7 +73,7 @@ describe('removing a node for good', () => {
     world.linstor.find('w1').connection_status = 'ONLINE';
     world.clock.after(12_000, () => void (world.linstor.find('w1').connection_status = 'OFFLINE'));
     await forget('w1');
-    assert.match(world.log, /LINSTOR still shows its satellite as ONLINE/);
+    assert.match(world.log, /waiting: .*satellite.*ONLINE/);
   });
 
   it('does not remove a Kubernetes node that runs on another machine', async () => {

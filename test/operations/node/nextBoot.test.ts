@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import type { TalosVolume } from '../../../operations/src/clients/talosOutput';
+import { nextBootFindings } from '../../../operations/src/node/bootGuard';
 import { bootProblems } from '../../../operations/src/node/nextBoot';
+import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/settings';
 
 const NODE_ID = { slot: 0, nodeID: {} };
 const passphrase = (text: string, slot = 0): object => ({ slot, static: { passphrase: text } });
@@ -88,6 +90,14 @@ describe('the next boot of a machine', () => {
     assert.equal(await causes(volume('u-photos'), photos()), '');
     assert.equal(await causes(volume('u-photos'), photos({ filesystem: { type: 'ext4' } })), 'filesystem');
     assert.equal(await causes(volume('u-photos'), photos({ encryption: luks(NODE_ID) })), 'not-encrypted');
+  });
+
+  it('blocks only a run that would boot with the volume', () => {
+    const problem = { volume: 'STATE', cause: 'no-key', fatal: true, needsNewDisk: false, message: '' } as const;
+    const found = (['all disks', 'data disks', 'none'] as const).map((disks) =>
+      nextBootFindings('w1', [problem], disks, DEFAULT_SETTINGS).flatMap(({ severity, code }) => [severity, code]),
+    );
+    assert.deepEqual(found, [['blocker', 'next-boot-fails'], [], ['warning', 'next-boot-fails']]);
   });
 
   it('ignores the encryption of a directory', async () => {

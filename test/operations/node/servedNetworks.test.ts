@@ -49,7 +49,7 @@ describe('the networks and claimed devices that a node served', () => {
       await begin();
       links('eth0', 'eth1');
       await expectStepError(finish(), /acceptMissing=w1:default\/iot$/);
-      assert.equal(noted('fault'), 'pods on w1 cannot use the network default/iot, because the link ens19 is missing');
+      assert.match(noted('fault') ?? '', /w1 .*default\/iot.* link ens19 [^,;]*$/);
       attachment('iot', 'eth1');
       await finishes();
     });

@@ -49,12 +49,7 @@ describe('what a node served (I10)', () => {
     it(`keeps the lease if a successor ${title}`, async () => {
       await begin();
       damage();
-      await expectStepError(
-        finish(),
-        /Deployment default\/shop has 1 of 2 pods Ready/,
-        why,
-        /acceptMissing=default\/shop/,
-      );
+      await expectStepError(finish(), /default\/shop has 1 of 2/, why, /acceptMissing=default\/shop/);
       assert.deepEqual([noted('node'), noted('fault')], ['w1', undefined]);
     });
 
@@ -164,11 +159,7 @@ describe('what a node served (I10)', () => {
     });
 
     it('stops the next node, also in later runs, but not the repair of the node that served it', async () => {
-      await expectStepError(
-        begin('w2'),
-        /earlier nodes of this rollout.*CrashLoopBackOff/,
-        /rollout lease was released/,
-      );
+      await expectStepError(begin('w2'), /earlier nodes.*CrashLoopBackOff/, /lease was released/);
       nextRun();
       await expectStepError(begin('w2'), /shop has 1 of 2/);
       await begin();

@@ -64,11 +64,7 @@ describe('a node that is Ready again', () => {
       multus({});
       await reboots();
       multus(STARTING);
-      await expectStepError(
-        returns(),
-        /network plugin DaemonSet default\/multus does not run/,
-        /acceptMissing=default\/multus/,
-      );
+      await expectStepError(returns(), /network plugin .*multus/, /acceptMissing=default\/multus/);
       assert.ok(isCordoned());
       assert.match(noted('fault') ?? '', /multus/);
       world.set({ acceptMissing: ['default/multus'] });
@@ -116,11 +112,7 @@ describe('a node that is Ready again', () => {
     it('is at fault if a new taint stays, until that is accepted', async () => {
       await reboots();
       taint([UNINITIALIZED]);
-      await expectStepError(
-        returns(),
-        /w1 has the new taint node.cloudprovider/,
-        /acceptMissing=w1:node.cloudprovider/,
-      );
+      await expectStepError(returns(), /new taint node.cloudprovider/, /acceptMissing=w1:node.cloudprovider/);
       assert.match(noted('fault') ?? '', /uninitialized:NoSchedule/);
       world.set({ acceptMissing: [`w1:${UNINITIALIZED.key}`] });
       await returns();

@@ -7,7 +7,8 @@ import { secretFile } from '../../../operations/src/clients/secretFile';
 import { connect } from '../../../operations/src/clients/session';
 import { realProcesses } from '../../../operations/src/runtime/processes';
 import { redactor } from '../../../operations/src/runtime/redact';
-import { until, WaitTimeout } from '../../../operations/src/runtime/waiting';
+import { until } from '../../../operations/src/runtime/waiting';
+import { kubeconfigOf } from '../clients/localServer';
 import { VirtualClock } from '../support/virtualClock';
 import { World } from '../support/world';
 
@@ -172,10 +173,7 @@ describe('runtime', () => {
     it('reports what it waited for after the timeout', async () => {
       const look = (): Promise<{ waiting: string }> => Promise.resolve({ waiting: 'the moon' });
       const waiting = clock.run(until({ clock, signal, timeout: 10_000, every: 1_000, look }));
-      await assert.rejects(
-        waiting,
-        (error) => error instanceof WaitTimeout && error.waiting === 'the moon' && error.seconds === 10,
-      );
+      await assert.rejects(waiting, { name: 'WaitTimeout', waiting: 'the moon', seconds: 10 });
     });
 
     it('does not time out because someone sets the clock', async () => {
@@ -220,12 +218,7 @@ describe('runtime', () => {
 
   it('steps of one cluster share their clients', async () => {
     const { access } = new World().inputs('w1');
-    const kubeconfig = JSON.stringify({
-      'current-context': 'a',
-      clusters: [{ name: 'a', cluster: { server: 'https://127.0.0.1:1' } }],
-      users: [{ name: 'a', user: {} }],
-      contexts: [{ name: 'a', context: { cluster: 'a', user: 'a' } }],
-    });
+    const kubeconfig = kubeconfigOf('https://127.0.0.1:1');
     const clock = new VirtualClock();
     const [first, again, other] = await Promise.all([
       connect({ ...access, kubeconfig }, clock),
@@ -234,9 +227,6 @@ describe('runtime', () => {
     ]);
     assert.equal(first, again);
     assert.notEqual(first, other);
-    await assert.rejects(
-      connect({ ...access, kubeconfig: '', controlPlanes: [] }, clock),
-      /No control plane gave a kubeconfig: the stack has no control planes/,
-    );
+    await assert.rejects(connect({ ...access, kubeconfig: '', controlPlanes: [] }, clock), /no control planes/);
   });
 });

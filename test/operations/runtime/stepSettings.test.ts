@@ -58,12 +58,10 @@ describe('operations/stepSettings', () => {
       forgetAnnouncements();
       noteGuard('w1', before, after);
     };
-    const refused = /w1 would be deleted without the LINSTOR guard: it joined before.*\n.*npx prox-ops roll$/;
+    const refused = /w1 .*LINSTOR guard.*\n.*npx prox-ops roll$/;
     for (const before of [made(undefined, 'thick'), off]) {
       noted(before, now);
-      assert.throws(() => {
-        refuseUnguarded('w1', {});
-      }, refused);
+      assert.throws(() => refuseUnguarded('w1', {}), refused);
       refuseUnguarded('w2', {});
       refuseUnguarded('w1', runEnvironment({ planOnly: true }));
       refuseUnguarded('w1', run({ settings: now.settings, linstor: LINSTOR }));

@@ -19,10 +19,7 @@ describe('the variable that belongs to a destroy', () => {
   });
 
   it('is refused in every update and preview, with the command that removes it', () => {
-    assert.match(
-      teardownLeftBehind(left, engine(false)) ?? '',
-      /because PROX_OPS_TEARDOWN=test is set\..*\nNext: unset PROX/,
-    );
+    assert.match(teardownLeftBehind(left, engine(false)) ?? '', /PROX_OPS_TEARDOWN=test.*\nNext: unset PROX/);
     assert.equal(teardownLeftBehind(left, engine(true)), undefined);
     assert.equal(teardownLeftBehind({}, engine(false)), undefined);
   });

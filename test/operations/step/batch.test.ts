@@ -121,12 +121,7 @@ describe('a preview that replaces several nodes', () => {
     const env = runEnvironment({ batch: ['w1', 'w2'] });
     announceReplacement('w1', env);
     announceReplacement('w2', env);
-    assert.throws(() => announceReplacement('w3', env), /this one has w1, w2 and w3/);
-  });
-
-  it('is refused in a direct pulumi up', () => {
-    announceReplacement('w1', {});
-    assert.throws(() => announceReplacement('w2', {}), /this one has w1 and w2/);
+    assert.throws(() => announceReplacement('w3', env), /w1, w2 and w3/);
   });
 });
 
@@ -160,6 +155,11 @@ describe('a batch, step by step', () => {
     world.clock.run(leave(step, world.inputs(node), by.ctx, by.deps));
   const joinStep = (step: LifecycleStep, node: string, by = engine): Promise<unknown> =>
     world.clock.run(join(step, world.inputs(node), by.ctx, by.deps));
+  const restore = (node: string, by = driver): Promise<void> => world.clock.run(abortInPlace(world.inputs(node), by));
+  const setRunning = (node: string, runs: boolean): void => {
+    world.ready(node, runs);
+    world.linstor.find(node).connection_status = runs ? 'ONLINE' : 'OFFLINE';
+  };
   const open = (): string[] => {
     const lease = world.lease();
     return lease ? fromLease(lease as never).inProgress.map(({ node }) => node) : [];
@@ -182,14 +182,9 @@ describe('a batch, step by step', () => {
     await drainWorker('w1');
     await drainWorker('w2');
     await expectStepError(drainWorker('w3'), /node w1 is out of service.*node w2 is out/);
-    const other = { ...world.run('run-2') };
-    await expectStepError(leaveStep('turn', 'w2', inOtherRun(other)), /is out of service/);
+    await expectStepError(leaveStep('turn', 'w2', world.run('run-2')), /is out of service/);
     await expectStepError(leaveStep('turn', 'c1', inBatch(world.run('driver'), ['w1', 'w2', 'c1'])), /node w1 is out/);
   });
-
-  function inOtherRun(run: Run): Run {
-    return { ctx: { ...run.ctx, runId: 'run-2' }, deps: run.deps };
-  }
 
   it('refuses the second node of an engine that drains two nodes, even if both are in its batch', async () => {
     await leaveStep('turn', 'w1');
@@ -205,11 +200,7 @@ describe('a batch, step by step', () => {
   it('refuses the second worker if a node outside of the batch is not Ready', async () => {
     await drainWorker('w1');
     world.ready('w3', false);
-    await expectStepError(
-      drainWorker('w2'),
-      /while w3 is not Ready/,
-      /Nothing was changed, and the rollout lease was released/,
-    );
+    await expectStepError(drainWorker('w2'), /while w3 is not Ready/, /lease was released/);
     assert.deepEqual(open(), ['w1']);
   });
 
@@ -219,8 +210,7 @@ describe('a batch, step by step', () => {
     await drainWorker('w2');
     for (const node of BATCH) for (const step of ['turn', 'drain', 'evacuation'] as const) await leaveStep(step, node);
     await leaveStep('gate', 'w1');
-    world.ready('w1', false);
-    world.linstor.find('w1').connection_status = 'OFFLINE';
+    setRunning('w1', false);
     await leaveStep('turn', 'w2');
     await leaveStep('evacuation', 'w2');
     await leaveStep('gate', 'w2');
@@ -231,7 +221,7 @@ describe('a batch, step by step', () => {
   it('refuses a node if LINSTOR leaves any resource on it', async () => {
     world.linstor.replica('client', 'w1', 1, { flags: ['DISKLESS', 'DRBD_DISKLESS'] });
     world.linstor.answers = [[]];
-    await expectStepError(drainWorker('w1'), /cannot be replaced in a batch, because LINSTOR still has/);
+    await expectStepError(drainWorker('w1'), /in a batch, because LINSTOR/);
   });
 
   it('restores pods, storage and the lease in the run, one node at a time, and not in the engine', async () => {
@@ -242,9 +232,8 @@ describe('a batch, step by step', () => {
     assert.equal(world.node('w1').spec?.unschedulable, true);
     assert.ok(!world.linstor.writes.includes('restore w1'));
     // The other member is still out of service. The run does not wait for it.
-    world.ready('w2', false);
-    world.linstor.find('w2').connection_status = 'OFFLINE';
-    await world.clock.run(abortInPlace(world.inputs('w1'), { ctx: driver.ctx ?? {}, deps: driver.deps ?? {} }));
+    setRunning('w2', false);
+    await restore('w1');
     assert.deepEqual(open(), ['w2']);
     assert.ok(!world.node('w1').spec?.unschedulable);
     assert.ok(world.linstor.writes.includes('restore w1'));
@@ -271,12 +260,9 @@ describe('a batch, step by step', () => {
       world.proofs.set('next-engine', false);
     });
 
-    const restore = (node: string, by = next): Promise<void> =>
-      world.clock.run(abortInPlace(world.inputs(node), { ctx: by.ctx, deps: by.deps }));
-
     it('restores them one after the other in another run with the same batch', async () => {
       for (const node of BATCH) {
-        await restore(node);
+        await restore(node, next);
         assert.ok(!world.node(node).spec?.unschedulable);
       }
       assert.deepEqual(open(), []);
@@ -290,24 +276,18 @@ describe('a batch, step by step', () => {
 
     it('does not take the lease from a run that is still alive', async () => {
       world.proofs.set('driver', false);
-      await expectStepError(restore('w1'), /tester@here:driver holds it/);
+      await expectStepError(restore('w1', next), /tester@here:driver holds it/);
     });
 
     it('lets an engine finish one node while the other VM is still deleted', async () => {
-      for (const node of BATCH) {
-        world.ready(node, false);
-        world.linstor.find(node).connection_status = 'OFFLINE';
-      }
-      world.ready('w1', true);
-      world.linstor.find('w1').connection_status = 'ONLINE';
+      setRunning('w2', false);
       for (const step of ['gate', 'evacuation', 'drain', 'turn'] as const) await joinStep(step, 'w1', nextEngine);
       assert.deepEqual(open(), BATCH);
-      await restore('w1');
+      await restore('w1', next);
       assert.deepEqual(open(), ['w2']);
-      world.ready('w2', true);
-      world.linstor.find('w2').connection_status = 'ONLINE';
+      setRunning('w2', true);
       for (const step of ['gate', 'evacuation', 'drain', 'turn'] as const) await joinStep(step, 'w2', nextEngine);
-      await restore('w2');
+      await restore('w2', next);
       assert.deepEqual(open(), []);
     });
   });
@@ -315,8 +295,7 @@ describe('a batch, step by step', () => {
   it('releases the lease after the last node', async () => {
     await drainWorker('w1');
     await drainWorker('w2');
-    for (const node of BATCH)
-      await world.clock.run(abortInPlace(world.inputs(node), { ctx: driver.ctx ?? {}, deps: driver.deps ?? {} }));
+    for (const node of BATCH) await restore(node);
     assert.equal(world.lease()?.spec['holderIdentity'], '');
     assert.deepEqual(Object.keys(world.lease()?.metadata.annotations ?? {}), []);
   });

@@ -75,20 +75,15 @@ describe('the error of a step', () => {
   }
 
   it('advises abort for a node that was uncordoned', () =>
-    expectStepError(
-      stopWithoutCordon(),
-      /Next: run npx prox-ops abort w1\nThen run npx prox-ops roll\nThat command drains it first\.$/,
-    ));
+    expectStepError(stopWithoutCordon(), /Next: run npx prox-ops abort w1\nThen run npx prox-ops roll\n/));
 
   it('does not advise abort while a host is drained, when abort is refused', () =>
-    expectStepError(stopWithoutCordon(HOST), /Next: run the same command again\nThat command drains it first\.$/));
+    expectStepError(stopWithoutCordon(HOST), /Next: run the same command again\n[^\n]*drains[^\n]*$/));
 
   it('does not advise abort for another machine with the id of the VM, while a host is drained', async () => {
     Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
-    assert.match(
-      await failInProvider({}, HOST),
-      /Next: find out whose machine it is, then run the same command again$/m,
-    );
+    const { message } = splitData(await failInProvider({}, HOST));
+    assert.match(message, /whose machine.*same command again$/);
   });
 
   it('reaches the driver as data, without secrets', async () => {
@@ -105,9 +100,6 @@ describe('the error of a step', () => {
 
   it('is only its message in a direct pulumi up', async () => {
     world.proxmox.vm = () => Promise.reject(new Error('no route'));
-    assert.match(
-      await failInProvider({}),
-      /^The change of w1 cannot begin\..*\n.*\nTo return .* run npx prox-ops abort$/,
-    );
+    assert.match(await failInProvider({}), /no route.*\n.*\n.*npx prox-ops abort$/);
   });
 });

@@ -47,7 +47,7 @@ describe('a cloud-init drive that a deleted VM has left behind', () => {
 
   it('stays on shared storage if no VM of this Proxmox cluster has left it', async () => {
     put('vms-ceph');
-    await assert.rejects(remove(), /may belong to another Proxmox cluster/);
+    await assert.rejects(remove(), /another Proxmox cluster/);
     assert.ok(exists(drive()));
   });
 

@@ -35,16 +35,13 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
     const { ctx, deps } = world.run('second');
     await world.clock.run(join('drain', world.inputs('w1'), ctx, deps));
     assert.deepEqual(await memberships().read(8011), SAVED);
-    assert.match(
-      world.log,
-      /restored in Proxmox: HA resource, replication job 8011-0, pool cluster, role PVEVMUser of anna@pve/,
-    );
+    assert.match(world.log, /restored .*HA resource.* 8011-0, pool cluster.* PVEVMUser of anna@pve/);
   });
 
   it('are removed, and the HA manager must release the VM', async () => {
     memberships().managed.add(8011);
     const leaving = leaveBy('first');
-    await assert.rejects(leaving, /the HA manager has not released the VM/);
+    await assert.rejects(leaving, /HA manager.*\n.*ha-manager status/);
   });
 
   it('keep the VM until Proxmox has deleted its replicated disks, and are all remembered', async () => {
@@ -52,7 +49,7 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
     memberships().of.set(8011, { replication: jobs });
     memberships().end = () => Promise.resolve();
     world.clock.after(60_000, () => void memberships().of.set(8011, { replication: jobs.slice(1) }));
-    await assert.rejects(leaveBy('first'), /not deleted the replicated disks on pve3 after 900 s[^]*pvesr delete/);
+    await assert.rejects(leaveBy('first'), /disks on pve3 after 900 s[^]*pvesr delete/);
     world.clock.after(60_000, () => void memberships().of.delete(8011));
     await leaveBy('first');
     const { ctx, deps } = world.run('first');
@@ -68,6 +65,6 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
     const { ctx, deps } = world.run('first');
     await world.clock.run(join('drain', world.inputs('w1'), ctx, deps));
     assert.match(world.log, /restored in Proxmox: pool cluster$/m);
-    assert.match(world.log, /left to do: .*Run on a Proxmox host: pveum acl modify \/vms\/8011 \(try 1\)/);
+    assert.match(world.log, /left to do: .*pveum acl modify \/vms\/8011 \(try 1\)/);
   });
 });

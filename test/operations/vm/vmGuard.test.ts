@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { assertImageExists, removeStaleImage } from '../../../operations/src/vm/staleImage';
 import {
   assertComplete,
@@ -11,6 +8,7 @@ import {
   assertNoOtherDisks,
   type GuardedVm,
 } from '../../../operations/src/vm/vmGuard';
+import { localServer } from '../clients/localServer';
 
 const NODE: GuardedVm = {
   vmId: 8004,
@@ -34,52 +32,42 @@ const WHOLE = {
 };
 
 describe('checks before a VM is created or changed', () => {
-  let server: Server;
   let access: { endpoint: string; token: string };
   let rows: object[];
   let config: Record<string, unknown>;
   let files: string[];
   let asked: string[];
 
-  before(async () => {
-    server = createServer((request, response) => {
-      const { method = '', url = '' } = request;
-      asked.push(`${method} ${url}`);
-      const path = url.replace('/api2/json', '');
-      if (path === '/image/misspelt')
-        return void response.writeHead(400).end('official extension "x/y" is not available\n');
-      const taken = rows.length > 0 || config['hidden'] === true;
-      const answer = (status: number, data: unknown): void => {
-        response.writeHead(status).end(JSON.stringify({ data }));
-      };
-      if (path.startsWith('/cluster/nextid')) return taken ? answer(400, null) : answer(200, '8004');
-      if (path === '/cluster/options') return answer(200, { 'next-id': config['next-id'] });
-      if (path.startsWith('/cluster/resources')) return answer(200, rows);
-      if (/^\/nodes\/\w+\/(qemu|lxc)$/.test(path)) return answer(200, rows);
-      if (path.endsWith('/config')) return answer(200, config);
-      if (path.endsWith('/network?type=any_bridge')) return answer(200, [{ iface: 'vmbr0' }, { iface: 'vmbr1' }]);
-      if (method === 'DELETE') {
-        files = [];
-        return answer(200, 'UPID:thor:00000001:00000001:00000001:imgdel:x:root@pam:');
-      }
-      if (path.includes('/tasks/')) return answer(200, { status: 'stopped', exitstatus: 'OK' });
-      return answer(
-        200,
-        files.map((volid) => ({ volid })),
-      );
-    }).listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
-    access = { endpoint: `http://127.0.0.1:${port}`, token: 'a@pve!b=c' };
+  const api = localServer((request, response) => {
+    const { method = '', url = '' } = request;
+    asked.push(`${method} ${url}`);
+    const path = url.replace('/api2/json', '');
+    if (path === '/image/misspelt')
+      return void response.writeHead(400).end('official extension "x/y" is not available\n');
+    const taken = rows.length > 0 || config['hidden'] === true;
+    const answer = (status: number, data: unknown): void => {
+      response.writeHead(status).end(JSON.stringify({ data }));
+    };
+    if (path.startsWith('/cluster/nextid')) return taken ? answer(400, null) : answer(200, '8004');
+    if (path === '/cluster/options') return answer(200, { 'next-id': config['next-id'] });
+    if (path.startsWith('/cluster/resources')) return answer(200, rows);
+    if (/^\/nodes\/\w+\/(qemu|lxc)$/.test(path)) return answer(200, rows);
+    if (path.endsWith('/config')) return answer(200, config);
+    if (path.endsWith('/network?type=any_bridge')) return answer(200, [{ iface: 'vmbr0' }, { iface: 'vmbr1' }]);
+    if (method === 'DELETE') {
+      files = [];
+      return answer(200, 'UPID:thor:00000001:00000001:00000001:imgdel:x:root@pam:');
+    }
+    if (path.includes('/tasks/')) return answer(200, { status: 'stopped', exitstatus: 'OK' });
+    return answer(
+      200,
+      files.map((volid) => ({ volid })),
+    );
   });
 
   beforeEach(() => {
     [rows, config, files, asked] = [[], {}, [], []];
-  });
-
-  after(() => {
-    server.closeAllConnections();
-    server.close();
+    access = { endpoint: api.url, token: 'a@pve!b=c' };
   });
 
   it('accept an unused id', async () => {
@@ -88,17 +76,14 @@ describe('checks before a VM is created or changed', () => {
 
   it('refuse the id of a foreign machine, and report its name', async () => {
     rows = [{ vmid: 8004, name: 'accounting-db', node: 'odin', type: 'lxc', status: 'running' }];
-    await assert.rejects(
-      assertIdIsFree(access, NODE),
-      /k8s-work-1 cannot get the VM id 8004, because accounting-db \(lxc, running\) on odin has it\. That machine was not touched\.\nNext: set another vmId/,
-    );
+    await assert.rejects(assertIdIsFree(access, NODE), /8004.*accounting-db \(lxc, running\) on odin.*\nNext: .*vmId/);
     await assert.rejects(assertIdIsFree(access, { ...NODE, template: true }), /Next: set proxmox\.templateIds/);
     assert.ok(asked.every((request) => request.startsWith('GET ')));
   });
 
   it('say that a node cannot be renamed if a node of prox-ops has the id', async () => {
     rows = [{ vmid: 8004, name: 'media', node: 'thor', type: 'qemu', status: 'running', tags: 'home;prox-ops;worker' }];
-    await assert.rejects(assertIdIsFree(access, NODE), /a node cannot be renamed\. For the steps: npx prox-ops plan$/);
+    await assert.rejects(assertIdIsFree(access, NODE), /cannot be renamed.*npx prox-ops plan$/);
   });
 
   it('name the datacenter option that forbids an id', async () => {
@@ -110,15 +95,12 @@ describe('checks before a VM is created or changed', () => {
 
   it('refuse the id of a machine that the token cannot see', async () => {
     config = { hidden: true };
-    await assert.rejects(assertIdIsFree(access, NODE), /a machine that the API token may not see/);
+    await assert.rejects(assertIdIsFree(access, NODE), /token may not see/);
   });
 
   it('refuse an id with our own name, and suggest the command for a killed run', async () => {
     rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
-    await assert.rejects(
-      assertIdIsFree(access, NODE),
-      /half made, remove it with npx prox-ops up\nIf the VM is in use, the state was lost/,
-    );
+    await assert.rejects(assertIdIsFree(access, NODE), /half made.*npx prox-ops up\n.*state was lost/);
   });
 
   it('refuse a data disk that another VM uses, because two running VMs destroy its file system', async () => {
@@ -128,7 +110,7 @@ describe('checks before a VM is created or changed', () => {
     config = { sata2: 'local-lvm:vm-1008004-disk-0,size=200G' };
     await assert.rejects(
       assertDisksAreFree(access, { ...NODE, disks: [disk] }),
-      /No VM was created for k8s-work-1\. VM 300 on thor also uses .*\nNext: shut VM 300 down and detach the disk: qm set 300 --delete sata2\n/,
+      /VM 300.*\n.*qm set 300 --delete sata2\n/,
     );
   });
 
@@ -156,11 +138,8 @@ describe('checks before a VM is created or changed', () => {
       disks: [{ ...NODE.disks[0]!, storage: 'ssd' }],
     };
     await assert.rejects(assertHostHasParts(access, wrong), ({ message }: Error) => {
-      assert.match(message, /^The VM of k8s-work-1 was not created\.\n/);
-      assert.match(message, /the storage ssd on thor does not exist/);
-      assert.match(message, /it has 12 cores, and its host thor has only 8/);
-      assert.match(message, /thor has no bridge vmbr7 .* only vmbr0 and vmbr1\. Create the bridge/);
-      assert.match(message, /Proxmox has no PCI mapping gpu/);
+      for (const fact of [/storage ssd/, /12 cores.* 8/, /bridge vmbr7 .*vmbr0 and vmbr1/, /PCI mapping gpu/])
+        assert.match(message, fact);
       return true;
     });
   });
@@ -174,13 +153,8 @@ describe('checks before a VM is created or changed', () => {
   it('refuse changes of an incomplete VM', async () => {
     rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
     config = { scsi0: 'vms-ceph:vm-8004-disk-0,size=10G', smbios1: 'uuid=bbbbbbbb-0000-4000-8000-000000000002' };
-    await assert.rejects(assertComplete(access, NODE), (error: Error) => {
-      assert.match(error.message, /the UUID bbbbbbbb.* instead of aaaaaaaa/);
-      assert.match(error.message, /scsi0 has 10 GiB instead of 100/);
-      assert.match(error.message, /it lacks the disk scsi1/);
-      assert.match(error.message, /To remove a half-made VM, run npx prox-ops up\n/);
-      return true;
-    });
+    const facts = /UUID bbbbbbbb.* aaaaaaaa.*scsi0 has 10 GiB .* 100.*lacks .*scsi1.*\n.*npx prox-ops up\n/;
+    await assert.rejects(assertComplete(access, NODE), facts);
   });
 
   it('refuse a change of a disk while others have attached one, because it would be detached', async () => {
@@ -188,10 +162,7 @@ describe('checks before a VM is created or changed', () => {
     config = { ...WHOLE, ide2: 'vms-ceph:vm-8004-cloudinit,media=cdrom', ide3: 'none,media=cdrom' };
     await assertNoOtherDisks(access, NODE);
     config = { ...config, scsi2: 'local-lvm:vm-9999-pvc-1,size=10G', sata0: '/dev/disk/by-id/ata-1' };
-    await assert.rejects(
-      assertNoOtherDisks(access, NODE),
-      /was not changed, .* detach scsi2 \(local-lvm:vm-9999-pvc-1\) and sata0 \(\/dev\/disk\/by-id\/ata-1\) from/,
-    );
+    await assert.rejects(assertNoOtherDisks(access, NODE), /detach scsi2 \(\S+pvc-1\) and sata0 \(\S+ata-1\) /);
   });
 
   it('refuse to attach a data disk in the slot of a volume of Proxmox CSI', async () => {
@@ -215,10 +186,7 @@ describe('checks before a VM is created or changed', () => {
   });
 
   it('report why the image factory refuses an image, and let Proxmox try if there is no answer', async () => {
-    await assert.rejects(
-      assertImageExists(`${access.endpoint}/image/misspelt`),
-      /There is no image at .*\(official extension "x\/y" is not available\)\.\nNext: correct talos\.extensions/,
-    );
+    await assert.rejects(assertImageExists(`${access.endpoint}/image/misspelt`), /"x\/y".*\nNext: .*talos\.extensions/);
     await assertImageExists(`${access.endpoint}/image/known`);
     await assertImageExists('http://127.0.0.1:1/image');
   });

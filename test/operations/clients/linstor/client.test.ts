@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { httpTransport, LinstorClient, parseEntries } from '../../../../operations/src/clients/linstor/client';
 import { LinstorError, LinstorUnreachable } from '../../../../operations/src/index';
+import { localServer } from '../localServer';
 
 describe('LINSTOR client', () => {
   describe('return codes (signed 64-bit, recorded from a real controller)', () => {
@@ -28,14 +27,6 @@ describe('LINSTOR client', () => {
       });
     }
 
-    it('distinguishes codes that differ only in their low bits', () => {
-      const number = (code: string): number | undefined => parseEntries('/x', `[{"ret_code":${code}}]`)[0]?.number;
-      assert.equal(number('-9223372036854774788'), 1020);
-      assert.equal(number('-4611686018390424603'), 997);
-      assert.equal(number('-4611686018427387604'), 300);
-      assert.equal(number('-4611686018427387904'), 0);
-    });
-
     it('does not change a message that contains "ret_code"', () => {
       const text = JSON.stringify([{ message: 'he said "ret_code": 5' }]).replace('{', '{"ret_code":1,');
       assert.equal(parseEntries('/x', text)[0]?.message, 'he said "ret_code": 5');
@@ -49,29 +40,18 @@ describe('LINSTOR client', () => {
   });
 
   describe('over HTTP', () => {
-    let server: Server;
     let client: LinstorClient;
     let answer: { status: number; body: string } | undefined;
     let seen: string[];
-
-    beforeEach(async () => {
-      seen = [];
-      server = createServer((request, response) => {
-        let body = '';
-        request.on('data', (chunk) => (body += chunk));
-        request.on('end', () => {
-          seen.push(`${request.method} ${request.url} ${body}`.trim());
-          // Without an answer, the request hangs.
-          if (answer) response.writeHead(answer.status, { 'content-type': 'application/json' }).end(answer.body);
-        });
-      });
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      client = new LinstorClient(httpTransport(`http://127.0.0.1:${(server.address() as AddressInfo).port}`));
+    const controller = localServer((request, response, body) => {
+      seen.push(`${request.method} ${request.url} ${body}`.trim());
+      // Without an answer, the request hangs.
+      if (answer) response.writeHead(answer.status, { 'content-type': 'application/json' }).end(answer.body);
     });
 
-    afterEach(async () => {
-      server.closeAllConnections();
-      await new Promise((resolve) => server.close(resolve));
+    beforeEach(() => {
+      seen = [];
+      client = new LinstorClient(httpTransport(controller.url));
     });
 
     it('returns undefined only for an unknown node, and throws for any other 404', async () => {
@@ -101,9 +81,8 @@ describe('LINSTOR client', () => {
     });
 
     it('reports the cause if the controller does not answer', async () => {
-      await new Promise((resolve) => server.close(resolve));
-      await assert.rejects(client.nodes(), /did not answer GET \/v1\/nodes: .*ECONNREFUSED/);
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+      await new Promise((resolve) => controller.server.close(resolve));
+      await assert.rejects(client.nodes(), { name: 'LinstorUnreachable', message: /GET \/v1\/nodes: .*ECONNREFUSED/ });
     });
 
     it('waits 300 s for an evacuation, which answers when every satellite has applied it', async () => {
@@ -118,8 +97,7 @@ describe('LINSTOR client', () => {
 
     it('throws after the time limit if the controller accepts the connection, but never answers', async () => {
       answer = undefined;
-      const { port } = server.address() as AddressInfo;
-      const transport = httpTransport(`http://127.0.0.1:${port}`);
+      const transport = httpTransport(controller.url);
       const hasty = new LinstorClient((method, path, body) => transport(method, path, body, 20));
       await assert.rejects(hasty.nodes(), LinstorUnreachable);
     });

@@ -71,17 +71,14 @@ describe('a LINSTOR controller with TLS', () => {
 
   it('causes an error with the missing setting if the port without TLS is used', async () => {
     for (const access of [{}, { url: `http://${ADDRESS}:${ports.plain}` }]) {
-      await assert.rejects(client(access).nodes(), /requires TLS with a client certificate: set linstor\.clientSecret/);
+      await assert.rejects(client(access).nodes(), /TLS.* set linstor\.clientSecret/);
     }
   });
 
   it('causes an error that names the invalid secret, but not its content', async () => {
     secret = { ...secret, 'tls.crt': '' };
     const wrong = client({ clientSecret: 'other' });
-    await assert.rejects(
-      wrong.nodes(),
-      /expected secret piraeus\/other with tls\.crt, tls\.key and ca\.crt, found a secret without/,
-    );
+    await assert.rejects(wrong.nodes(), /piraeus\/other .*tls\.crt.* a secret without/);
     secret = undefined;
     await assert.rejects(wrong.nodes(), /found no such secret/);
   });

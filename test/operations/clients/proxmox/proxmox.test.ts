@@ -1,31 +1,22 @@
 import assert from 'node:assert/strict';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { ProxmoxClient } from '../../../../operations/src/clients/proxmox/client';
 import { ProxmoxWriter } from '../../../../operations/src/clients/proxmox/writer';
 import { requestProxmox } from '../../../../operations/src/clients/proxmox/request';
 import { haManagerFindings } from '../../../../operations/src/preflight/haManager';
 import { VirtualClock } from '../../support/virtualClock';
-import { realClock } from '../../../../operations/src/runtime/clock';
+import { localServer, type Handler } from '../localServer';
 
 const TOKEN = 'root@pam!ops=12345678-aaaa-bbbb-cccc-123456789012';
 
 describe('Proxmox client', () => {
-  let server: Server;
   let client: ProxmoxClient;
   let endpoint: string;
-  let handle: (request: IncomingMessage, response: ServerResponse) => void;
+  let handle: Handler;
+  const api = localServer((...request) => handle(...request));
 
-  beforeEach(async () => {
-    server = createServer((request, response) => handle(request, response));
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  beforeEach(() => {
+    endpoint = `${api.url}/`;
     client = new ProxmoxClient(endpoint, TOKEN);
-  });
-
-  afterEach(async () => {
-    server.closeAllConnections();
-    await new Promise((resolve) => server.close(resolve));
   });
 
   const answers = (paths: Record<string, unknown>): void => {
@@ -171,10 +162,7 @@ describe('Proxmox client', () => {
     const clock = new VirtualClock();
     const writer = new ProxmoxWriter(endpoint, TOKEN, clock);
     writer.call = <T>(method: string) => Promise.resolve((method === 'GET' ? { status: 'running' } : 'UPID:1') as T);
-    await assert.rejects(
-      clock.run(writer.task('pve1', 'DELETE', '/vm')),
-      /still runs after 60 minutes.*task log 'UPID:1'/,
-    );
+    await assert.rejects(clock.run(writer.task('pve1', 'DELETE', '/vm')), /60 minutes.*task log 'UPID:1'/);
   });
 
   it('shows the end of the log of a task that has failed', async () => {
@@ -212,11 +200,10 @@ describe('Proxmox client', () => {
     let drops = 2;
     answers({ '/api2/json/nodes': [{ node: 'pve1', status: 'online' }] });
     const serve = handle;
-    handle = (request, response) => (drops-- > 0 ? void request.socket.destroy() : serve(request, response));
+    handle = (request, response) => (drops-- > 0 ? void request.socket.destroy() : serve(request, response, ''));
     assert.equal(await client.hostState('pve1'), 'online');
     drops = 2;
-    const writer = new ProxmoxWriter(endpoint, TOKEN, realClock);
-    assert.equal((await writer.call<unknown[]>('GET', '/nodes')).length, 1);
+    assert.equal((await client.writer.call<unknown[]>('GET', '/nodes')).length, 1);
   });
 
   it('sends a change only once', async () => {
@@ -225,8 +212,7 @@ describe('Proxmox client', () => {
       received += 1;
       request.socket.destroy();
     };
-    const writer = new ProxmoxWriter(endpoint, TOKEN, realClock);
-    await assert.rejects(writer.call('POST', '/nodes/pve1/qemu'), /did not answer POST/);
+    await assert.rejects(client.writer.call('POST', '/nodes/pve1/qemu'), /did not answer POST/);
     assert.equal(received, 1);
   });
 });

@@ -65,7 +65,7 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
       const encrypted = '{kind: VolumeConfig, name: EPHEMERAL, encryption: {keys: [{nodeID: {}}]}}';
       for (const machine of world.talos.machines.values()) machine.configuration = encrypted;
       const result = await change('w1', what).then(JSON.stringify, String);
-      assert.match(result, /w1 will not boot again: EPHEMERAL is not encrypted/);
+      assert.match(result, /w1 will not boot.*EPHEMERAL/);
       assert.deepEqual([world.talos.writes, phases], [[], []]);
       assertInService();
     });
@@ -98,7 +98,7 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
     assert.deepEqual(await change('c1', UPGRADE), { outcome: 'changed' });
     const upgrade = world.talos.writes.filter((write) => !write.startsWith('pull'));
     assert.deepEqual(upgrade, [`upgrade ${addressOf('c1')} ${UPGRADE.image}`]);
-    assert.match(world.log, /snapshot verified[^]*the Kubernetes API does not answer until the machine is back/);
+    assert.match(world.log, /snapshot verified[^]*only etcd member/);
   });
 
   it('restores the node without a reboot if etcd needs its member', async () => {
@@ -183,11 +183,7 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
       };
       const upgrade = change('c1', { ...UPGRADE, previous: { ...UPGRADE.previous, etcd: '3.6' } });
       if (version === '3.6') return assert.equal((await upgrade).outcome, 'rolled back');
-      await expectStepError(
-        upgrade,
-        /the previous one has etcd 3\.6/,
-        /keeps the new Talos, .* the data is of etcd 3\.7/,
-      );
+      await expectStepError(upgrade, /keeps the new Talos.*etcd 3\.6.*etcd 3\.7/);
       assert.equal(world.machine('c1').version, 'v1.13.9');
     });
 

@@ -97,12 +97,7 @@ describe('a Kubernetes update on a running machine', () => {
 
   it('keeps the lease if the kubelet does not return, and resumes when it is repeated', async () => {
     const stopped = change('w1', 'kubelet', () => Promise.resolve());
-    await expectStepError(
-      stopped,
-      /Ready with kubelet v1\.37\.0 within 60 s/,
-      /still reports v1\.36\.3/,
-      /prox-ops roll/,
-    );
+    await expectStepError(stopped, /kubelet v1\.37\.0 within 60 s.*reports v1\.36\.3/, /prox-ops roll/);
     assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], 'w1');
     kubelet('w1', NEW.kubernetes);
     assert.deepEqual(await change('w1', 'kubelet', () => Promise.resolve()), { outcome: 'changed' });

@@ -61,7 +61,7 @@ describe('new settings in an update of all nodes', () => {
     assert.match(first, why);
     assert.match(first, /has its previous settings again/);
     assert.deepEqual(
-      others.map((error) => error.includes(`keeps its settings, because the change has failed on ${nodes[0]}`)),
+      others.map((error) => error.includes(`has failed on ${nodes[0]}`)),
       [true, true],
     );
     assert.deepEqual(tried(), [addressOf(nodes[0]!)]);
@@ -92,7 +92,7 @@ describe('new settings in an update of all nodes', () => {
     let takenBack = Infinity;
     world.talos.onConfiguration = (machine) => void (hasNew(machine) || (takenBack = world.clock.elapsed()));
     const began = world.clock.elapsed();
-    await assertStopsAtFirst(/Its kubelet does not start with them\.\nTalos logged:\n.*unknown flag: --max-pod/);
+    await assertStopsAtFirst(/kubelet does not start.*\n.*\n.*unknown flag: --max-pod/);
     assert.ok(takenBack - began < 30_000);
   });
 
@@ -119,7 +119,7 @@ describe('new settings in an update of all nodes', () => {
       const isDown = image.startsWith('down.test') || hasNew(world.talos.machine(address));
       return Promise.reject(new TalosError(isDown ? 'unreachable' : 'not-found', 'pull'));
     };
-    await assertStopsAtFirst(/within 60 s \(rollout\.applyTimeout\): it cannot pull images from ghcr\.io/);
+    await assertStopsAtFirst(/60 s \(rollout\.applyTimeout\): [^;]*pull [^;]*ghcr\.io\./);
   });
 
   it('stop at a node that fails a minute after it was healthy', async () => {
@@ -133,7 +133,7 @@ describe('new settings in an update of all nodes', () => {
   it('are not blocked by what failed before', async () => {
     world.ready('w3', false);
     assert.deepEqual(await update(['w1', 'w2'], KUBELET), []);
-    assert.match(world.log, /will ignore what already fails before this change\. .*w3 is not Ready/);
+    assert.match(world.log, /will ignore .*w3 is not Ready/);
   });
 
   it('reach no API server while it has the VIP, and only one if that does not return', async () => {
@@ -180,6 +180,6 @@ describe('new settings in an update of all nodes', () => {
     assert.deepEqual(await errorsOf([changeAfter('w1', 110)]), []);
     const [late = '', next = ''] = await errorsOf([changeAfter('w2', 600), changeAfter('w3', 0)]);
     assert.match(late, /Pulumi did not update its VM/);
-    assert.match(next, /keeps its settings, because the change has failed on w2/);
+    assert.match(next, /has failed on w2/);
   });
 });

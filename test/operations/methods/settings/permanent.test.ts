@@ -80,8 +80,8 @@ describe('what a cluster or a disk keeps from its first day', () => {
   it('is refused unless the node gets the disk that it needs', () => {
     const changes = riskyChanges(PLAIN, state(ENCRYPTION));
     assert.deepEqual(
-      (['now', 'possible', 'never'] as const).map((disk) => refusals('w1', changes, disk).length),
-      [0, 1, 1],
+      (['now', 'possible', 'never'] as const).map((disk) => refusals('w1', changes, disk).map(({ code }) => code)),
+      [[], ['setting-permanent'], ['setting-permanent']],
     );
   });
 

@@ -1,15 +1,8 @@
 import { kindOf, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
-import { bytesOf, type Mapping } from '@prox-ops/operations/runtime/values';
+import type { Mapping } from '@prox-ops/operations/runtime/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
 import { at, text } from './liveCluster';
 import type { Pair } from './pairing';
-
-const GIB = 2 ** 30;
-/**
- * A selector that does not exclude the system disk may match either disk. Its volume counts as being on the further disk
- * only if it would fill this share of it: a disk that is much larger was probably added for something else.
- */
-const LEAST_SHARE = 0.5;
 
 /**
  * The slot of the VM's only further disk, if its machine configuration shows that it holds nothing but swap or EPHEMERAL.
@@ -17,20 +10,22 @@ const LEAST_SHARE = 0.5;
  */
 export function scratchSlotOf({ options, documents }: Pick<Pair, 'options' | 'documents'>): string | undefined {
   const [slot = '', ...more] = Object.keys(options).filter((key) => kindOf(key) === 'diskN' && key !== SYSTEM_DISK);
-  const size = Number(options[slot]?.['size']) * GIB;
+  const size = Number(options[slot]?.['size']);
   if (more.length > 0 || !/^scsi[1-9]/.test(slot) || !(size > 0)) return undefined;
   if (objects(at(mainDocument(documents), 'machine', 'disks')).length > 0) return undefined;
   const volumes = documents.filter((one) => /VolumeConfig$/.test(String(one['kind'])) && mayBeOnIt(one));
-  const isOnIt = (volume: Mapping): boolean => {
-    const { maxSize, minSize } = at(volume, 'provisioning') as Mapping;
-    return /!\s*system_disk/.test(selectorOf(volume) ?? '') || bytesOf(maxSize ?? minSize) >= size * LEAST_SHARE;
-  };
   return volumes.every(holdsNoData) && volumes.some(isOnIt) ? slot : undefined;
 }
 
 /** A volume without a selector is on the system disk, unless Talos discovers it. */
 function mayBeOnIt(volume: Mapping): boolean {
   return 'discovery' in volume || ![undefined, 'system_disk'].includes(selectorOf(volume));
+}
+
+/** Any other selector may have put the volume on the system disk, while LINSTOR or Ceph uses the further one. */
+function isOnIt(volume: Mapping): boolean {
+  const selector = selectorOf(volume) ?? '';
+  return /!\s*system_disk/.test(selector) && !selector.includes('||');
 }
 
 function holdsNoData({ kind, name }: Mapping): boolean {

@@ -168,14 +168,16 @@ describe('adopt: the stack file for an existing cluster', () => {
     const swap = volume('SwapVolumeConfig', '!system_disk');
 
     it('is a scratch disk if it holds only swap', () => {
-      for (const one of [swap, volume('SwapVolumeConfig', 'disk.dev_path == "/dev/sdb"')])
-        assert.deepEqual(first('10G', one), [{ scsi1: { size: 10 } }, undefined]);
+      assert.deepEqual(first('10G', swap), [{ scsi1: { size: 10 } }, undefined]);
     });
 
-    it('is a scratch disk for swap that may be on any disk only if that fills half of it', () => {
-      const anywhere = volume('SwapVolumeConfig', 'disk.transport == "virtio"');
-      assert.deepEqual(first('16G', anywhere), [{ scsi1: { size: 16 } }, undefined]);
-      assert.deepEqual(first('17G', anywhere), [undefined, 17]);
+    it('is a data disk if the swap may be on the system disk, whatever its size', () => {
+      for (const match of [
+        'disk.transport == "virtio"',
+        'disk.dev_path == "/dev/sdb"',
+        '!system_disk || disk.rotational',
+      ])
+        assert.deepEqual(first('10G', volume('SwapVolumeConfig', match)), [undefined, 10], match);
     });
 
     it('is a data disk if it may hold anything else', () => {

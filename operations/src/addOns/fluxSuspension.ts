@@ -1,5 +1,5 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
-import { fullName, type KubeObject } from '../clients/kubernetesObjects.js';
+import { fullName, type KubeObject, type Metadata } from '../clients/kubernetesObjects.js';
 
 export interface KustomizationName {
   namespace: string;
@@ -13,7 +13,7 @@ type Kustomization = KubeObject<{ suspend?: boolean }>;
 
 const ALL_KUSTOMIZATIONS = '/apis/kustomize.toolkit.fluxcd.io/v1/kustomizations';
 
-function pathOf({ namespace, name }: KustomizationName) {
+function pathOf({ namespace = '', name }: Metadata) {
   return `/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/${namespace}/kustomizations/${name}` as const;
 }
 
@@ -43,10 +43,9 @@ export async function suspendKustomizations(
       if (owner === undefined) suspended.others.push(fullName(object));
       continue;
     }
-    const { name, namespace = '' } = object.metadata;
     // One request: after a crash, no Kustomization is suspended without the annotation.
     const annotations = { [SUSPENDED_BY]: run };
-    await kubernetes.patch(pathOf({ name, namespace }), { metadata: { annotations }, spec: { suspend: true } });
+    await kubernetes.patch(pathOf(object.metadata), { metadata: { annotations }, spec: { suspend: true } });
     suspended.ours.push(fullName(object));
   }
   return suspended;
@@ -57,9 +56,8 @@ export async function resumeKustomizations(kubernetes: Kubernetes): Promise<stri
   const all = (await kubernetes.list<Kustomization>(ALL_KUSTOMIZATIONS)) ?? [];
   const ours = all.filter(({ metadata }) => metadata.annotations?.[SUSPENDED_BY] !== undefined);
   for (const { metadata } of ours) {
-    const { name, namespace = '' } = metadata;
     const annotations = { [SUSPENDED_BY]: null };
-    await kubernetes.patch(pathOf({ name, namespace }), { metadata: { annotations }, spec: { suspend: null } });
+    await kubernetes.patch(pathOf(metadata), { metadata: { annotations }, spec: { suspend: null } });
   }
   return ours.map(fullName);
 }

@@ -1,5 +1,5 @@
 import { fullName, type Conditioned, type Node, type Pod } from '../clients/kubernetesObjects.js';
-import type { ClusterObjects } from '../workloads/objects.js';
+import type { NodesAndPods } from '../workloads/objects.js';
 import { crashes, daemonsOf, idOf, OSD, outdated, purgeCommand } from '../storage/rookCeph/daemons.js';
 import {
   causeOf,
@@ -27,10 +27,8 @@ export const cephCheck: Check = {
 };
 
 /** @returns undefined without Ceph. */
-export async function cephProblems({
-  session: { kubernetes },
-  settings,
-}: CheckContext): Promise<Symptom[] | undefined> {
+export async function cephProblems({ session, settings }: CheckContext): Promise<Symptom[] | undefined> {
+  const { kubernetes } = session;
   const clusters = await kubernetes.list<Conditioned>('/apis/ceph.rook.io/v1/cephclusters');
   if (!clusters || clusters.length === 0) return undefined;
   const [pods = [], nodes = []] = await Promise.all([
@@ -41,21 +39,14 @@ export async function cephProblems({
     const found = problemOf(ceph, { pods, nodes }, settings.acceptedCephWarnings ?? []);
     if (!found) return [];
     const text = `Ceph ${fullName(ceph)}: ${found.text}`;
-    return [
-      {
-        ...found,
-        key: text,
-        text,
-        message: `The Ceph cluster ${fullName(ceph)} reports ${ended(found.text)}`,
-        left: leftToRecover(ceph),
-      },
-    ];
+    const message = `The Ceph cluster ${fullName(ceph)} reports ${ended(found.text)}`;
+    return [{ ...found, key: text, text, message, left: leftToRecover(ceph) }];
   });
 }
 
 function problemOf(
   ceph: Conditioned,
-  cluster: Pick<ClusterObjects, 'nodes' | 'pods'>,
+  cluster: NodesAndPods,
   accepted: readonly string[],
 ): Omit<Symptom, 'key'> | undefined {
   const health = ceph.status?.ceph?.health ?? 'no health reported';

@@ -27,7 +27,7 @@ const SOURCES = [
 
 export const FLUX_KINDS = [...SOURCES, ...WORKLOADS] as const;
 
-type Kind = (typeof WORKLOADS | typeof SOURCES)[number];
+type Kind = (typeof FLUX_KINDS)[number];
 
 /** A Kustomization, a HelmRelease or a source, with the state that Flux reports. */
 export interface FluxObject {
@@ -76,7 +76,6 @@ export async function followFlux(
   report: (objects: FluxObject[]) => void,
 ): Promise<void> {
   const served = new Set<string>();
-  const kinds = [...SOURCES, ...WORKLOADS];
   const watcher =
     ({ path }: Kind): Watcher =>
     (onChange, stop) =>
@@ -84,8 +83,8 @@ export async function followFlux(
       served.has(path) ? kubernetes.watch(path, {}, onChange, stop) : clock.delay(LOOK_EVERY, stop);
   let reported = '';
   const look = async (): Promise<Look<never>> => {
-    const lists = await Promise.all(kinds.map((kind) => objectsOf(kubernetes, kind)));
-    kinds.forEach(({ path }, index) => (lists[index] ? served.add(path) : served.delete(path)));
+    const lists = await Promise.all(FLUX_KINDS.map((kind) => objectsOf(kubernetes, kind)));
+    FLUX_KINDS.forEach(({ path }, index) => (lists[index] ? served.add(path) : served.delete(path)));
     const objects = lists.flatMap((objects) => objects ?? []);
     const text = JSON.stringify(objects);
     if (text !== reported) report(objects);
@@ -96,7 +95,7 @@ export async function followFlux(
   await until<void>({
     ...{ clock, signal, timeout: Infinity, every: LOOK_EVERY },
     look: () => look().catch(retryLater),
-    watch: kinds.map(watcher),
+    watch: FLUX_KINDS.map(watcher),
   }).catch((error: unknown) => {
     if (!signal.aborted) throw error;
   });

@@ -2,7 +2,7 @@ import { KubernetesError } from '../clients/kubernetes.js';
 import type { HeldLease } from '../lease/rolloutLease.js';
 import { waitFor, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { isAccepted } from '../workloads/accepted.js';
 import { textOf, sentencesOf } from '../cluster/check.js';
 import { fluxProblems, type FluxSymptom } from './flux.js';
@@ -23,13 +23,12 @@ export async function waitForFlux(step: Step, { wasInService, record }: HeldLeas
   let working: FluxSymptom[] = [];
   // Flux may wait for pods of a node that is out of service or broken.
   if (!wasInService || record.inProgress.length > 1) return failed;
-  const read = async (): Promise<FluxSymptom[]> =>
-    (await fluxProblems(session.kubernetes, ctx.clock.now()).catch(leaveToHealthCheck))?.problems ?? [];
+  const leaveToHealthCheck = onError([KubernetesError], () => ({ problems: [] }));
   await waitFor<void>(step, {
     timeout: settings.healthTimeout,
     every: LOOK_EVERY,
     look: async () => {
-      const problems = await read();
+      const { problems } = await fluxProblems(session.kubernetes, ctx.clock.now()).catch(leaveToHealthCheck);
       failed = new Set(problems.filter(({ key, atWork }) => !atWork || failed.has(key)).map(({ key }) => key));
       working = problems.filter(({ key, subject }) => !failed.has(key) && !isAccepted(subject, settings));
       if (working.length === 0 || isBroken(await readNode(step))) return { done: undefined };
@@ -46,9 +45,4 @@ export async function waitForFlux(step: Step, { wasInService, record }: HeldLeas
     },
   });
   return failed;
-}
-
-function leaveToHealthCheck(error: unknown): undefined {
-  if (!(error instanceof KubernetesError)) throw error;
-  return undefined;
 }

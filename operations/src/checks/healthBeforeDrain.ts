@@ -16,7 +16,7 @@ import { type Mismatch, mismatchText } from '../runtime/errors.js';
  * Health checks that also run before a node is drained. Existing failures that are excusable are recorded in the lease,
  * so that the checks after the replacement ignore them. Any other failure stops the replacement.
  */
-export const BEFORE_CHECKS: readonly Check[] = [
+const BEFORE_CHECKS: readonly Check[] = [
   podsBeforeCheck,
   cephCheck,
   storageBeforeCheck,
@@ -35,39 +35,32 @@ export function blockingFailures({ checks }: HealthReport, node?: string): Failu
     node !== undefined &&
     result.outcome === 'fail' &&
     result.problems?.every(({ curedBy }) => curedBy === node) === true;
-  return failed(
-    checks.filter((check) => !isCured(check)),
-    false,
-  );
+  return checks.filter((check) => !isCured(check) && !isExcusable(check)).flatMap(failureOf);
 }
 
 /** Existing failures that are reported and then ignored. */
 export function ignoredFailures({ checks }: HealthReport): Failure[] {
-  return failed(checks, true);
+  return checks.filter(isExcusable).flatMap(failureOf);
 }
 
-function failed(checks: readonly CheckReport[], excusable: boolean): Failure[] {
-  return checks.flatMap(({ id, result }) => {
-    if (result.outcome !== 'fail' || isExcusable(id, result.problems) !== excusable) return [];
-    const remedy = [...new Set(result.problems?.flatMap((problem) => problem.remedy ?? []))].join('; ');
-    return [
-      { object: id, expected: result.expected, found: result.found, message: mismatchText(result, 'check'), remedy },
-    ];
-  });
+function failureOf({ id, result }: CheckReport): Failure[] {
+  if (result.outcome !== 'fail') return [];
+  const { expected, found, problems } = result;
+  const remedy = [...new Set(problems?.flatMap((problem) => problem.remedy ?? []))].join('; ');
+  return [{ object: id, expected, found, message: mismatchText(result, 'check'), remedy }];
 }
 
 /** A check that did not finish reports no problems that could be excused. */
-function isExcusable(id: string, problems: unknown): boolean {
-  return problems !== undefined && BEFORE_CHECKS.some((check) => check.id === id && check.excusable === true);
+function isExcusable({ id, result }: CheckReport): boolean {
+  if (result.outcome !== 'fail' || result.problems === undefined) return false;
+  return BEFORE_CHECKS.some((check) => check.id === id && check.excusable === true);
 }
 
 /** Runs the checks before the drain. Sends only reads, and never throws. @param failedFlux see `waitForFlux`. */
 export function healthBeforeDrain(ctx: CheckContext, failedFlux?: ReadonlySet<string>): Promise<HealthReport> {
   const flux = fluxBeforeCheck(failedFlux);
-  return runChecks(
-    ctx,
-    BEFORE_CHECKS.map((check) => (check.id === flux.id ? flux : check)),
-  );
+  const checks = BEFORE_CHECKS.map((check) => (check.id === flux.id ? flux : check));
+  return runChecks(ctx, checks);
 }
 
 /** Records existing failures in the lease: the join may run in another process, days later. */
@@ -84,9 +77,8 @@ export async function keepBaseline(step: Step, lease: HeldLease, health: HealthR
 
 function baselineFrom({ checks }: HealthReport): Baseline {
   return baselineOf(
-    BEFORE_CHECKS.flatMap((check) => {
-      const found = checks.find(({ id }) => id === check.id);
-      return found ? [{ check, result: found.result }] : [];
-    }),
+    BEFORE_CHECKS.flatMap((check) =>
+      checks.filter(({ id }) => id === check.id).map(({ result }) => ({ check, result })),
+    ),
   );
 }

@@ -5,16 +5,12 @@ import type { ClusterAccess } from '../runtime/contract.js';
 import type { Step } from '../step/step.js';
 import { ownNodes } from '../step/ownCluster.js';
 import { fenced } from '../lease/rolloutLease.js';
+import type { Writer } from './retries.js';
 
 /** Probes the network from the node that has just joined, while its lease is held. */
 export function probeDuringJoin(step: Step, pullsImage = false, resolver?: Resolver): NetworkProbe {
-  return new NetworkProbe({
-    node: step.node.name,
-    write: (act) => fenced(step, act),
-    signal: step.ctx.signal,
-    pullsImage,
-    ...(resolver && { resolver }),
-  });
+  const write: Writer = (act) => fenced(step, act);
+  return new NetworkProbe({ node: step.node.name, write, signal: step.ctx.signal, pullsImage, resolver });
 }
 
 /**
@@ -27,9 +23,9 @@ export function probeOnRequest(
   signal: AbortSignal,
   node?: string,
 ): NetworkProbe {
-  const write = async <T>(act: () => Promise<T>): Promise<T> => {
+  const write: Writer = async (act) => {
     await ownNodes(session, access);
     return act();
   };
-  return new NetworkProbe({ write, signal, ...(node !== undefined && { node }) });
+  return new NetworkProbe({ write, signal, node });
 }

@@ -61,11 +61,8 @@ export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pu
       const lost = failures.flat().flatMap(({ problems = [] }) => problems);
       if (lost.length === 0) return result.outcome === 'fail' ? result : first;
       const others = result.outcome === 'fail' ? (result.problems ?? []) : [];
-      return verdict(
-        [...others, ...lost.map((one) => ({ ...one, ...blame, subject: subjectOf(step) }))],
-        first.expected,
-        '',
-      );
+      const blamed = lost.map((one) => ({ ...one, ...blame, subject: subjectOf(step) }));
+      return verdict([...others, ...blamed], first.expected, '');
     },
   };
 }

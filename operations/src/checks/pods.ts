@@ -1,6 +1,6 @@
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
-import { workloadOf } from '../workloads/objects.js';
+import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podState.js';
 import { isChecked, verdict, type Check, type Symptom } from '../cluster/check.js';
@@ -74,13 +74,13 @@ function earlySigns(pod: Pod, now: number): Trouble[] {
 /** A workload that was broken before may get another ReplicaSet meanwhile. */
 function keysOf(pod: Pod): Pick<Symptom, 'key' | 'formerKey'> {
   const workload = workloadOf(pod);
-  return /^(Deployment|Rollout) /.test(workload) ? { key: workload, formerKey: ownerOf(pod) } : { key: ownerOf(pod) };
+  return /^(Deployment|Rollout) /.test(workload) ? { key: workload, formerKey: keyOf(pod) } : { key: keyOf(pod) };
 }
 
 /** A recreated pod has another name, but the same owner. A DaemonSet has one pod per node. */
-function ownerOf({ metadata, spec }: Pod): string {
-  const owner =
-    metadata.ownerReferences?.find(({ controller }) => controller === true) ?? metadata.ownerReferences?.[0];
+function keyOf(pod: Pod): string {
+  const { metadata, spec } = pod;
+  const owner = ownerOf(pod) ?? metadata.ownerReferences?.[0];
   const where = owner?.kind === 'DaemonSet' ? ` on ${spec?.nodeName ?? 'no node'}` : '';
   return `${metadata.namespace ?? ''} ${owner?.kind ?? 'Pod'}/${owner?.name ?? metadata.name}${where}`;
 }

@@ -1,5 +1,5 @@
 import { LeaseLost, messageOf, mismatchText } from '../runtime/errors.js';
-import { OVER, Progress, until, WaitTimeout, type Left } from '../runtime/waiting.js';
+import { OVER, Progress, until, WaitTimeout, type Left, type Look } from '../runtime/waiting.js';
 import { withoutKnown, type Baseline } from '../cluster/baseline.js';
 import { textOf, type Check, type CheckContext, type CheckResult, type Symptom, fail } from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
@@ -151,18 +151,13 @@ interface HealthWait {
  */
 export async function awaitHealthy(ctx: CheckContext, options: HealthWait): Promise<HealthReport> {
   const { healthTries, healthTimeout } = ctx.settings;
+  const timeout = (healthTimeout * 1000) / healthTries;
   const round = new Rounds(ctx, options);
   for (let attempt = 1; ; attempt++) {
     const before = round.progress.since;
     try {
-      const timeout = (healthTimeout * 1000) / healthTries;
-      return await until({
-        clock: ctx.clock,
-        signal: options.signal,
-        timeout,
-        every: ROUND_EVERY,
-        look: () => round.look(),
-      });
+      const { signal } = options;
+      return await until({ clock: ctx.clock, signal, timeout, every: ROUND_EVERY, look: () => round.look() });
     } catch (error) {
       if (!(error instanceof WaitTimeout)) throw error;
       const hasAdvanced = round.progress.since > before;
@@ -181,8 +176,10 @@ export async function awaitHealthy(ctx: CheckContext, options: HealthWait): Prom
 }
 
 class Rounds {
-  private last: HealthReport | undefined;
-  private lastFailed: HealthReport | undefined;
+  /** Those of the last round. A check that has failed itself counts as one. */
+  private problems: Partial<Symptom>[] = [];
+  /** The last round that has failed; without one, the last round. */
+  private shown = summarise([]);
   private passes = 0;
   private readonly retries: Retries;
   readonly progress: Progress;
@@ -196,26 +193,19 @@ class Rounds {
   }
 
   awaitsTry(): boolean {
-    return this.retries.awaitsTry(this.problems()) && this.ctx.clock.elapsed() - this.progress.since < STUCK_AFTER;
+    return this.retries.awaitsTry(this.problems) && this.ctx.clock.elapsed() - this.progress.since < STUCK_AFTER;
   }
 
   /** Whether the only problem is recovering storage that is not stuck. */
   recovers(): boolean {
-    const problems = this.problems();
+    const { problems } = this;
     const isStuck = this.ctx.clock.elapsed() - this.progress.since >= STUCK_AFTER;
     const waits = this.options.isRecovering?.() === true || problems.every(({ recovering }) => recovering);
     return problems.length > 0 && waits && !isStuck;
   }
 
-  /** A check that has failed itself counts as one. */
-  private problems(): Partial<Symptom>[] {
-    return (this.last?.checks ?? []).flatMap(({ result }) =>
-      result.outcome === 'fail' ? (result.problems ?? {}) : [],
-    );
-  }
-
   private async measure(summary: string): Promise<void> {
-    const problems = this.problems();
+    const { problems } = this;
     await this.retries.note(problems);
     const left = Object.fromEntries(problems.flatMap((problem) => Object.entries(problem.left ?? {})));
     this.progress.note({ ...left, ...(await this.options.left?.()), problems: problems.length });
@@ -224,27 +214,24 @@ class Rounds {
 
   /** The result when the time is up. A last round that passed is not enough: what crashes is Ready between crashes. */
   failure(): HealthReport {
-    const report = this.lastFailed ?? this.last ?? summarise([]);
+    const report = this.shown;
     if (this.passes === 0) return report;
     const count = `passed only ${this.passes} of ${this.ctx.settings.healthPasses} times in a row (rollout.healthPasses)`;
     const summary = `${report.summary}; at the end, the checks had ${count}`;
     return { ...report, ok: false, summary, message: `${report.message} At the end, the checks had ${count}.` };
   }
 
-  async look(): Promise<{ done: HealthReport } | { waiting: string }> {
+  async look(): Promise<Look<HealthReport>> {
     const report = await runChecks(this.ctx, this.options.checks, this.options.baseline);
-    this.last = report;
-    if (!report.ok) this.lastFailed = report;
+    if (!report.ok || this.shown.ok) this.shown = report;
+    this.problems = report.checks.flatMap(({ result }) => (result.outcome === 'fail' ? (result.problems ?? {}) : []));
     await this.measure(healthText(report));
     // The cluster got worse since the last round, so the network must be tested again, too.
     if (!report.ok && this.passes > 0) this.ctx.probe?.forget();
     this.passes = report.ok ? this.passes + 1 : 0;
     const { healthPasses } = this.ctx.settings;
     if (this.passes >= healthPasses) return { done: report };
-    return {
-      waiting: report.ok
-        ? `All checks have passed ${this.passes} of ${healthPasses} times in a row.`
-        : healthText(report),
-    };
+    if (!report.ok) return { waiting: healthText(report) };
+    return { waiting: `All checks have passed ${this.passes} of ${healthPasses} times in a row.` };
   }
 }

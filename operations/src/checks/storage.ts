@@ -20,15 +20,11 @@ export const storageCheck: Check = {
   how: 'LINSTOR: nodes, resources, pools and snapshots; Kubernetes: CephClusters and CSI pods',
   excusable: true,
   run: async (ctx) => {
-    const parts = await Promise.all([linstorPart(ctx), cephPart(ctx), csiPart(ctx)]);
-    const present = parts.filter((part) => part !== undefined);
+    const [linstor, ceph, csi] = await Promise.all([linstorPart(ctx), cephProblems(ctx), csiPart(ctx)]);
+    const present = [linstor, ceph && { name: 'Ceph', problems: ceph }, csi].filter((part) => part !== undefined);
     if (present.length === 0) return skipped('no LINSTOR, no Ceph and no CSI driver');
-    const good = present.map(({ name }) => name).join(', ');
-    return verdict(
-      present.flatMap(({ problems }) => problems),
-      'healthy storage',
-      good,
-    );
+    const problems = present.flatMap((part) => part.problems);
+    return verdict(problems, 'healthy storage', present.map(({ name }) => name).join(', '));
   },
 };
 
@@ -51,7 +47,7 @@ export const storageBeforeCheck: Check = {
 
 interface Part {
   name: string;
-  problems: (string | Symptom)[];
+  problems: Symptom[];
 }
 
 async function linstorPart({ session, excused = [], away }: CheckContext): Promise<Part | undefined> {
@@ -70,11 +66,6 @@ async function linstorPart({ session, excused = [], away }: CheckContext): Promi
       ...missingProtection(view, excused),
     ],
   };
-}
-
-async function cephPart(ctx: CheckContext): Promise<Part | undefined> {
-  const problems = await cephProblems(ctx);
-  return problems && { name: 'Ceph', problems };
 }
 
 async function csiPart(ctx: CheckContext): Promise<Part | undefined> {

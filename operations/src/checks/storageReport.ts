@@ -6,7 +6,7 @@ import { isOnDataDisk } from '../storage/dataDisk.js';
 import { placeOfReplica } from '../storage/linstor/linstor.js';
 import { LINSTOR_DRIVER } from '../storage/linstor/evidence.js';
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
-import { hasData, isDiskful, nodeFaults, sameName, syncing } from '../storage/linstor/rules.js';
+import { diskfulOf, findNamed, hasData, nodeFaults, sameName, syncing } from '../storage/linstor/rules.js';
 
 /** Nodes whose VMs were recreated: replicas that were placed on their system disks before have lost their data. */
 export interface NewDisks {
@@ -50,30 +50,28 @@ export async function storageReport(
   };
   const nodes = nodeFaults(view.nodes, '');
   const report: Required<StorageReport> = { adopted: [], degraded: [], stranded: [], lost: [], unknown: [], nodes };
-  for (const { name } of view.definitions) note(report, view, { name, text: claimed(name), newDisks });
-  for (const { spec } of ours) {
-    const { volumeHandle = '' } = spec?.csi ?? {};
-    if (!view.definitions.some(({ name }) => sameName(name, volumeHandle))) report.unknown.push(claimed(volumeHandle));
-  }
-  return report;
+  for (const { name } of view.definitions) note(report, view, name, claimed(name), newDisks);
+  const handles = ours.map(({ spec }) => spec?.csi?.volumeHandle ?? '');
+  return { ...report, unknown: handles.filter((handle) => !findNamed(view.definitions, handle)).map(claimed) };
 }
 
-interface Subject {
-  name: string;
-  /** The name with its claim. */
-  text: string;
-  newDisks: NewDisks;
-}
-
-function note(report: Required<StorageReport>, view: LinstorView, { name, text, newDisks }: Subject): void {
-  const replicas = view.resources.filter((resource) => sameName(resource.name, name) && isDiskful(resource));
+/** @param text the name with its claim. */
+function note(
+  report: Required<StorageReport>,
+  view: LinstorView,
+  name: string,
+  text: string,
+  newDisks: NewDisks,
+): void {
+  const replicas = diskfulOf(view.resources, name);
   const empty = (replica: LinstorResource): boolean => isEmpty(replica, view, newDisks);
   const old = replicas.filter((replica) => !empty(replica));
   // New disks are UpToDate, too, if they have synchronised. But there is data only if at least one disk is old.
   const good = old.length === 0 ? 0 : replicas.filter(hasData).length;
   const wanted = wantedPlaces(view, name) ?? replicas.length;
   const moving = replicas.flatMap(syncing);
-  const withStates = (verdict: string): string => [`${text}: ${verdict}`, ...replicas.map(stateOf(empty))].join(', ');
+  const states = replicas.map((replica) => `${stateOf(replica)}${empty(replica) ? ' on a new disk' : ''}`);
+  const withStates = (verdict: string): string => [`${text}: ${verdict}`, ...states].join(', ');
   if (!old.some(hasData) && old.some(mayHaveData)) {
     const found = withStates('no replica can be used');
     report.degraded.push(found);
@@ -100,9 +98,6 @@ function isEmpty(replica: LinstorResource, { pools }: LinstorView, newDisks: New
   return paths === undefined || !isOnDataDisk(placeOfReplica(replica, pools), { paths, deletedDevices });
 }
 
-function stateOf(empty: (replica: LinstorResource) => boolean): (replica: LinstorResource) => string {
-  return (replica) => {
-    const states = (replica.volumes ?? []).map(({ state }) => state?.disk_state ?? 'unknown');
-    return `${replica.node_name} ${states.join('/') || 'unknown'}${empty(replica) ? ' on a new disk' : ''}`;
-  };
+function stateOf({ node_name: node, volumes }: LinstorResource): string {
+  return `${node} ${volumes?.map(({ state }) => state?.disk_state ?? 'unknown').join('/') || 'unknown'}`;
 }

@@ -3,7 +3,6 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import {
   ATTACHED,
   attachedVolume,
-  dataDiskIn,
   diskOfHolder,
   fileIn,
   findHolder,
@@ -22,6 +21,7 @@ import { tagsIn } from '../clients/proxmox/options.js';
 import { eachDisk, holderName, keyOf, serialOf } from '../clients/diskSlots.js';
 import {
   type GuestConfig,
+  type GuestPlace,
   guestPath,
   readConfig,
   readSnapshotNames,
@@ -88,7 +88,9 @@ export async function checkHandOver(api: Api, user: DiskUser): Promise<HandOver>
 async function readPresent(api: Api, user: DiskUser): Promise<Present> {
   const config = await readConfig(api, user);
   const rows = await machines(api);
-  return { config, attached: dataDiskIn(config, user), rows, holder: await findHolder(api, rows, user) };
+  const drive = config[keyOf(user)];
+  const attached = isCsiVolume(drive, user.vmId) ? undefined : fileIn(drive);
+  return { config, attached, rows, holder: await findHolder(api, rows, user) };
 }
 
 async function check(api: Api, user: DiskUser, present: Present): Promise<HandOver> {
@@ -175,16 +177,17 @@ export async function handOver(api: Api, user: DiskUser): Promise<string> {
 }
 
 async function moveToHolder(api: Api, user: DiskUser, { holder, volume }: HandOver): Promise<void> {
-  const vm = guestPath(user);
-  await api.task(
-    user.host,
-    'POST',
-    `${vm}/move_disk?disk=${keyOf(user)}&target-vmid=${holder.vmid}&target-disk=unused0`,
-  );
+  await reassign(api, user, keyOf(user), holder, 'unused0');
   await api.call('PUT', `${guestPath(holder)}/config?protection=1`);
   const moved = await heldVolume(api, holder);
   if (moved === volume) return;
   throw wouldBeLost(user, volume, notHeld(holder, moved));
+}
+
+/** Gives a disk to another VM on the same host. Proxmox only renames the volume. */
+export function reassign(api: Api, from: GuestPlace, key: string, to: ProxmoxRow, target: string): Promise<void> {
+  const path = `${guestPath(from)}/move_disk?disk=${key}&target-vmid=${to.vmid}&target-disk=${target}`;
+  return api.task('vmId' in from ? from.host : from.node, 'POST', path);
 }
 
 /** Storage systems may use them. Proxmox deletes them with the VM, or they are disks of the host that only this VM has. */
@@ -350,9 +353,6 @@ function wouldBeLost(
   why: string,
   fix = 'correct this in Proxmox',
 ): PreconditionFailed {
-  const what = `data disk of ${node} (${disk ?? 'not attached'})`;
-  return new PreconditionFailed({
-    message: `The ${what} could be lost with its VM, because ${why}.`,
-    remedy: { fix },
-  });
+  const message = `The data disk of ${node} (${disk ?? 'not attached'}) could be lost with its VM, because ${why}.`;
+  return new PreconditionFailed({ message, remedy: { fix } });
 }

@@ -186,10 +186,6 @@ export function isCsiVolume(drive: unknown, vmId: number): boolean {
   return owner !== undefined && owner !== vmId && (owner === CSI_OWNER || !/-disk-\d+(\.\w+)?$/.test(volume));
 }
 
-export function dataDiskIn(config: GuestConfig, disk: DiskUser): string | undefined {
-  return isCsiVolume(config[keyOf(disk)], disk.vmId) ? undefined : fileIn(config[keyOf(disk)]);
-}
-
 /** The holder whose disk the node's host can use. Disks on local storage do not follow a node to another host. */
 export async function findHolder(api: Api, rows: ProxmoxRow[], order: DiskUser): Promise<ProxmoxRow | undefined> {
   const wanted = holderTags(order);

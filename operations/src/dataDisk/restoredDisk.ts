@@ -1,7 +1,7 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { tagsIn } from '../clients/proxmox/options.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { driveOf, refuseSharedDisk, refuseSnapshots } from './handOver.js';
+import { driveOf, reassign, refuseSharedDisk, refuseSnapshots } from './handOver.js';
 import {
   type Api,
   createHolder,
@@ -145,12 +145,4 @@ async function emptyHolder(api: Api, holder: ProxmoxRow, source: ProxmoxRow, res
   let free = 0;
   while (config[`unused${free}`] !== undefined) free++;
   await reassign(api, holder, 'unused0', source, `unused${free}`);
-}
-
-function reassign(api: Api, from: ProxmoxRow, key: string, to: ProxmoxRow, target: string): Promise<void> {
-  return api.task(
-    from.node,
-    'POST',
-    `${guestPath(from)}/move_disk?disk=${key}&target-vmid=${to.vmid}&target-disk=${target}`,
-  );
 }

@@ -62,18 +62,14 @@ async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void>
       // No retry helps if a pod now uses the last copy of its volume from another node.
       if (keepsDataDisk(step)) await waitUntilDispensable(step, false);
       if (attempt < drainAttempts) continue;
+      const node = await readNode(step);
       const stop = step.node.metal ? stopItsMachine(step.node.name) : STOP_ITS_VM;
       throw new PreconditionFailed({
         message: `Its pods did not leave within ${counted(drainAttempts, 'attempt')} of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout). ${ended(error.waiting)}`,
-        remedy: (await isKubeletSilent(step)) ? stop : (order.wayOut ?? forLonghorn(error.waiting)),
+        remedy: node && isSilent(node) ? stop : (order.wayOut ?? forLonghorn(error.waiting)),
       });
     }
   }
-}
-
-async function isKubeletSilent(step: Step): Promise<boolean> {
-  const node = await readNode(step);
-  return node !== undefined && isSilent(node);
 }
 
 /** One attempt: evicts pods, and retries at every change until none are left. */
@@ -81,7 +77,6 @@ class Eviction {
   /** Why the API server refused to evict a pod, by pod. */
   private readonly refusals = new Map<string, string>();
   private readonly accepted = new Set<string>();
-  private held = new Map<string, string>();
   private powerCheckedAt: number;
 
   constructor(
@@ -114,12 +109,12 @@ class Eviction {
       return { done: undefined };
     }
     await this.checkPower();
-    this.held = await this.order.held(left);
-    const due = left.filter(
-      (pod) => !isTerminating(pod) && !this.accepted.has(podId(pod)) && !this.held.has(podId(pod)),
-    );
+    const held = await this.order.held(left);
+    const due = left.filter((pod) => !isTerminating(pod) && !this.accepted.has(podId(pod)) && !held.has(podId(pod)));
     await Promise.all(due.map((pod) => this.evict(pod)));
-    return { waiting: this.describe(left), left: { pods: left.length } };
+    const stateOf = (id: string): string => held.get(id) ?? this.refusals.get(id) ?? 'terminating';
+    const states = left.map((pod) => `${fullName(pod)} (${stateOf(podId(pod))})`);
+    return { waiting: `${counted(left.length, 'pod')} left: ${listed(states.sort())}`, left: { pods: left.length } };
   }
 
   private async checkPower(): Promise<void> {
@@ -137,21 +132,11 @@ class Eviction {
       this.accepted.add(podId(pod));
     } catch (error) {
       if (!(error instanceof KubernetesError)) throw error;
-      this.note(pod, error);
+      // The pod is gone or was replaced, which the next check sees.
+      if (error.status === 404 || error.status === 409) return;
+      if (mayPass(error)) return void this.refusals.set(podId(pod), error.explanation);
+      throw new PreconditionFailed({ message: `Kubernetes refused to evict ${fullName(pod)} (${messageOf(error)}).` });
     }
-  }
-
-  /** 404 and 409: the pod is gone or was replaced, which the next check sees. */
-  private note(pod: Pod, error: KubernetesError): void {
-    if (error.status === 404 || error.status === 409) return;
-    if (mayPass(error)) return void this.refusals.set(podId(pod), error.explanation);
-    throw new PreconditionFailed({ message: `Kubernetes refused to evict ${fullName(pod)} (${messageOf(error)}).` });
-  }
-
-  private describe(pods: Pod[]): string {
-    const stateOf = (id: string): string => this.held.get(id) ?? this.refusals.get(id) ?? 'terminating';
-    const states = pods.map((pod) => `${fullName(pod)} (${stateOf(podId(pod))})`);
-    return `${counted(pods.length, 'pod')} left: ${listed(states.sort())}`;
   }
 }
 

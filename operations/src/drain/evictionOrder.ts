@@ -51,14 +51,8 @@ export class EvictionOrder {
     const before = mayWait ? (await requireLease(step)).progress.served?.workloads : undefined;
     const guarded = found.map((last) => ({ ...last, required: last.required || (before?.[last.workload] ?? 0) > 1 }));
     const members = MemberOrder.on(step.node.name, cluster, before ?? {}).filter(counts);
-    return new EvictionOrder(
-      step,
-      evict,
-      claims,
-      new Set(guarded),
-      members,
-      await needsAmong(kubernetes, evict, claims),
-    );
+    const needs = await needsAmong(kubernetes, evict, claims);
+    return new EvictionOrder(step, evict, claims, new Set(guarded), members, needs);
   }
 
   /** Successors become Ready on other nodes, which a watch of this node's pods does not show. */

@@ -1,8 +1,8 @@
-import type { Budget, Claim, Pod } from '../clients/kubernetesObjects.js';
+import type { Pod } from '../clients/kubernetesObjects.js';
 import { hasEnded, isServing, isTerminating } from '../clients/podLife.js';
 import { namespaceOf } from '../scheduler/scene.js';
 import { workloadOf } from '../workloads/objects.js';
-import { isOnItsWay, mayBePaced } from '../workloads/lastReplicas.js';
+import { isOnItsWay, mayBePaced, type PacingObjects } from '../workloads/lastReplicas.js';
 import { FEWEST_MEMBERS, membersOf } from '../workloads/members.js';
 import { whyNotReady } from '../workloads/podState.js';
 import { podId } from '../workloads/replicas.js';
@@ -28,11 +28,7 @@ export class MemberOrder {
    * @param served Ready pods of each workload when the node began to leave. If fewer are Ready now, an earlier attempt
    * or the drain of another node of the host has taken them.
    */
-  static on(
-    node: string,
-    cluster: { pods: Pod[]; budgets: Budget[]; claims: Claim[] },
-    served: Record<string, number>,
-  ): MemberOrder[] {
+  static on(node: string, cluster: PacingObjects, served: Record<string, number>): MemberOrder[] {
     return [...membersOf(cluster.pods)].flatMap(([workload, members]) => {
       const ready = members.filter(isServing);
       const here = ready.filter(({ spec }) => spec?.nodeName === node);
@@ -42,14 +38,8 @@ export class MemberOrder {
       if (!first || expected < FEWEST_MEMBERS || (isComplete && here.length === 1)) return [];
       if (!mayBePaced(here, members, cluster)) return [];
       const broken = isComplete ? cluster.pods.filter((pod) => workloadOf(pod) === workload && !isServing(pod)) : [];
-      return new MemberOrder(
-        workload,
-        namespaceOf(first),
-        node,
-        here.map(podId),
-        expected,
-        broken.map(({ metadata }) => metadata.name),
-      );
+      const names = broken.map(({ metadata }) => metadata.name);
+      return new MemberOrder(workload, namespaceOf(first), node, here.map(podId), expected, names);
     });
   }
 

@@ -38,11 +38,17 @@ export function fitOf(pod: Pod, scene: Scene): string[] {
 
 /** InterPodAffinity: required terms of the pod, and the anti-affinity of running pods. */
 export function keptApart(pod: Pod, node: Node, scene: Scene): string | undefined {
-  return (
-    missesAffinity(pod, node, scene) ??
-    (avoids(pod, node, scene) ? 'pod anti-affinity' : undefined) ??
-    (isAvoided(pod, node, scene) ? "another pod's anti-affinity" : undefined)
-  );
+  const missed = missesAffinity(pod, node, scene);
+  if (missed !== undefined) return missed;
+  /** Whether the anti-affinity of `owner` matches `target`, and `running` is in the same domain as the node. */
+  const repels = (owner: Pod, target: Pod, running: Pod): boolean =>
+    antiAffinityOf(owner).some((term) => {
+      const domain = node.metadata.labels?.[term.topologyKey];
+      if (domain === undefined || domainOf(running, term.topologyKey, scene) !== domain) return false;
+      return scene.matches(term, namespaceOf(owner), target);
+    });
+  if (scene.pods.some((other) => repels(pod, other, other))) return 'pod anti-affinity';
+  return scene.pods.some((other) => repels(other, pod, other)) ? "another pod's anti-affinity" : undefined;
 }
 
 function antiAffinityOf({ spec }: Pod): V1PodAffinityTerm[] {
@@ -69,27 +75,6 @@ function missesAffinity(pod: Pod, node: Node, scene: Scene): string | undefined 
   if (near) return undefined;
   const isFirst = !matching.some((other) => terms.some(({ topologyKey }) => domainOf(other, topologyKey, scene)));
   return isFirst && terms.every((term) => scene.matches(term, namespace, pod)) ? undefined : 'pod affinity';
-}
-
-function avoids(pod: Pod, node: Node, scene: Scene): boolean {
-  const namespace = namespaceOf(pod);
-  return antiAffinityOf(pod).some((term) => {
-    const domain = node.metadata.labels?.[term.topologyKey];
-    if (domain === undefined) return false;
-    return scene.pods.some(
-      (other) => domainOf(other, term.topologyKey, scene) === domain && scene.matches(term, namespace, other),
-    );
-  });
-}
-
-function isAvoided(pod: Pod, node: Node, scene: Scene): boolean {
-  return scene.pods.some((other) =>
-    antiAffinityOf(other).some((term) => {
-      const domain = node.metadata.labels?.[term.topologyKey];
-      if (domain === undefined || domainOf(other, term.topologyKey, scene) !== domain) return false;
-      return scene.matches(term, namespaceOf(other), pod);
-    }),
-  );
 }
 
 /**

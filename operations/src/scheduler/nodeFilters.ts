@@ -2,7 +2,7 @@ import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1Taint, V1Toleration } from '@kubernetes/client-node';
 import { amounts, requestsOf } from './requests.js';
 import type { Scene } from './scene.js';
-import { matchesTerms, meets } from './selectors.js';
+import { matchesTerms, selects } from './selectors.js';
 
 /** A filter of the scheduler. @returns why the pod cannot run on the node. */
 export type Filter = (pod: Pod, node: Node, scene: Scene) => string | undefined;
@@ -44,10 +44,7 @@ export function selectedAway(pod: Pod, node: Node): string | undefined {
 }
 
 export function isSelected({ spec }: Pod, node: Node): boolean {
-  const { labels = {} } = node.metadata;
-  const simple = Object.entries(spec?.nodeSelector ?? {}).every(([key, value]) =>
-    meets({ key, operator: 'In', values: [value] }, labels),
-  );
+  const simple = selects({ matchLabels: spec?.nodeSelector ?? {} }, node.metadata.labels);
   const required = spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   return simple && (!required || matchesTerms(required.nodeSelectorTerms, node));
 }

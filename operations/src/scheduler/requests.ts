@@ -1,5 +1,4 @@
 import type { Pod } from '../clients/kubernetesObjects.js';
-import type { V1Container } from '@kubernetes/client-node';
 
 /** Amounts by resource: CPU in thousandths of a core, everything else in whole units. */
 export type Amounts = Record<string, number>;
@@ -21,11 +20,11 @@ export function requestsOf(pod: Pod): Amounts {
 
 function compute({ spec = {} }: Pod): Amounts {
   const running: Amounts = {};
-  for (const container of spec.containers ?? []) add(running, amountsOf(container));
+  for (const container of spec.containers ?? []) add(running, amounts(container.resources?.requests));
   const sidecars: Amounts = {};
   const starting: Amounts = {};
   for (const container of spec.initContainers ?? []) {
-    const own = amountsOf(container);
+    const own = amounts(container.resources?.requests);
     if (container.restartPolicy === 'Always') {
       add(running, own);
       add(sidecars, own);
@@ -40,15 +39,11 @@ function compute({ spec = {} }: Pod): Amounts {
   return add(running, amounts(spec.overhead));
 }
 
-function amountsOf({ resources }: V1Container): Amounts {
-  return amounts(resources?.requests);
-}
-
 export function amounts(texts: Record<string, string> = {}): Amounts {
   return Object.fromEntries(Object.entries(texts).map(([resource, text]) => [resource, quantity(resource, text)]));
 }
 
-function add(sum: Amounts, more: Amounts): Amounts {
+export function add(sum: Amounts, more: Amounts): Amounts {
   for (const [resource, amount] of Object.entries(more)) sum[resource] = (sum[resource] ?? 0) + amount;
   return sum;
 }

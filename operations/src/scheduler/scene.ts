@@ -1,4 +1,4 @@
-import type { V1LabelSelector, V1PodAffinityTerm } from '@kubernetes/client-node';
+import type { V1PodAffinityTerm } from '@kubernetes/client-node';
 import type {
   Volume,
   StorageClass,
@@ -10,7 +10,7 @@ import type {
   Budget,
 } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
-import { requestsOf, type Amounts } from './requests.js';
+import { add, requestsOf, type Amounts } from './requests.js';
 import { selects } from './selectors.js';
 
 /** The objects that decide where a pod can run. */
@@ -35,19 +35,15 @@ export class Scene {
   private readonly namespaceLabels: Map<string, Record<string, string>>;
   private readonly claims: Map<string, Claim>;
   private readonly volumes: Map<string, Volume>;
-  private readonly classes: Map<string, StorageClass>;
-  private readonly csiNodes: Map<string, CsiNode>;
 
   constructor(private readonly objects: SceneObjects) {
     this.nodes = objects.nodes;
     this.pods = objects.pods.filter(usesResources);
-    for (const pod of this.pods) this.add(pod);
+    for (const pod of this.pods) this.place(pod);
     this.nodeByName = byName(objects.nodes);
     this.namespaceLabels = new Map(objects.namespaces.map(({ metadata }) => [metadata.name, metadata.labels ?? {}]));
     this.claims = new Map(objects.claims.map((claim) => [`${claim.metadata.namespace}/${claim.metadata.name}`, claim]));
     this.volumes = byName(objects.volumes);
-    this.classes = byName(objects.classes);
-    this.csiNodes = byName(objects.csiNodes);
   }
 
   /** The same cluster with other pods and with these nodes cordoned. */
@@ -72,16 +68,16 @@ export class Scene {
     return this.claims.get(`${namespace}/${name}`);
   }
 
-  volume(name: string): Volume | undefined {
-    return this.volumes.get(name);
+  volumeOf(claim: Claim | undefined): Volume | undefined {
+    return this.volumes.get(claim?.spec?.volumeName ?? '');
   }
 
   storageClass(name: string | undefined): StorageClass | undefined {
-    return name === undefined ? undefined : this.classes.get(name);
+    return this.objects.classes.find(({ metadata }) => metadata.name === name);
   }
 
   csiNode(name: string): CsiNode | undefined {
-    return this.csiNodes.get(name);
+    return this.objects.csiNodes.find(({ metadata }) => metadata.name === name);
   }
 
   /** Whether an affinity term of a pod in namespace `home` matches `other`. */
@@ -89,22 +85,16 @@ export class Scene {
     const { namespaces = [], namespaceSelector, labelSelector } = term;
     const namespace = namespaceOf(other);
     const own = namespaces.length === 0 && namespaceSelector === undefined && namespace === home;
-    const inside = own || namespaces.includes(namespace) || this.selectsNamespace(namespaceSelector, namespace);
-    return inside && selects(labelSelector, other.metadata.labels);
+    const isSelected = selects(namespaceSelector, this.namespaceLabels.get(namespace));
+    return (own || namespaces.includes(namespace) || isSelected) && selects(labelSelector, other.metadata.labels);
   }
 
-  private selectsNamespace(selector: V1LabelSelector | undefined, namespace: string): boolean {
-    return selects(selector, this.namespaceLabels.get(namespace));
-  }
-
-  private add(pod: Pod): void {
+  private place(pod: Pod): void {
     const node = pod.spec?.nodeName ?? '';
     const here = this.byNode.get(node);
     if (here) here.push(pod);
     else this.byNode.set(node, [pod]);
-    const sum = this.requested.get(node) ?? {};
-    for (const [resource, amount] of Object.entries(requestsOf(pod))) sum[resource] = (sum[resource] ?? 0) + amount;
-    this.requested.set(node, sum);
+    this.requested.set(node, add(this.requestedOn(node), requestsOf(pod)));
   }
 }
 

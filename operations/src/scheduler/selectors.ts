@@ -15,7 +15,7 @@ export function isEmpty(selector: V1LabelSelector): boolean {
 }
 
 /** Whether labels meet one requirement. Unknown operators match nothing. */
-export function meets({ key, operator, values = [] }: V1NodeSelectorRequirement, labels: Labels): boolean {
+function meets({ key, operator, values = [] }: V1NodeSelectorRequirement, labels: Labels): boolean {
   const value = labels[key];
   switch (operator) {
     case 'In':
@@ -27,19 +27,17 @@ export function meets({ key, operator, values = [] }: V1NodeSelectorRequirement,
     case 'DoesNotExist':
       return value === undefined;
     case 'Gt':
-      return compares(value, values[0], (a, b) => a > b);
+      return isLess(values[0], value);
     case 'Lt':
-      return compares(value, values[0], (a, b) => a < b);
+      return isLess(value, values[0]);
     default:
       return false;
   }
 }
 
-function compares(left: string | undefined, right: string | undefined, holds: (a: bigint, b: bigint) => boolean) {
+function isLess(left = '', right = ''): boolean {
   const whole = /^[+-]?\d+$/;
-  return left !== undefined && right !== undefined && whole.test(left) && whole.test(right)
-    ? holds(BigInt(left), BigInt(right))
-    : false;
+  return whole.test(left) && whole.test(right) && BigInt(left) < BigInt(right);
 }
 
 /** Whether the node matches any term. A term without requirements matches no node. */

@@ -1,5 +1,5 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
-import type { V1LabelSelector, V1TopologySpreadConstraint } from '@kubernetes/client-node';
+import type { V1TopologySpreadConstraint as Constraint } from '@kubernetes/client-node';
 import { isSelected, untolerated } from './nodeFilters.js';
 import { namespaceOf, type Scene } from './scene.js';
 import { isEmpty, selects } from './selectors.js';
@@ -9,46 +9,36 @@ import { isEmpty, selects } from './selectors.js';
  * pods, so the minimum is zero, and pods with a small maxSkew fit on no other node.
  */
 export function spreadTooFar(pod: Pod, node: Node, scene: Scene): string | undefined {
-  const constraints = hardConstraints(pod);
+  const constraints = (pod.spec?.topologySpreadConstraints ?? [])
+    .filter(({ whenUnsatisfiable }) => whenUnsatisfiable === 'DoNotSchedule')
+    .map((constraint) => completed(constraint, pod.metadata.labels));
   const { labels = {} } = node.metadata;
   for (const constraint of constraints) {
-    const { topologyKey, maxSkew } = constraint;
+    const { topologyKey, maxSkew, minDomains = 1 } = constraint;
     const domain = labels[topologyKey];
     if (domain === undefined) return `spread constraint: no label ${topologyKey}`;
     const counts = countDomains(pod, constraint, constraints, scene);
     const own = selects(constraint.labelSelector, pod.metadata.labels) ? 1 : 0;
-    if ((counts.get(domain) ?? 0) + own - minimum(counts, constraint) > maxSkew)
+    const least = counts.size < minDomains ? 0 : Math.min(...counts.values());
+    if ((counts.get(domain) ?? 0) + own - least > maxSkew)
       return `spread constraint ${topologyKey}, maxSkew ${maxSkew}`;
   }
   return undefined;
 }
 
-function hardConstraints({ spec, metadata }: Pod): V1TopologySpreadConstraint[] {
-  return (spec?.topologySpreadConstraints ?? [])
-    .filter(({ whenUnsatisfiable }) => whenUnsatisfiable === 'DoNotSchedule')
-    .map((constraint) => ({ ...constraint, labelSelector: completed(constraint, metadata.labels ?? {}) }));
-}
-
-/** Adds the pod's values of the labels in matchLabelKeys. Newer API servers have already merged them. */
-function completed(
-  { labelSelector, matchLabelKeys = [] }: V1TopologySpreadConstraint,
-  labels: Record<string, string>,
-): V1LabelSelector {
-  // Without a selector, no pod matches.
-  if (!labelSelector) return { matchExpressions: [{ key: '', operator: 'In', values: [] }] };
+/** Adds the pod's values of the labels in matchLabelKeys to the selector. Newer API servers have already merged them. */
+function completed(constraint: Constraint, labels: Record<string, string> = {}): Constraint {
+  const { labelSelector, matchLabelKeys = [] } = constraint;
+  if (!labelSelector) return constraint;
   const own = matchLabelKeys.flatMap((key) => {
     const value = labels[key];
     return value === undefined ? [] : [{ key, operator: 'In', values: [value] }];
   });
-  return { ...labelSelector, matchExpressions: [...(labelSelector.matchExpressions ?? []), ...own] };
+  const matchExpressions = [...(labelSelector.matchExpressions ?? []), ...own];
+  return { ...constraint, labelSelector: { ...labelSelector, matchExpressions } };
 }
 
-function countDomains(
-  pod: Pod,
-  constraint: V1TopologySpreadConstraint,
-  all: V1TopologySpreadConstraint[],
-  scene: Scene,
-): Map<string, number> {
+function countDomains(pod: Pod, constraint: Constraint, all: Constraint[], scene: Scene): Map<string, number> {
   const counts = new Map<string, number>();
   for (const node of scene.nodes) {
     const { labels = {}, name } = node.metadata;
@@ -60,13 +50,13 @@ function countDomains(
   return counts;
 }
 
-function counted(pod: Pod, constraint: V1TopologySpreadConstraint, node: Node): boolean {
+function counted(pod: Pod, constraint: Constraint, node: Node): boolean {
   const { nodeAffinityPolicy = 'Honor', nodeTaintsPolicy = 'Ignore' } = constraint;
   if (nodeAffinityPolicy === 'Honor' && !isSelected(pod, node)) return false;
   return nodeTaintsPolicy !== 'Honor' || untolerated(pod, node) === undefined;
 }
 
-function matching({ labelSelector }: V1TopologySpreadConstraint, namespace: string, pods: Pod[]): number {
+function matching({ labelSelector }: Constraint, namespace: string, pods: Pod[]): number {
   if (!labelSelector || isEmpty(labelSelector)) return 0;
   return pods.filter(
     (pod) =>
@@ -74,8 +64,4 @@ function matching({ labelSelector }: V1TopologySpreadConstraint, namespace: stri
       namespaceOf(pod) === namespace &&
       selects(labelSelector, pod.metadata.labels),
   ).length;
-}
-
-function minimum(counts: Map<string, number>, { minDomains = 1 }: V1TopologySpreadConstraint): number {
-  return counts.size < minDomains ? 0 : Math.min(...counts.values());
 }

@@ -36,11 +36,12 @@ function unusable(pod: Pod, volume: V1Volume, node: Node, scene: Scene): string 
 
 /** The pod's first claim whose volume is bound to other nodes, like a local one. */
 export function claimElsewhere(pod: Pod, node: Node, scene: Scene): string | undefined {
-  return claimsOf(pod).find((name) => {
-    const volume = scene.volume(scene.claim(namespaceOf(pod), name)?.spec?.volumeName ?? '');
-    const required = volume?.spec?.nodeAffinity?.required;
-    return required !== undefined && !matchesTerms(required.nodeSelectorTerms, node);
-  });
+  return claimsOf(pod).find((name) => excludes(scene.volumeOf(scene.claim(namespaceOf(pod), name)), node));
+}
+
+function excludes(volume: Volume | undefined, node: Node): boolean {
+  const required = volume?.spec?.nodeAffinity?.required;
+  return required !== undefined && !matchesTerms(required.nodeSelectorTerms, node);
 }
 
 function usedByAnother(pod: Pod, claim: string, scene: Scene): boolean {
@@ -51,13 +52,11 @@ function claimsOf({ spec }: Pod): string[] {
   return (spec?.volumes ?? []).flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []);
 }
 
-function boundElsewhere({ spec, metadata }: Claim, node: Node, scene: Scene): string | undefined {
-  const volume = scene.volume(spec?.volumeName ?? '');
-  if (!volume) return `volume ${spec?.volumeName} of claim ${metadata.name} does not exist`;
-  const required = volume.spec?.nodeAffinity?.required;
-  if (required && !matchesTerms(required.nodeSelectorTerms, node))
-    return `volume of claim ${metadata.name} is on another node`;
-  return zoneDiffers(volume, node) ? `volume of claim ${metadata.name} is in another zone` : undefined;
+function boundElsewhere(claim: Claim, node: Node, scene: Scene): string | undefined {
+  const [volume, { name }] = [scene.volumeOf(claim), claim.metadata];
+  if (!volume) return `volume ${claim.spec?.volumeName} of claim ${name} does not exist`;
+  if (excludes(volume, node)) return `volume of claim ${name} is on another node`;
+  return zoneDiffers(volume, node) ? `volume of claim ${name} is in another zone` : undefined;
 }
 
 /** A node without zone labels can use volumes of every zone. */
@@ -104,12 +103,7 @@ function tooManyVolumes(pod: Pod, node: Node, scene: Scene): string | undefined 
 
 /** CSI drivers by volume handle. */
 function handlesOf(pods: Pod[], scene: Scene): Map<string, string> {
-  const found = new Map<string, string>();
-  for (const pod of pods) {
-    for (const name of claimsOf(pod)) {
-      const csi = scene.volume(scene.claim(namespaceOf(pod), name)?.spec?.volumeName ?? '')?.spec?.csi;
-      if (csi) found.set(`${csi.driver}/${csi.volumeHandle}`, csi.driver);
-    }
-  }
-  return found;
+  const claims = pods.flatMap((pod) => claimsOf(pod).map((name) => scene.claim(namespaceOf(pod), name)));
+  const sources = claims.flatMap((claim) => scene.volumeOf(claim)?.spec?.csi ?? []);
+  return new Map(sources.map(({ driver, volumeHandle }) => [`${driver}/${volumeHandle}`, driver]));
 }

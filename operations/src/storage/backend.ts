@@ -174,7 +174,7 @@ export interface SettingStore {
   writeSetting: (session: StorageSession, setting: Setting, value: string | null) => Promise<void>;
 }
 
-export type StorageSession = Pick<Session, 'kubernetes' | 'linstor'>;
+type StorageSession = Pick<Session, 'kubernetes' | 'linstor'>;
 
 /** Where backends read from. */
 export interface StorageSource {
@@ -186,14 +186,15 @@ export interface StorageSource {
   linstor: () => Promise<LinstorView | 'ignored' | 'unconfigured'>;
 }
 
-/** One kind of storage. To support another one, add a file here and name it in `guard.ts`. */
-export interface StorageBackend extends Partial<SettingStore> {
-  name: string;
-  /**
-   * Reads what only this backend needs. @param idle see `readIdlePods`. @returns undefined if it is not in use.
-   * @throws when the API does not answer: unknown counts as unsafe.
-   */
-  read: (source: StorageSource, cluster: ClusterObjects, idle: readonly Pod[]) => Promise<StorageSystem | undefined>;
-}
+/**
+ * Reads what only one kind of storage needs. To support another one, add a file here and name it in `guard.ts`.
+ * @param idle see `readIdlePods`. @returns undefined if it is not in use.
+ * @throws when the API does not answer: unknown counts as unsafe.
+ */
+export type StorageBackend = (
+  source: StorageSource,
+  cluster: ClusterObjects,
+  idle: readonly Pod[],
+) => StorageSystem | Promise<StorageSystem | undefined>;
 
 export const BACK_UP = 'back it up, or move it to storage that other nodes have a copy of';

@@ -3,9 +3,9 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import type { LastCopy, Setting, SettingStore, StorageBackend, StorageSource, StorageSystem } from './backend.js';
 import type { ClusterObjects } from '../workloads/objects.js';
 import { hostPaths } from './local/hostPaths.js';
-import { linstor } from './linstor/linstor.js';
+import { linstor, linstorSettings } from './linstor/linstor.js';
 import { localVolumes } from './local/localVolumes.js';
-import { longhorn } from './longhorn/longhorn.js';
+import { longhorn, longhornSettings } from './longhorn/longhorn.js';
 import { mayastor } from './mayastor.js';
 import { rookCeph } from './rookCeph/rookCeph.js';
 import { unknownDrivers } from './unknownDrivers.js';
@@ -34,7 +34,7 @@ export async function readStorage(source: StorageSource, known?: ClusterObjects)
   const { kubernetes } = source;
   const cluster = known ?? (await readObjects(kubernetes));
   const idle = await readIdlePods(kubernetes, cluster);
-  const read = await Promise.all(BACKENDS.map((backend) => backend.read(source, cluster, idle)));
+  const read = await Promise.all(BACKENDS.map((backend) => Promise.resolve(backend(source, cluster, idle))));
   const systems = read.filter((system) => system !== undefined);
   return {
     cluster,
@@ -45,19 +45,19 @@ export async function readStorage(source: StorageSource, known?: ClusterObjects)
 }
 
 export async function readObjects(kubernetes: Kubernetes): Promise<ClusterObjects> {
-  const [nodes, pods, claims, volumes] = await Promise.all([
+  const [nodes = [], pods = [], claims = [], volumes = []] = await Promise.all([
     kubernetes.list<Node>('/api/v1/nodes'),
     kubernetes.list<Pod>('/api/v1/pods'),
     kubernetes.list<Claim>('/api/v1/persistentvolumeclaims'),
     kubernetes.list<Volume>('/api/v1/persistentvolumes'),
   ]);
-  return { nodes: nodes ?? [], pods: pods ?? [], claims: claims ?? [], volumes: volumes ?? [] };
+  return { nodes, pods, claims, volumes };
 }
 
 /** Reads and writes a setting. @throws Error for a lease that a newer release has written. */
 export function storeOf({ system }: Setting): SettingStore {
-  const found = BACKENDS.find(({ name }) => name === system);
-  if (found?.readSetting && found.writeSetting) return found as SettingStore;
+  const found = [linstorSettings, longhornSettings].find(({ name }) => name === system);
+  if (found) return found;
   throw new Error(
     `This release of prox-ops cannot restore the settings of ${system} that a newer one has changed. Update prox-ops.`,
   );

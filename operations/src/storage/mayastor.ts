@@ -4,24 +4,19 @@ import { hasData, identityOf, podsOf } from '../workloads/objects.js';
 const DRIVER = 'io.openebs.csi-mayastor';
 
 /** Only Mayastor's own API knows where its replicas are. A node that runs its io-engine may have the last one of any volume. */
-export const mayastor: StorageBackend = {
+export const mayastor: StorageBackend = (_, cluster) => ({
   name: 'Mayastor',
-  read: (_, cluster) =>
-    Promise.resolve({
-      name: 'Mayastor',
-      copies: () => [],
-      lastCopies: (node) => {
-        if (!podsOf(node, cluster).some(({ metadata }) => metadata.labels?.['app'] === 'io-engine')) return [];
-        return cluster.volumes
-          .filter((volume) => volume.spec?.csi?.driver === DRIVER && hasData(volume))
-          .map((volume) => ({
-            ...identityOf(volume, cluster),
-            object: `PersistentVolume ${volume.metadata.name}`,
-            why: `Kubernetes does not show where Mayastor keeps its replicas: the last one may be on ${node}`,
-            remedy:
-              'check that it has an online replica on another node (kubectl mayastor get volume-replica-topologies)',
-            place: 'unknown' as const,
-          }));
-      },
-    }),
-};
+  copies: () => [],
+  lastCopies: (node) => {
+    if (!podsOf(node, cluster).some(({ metadata }) => metadata.labels?.['app'] === 'io-engine')) return [];
+    return cluster.volumes
+      .filter((volume) => volume.spec?.csi?.driver === DRIVER && hasData(volume))
+      .map((volume) => ({
+        ...identityOf(volume, cluster),
+        object: `PersistentVolume ${volume.metadata.name}`,
+        why: `Kubernetes does not show where Mayastor keeps its replicas: the last one may be on ${node}`,
+        remedy: 'check that it has an online replica on another node (kubectl mayastor get volume-replica-topologies)',
+        place: 'unknown' as const,
+      }));
+  },
+});

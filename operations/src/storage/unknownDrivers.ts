@@ -7,33 +7,29 @@ import { admittedNodes, hasData, identityOf } from '../workloads/objects.js';
  * Volumes of a CSI driver that prox-ops does not know. They may belong to a distributed storage system, with the last
  * good copy on any node. `rollout.safeDrivers` accepts a driver.
  */
-export const unknownDrivers: StorageBackend = {
-  name: 'unknown CSI drivers',
-  read: (_, cluster) => {
-    const volumes = cluster.volumes.flatMap((volume) => {
-      const driver = volume.spec?.csi?.driver;
-      if (driver === undefined || isKnown(driver) || !hasData(volume)) return [];
-      const nodes = admittedNodes(volume, cluster);
-      // `localVolumes` checks a volume that only one node can use.
-      if (nodes && (nodes.length < 2 || isOfAZone(volume))) return [];
-      return [{ ...identityOf(volume, cluster), driver, nodes, object: `PersistentVolume ${volume.metadata.name}` }];
-    });
-    return Promise.resolve({
-      name: 'unknown CSI drivers',
-      copies: () => [],
-      lastCopies: (node) =>
-        volumes.flatMap(({ nodes, ...volume }) =>
-          nodes?.includes(node) === false
-            ? []
-            : {
-                ...volume,
-                why: `prox-ops does not know the CSI driver ${volume.driver}: its last copy may be on ${node}`,
-                remedy: `if the driver keeps no data on nodes, add to prox-ops:rollout: safeDrivers: ['${volume.driver}']. Otherwise ${BACK_UP}`,
-                place: 'unknown' as const,
-              },
-        ),
-    });
-  },
+export const unknownDrivers: StorageBackend = (_, cluster) => {
+  const volumes = cluster.volumes.flatMap((volume) => {
+    const driver = volume.spec?.csi?.driver;
+    if (driver === undefined || isKnown(driver) || !hasData(volume)) return [];
+    const nodes = admittedNodes(volume, cluster);
+    // `localVolumes` checks a volume that only one node can use.
+    if (nodes && (nodes.length < 2 || isOfAZone(volume))) return [];
+    const object = `PersistentVolume ${volume.metadata.name}`;
+    return [{ nodes, volume: { ...identityOf(volume, cluster), driver, object } }];
+  });
+  return {
+    name: 'unknown CSI drivers',
+    copies: () => [],
+    lastCopies: (node) =>
+      volumes
+        .filter(({ nodes }) => nodes?.includes(node) !== false)
+        .map(({ volume }) => ({
+          ...volume,
+          why: `prox-ops does not know the CSI driver ${volume.driver}: its last copy may be on ${node}`,
+          remedy: `if the driver keeps no data on nodes, add to prox-ops:rollout: safeDrivers: ['${volume.driver}']. Otherwise ${BACK_UP}`,
+          place: 'unknown' as const,
+        })),
+  };
 };
 
 /** A disk of the hypervisor, which any VM of its zone can attach. */

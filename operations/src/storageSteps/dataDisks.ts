@@ -12,7 +12,7 @@ import {
 } from '../dataDisk/handOver.js';
 import { attachedVolume, provideDataDisk, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
 import { refuseOwnedDisk } from '../dataDisk/ownedDisk.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { silent, type Look, type WaitTimeout } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../step/step.js';
 import { refuseBlockers } from '../runtime/finding.js';
@@ -60,16 +60,16 @@ export async function checkDataDisk(step: Step): Promise<void> {
  * @throws PreconditionFailed if the next machine could not open a volume on the data disk.
  */
 export async function checkKeys(step: Step): Promise<void> {
-  const { node, ctx, session } = step;
+  const { node, ctx } = step;
   if (!keepsDataDisk(step)) return;
-  const volumes = await session.talos.volumes(node.address).catch(noVolumes);
+  const volumes = await volumesOf(step);
   const hasNewUuid = (ctx.successor ?? node).uuid !== node.uuid;
   refuseBlockers(unopenableVolumes(node.name, volumes, hasNewUuid), { next: 'resume' });
 }
 
-function noVolumes(error: unknown): [] {
-  if (error instanceof TalosError) return [];
-  throw error;
+/** None if the machine does not answer. */
+function volumesOf({ session, node }: Step): Promise<TalosVolume[]> {
+  return session.talos.volumes(node.address).catch(onError([TalosError], () => []));
 }
 
 /** Creates the VMs that get the disks of a VM that is about to be replaced. Safe to repeat. */
@@ -159,30 +159,26 @@ export async function waitForData(step: Step, boots: boolean): Promise<void> {
   const { nodeReadyTimeout } = step.settings;
   const timeout = boots ? nodeReadyTimeout : Math.min(FOUND_WITHIN, nodeReadyTimeout);
   const onTimeout = (error: WaitTimeout) => failWithoutData(step, error);
-  await waitFor(step, { timeout, look: () => lookForData(step, dataDisk), onTimeout });
+  const noAnswer = onError([TalosError], (error) => silent('its Talos API', error));
+  await waitFor(step, { timeout, look: () => lookForData(step, dataDisk).catch(noAnswer), onTimeout });
   step.report('its data disk has the same contents as before', step.name === 'uncordon' ? 'routine' : undefined);
 }
 
 async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
-  try {
-    const { talos } = step.session;
-    const { address, dataSlots } = step.node;
-    const [volumes, contents] = await Promise.all([talos.volumes(address), talos.dataDiskContents(address, dataSlots)]);
-    const lost = before.contents.filter((id) => !contents.includes(id));
-    // Earlier releases also recorded the UUIDs of swap, which never return.
-    const swaps = before.deletedDevices ? 0 : volumes.filter(({ id, disk }) => id.startsWith('s-') && disk).length;
-    if (lost.length > Math.min(swaps, before.contents.length - 1) && lost.length > 0)
-      return {
-        waiting: `its data disk lacks the UUIDs that it had (missing: ${named(lost)}; present: ${named(contents) || 'none'})`,
-      };
-    const missing = missingVolumes(volumes).filter((volume) => before.paths.includes(mountPointOf(volume)));
-    if (missing.length === 0) return { done: undefined };
-    const errors = missing.flatMap(({ error }) => (error === undefined ? [] : ` (${error})`)).join('');
-    return { waiting: `Talos has not mounted ${named(missing.map(mountPointOf))}${errors}` };
-  } catch (error) {
-    if (error instanceof TalosError) return silent('its Talos API', error);
-    throw error;
-  }
+  const { talos } = step.session;
+  const { address, dataSlots } = step.node;
+  const [volumes, contents] = await Promise.all([talos.volumes(address), talos.dataDiskContents(address, dataSlots)]);
+  const lost = before.contents.filter((id) => !contents.includes(id));
+  // Earlier releases also recorded the UUIDs of swap, which never return.
+  const swaps = before.deletedDevices ? 0 : volumes.filter(({ id, disk }) => id.startsWith('s-') && disk).length;
+  if (lost.length > Math.min(swaps, before.contents.length - 1) && lost.length > 0)
+    return {
+      waiting: `its data disk lacks the UUIDs that it had (missing: ${named(lost)}; present: ${named(contents) || 'none'})`,
+    };
+  const missing = missingVolumes(volumes).filter((volume) => before.paths.includes(mountPointOf(volume)));
+  if (missing.length === 0) return { done: undefined };
+  const errors = missing.flatMap(({ error }) => (error === undefined ? [] : ` (${error})`)).join('');
+  return { waiting: `Talos has not mounted ${named(missing.map(mountPointOf))}${errors}` };
 }
 
 /**
@@ -192,15 +188,12 @@ async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
 export async function reportMissingVolumes(step: Step): Promise<void> {
   let missing: TalosVolume[] = [];
   const look = async (): Promise<Look<void>> => {
-    missing = missingVolumes(await step.session.talos.volumes(step.node.address).catch(noVolumes));
+    missing = missingVolumes(await volumesOf(step));
     const due = missing.filter(({ phase }) => phase !== 'failed').map(mountPointOf);
     return due.length === 0 ? { done: undefined } : { waiting: `Talos has not mounted ${named(due)}` };
   };
-  await waitFor(step, {
-    timeout: Math.min(MOUNTED_WITHIN, step.settings.nodeReadyTimeout),
-    look,
-    onTimeout: () => undefined,
-  });
+  const timeout = Math.min(MOUNTED_WITHIN, step.settings.nodeReadyTimeout);
+  await waitFor(step, { timeout, look, onTimeout: () => undefined });
   for (const volume of missing)
     step.report(
       `${describeMissing(volume)}. Pods that use it fail, or write to the system disk. Check its UserVolumeConfig`,

@@ -138,23 +138,18 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
 }
 
 /** @returns the storage systems when no obstacle is left. */
-async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Obstacle[]): Promise<StorageSystem[]> {
-  let systems: StorageSystem[] = [];
-  await waitWhileMoving(step, 'Some volumes are not yet available without this node', async () => {
-    systems = (await trustedStorage(step)).systems;
+function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Obstacle[]): Promise<StorageSystem[]> {
+  return waitWhileMoving(step, 'Some volumes are not yet available without this node', async () => {
+    const { systems } = await trustedStorage(step);
     const obstacles = find(systems);
     const lasting = obstacles.filter(({ temporary }) => !temporary);
-    if (lasting.length === 0) return [obstacles.map(describeObstacle), systems];
-    throw new PreconditionFailed({
-      message: firstMessages(lasting.map(({ message }) => message)).join(' '),
-      remedy: { fix: [...new Set(lasting.map(adviceOf))].join('\n') },
-    });
+    if (lasting.length > 0)
+      throw new PreconditionFailed({
+        message: firstMessages(lasting.map(({ message }) => message)).join(' '),
+        remedy: { fix: [...new Set(lasting.map(adviceOf))].join('\n') },
+      });
+    return [obstacles.map(({ object, message, found = message }) => `${object}: ${found}`), systems];
   });
-  return systems;
-}
-
-function describeObstacle({ object, message, found = message }: Obstacle): string {
-  return `${object}: ${found}`;
 }
 
 /**
@@ -199,19 +194,19 @@ class CopiedBytes {
  * Storage that makes no progress for linstorSettleTimeout does not recover without help.
  * @param look returns what is open, as text, and the systems that work on it. @throws PreconditionFailed after that time.
  */
-async function waitWhileMoving(
+function waitWhileMoving(
   step: Step,
   failure: string,
   look: () => Promise<[open: string[], systems: StorageSystem[]]>,
-): Promise<void> {
+): Promise<StorageSystem[]> {
   let waiting = '';
-  await waitFor<void>(step, {
+  return waitFor(step, {
     timeout: step.settings.linstorSettleTimeout,
     every: POLL,
     endsAfterCtrlC: true,
-    look: async (): Promise<Look<void>> => {
+    look: async (): Promise<Look<StorageSystem[]>> => {
       const [open, systems] = await look();
-      if (open.length === 0) return { done: undefined };
+      if (open.length === 0) return { done: systems };
       const left = Object.fromEntries(systems.flatMap((system) => Object.entries(system.left?.() ?? {})));
       waiting = listed(open);
       return { waiting, left: { ...left, open: open.length } };

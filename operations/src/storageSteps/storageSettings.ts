@@ -26,10 +26,9 @@ export async function holdSettings(step: Step, wanted: readonly Setting[]): Prom
 /** Changes the settings again that have their old value. Each manager of Longhorn that starts restores those from Helm. */
 export async function keepHolding(step: Step): Promise<void> {
   for (const setting of (await requireLease(step)).progress.held ?? []) {
-    if (!storeOf(setting).restoresItself) continue;
-    const now = await storeOf(setting).readSetting(step.session, setting);
-    if (now === undefined || !equal(now, setting.was)) continue;
-    await fenced(step, () => storeOf(setting).writeSetting(step.session, setting, setting.away));
+    const { restoresItself, writeSetting } = storeOf(setting);
+    if (restoresItself && (await hasValue(step, setting, setting.was)))
+      await fenced(step, () => writeSetting(step.session, setting, setting.away));
   }
 }
 
@@ -37,11 +36,8 @@ export async function keepHolding(step: Step): Promise<void> {
 export async function restoreSettings(step: Step): Promise<void> {
   const { progress } = await requireLease(step);
   if (!progress.held?.length) return;
-  for (const setting of progress.held) {
-    const now = await storeOf(setting).readSetting(step.session, setting);
-    if (now === undefined || !equal(now, setting.away)) continue;
-    await change(step, setting, setting.was);
-  }
+  for (const setting of progress.held)
+    if (await hasValue(step, setting, setting.away)) await change(step, setting, setting.was);
   await recordProgress(step, { held: [] });
   step.report(`${counted(progress.held.length, 'storage setting')} restored`);
 }
@@ -53,11 +49,15 @@ async function change(step: Step, setting: HeldSetting, value: string | null): P
   const now = await readSetting(step.session, setting);
   if (now === undefined || equal(now, value)) return;
   const { system, object, key } = setting;
-  const next = { fix: 'find out what sets it back, for example a GitOps tool' };
   throw new PreconditionFailed({
     message: `${system} did not keep a setting: ${key} of ${object} has ${now ?? 'no value'} instead of ${value ?? 'no value'}.`,
-    remedy: next,
+    remedy: { fix: 'find out what sets it back, for example a GitOps tool' },
   });
+}
+
+async function hasValue({ session }: Step, setting: Setting, value: string | null): Promise<boolean> {
+  const now = await storeOf(setting).readSetting(session, setting);
+  return now !== undefined && equal(now, value);
 }
 
 function isSame(one: Setting, other: Setting): boolean {

@@ -3,7 +3,7 @@ import { connect } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { TALOS_PORT } from '../clients/talos.js';
 import { messageOf } from '../runtime/errors.js';
-import { verdict, type Check, symptom } from '../cluster/check.js';
+import { verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
 import type { ExpectedCluster } from './expected.js';
 import { span } from './volumes.js';
 import { ended } from '../runtime/words.js';
@@ -31,8 +31,7 @@ interface Checked {
   what: string;
   /** Milliseconds since the epoch. Absent for a Talos API, whose certificate always expires within a day. */
   ends?: number;
-  problem?: string;
-  message?: string;
+  problem?: Symptom;
 }
 
 export function certificatesCheck(expected: ExpectedCluster): Check {
@@ -48,14 +47,9 @@ export function certificatesCheck(expected: ExpectedCluster): Check {
         serversOf(expected, access.proxmoxEndpoint).map((server) => checkServer(server, now)),
       );
       const all = [...ofClients, ...ofServers];
-      const problems = all.flatMap(({ what, problem, message = '' }) =>
-        problem === undefined ? [] : [symptom(`${what}: ${problem}`, message)],
-      );
-      return verdict(
-        problems,
-        'valid certificates from the right authority',
-        `${all.length} valid; ${nextEnd(all, now)}`,
-      );
+      const problems = all.flatMap(({ problem }) => problem ?? []);
+      const good = `${all.length} valid; ${nextEnd(all, now)}`;
+      return verdict(problems, 'valid certificates from the right authority', good);
     },
   };
 }
@@ -90,18 +84,18 @@ async function checkServer({ what, host, port, least, authority }: Server, now: 
     const trust = authority === undefined ? {} : { ca: authority };
     const socket = connect({ host, port, timeout: TIMEOUT, rejectUnauthorized: false, ...trust });
     const name = `certificate of ${what === 'Proxmox' ? what : `the ${what}`}`;
-    const unread = (problem: string): void =>
-      end({ what, problem, message: `The ${name} could not be read: ${ended(problem)}` });
+    const unread = (why: string): void =>
+      end({ what, problem: symptom(`${what}: ${why}`, `The ${name} could not be read: ${ended(why)}`) });
     const end = (checked: Checked): void => {
       socket.destroy();
       resolve(checked);
     };
     socket.on('secureConnect', () => {
       const { valid_to: validTo } = socket.getPeerCertificate();
-      const reason = authority === undefined || socket.authorized ? undefined : messageOf(socket.authorizationError);
       const checked = checkEnd(what, Date.parse(validTo), least, now, name);
-      const problem = `not signed by the cluster's authority: ${reason}`;
-      end(reason === undefined ? checked : { ...checked, problem, message: `The ${name} is ${problem}.` });
+      if (authority === undefined || socket.authorized) return end(checked);
+      const why = `not signed by the cluster's authority: ${messageOf(socket.authorizationError)}`;
+      end({ ...checked, problem: symptom(`${what}: ${why}`, `The ${name} is ${why}.`) });
     });
     socket.on('timeout', () => unread(`no answer within ${TIMEOUT / 1000} s`));
     socket.on('error', (error) => unread(messageOf(error)));
@@ -115,12 +109,11 @@ function checkEnd(what: string, ends: number, least: number, now: number, name =
   const problem =
     left <= 0 ? `expired ${span(-left)} ago` : `expires in ${span(left)}, expected at least ${span(least)}`;
   const end = left <= 0 ? problem : `expires in ${span(left)}, and should be valid for at least ${span(least)}`;
-  return { ...checked, problem, message: `The ${name} ${end}.` };
+  return { ...checked, problem: symptom(`${what}: ${problem}`, `The ${name} ${end}.`) };
 }
 
 function nextEnd(all: Checked[], now: number): string {
-  const [next] = all
-    .filter(({ ends }) => ends !== undefined)
-    .sort((left, right) => (left.ends ?? 0) - (right.ends ?? 0));
-  return next?.ends === undefined ? 'none expires' : `next to expire: ${next.what}, in ${span(next.ends - now)}`;
+  const ending = all.flatMap(({ what, ends }) => (ends === undefined ? [] : [{ what, ends }]));
+  const [next] = ending.sort((left, right) => left.ends - right.ends);
+  return next ? `next to expire: ${next.what}, in ${span(next.ends - now)}` : 'none expires';
 }

@@ -20,16 +20,13 @@ export const ingressCheck: Check = {
   describe: 'every Ingress answers at its address, and every Gateway accepts connections',
   how: 'Kubernetes: Ingresses and Gateways; an HTTP request from this machine to each host, a connection to each listener',
   run: async ({ session }) => {
-    const [ingresses, gateways] = await Promise.all([
+    const [ingresses = [], gateways = []] = await Promise.all([
       session.kubernetes.list<Ingress>('/apis/networking.k8s.io/v1/ingresses'),
       session.kubernetes.list<Gateway>('/apis/gateway.networking.k8s.io/v1/gateways'),
     ]);
-    const count = (ingresses?.length ?? 0) + (gateways?.length ?? 0);
+    const count = ingresses.length + gateways.length;
     if (count === 0) return skipped('no Ingress and no Gateway');
-    const problems = await Promise.all([
-      ...(ingresses ?? []).map(ingressProblems),
-      ...(gateways ?? []).map(gatewayProblems),
-    ]);
+    const problems = await Promise.all([...ingresses.map(ingressProblems), ...gateways.map(gatewayProblems)]);
     return verdict(problems.flat(), 'an answer from each', `${count} reachable`);
   },
 };
@@ -76,9 +73,7 @@ async function answers({ tls, address, port, host, path }: Target): Promise<stri
       resolve(statusCode >= 502 && statusCode <= 504 ? `answers ${statusCode}` : undefined);
     });
     request.on('timeout', () => request.destroy(new Error(`no answer within ${TIMEOUT / 1000} s`)));
-    request.on('error', (error) => {
-      resolve(messageOf(error));
-    });
+    request.on('error', (error) => resolve(messageOf(error)));
     request.end();
   });
 }

@@ -29,21 +29,19 @@ export class Machines {
   ) {}
 
   facts(): Promise<Map<string, Answer<MachineFacts>>> {
-    this.asked ??= askNodes(this.nodes, (node) => this.ask(node));
+    this.asked ??= askNodes(this.nodes, async ({ address }) => ({
+      // One request after the other: if a machine does not answer, this costs only one timeout.
+      version: await this.reader.version(address),
+      extensions: await this.reader.extensions(address),
+      links: await this.reader.links(address),
+      addresses: await this.reader.linkAddresses(address),
+    }));
     return this.asked;
   }
 
   /** Not cached, because the clocks must be read at the time of the check. */
   clocks(): Promise<Map<string, Answer<ClockReading>>> {
     return askNodes(this.nodes, ({ address }) => this.reader.clock(address));
-  }
-
-  private async ask({ address }: ExpectedNode): Promise<MachineFacts> {
-    // One request first: if a machine does not answer, this costs only one timeout.
-    const version = await this.reader.version(address);
-    const extensions = await this.reader.extensions(address);
-    const links = await this.reader.links(address);
-    return { version, extensions, links, addresses: await this.reader.linkAddresses(address) };
   }
 }
 

@@ -12,27 +12,11 @@ export function membersCheck({ nodes }: ExpectedCluster, reader: MachineReader):
     describe: 'Kubernetes and Talos discovery have exactly the nodes of the stack file, each on its own machine',
     how: 'Kubernetes: Nodes, systemUUID; talosctl get members on one control plane',
     run: async ({ session, access }) => {
-      const [registered, discovery] = await Promise.all([
+      const [registered = [], discovery] = await Promise.all([
         session.kubernetes.list<Node>('/api/v1/nodes'),
-        firstAnswer(access.controlPlanes, (address) => reader.discovered(address)).then(
-          // With discovery on, a machine lists at least itself.
-          (members) =>
-            members.length === 0
-              ? []
-              : listProblems(
-                  'discovery',
-                  nodes,
-                  members.map(({ hostname }) => hostname),
-                ),
-          (error: unknown) => [
-            symptom(
-              `discovery: ${messageOf(error)}`,
-              `The members of Talos discovery could not be read: ${ended(messageOf(error))}`,
-            ),
-          ],
-        ),
+        discoveryProblems(nodes, reader, access.controlPlanes),
       ]);
-      const problems = [...registeredProblems(nodes, registered ?? []), ...discovery];
+      const problems = [...registeredProblems(nodes, registered), ...discovery];
       return verdict(
         problems,
         `${nodes.length} nodes, each on its own machine`,
@@ -42,20 +26,26 @@ export function membersCheck({ nodes }: ExpectedCluster, reader: MachineReader):
   };
 }
 
+async function discoveryProblems(nodes: ExpectedNode[], reader: MachineReader, asked: string[]): Promise<Symptom[]> {
+  try {
+    const names = (await firstAnswer(asked, (address) => reader.discovered(address))).map(({ hostname }) => hostname);
+    // With discovery on, a machine lists at least itself.
+    return names.length === 0 ? [] : listProblems('discovery', nodes, names);
+  } catch (error) {
+    const why = messageOf(error);
+    return [symptom(`discovery: ${why}`, `The members of Talos discovery could not be read: ${ended(why)}`)];
+  }
+}
+
 function registeredProblems(nodes: ExpectedNode[], found: Node[]): Symptom[] {
   const machines = new Map(
     found.map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.systemUUID.toLowerCase()]),
   );
   const elsewhere = nodes.flatMap(({ name, uuid }) => {
     const runsOn = machines.get(name);
-    return runsOn === undefined || runsOn === uuid
-      ? []
-      : [
-          symptom(
-            `${name} runs on machine ${runsOn}, planned ${uuid}`,
-            `${name} runs on another machine than planned. Its UUID is ${runsOn} instead of ${uuid}.`,
-          ),
-        ];
+    if (runsOn === undefined || runsOn === uuid) return [];
+    const message = `${name} runs on another machine than planned. Its UUID is ${runsOn} instead of ${uuid}.`;
+    return [symptom(`${name} runs on machine ${runsOn}, planned ${uuid}`, message)];
   });
   return [...listProblems('Kubernetes', nodes, [...machines.keys()]), ...elsewhere];
 }

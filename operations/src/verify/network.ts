@@ -68,29 +68,23 @@ function vlanProblems({ nics }: ExpectedNode, configuration: Record<string, unkn
   const problems = nics.flatMap((nic, index) => {
     const text = configuration[`net${index}`];
     if (typeof text !== 'string') return [`net${index} does not exist`];
-    const found = netOf(text);
-    const wanted = { mac: nic.mac.toUpperCase(), bridge: nic.bridge, vlan: nic.vlan, trunks: nic.trunks?.join(';') };
-    return (['mac', 'bridge', 'vlan', 'trunks'] as const).flatMap((key) => {
+    // virtio=BC:24:11:…,bridge=vmbr0,tag=62,trunks=62;81
+    const [model = ''] = text.split(',');
+    const { bridge, tag, trunks } = optionParts(text);
+    return [
+      ...differing(`net${index} mac`, model.replace(/^[^=]*=/, '').toUpperCase(), nic.mac.toUpperCase()),
+      ...differing(`net${index} bridge`, bridge, nic.bridge),
+      ...differing(`net${index} vlan`, tag === undefined ? undefined : Number(tag), nic.vlan),
       // A trunk without a list of VLANs carries all VLANs of its bridge.
-      const expected = wanted[key] === '' ? undefined : wanted[key];
-      return found[key] === expected
-        ? []
-        : [`net${index} ${key} ${found[key] ?? 'none'} instead of ${expected ?? 'none'}`];
-    });
+      ...differing(`net${index} trunks`, trunks, nic.trunks?.join(';')),
+    ];
   });
   return [...problems, ...(extra > 0 ? [counted(extra, 'unplanned NIC')] : [])];
 }
 
-/** virtio=BC:24:11:…,bridge=vmbr0,tag=62,trunks=62;81 */
-function netOf(text: string): { mac?: string; bridge?: string; vlan?: number; trunks?: string } {
-  const [model = ''] = text.split(',');
-  const { tag, bridge, trunks } = optionParts(text);
-  return {
-    mac: model.replace(/^[^=]*=/, '').toUpperCase(),
-    ...(bridge !== undefined && { bridge }),
-    ...(tag !== undefined && { vlan: Number(tag) }),
-    ...(trunks !== undefined && { trunks }),
-  };
+function differing<T extends string | number>(what: string, found: T | undefined, planned: T | undefined): string[] {
+  const wanted = planned === '' ? undefined : planned;
+  return found === wanted ? [] : [`${what} ${found ?? 'none'} instead of ${wanted ?? 'none'}`];
 }
 
 export function multusCheck({ nodes }: ExpectedCluster, machines: Machines): Check {

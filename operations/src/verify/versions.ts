@@ -1,8 +1,7 @@
 import { type Check, verdict } from '../cluster/check.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import type { Extension } from '../clients/talosOutput.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';
-import { type Machines, nodeProblems } from './machines.js';
+import { type MachineFacts, type Machines, nodeProblems } from './machines.js';
 import { counted } from '../runtime/words.js';
 
 export function versionsCheck({ nodes }: ExpectedCluster, machines: Machines): Check {
@@ -12,16 +11,15 @@ export function versionsCheck({ nodes }: ExpectedCluster, machines: Machines): C
     how: 'talosctl version on every node; Kubernetes: kubeletVersion of every Node',
     run: async ({ session }) => {
       const [facts, registered] = await Promise.all([machines.facts(), session.kubernetes.list<Node>('/api/v1/nodes')]);
-      const kubelets = new Map(
-        (registered ?? []).map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.kubeletVersion]),
-      );
+      const kubeletOf = (name: string): string | undefined =>
+        registered?.find(({ metadata }) => metadata.name === name)?.status?.nodeInfo?.kubeletVersion;
       const problems = nodeProblems(
         nodes,
         facts,
         'runs another release than the stack file has',
-        ({ name, release }, { version }) => [
-          ...differing('Talos', version, release.talos),
-          ...differing('kubelet', kubelets.get(name), release.kubernetes),
+        (node, { version }) => [
+          ...differing('Talos', version, node.release.talos),
+          ...differing('kubelet', kubeletOf(node.name), node.release.kubernetes),
         ],
       );
       const releases = [
@@ -46,12 +44,8 @@ export function imagesCheck({ nodes }: ExpectedCluster, machines: Machines): Che
     describe: 'every node runs the schematic and the extensions of its variant',
     how: 'talosctl get extensionstatuses on every node, compared with the schematic in the state',
     run: async () => {
-      const problems = nodeProblems(
-        nodes,
-        await machines.facts(),
-        'runs another image than the stack file describes',
-        (node, { extensions }) => imageProblems(node, extensions),
-      );
+      const facts = await machines.facts();
+      const problems = nodeProblems(nodes, facts, 'runs another image than the stack file describes', imageProblems);
       const extensions = new Set(nodes.flatMap((node) => node.extensions));
       const schematics = new Set(nodes.map(({ schematic }) => schematic));
       return verdict(
@@ -63,7 +57,7 @@ export function imagesCheck({ nodes }: ExpectedCluster, machines: Machines): Che
   };
 }
 
-function imageProblems({ schematic, extensions }: ExpectedNode, found: Extension[]): string[] {
+function imageProblems({ schematic, extensions }: ExpectedNode, { extensions: found }: MachineFacts): string[] {
   const installed = found.find(({ name }) => name === 'schematic')?.version;
   const names = new Set(found.map(({ name }) => extensionName(name)));
   const missing = extensions.filter((name) => !names.has(extensionName(name)));

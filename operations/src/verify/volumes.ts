@@ -1,6 +1,6 @@
 import { fullName, type Claim, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
-import { hasData, isDiskful, sameName } from '../storage/linstor/rules.js';
+import { diskfulOf, hasData } from '../storage/linstor/rules.js';
 import { skipped, verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
 import { listed } from '../runtime/errors.js';
 import { counted, ended } from '../runtime/words.js';
@@ -20,25 +20,14 @@ export const replicasCheck: Check = {
 
 /** If the required number of replicas is not known, that is a problem, too. */
 function replicaProblems(view: LinstorView, name: string): Symptom[] {
-  const good = view.resources.filter(
-    (resource) => sameName(resource.name, name) && isDiskful(resource) && hasData(resource),
-  );
+  const good = diskfulOf(view.resources, name).filter(hasData).length;
   const wanted = wantedPlaces(view, name);
-  if (wanted === undefined)
-    return [
-      symptom(
-        `${name}: the place count of its resource group is not known`,
-        `The volume ${name} may lack replicas, because its resource group has no place count.`,
-      ),
-    ];
-  return good.length < wanted
-    ? [
-        symptom(
-          `${name}: ${good.length} of ${wanted} replicas UpToDate`,
-          `The volume ${name} has ${good.length} of ${counted(wanted, 'replica')} UpToDate.`,
-        ),
-      ]
-    : [];
+  if (wanted === undefined) {
+    const message = `The volume ${name} may lack replicas, because its resource group has no place count.`;
+    return [symptom(`${name}: the place count of its resource group is not known`, message)];
+  }
+  const message = `The volume ${name} has ${good} of ${counted(wanted, 'replica')} UpToDate.`;
+  return good < wanted ? [symptom(`${name}: ${good} of ${wanted} replicas UpToDate`, message)] : [];
 }
 
 export const claimsCheck: Check = {

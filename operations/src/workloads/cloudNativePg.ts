@@ -1,4 +1,3 @@
-import type { Kubernetes } from '../clients/kubernetes.js';
 import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
 import { podsBehind, type Service } from '../clients/services.js';
 import { ownerOf } from './objects.js';
@@ -6,7 +5,7 @@ import { ownerOf } from './objects.js';
 /** A PostgreSQL cluster of CloudNativePG. It owns its pods directly. */
 export type Database = KubeObject<{ instances?: number }, { readyInstances?: number; instanceNames?: string[] }>;
 
-export function isInstance(pod: Pod): boolean {
+function isInstance(pod: Pod): boolean {
   return ownerOf(pod)?.kind === 'Cluster' && pod.metadata.labels?.['cnpg.io/cluster'] !== undefined;
 }
 
@@ -27,8 +26,4 @@ export function switchoverHelpers(pods: readonly Pod[], services: readonly Servi
 
 export function wantedInstances({ metadata, spec }: Database): number {
   return metadata.annotations?.['cnpg.io/hibernation'] === 'on' ? 0 : (spec?.instances ?? 1);
-}
-
-export async function readDatabases(kubernetes: Kubernetes): Promise<Database[]> {
-  return (await kubernetes.list<Database>('/apis/postgresql.cnpg.io/v1/clusters')) ?? [];
 }

@@ -1,7 +1,7 @@
 import type { V1PodTemplateSpec } from '@kubernetes/client-node';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { fullName, type KubeObject } from '../clients/kubernetesObjects.js';
-import { readDatabases, type Database } from './cloudNativePg.js';
+import type { Database } from './cloudNativePg.js';
 
 export type Controller = KubeObject<{ replicas?: number; template?: V1PodTemplateSpec; podManagementPolicy?: string }>;
 
@@ -13,13 +13,12 @@ export interface Controllers {
 
 /** @param workloads those whose number of pods matters: custom kinds are read only if one is among them. */
 export async function readControllers(kubernetes: Kubernetes, workloads: readonly string[]): Promise<Controllers> {
-  const [deployments = [], statefulSets = [], rollouts = [], databases] = await Promise.all([
+  const has = (kind: string): boolean => workloads.some((name) => name.startsWith(`${kind} `));
+  const [deployments = [], statefulSets = [], rollouts = [], databases = []] = await Promise.all([
     kubernetes.list<Controller>('/apis/apps/v1/deployments'),
     kubernetes.list<Controller>('/apis/apps/v1/statefulsets'),
-    workloads.some((name) => name.startsWith('Rollout '))
-      ? kubernetes.list<Controller>('/apis/argoproj.io/v1alpha1/rollouts')
-      : [],
-    workloads.some((name) => name.startsWith('Cluster ')) ? readDatabases(kubernetes) : [],
+    has('Rollout') ? kubernetes.list<Controller>('/apis/argoproj.io/v1alpha1/rollouts') : [],
+    has('Cluster') ? kubernetes.list<Database>('/apis/postgresql.cnpg.io/v1/clusters') : [],
   ]);
   return {
     sets: new Map([

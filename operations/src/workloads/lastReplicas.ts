@@ -3,6 +3,9 @@ import { isLiving, isServing } from '../clients/podLife.js';
 import { covers, namespaceOf } from '../scheduler/scene.js';
 import { boundClaims, byWorkload, isDns, isReplica, whyUnscheduled } from './replicas.js';
 
+/** What decides in which order the pods of a workload may leave. */
+export type PacingObjects = { pods: Pod[]; budgets: Budget[]; claims: Claim[] };
+
 /** A workload with several pods and no budget, whose Ready pods are all on one node. */
 export interface LastReplicas {
   workload: string;
@@ -18,26 +21,19 @@ export interface LastReplicas {
 }
 
 /** The workloads that would be down if the drain evicted all pods of the node at once. */
-export function lastReplicasOn(
-  node: string,
-  { pods, budgets, claims }: { pods: Pod[]; budgets: Budget[]; claims: Claim[] },
-): LastReplicas[] {
-  return [...byWorkload(pods.filter((pod) => isLiving(pod) && isReplica(pod)))].flatMap(([workload, all]) => {
+export function lastReplicasOn(node: string, cluster: PacingObjects): LastReplicas[] {
+  return [...byWorkload(cluster.pods.filter((pod) => isLiving(pod) && isReplica(pod)))].flatMap(([workload, all]) => {
     const ready = all.filter(isServing);
     const [first] = ready;
     if (!first || all.length < 2 || ready.some(({ spec }) => spec?.nodeName !== node)) return [];
-    if (!mayBePaced(ready, all, { budgets, claims })) return [];
+    if (!mayBePaced(ready, all, cluster)) return [];
     const others = all.filter((pod) => !ready.includes(pod));
     return { workload, namespace: namespaceOf(first), ready, others, required: ready.length > 1 || isDns(first) };
   });
 }
 
 /** Whether the drain decides when these pods of a workload leave. If they have a budget, the budget decides. */
-export function mayBePaced(
-  leaving: Pod[],
-  all: Pod[],
-  { budgets, claims }: { budgets: Budget[]; claims: Claim[] },
-): boolean {
+export function mayBePaced(leaving: Pod[], all: Pod[], { budgets, claims }: PacingObjects): boolean {
   return !leaving.some((pod) => budgets.some((budget) => covers(budget, pod))) && !mustShareNode(all, claims);
 }
 

@@ -25,15 +25,13 @@ export interface Serving {
 export type Missing = Symptom & { subject: string };
 
 export async function readServing(kubernetes: Kubernetes, records: readonly Served[]): Promise<Serving> {
+  const workloads = records.flatMap((served) => Object.keys(served.workloads));
   const [nodes = [], pods = [], csiNodes = [], volumes = [], controllers] = await Promise.all([
     kubernetes.list<Node>('/api/v1/nodes'),
     kubernetes.list<Pod>('/api/v1/pods'),
     kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
     kubernetes.list<Volume>('/api/v1/persistentvolumes'),
-    readControllers(
-      kubernetes,
-      records.flatMap(({ workloads }) => Object.keys(workloads)),
-    ),
+    readControllers(kubernetes, workloads),
   ]);
   return { nodes, pods, csiNodes, volumes, controllers, slices: await slicesFor(kubernetes, records) };
 }

@@ -11,12 +11,14 @@ export interface ClusterObjects {
   volumes: Volume[];
 }
 
+export type NodesAndPods = Pick<ClusterObjects, 'nodes' | 'pods'>;
+
 const HOST_NAME = 'kubernetes.io/hostname';
 /** Kubernetes names each run of a CronJob after its time, in minutes. */
 const CRON_JOB = /^(.+)-\d{8}$/;
 
 /** Pods that run on the node, and those that wait for it because they may run nowhere else. */
-export function podsOf(node: string, { pods, nodes }: Pick<ClusterObjects, 'nodes' | 'pods'>): Pod[] {
+export function podsOf(node: string, { pods, nodes }: NodesAndPods): Pod[] {
   const hostName = nodes.find(({ metadata }) => metadata.name === node)?.metadata.labels?.[HOST_NAME] ?? node;
   return pods.filter((pod) => {
     if (hasEnded(pod)) return false;
@@ -50,7 +52,11 @@ export function usersOf(claim: string, { pods }: ClusterObjects): string[] {
 
 /** No drain evicts it: a static pod, or one of a DaemonSet. */
 export function staysOnNode(pod: Pod): boolean {
-  return ownerOf(pod)?.kind === 'DaemonSet' || pod.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined;
+  return ownerOf(pod)?.kind === 'DaemonSet' || isStatic(pod);
+}
+
+export function isStatic({ metadata }: Pod): boolean {
+  return metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined;
 }
 
 /** Workloads that still use a claim on the node after its drain. */

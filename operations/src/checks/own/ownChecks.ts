@@ -41,35 +41,21 @@ async function checkObjects(kubernetes: Kubernetes, check: OwnCheck, expected: s
   const scope = resource?.namespaced === true && namespace !== undefined ? `/namespaces/${namespace}` : '';
   const list =
     resource && ((await kubernetes.readAny(`${api}${scope}/${resource.name}`)) as { items?: KubeObject[] } | undefined);
-  if (!list)
-    return fail(
-      expected,
-      `the cluster has no kind ${kind} in ${apiVersion}`,
-      `The cluster has no kind ${kind} in ${apiVersion}.`,
-    );
+  const lacks = (found: string, what: string): CheckResult => fail(expected, found, `The cluster has no ${what}.`);
+  if (!list) return lacks(`the cluster has no kind ${kind} in ${apiVersion}`, `kind ${kind} in ${apiVersion}`);
   const objects = (list.items ?? []).filter(
     ({ metadata }) => (name ?? metadata.name) === metadata.name && selects(labelSelector ?? {}, metadata.labels),
   );
   if (objects.length === 0 && (name !== undefined || labelSelector))
-    return fail(
-      expected,
-      `no ${kind} ${name ?? 'with these labels'}`,
-      `The cluster has no ${kind} ${name ?? 'with the selected labels'}.`,
-    );
+    return lacks(`no ${kind} ${name ?? 'with these labels'}`, `${kind} ${name ?? 'with the selected labels'}`);
   const judge = compile(expr);
   const problems = objects.flatMap((object) => {
     // Items of a list have no kind.
     const why = judge({ ...object, apiVersion, kind });
     if (why === undefined) return [];
     const subject = `${kind} ${fullName(object)}`;
-    return [
-      symptom(
-        `${subject}: ${why}`,
-        why === 'false'
-          ? `The expression is false for ${subject}.`
-          : `The expression has no result for ${subject}: ${why}.`,
-      ),
-    ];
+    const result = why === 'false' ? `is false for ${subject}` : `has no result for ${subject}: ${why}`;
+    return [symptom(`${subject}: ${why}`, `The expression ${result}.`)];
   });
   return verdict(problems, expected, `${expected} (${objects.length} checked)`);
 }

@@ -32,11 +32,11 @@ export interface ProbeSpec {
   /** Time limit in whole seconds. */
   seconds: number;
   /** Absent: there is no pod to connect to. */
-  peer?: Peer;
+  peer?: Peer | undefined;
   /** The node must ask the registry for the image, also if it has it. */
   pullsImage?: boolean | undefined;
   /** The pod tests no connections, and only asks this resolver for a name outside the cluster. */
-  resolver?: Resolver;
+  resolver?: Resolver | undefined;
 }
 
 export type ProbeJob = KubeObject<{ activeDeadlineSeconds?: number }>;
@@ -48,7 +48,7 @@ export function isProbe({ metadata }: { metadata: Metadata }): boolean {
 
 /** A Job with one pod on the node, even if the node is cordoned or tainted. The pod has no permissions. */
 export function probeJob(spec: ProbeSpec): object {
-  const { name, namespace, node, seconds } = spec;
+  const { name, namespace, seconds } = spec;
   const labels = { [PROBE_LABEL]: NETWORK_PROBE, 'app.kubernetes.io/managed-by': 'prox-ops' };
   return {
     apiVersion: 'batch/v1',
@@ -58,14 +58,14 @@ export function probeJob(spec: ProbeSpec): object {
       backoffLimit: 0,
       activeDeadlineSeconds: seconds + GRACE,
       ttlSecondsAfterFinished: KEPT,
-      template: { metadata: { labels }, spec: podOf(spec, node) },
+      template: { metadata: { labels }, spec: podOf(spec) },
     },
   };
 }
 
-function podOf(spec: ProbeSpec, nodeName: string): object {
+function podOf(spec: ProbeSpec): object {
   return {
-    nodeName,
+    nodeName: spec.node,
     // A NoExecute taint would evict the pod. Other taints only concern the scheduler, which nodeName bypasses.
     tolerations: [{ operator: 'Exists' }],
     restartPolicy: 'Never',

@@ -2,22 +2,20 @@ import { randomBytes } from 'node:crypto';
 import { KubernetesError } from '../../clients/kubernetes.js';
 import type { Event, Pod } from '../../clients/kubernetesObjects.js';
 import { messageOf } from '../../runtime/errors.js';
-import { until, type Watcher } from '../../runtime/waiting.js';
+import { until, type Look, type Watcher } from '../../runtime/waiting.js';
 import { fail, pass, skipped, verdict, type CheckContext, type CheckResult, type Probe } from '../../cluster/check.js';
 import { NETWORK_PROBE, PROBE_LABEL, probeJob, type ProbeJob, type ProbeSpec, type Resolver } from './manifest.js';
 import { outcomeOf, type ProbeOutcome } from './outcome.js';
 import { nodeInService, peerOf } from './place.js';
 import { ended } from '../../runtime/words.js';
+import type { Writer } from '../retries.js';
 
-export interface ProbeOptions {
+interface ProbeOptions extends Pick<ProbeSpec, 'pullsImage' | 'resolver'> {
   /** The node that it runs on; absent: a worker that is in service. */
-  node?: string;
+  node?: string | undefined;
   /** Every write to the cluster goes through here. */
-  write: <T>(act: () => Promise<T>) => Promise<T>;
+  write: Writer;
   signal: AbortSignal;
-  /** See `ProbeSpec`. */
-  pullsImage?: boolean;
-  resolver?: Resolver;
 }
 
 type Jobs = `/apis/batch/v1/namespaces/${string}/jobs`;
@@ -57,24 +55,24 @@ export class NetworkProbe implements Probe {
     const image = settings.probeImage;
     if (image === undefined) return skipped('disabled (rollout.networkProbe)');
     const node = this.options.node ?? (await nodeInService(session.kubernetes));
-    if (node === undefined)
-      return fail(
-        EXPECTED,
-        'no Ready node to run the probe on',
-        'The network cannot be tested, because no node is Ready.',
-      );
+    if (node === undefined) {
+      const message = 'The network cannot be tested, because no node is Ready.';
+      return fail(EXPECTED, 'no Ready node to run the probe on', message);
+    }
     const { pullsImage, resolver } = this.options;
     const peer = resolver ? undefined : await peerOf(session.kubernetes, node);
     const seconds = Math.max(1, Math.floor(settings.healthCheckTimeout * SHARE));
     const name = `prox-ops-probe-${randomBytes(5).toString('hex')}`;
-    const spec = { name, namespace: settings.leaseNamespace, node, image, seconds, pullsImage, ...(peer && { peer }) };
-    return new OneProbe(ctx, this.options, { ...spec, ...(resolver && { resolver }) }).run();
+    const spec = { name, namespace: settings.leaseNamespace, node, image, seconds, pullsImage, peer, resolver };
+    return new OneProbe(ctx, this.options, spec).run();
   }
 }
 
 /** One Job, from its creation to its deletion. */
 class OneProbe {
   private readonly jobs: Jobs;
+  private readonly ofPod: Record<string, string>;
+  private readonly ofJob: Record<string, string>;
 
   constructor(
     private readonly ctx: CheckContext,
@@ -82,6 +80,8 @@ class OneProbe {
     private readonly spec: ProbeSpec,
   ) {
     this.jobs = `/apis/batch/v1/namespaces/${spec.namespace}/jobs`;
+    this.ofPod = { labelSelector: `batch.kubernetes.io/job-name=${spec.name}` };
+    this.ofJob = { fieldSelector: `involvedObject.name=${spec.name}` };
   }
 
   async run(): Promise<CheckResult> {
@@ -119,34 +119,23 @@ class OneProbe {
       signal: this.options.signal,
       timeout: seconds * 1000,
       every: LOOK_EVERY,
-      watch: [this.watching('pods', this.ofPod()), this.watching('events', this.ofJob())],
-      look: async () => {
-        const outcome = await this.outcome();
-        return outcome.kind === 'running' ? { waiting: outcome.at } : { done: outcome };
-      },
+      watch: [this.watching('pods', this.ofPod), this.watching('events', this.ofJob)],
+      look: () => this.look(),
       onTimeout: ({ waiting }) => ({ kind: 'failed', why: `not finished after ${seconds} s: ${waiting}` }),
     });
   }
 
-  private async outcome(): Promise<ProbeOutcome> {
+  private async look(): Promise<Look<ProbeOutcome>> {
     const { kubernetes } = this.ctx.session;
-    const { namespace, image, peer } = this.spec;
-    const [pod] = (await kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`, this.ofPod())) ?? [];
-    const events = pod ? [] : await kubernetes.list<Event>(`/api/v1/namespaces/${namespace}/events`, this.ofJob());
-    return outcomeOf(pod, events ?? [], image, peer);
+    const { namespace } = this.spec;
+    const [pod] = (await kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`, this.ofPod)) ?? [];
+    const events = pod ? [] : await kubernetes.list<Event>(`/api/v1/namespaces/${namespace}/events`, this.ofJob);
+    return outcomeOf(pod, events ?? [], this.spec);
   }
 
   private watching(what: 'pods' | 'events', query: Record<string, string>): Watcher {
     const path = `/api/v1/namespaces/${this.spec.namespace}/${what}` as const;
     return (onChange, signal) => this.ctx.session.kubernetes.watch(path, query, onChange, signal);
-  }
-
-  private ofPod(): Record<string, string> {
-    return { labelSelector: `batch.kubernetes.io/job-name=${this.spec.name}` };
-  }
-
-  private ofJob(): Record<string, string> {
-    return { fieldSelector: `involvedObject.name=${this.spec.name}` };
   }
 
   /**
@@ -181,7 +170,6 @@ class OneProbe {
     const undeleted =
       left.length > 0 ? `; could not delete ${left.join(', ')}: Kubernetes deletes it within minutes` : '';
     if (outcome.kind === 'failed') return this.failed(`${outcome.why}${undeleted}`, outcome.isolated);
-    if (outcome.kind !== 'passed') return this.failed(undeleted);
     const { node, peer } = this.spec;
     const pods = peer ? `pod network to ${peer.node}` : 'pod network not probed: no CoreDNS pod on another node';
     return pass(`on ${node}: cluster DNS, service network, ${pods}${undeleted}`);

@@ -1,12 +1,10 @@
 import type { ContainerStatus, Event, Pod } from '../../clients/kubernetesObjects.js';
-import { API_NAME, type ProbePart } from './manifest.js';
+import type { Look } from '../../runtime/waiting.js';
+import { API_NAME, type ProbePart, type ProbeSpec } from './manifest.js';
 import type { Peer } from './place.js';
 
 export type ProbeOutcome =
-  | { kind: 'passed' }
-  | { kind: 'failed'; why: string; /** A connection from this node failed. */ isolated?: true }
-  /** `at`: the current state of its containers. */
-  | { kind: 'running'; at: string };
+  { kind: 'passed' } | { kind: 'failed'; why: string; /** A connection from this node failed. */ isolated?: true };
 
 /** Reasons why a container waits. It would start late or never, so the probe fails immediately. */
 const IMAGE_TROUBLE = [
@@ -21,19 +19,20 @@ const START_TROUBLE = ['CreateContainerConfigError', 'CreateContainerError', 'Ru
 const LONGEST = 300;
 
 /** The outcome from the probe's pod. Without a pod, the events show why the Job could not create it. */
-export function outcomeOf(pod: Pod | undefined, events: Event[], image: string, peer: Peer | undefined): ProbeOutcome {
+export function outcomeOf(pod: Pod | undefined, events: Event[], { image, peer }: ProbeSpec): Look<ProbeOutcome> {
   if (!pod) {
     const refused = events.find(({ reason }) => reason === 'FailedCreate');
-    if (!refused) return { kind: 'running', at: 'its pod is not created yet' };
-    return { kind: 'failed', why: `its pod could not be created: ${shortened(refused.message)}` };
+    if (!refused) return { waiting: 'its pod is not created yet' };
+    return { done: { kind: 'failed', why: `its pod could not be created: ${shortened(refused.message)}` } };
   }
   const statuses = pod.status?.containerStatuses ?? [];
-  if (pod.status?.phase === 'Succeeded' || statuses.some(hasAnswer)) return { kind: 'passed' };
+  if (pod.status?.phase === 'Succeeded' || statuses.some(hasAnswer)) return { done: { kind: 'passed' } };
   if (pod.status?.phase === 'Failed') {
     const ran = statuses.some(({ state }) => (state?.terminated?.exitCode ?? 0) !== 0);
-    return { kind: 'failed', why: failureOf(pod, statuses, peer), ...(ran && { isolated: true as const }) };
+    return { done: { kind: 'failed', why: failureOf(pod, statuses, peer), ...(ran && { isolated: true as const }) } };
   }
-  return unstarted(statuses, image) ?? { kind: 'running', at: stateOf(statuses) };
+  const why = whyUnstarted(statuses, image);
+  return why === undefined ? { waiting: stateOf(statuses) } : { done: { kind: 'failed', why } };
 }
 
 /** "No such host" is an answer. So is an address that a name server makes up, to which agnhost then cannot connect. */
@@ -41,13 +40,12 @@ function hasAnswer({ name, state }: ContainerStatus): boolean {
   return name === 'outside-name' && /no such host|^(TIMEOUT|REFUSED|OTHER)/m.test(state?.terminated?.message ?? '');
 }
 
-function unstarted(statuses: ContainerStatus[], image: string): ProbeOutcome | undefined {
+function whyUnstarted(statuses: ContainerStatus[], image: string): string | undefined {
   for (const { state } of statuses) {
     const { reason = '', message } = state?.waiting ?? {};
     const text = [reason, shortened(message)].filter((part) => part !== '').join(': ');
-    if (IMAGE_TROUBLE.includes(reason))
-      return { kind: 'failed', why: `its image ${image} cannot be pulled (rollout.probeImage): ${text}` };
-    if (START_TROUBLE.includes(reason)) return { kind: 'failed', why: `its containers cannot start: ${text}` };
+    if (IMAGE_TROUBLE.includes(reason)) return `its image ${image} cannot be pulled (rollout.probeImage): ${text}`;
+    if (START_TROUBLE.includes(reason)) return `its containers cannot start: ${text}`;
   }
   return undefined;
 }

@@ -3,18 +3,15 @@ import { guardedPools } from '../../runtime/settings.js';
 import { listed } from '../../runtime/errors.js';
 import type { BatchRules } from '../backend.js';
 import { type LinstorView, placementTogether } from './placement.js';
-import { guardedReplicas, hasFlag, isDiskful, sameName } from './rules.js';
+import { diskfulOn, findNamed, guardedReplicas, isAmong, isDiskful, isInService } from './rules.js';
 import type { LinstorResource } from '../../clients/linstor/types.js';
 
 export function batchRulesOf(view: LinstorView): BatchRules {
   const { nodes, resources } = view;
   return {
     alone: (node, kept, settings) => {
-      const satellite = nodes.find(({ name }) => sameName(name, node));
-      if (
-        satellite &&
-        (satellite.connection_status !== 'ONLINE' || hasFlag(satellite, 'EVACUATE', 'EVICTED', 'DELETE'))
-      )
+      const satellite = findNamed(nodes, node);
+      if (satellite && !isInService(satellite))
         return 'its LINSTOR satellite is offline or has a flag such as EVACUATE';
       const staying = kept ? [] : unguarded(node, resources, settings);
       return staying.length > 0 ? `it has volumes that LINSTOR does not move: ${listed(staying)}` : undefined;
@@ -34,7 +31,7 @@ export function batchRulesOf(view: LinstorView): BatchRules {
 /** These go offline with the machine. LINSTOR would report faults just before the other VMs of the batch are deleted. */
 function unguarded(node: string, resources: LinstorResource[], settings: Settings): string[] {
   const guarded = guardedReplicas(resources, node, guardedPools(settings));
-  return diskfulOn(node, resources)
+  return diskfulOn(resources, node)
     .filter((replica) => !guarded.includes(replica))
     .map(({ name }) => name);
 }
@@ -42,7 +39,7 @@ function unguarded(node: string, resources: LinstorResource[], settings: Setting
 function sharedResource(names: readonly string[], resources: LinstorResource[]): string | undefined {
   const holders = new Map<string, string>();
   for (const node of names) {
-    for (const { name } of diskfulOn(node, resources)) {
+    for (const { name } of diskfulOn(resources, node)) {
       const key = name.toLowerCase();
       const other = holders.get(key);
       if (other !== undefined) return `${other} and ${node} both hold a replica of ${name}`;
@@ -54,14 +51,10 @@ function sharedResource(names: readonly string[], resources: LinstorResource[]):
 
 /** While a replica is away on its data disk, DRBD needs the vote of the tie breaker. A diskless client may become that. */
 function sharedQuorum(kept: string[], names: string[], resources: LinstorResource[]): string | undefined {
-  const voters = resources.filter((one) => !isDiskful(one) && names.some((name) => sameName(name, one.node_name)));
-  for (const replica of kept.flatMap((node) => diskfulOn(node, resources))) {
-    const voter = voters.find(({ name }) => sameName(name, replica.name));
+  const voters = resources.filter((one) => !isDiskful(one) && isAmong(one.node_name, names));
+  for (const replica of kept.flatMap((node) => diskfulOn(resources, node))) {
+    const voter = findNamed(voters, replica.name);
     if (voter) return `${replica.name} needs ${replica.node_name} or ${voter.node_name} for its quorum`;
   }
   return undefined;
-}
-
-function diskfulOn(node: string, resources: LinstorResource[]): LinstorResource[] {
-  return resources.filter((resource) => sameName(resource.node_name, node) && isDiskful(resource));
 }

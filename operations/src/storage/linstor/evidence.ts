@@ -1,8 +1,7 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject, Volume } from '../../clients/kubernetesObjects.js';
-import type { LinstorPool } from '../../clients/linstor/types.js';
 import type { LinstorView } from './placement.js';
-import { sameName } from './rules.js';
+import { findNamed, isAmong } from './rules.js';
 import { counted } from '../../runtime/words.js';
 
 export const LINSTOR_DRIVER = 'linstor.csi.linbit.com';
@@ -37,18 +36,13 @@ export function missingSection({ volumes, satellites }: LinstorEvidence): string
  * database, no replica would be protected, and the last one could be deleted with its VM.
  */
 export function wrongLinstor(view: LinstorView, { volumes }: LinstorEvidence, pool: string): string[] {
-  const unknown = volumes.filter((handle) => !view.definitions.some(({ name }) => sameName(name, handle)));
-  const pools = poolNames(view.pools);
+  const unknown = volumes.filter((handle) => !findNamed(view.definitions, handle));
+  const holding = view.pools.filter(({ provider_kind: kind }) => kind !== 'DISKLESS');
+  const pools = [...new Set(holding.map((one) => one.storage_pool_name))].sort();
   return [
     ...unknown.map((handle) => `PersistentVolume ${handle} is unknown to LINSTOR`),
-    ...(pools.length === 0 || pools.some((name) => sameName(name, pool))
+    ...(pools.length === 0 || isAmong(pool, pools)
       ? []
       : [`no satellite has the storage pool ${pool} (linstor.storagePool); found: ${pools.join(', ')}`]),
   ];
-}
-
-/** Names of the pools that can hold data, without duplicates. */
-export function poolNames(pools: readonly LinstorPool[]): string[] {
-  const holding = pools.filter(({ provider_kind: kind }) => kind !== 'DISKLESS');
-  return [...new Set(holding.map((pool) => pool.storage_pool_name))].sort();
 }

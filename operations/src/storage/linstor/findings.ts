@@ -5,7 +5,7 @@ import { listed } from '../../runtime/errors.js';
 import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';
 import { gib, placementTogether, type LinstorView } from './placement.js';
-import { faults, hasFlag, isDiskful, nodeFaults, replicasToMove, sameName, sizeOf } from './rules.js';
+import { diskfulOf, faults, findNamed, hasFlag, LEAVING, nodeFaults, replicasToMove, sizeOf } from './rules.js';
 import { copyOf, isDamaged, lastSnapshots, snapshotName, snapshotsOn, WAY_OUT_OF_DAMAGE } from './snapshots.js';
 import { counted, named } from '../../runtime/words.js';
 
@@ -32,7 +32,7 @@ export function wrongController(found: string): Finding {
 
 export function faultFindings(view: LinstorView, { node, excused, away = [], kept, begun }: NextAbsence): Finding[] {
   // A dead machine that has its data on a kept disk: its replacement is the cure.
-  const isDead = kept && view.nodes.some((one) => sameName(one.name, node) && one.connection_status === 'OFFLINE');
+  const isDead = kept && findNamed(view.nodes, node)?.connection_status === 'OFFLINE';
   // Replicas look faulty while they move, and while their node is away. Later steps check them again.
   return [begun ? [] : faulty(view, isDead ? [node, ...away] : away), satellites(view, [node, ...excused])].flat();
 }
@@ -99,8 +99,8 @@ function removeFlags(node: string): string {
 
 /** The evacuation stops if the node has flags that this rollout did not set. */
 function ownFlags(view: LinstorView, node: string): Found {
-  const own = view.nodes.find(({ name }) => sameName(name, node));
-  if (!own || !hasFlag(own, 'EVACUATE', 'EVICTED', 'DELETE')) return [];
+  const own = findNamed(view.nodes, node);
+  if (!own || !hasFlag(own, ...LEAVING)) return [];
   return blocker('linstor-satellite-flagged', {
     node,
     object: `LINSTOR node ${own.name}`,
@@ -139,7 +139,7 @@ function placement(view: LinstorView, node: string, settings: Settings, apart: r
 
 function onlyCopies(view: LinstorView, node: string, settings: Settings): Finding[] {
   return replicasToMove(view, node, guardedPools(settings))
-    .filter(({ name }) => view.resources.filter((other) => sameName(other.name, name) && isDiskful(other)).length === 1)
+    .filter(({ name }) => diskfulOf(view.resources, name).length === 1)
     .map((replica) =>
       warning('linstor-only-replica', {
         node,

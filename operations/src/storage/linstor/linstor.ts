@@ -2,14 +2,19 @@ import type { LinstorPool, LinstorResource } from '../../clients/linstor/types.j
 import type { LinstorView } from './placement.js';
 import {
   connecting,
+  diskfulOn,
   faults,
+  findNamed,
   hasFlag,
+  isAmong,
   isDiskful,
   isDrbd,
+  isOnline,
   isSatellite,
   isUpToDate,
   lastCopies,
   leftToSync,
+  peersOf,
   received,
   sameName,
   sizeOf,
@@ -29,8 +34,8 @@ import type {
   Place,
   Rebuild,
   Setting,
+  SettingStore,
   StorageBackend,
-  StorageSource,
   StorageSystem,
 } from '../backend.js';
 import { type ClusterObjects, claimOf, stayingUsers, usersOf } from '../../workloads/objects.js';
@@ -56,17 +61,24 @@ const EVICT = 'DrbdOptions/AutoEvictAllowEviction';
 const IN_FILES = /^FILE/;
 
 /** DRBD replicas. Those that would be deleted with a VM are moved first (`evacuate.ts`). */
-export const linstor: StorageBackend = {
-  name: LINSTOR,
-  read: async (source, cluster) => {
-    const view = await source.linstor();
-    if (view === 'ignored') return undefined;
-    const evidence = await readEvidence(source.kubernetes, cluster.volumes);
-    if (view !== 'unconfigured') return new LinstorSystem(view, cluster, evidence, await removalsOf(source, cluster));
+export const linstor: StorageBackend = async (source, cluster) => {
+  const view = await source.linstor();
+  if (view === 'ignored') return undefined;
+  const evidence = await readEvidence(source.kubernetes, cluster.volumes);
+  if (view === 'unconfigured') {
     const found = missingSection(evidence);
     if (found === undefined) return undefined;
     return { name: LINSTOR, copies: () => [], lastCopies: () => [], doubts: () => [unguarded(found)] };
-  },
+  }
+  // The drain of a dead node taints it.
+  const removals = new Map<string, Obstacle | undefined>();
+  for (const { metadata } of cluster.nodes.filter(isSilent))
+    removals.set(metadata.name, await removalBy(source.kubernetes, metadata.name, OUT_OF_SERVICE));
+  return new LinstorSystem(view, cluster, evidence, removals);
+};
+
+export const linstorSettings: SettingStore = {
+  name: LINSTOR,
   readSetting: async ({ linstor }, { object, key }) => {
     if (!linstor) return undefined;
     if (object === CONTROLLER) return (await linstor.controllerProperties())[key] ?? null;
@@ -81,17 +93,7 @@ export const linstor: StorageBackend = {
   },
 };
 
-/** The drain of a dead node taints it. @returns the harm of that, by node. */
-async function removalsOf({ kubernetes }: StorageSource, { nodes }: ClusterObjects): Promise<Removals> {
-  const dead = nodes.filter(isSilent).map(({ metadata }) => metadata.name);
-  return new Map(
-    await Promise.all(dead.map(async (name) => [name, await removalBy(kubernetes, name, OUT_OF_SERVICE)] as const)),
-  );
-}
-
-type Removals = ReadonlyMap<string, Obstacle | undefined>;
-
-/** LINSTOR's answers. @param cluster to name the claims of its volumes. */
+/** LINSTOR's answers. @param cluster to name the claims of its volumes. @param removals see `removalBy`, by node. */
 export class LinstorSystem implements StorageSystem {
   readonly name = LINSTOR;
   readonly evacuation: Evacuation;
@@ -101,7 +103,7 @@ export class LinstorSystem implements StorageSystem {
     readonly view: LinstorView,
     private readonly cluster: ClusterObjects,
     private readonly evidence: LinstorEvidence,
-    private readonly removals: Removals = new Map(),
+    private readonly removals: ReadonlyMap<string, Obstacle | undefined> = new Map(),
   ) {
     this.evacuation = evacuationOf(view);
     this.batches = batchRulesOf(view);
@@ -112,7 +114,7 @@ export class LinstorSystem implements StorageSystem {
     // A running satellite that LINSTOR does not list may hold data. A dead one was removed with `linstor node lost`.
     const isUnknown =
       (satellite === true || evidence.satellites.includes(name)) &&
-      !view.nodes.some((node) => sameName(node.name, name)) &&
+      !findNamed(view.nodes, name) &&
       cluster.nodes.some((node) => node.metadata.name === name && holds(node, 'Ready'));
     return [
       ...wrongLinstor(view, evidence, settings.linstorStoragePool),
@@ -133,29 +135,23 @@ export class LinstorSystem implements StorageSystem {
   }
 
   lastCopies(node: string, away: readonly string[]): LastCopy[] {
-    const { nodes, resources } = this.view;
-    const serving = nodes.filter(({ name }) => !away.some((other) => sameName(other, name)));
-    const last = lastCopies(serving, resources, node);
-    return this.on(node)
-      .filter(({ name }) => last.includes(name))
-      .map((replica) => {
-        const name = this.claimOf(replica.name);
-        return {
-          name,
-          object: `LINSTOR resource ${replica.name}`,
-          usedBy: usersOf(name, this.cluster),
-          why: `no other node has a replica that is UpToDate: its last one is on ${node}`,
-          remedy: 'give it a second replica, and wait until it is UpToDate',
-          place: placeOfReplica(replica, this.view.pools),
-          remote: true,
-        };
-      });
+    return this.lastReplicas(node, away).map((replica) => {
+      const name = this.claimOf(replica.name);
+      return {
+        name,
+        object: `LINSTOR resource ${replica.name}`,
+        usedBy: usersOf(name, this.cluster),
+        why: `no other node has a replica that is UpToDate: its last one is on ${node}`,
+        remedy: 'give it a second replica, and wait until it is UpToDate',
+        place: placeOfReplica(replica, this.view.pools),
+        remote: true,
+      };
+    });
   }
 
   /** A node whose satellite is offline is already away: its volumes are as available as they will be. */
   obstacles(node: string, absence: Absence): Obstacle[] {
-    const satellite = this.view.nodes.find(({ name }) => sameName(name, node));
-    const isAway = satellite?.connection_status !== 'ONLINE';
+    const isAway = !isOnline(this.view.nodes, node);
     const own = isAway ? [] : this.unavailable(node, absence);
     return absence.drained ? [...own, ...this.faulty(isAway ? [node, ...absence.others] : absence.others)] : own;
   }
@@ -181,7 +177,7 @@ export class LinstorSystem implements StorageSystem {
   notices(node: string, { returns }: Departure): Notice[] {
     const satellites = this.view.nodes.filter(({ type }) => isSatellite(type));
     const guarded = this.view.definitions.filter(({ props }) => (props?.[QUORUM] ?? 'off') !== 'off').length;
-    const isThird = satellites.length === 3 && satellites.some(({ name }) => sameName(name, node));
+    const isThird = satellites.length === 3 && findNamed(satellites, node);
     if (returns || !isThird || guarded === 0) return [];
     return [
       {
@@ -194,37 +190,27 @@ export class LinstorSystem implements StorageSystem {
   }
 
   private unavailable(node: string, { others, drained }: Absence): Obstacle[] {
-    const last = this.lastCopies(node, others).map(({ object }) => object);
+    const last = this.lastReplicas(node, others);
     return this.on(node).flatMap((replica): Obstacle[] => {
       const object = `LINSTOR resource ${replica.name}`;
-      if (drained && replica.state?.in_use)
+      if (drained && replica.state?.in_use) {
+        const found = `still in use on ${node}`;
         return [
-          {
-            code: 'linstor-still-in-use',
-            object,
-            found: `still in use on ${node}`,
-            message: `The ${object} is still in use on ${node}.`,
-            temporary: true,
-          },
+          { code: 'linstor-still-in-use', object, found, message: `The ${object} is ${found}.`, temporary: true },
         ];
-      if (!last.includes(object)) return this.quorumLost(replica, others);
-      const peers = this.peersOf(replica);
-      if (peers.some(isDiskful))
-        return [
-          {
-            code: 'linstor-syncing',
-            object,
-            found: 'its replicas on other nodes are not UpToDate',
-            message: `${node} cannot leave yet, because the other replicas of the ${object} are not UpToDate.`,
-            temporary: true,
-          },
-        ];
+      }
+      if (!last.includes(replica)) return this.quorumLost(replica, others);
+      const peers = peersOf(this.view.resources, replica);
+      if (peers.some(isDiskful)) {
+        const found = 'its replicas on other nodes are not UpToDate';
+        const message = `${node} cannot leave yet, because the other replicas of the ${object} are not UpToDate.`;
+        return [{ code: 'linstor-syncing', object, found, message, temporary: true }];
+      }
       const user = peers.find(({ state }) => state?.in_use);
       if (!user) return [];
       const message = `A pod on ${user.node_name} would lose access to the ${object}, because its only replica is on ${node}.`;
-      return [
-        { code: 'linstor-used-remotely', object, message, remedy: 'stop its workload, or give it a second replica' },
-      ];
+      const remedy = 'stop its workload, or give it a second replica';
+      return [{ code: 'linstor-used-remotely', object, message, remedy }];
     });
   }
 
@@ -254,7 +240,7 @@ export class LinstorSystem implements StorageSystem {
 
   rebuilds(node: string): Rebuild[] {
     if (this.on(node).length === 0) return [];
-    const satellite = this.view.nodes.find(({ name }) => sameName(name, node));
+    const satellite = findNamed(this.view.nodes, node);
     if (satellite?.connection_status !== 'ONLINE')
       return [{ copy: `satellite ${node}`, state: satellite?.connection_status ?? 'not registered', bytes: 0 }];
     const empty = this.view.pools
@@ -265,11 +251,11 @@ export class LinstorSystem implements StorageSystem {
 
   /** DRBD stops a volume's IO when too few of its replicas are connected. */
   private quorumLost(replica: LinstorResource, others: readonly string[]): Obstacle[] {
-    const definition = this.view.definitions.find(({ name }) => sameName(name, replica.name));
-    const quorum = definition?.props?.[QUORUM] ?? 'off';
+    const { nodes, resources, definitions } = this.view;
+    const quorum = findNamed(definitions, replica.name)?.props?.[QUORUM] ?? 'off';
     if (quorum === 'off' || !isDrbd(replica)) return [];
-    const peers = this.peersOf(replica);
-    const online = peers.filter(({ node_name: name }) => this.isServing(name, others));
+    const peers = peersOf(resources, replica);
+    const online = peers.filter(({ node_name: name }) => !isAmong(name, others) && isOnline(nodes, name));
     const total = 1 + peers.filter(isDiskful).length;
     const good = online.filter((peer) => isDiskful(peer) && isUpToDate(peer)).length;
     const witnesses = peers.filter((peer) => !isDiskful(peer)).length;
@@ -285,17 +271,14 @@ export class LinstorSystem implements StorageSystem {
     ];
   }
 
-  private isServing(node: string, away: readonly string[]): boolean {
-    const isAway = away.some((other) => sameName(other, node));
-    return !isAway && this.view.nodes.some((one) => sameName(one.name, node) && one.connection_status === 'ONLINE');
-  }
-
   private on(node: string): LinstorResource[] {
-    return this.view.resources.filter((replica) => sameName(replica.node_name, node) && isDiskful(replica));
+    return diskfulOn(this.view.resources, node);
   }
 
-  private peersOf({ name, node_name: node }: LinstorResource): LinstorResource[] {
-    return this.view.resources.filter((other) => sameName(other.name, name) && !sameName(other.node_name, node));
+  private lastReplicas(node: string, away: readonly string[]): LinstorResource[] {
+    const serving = this.view.nodes.filter(({ name }) => !isAmong(name, away));
+    const last = lastCopies(serving, this.view.resources, node);
+    return this.on(node).filter(({ name }) => last.includes(name));
   }
 
   private claimOf(resource: string): string {

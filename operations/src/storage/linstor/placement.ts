@@ -7,7 +7,7 @@ import type {
   LinstorResource,
   LinstorSnapshot,
 } from '../../clients/linstor/types.js';
-import { hasFlag, isDiskful, isDrbd, isUpToDate, replicasToMove, sameName, sizeOf } from './rules.js';
+import { diskfulOf, findNamed, isAmong, isDrbd, isInService, isUpToDate, replicasToMove, sizeOf } from './rules.js';
 
 /** Everything that decides where replicas can be placed. */
 export interface LinstorView {
@@ -35,6 +35,8 @@ export async function readView(linstor: Linstor): Promise<LinstorView> {
   ]);
   return { nodes, resources, pools, groups, definitions, snapshots, props, restVersion };
 }
+
+type Groups = Pick<LinstorView, 'groups' | 'definitions'>;
 
 interface Room {
   node: string;
@@ -64,15 +66,14 @@ export function placementTogether(
 function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[]): string[] {
   const group = groupOf(view, replica.name);
   if (!group) return ['its resource group is unknown'];
-  const copies = view.resources.filter((other) => sameName(other.name, replica.name) && isDiskful(other));
-  const others = copies.filter((copy) => copy !== replica);
+  const others = diskfulOf(view.resources, replica.name).filter((copy) => copy !== replica);
   // LINSTOR deletes a surplus replica instead of moving it.
   if (others.filter(isUpToDate).length >= (group.select_filter?.place_count ?? 1)) return [];
   if (!isDrbd(replica)) return ['not replicated by DRBD, so LINSTOR cannot move it'];
   const wanted = group.select_filter?.storage_pool_list ?? [];
+  const taken = others.map((copy) => copy.node_name);
   const fits = rooms
-    .filter((room) => wanted.length === 0 || wanted.some((name) => sameName(name, room.pool)))
-    .filter((room) => !others.some((copy) => sameName(copy.node_name, room.node)))
+    .filter((room) => (wanted.length === 0 || isAmong(room.pool, wanted)) && !isAmong(room.node, taken))
     .sort((a, b) => b.bytes - a.bytes)[0];
   const size = sizeOf(replica);
   if (!fits) return ['no other node may take a replica'];
@@ -83,21 +84,14 @@ function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[]): s
 }
 
 function openRooms({ nodes, pools }: LinstorView, closed: readonly string[]): Room[] {
-  const usable = (name: string): boolean =>
-    nodes.some(
-      (node) =>
-        sameName(node.name, name) &&
-        node.connection_status === 'ONLINE' &&
-        !hasFlag(node, 'EVACUATE', 'EVICTED', 'DELETE'),
-    );
-  const isOpen = (name: string): boolean => !closed.some((other) => sameName(other, name));
+  const open = nodes.filter((node) => isInService(node) && !isAmong(node.name, closed));
   return pools
-    .filter((pool) => pool.provider_kind !== 'DISKLESS' && isOpen(pool.node_name) && usable(pool.node_name))
+    .filter((pool) => pool.provider_kind !== 'DISKLESS' && findNamed(open, pool.node_name))
     .map((pool) => ({ node: pool.node_name, pool: pool.storage_pool_name, bytes: (pool.free_capacity ?? 0) * 1024 }));
 }
 
 /** How many diskful replicas a resource should have; undefined if not known. */
-export function wantedPlaces(view: Pick<LinstorView, 'groups' | 'definitions'>, resource: string): number | undefined {
+export function wantedPlaces(view: Groups, resource: string): number | undefined {
   return groupOf(view, resource)?.select_filter?.place_count;
 }
 
@@ -106,14 +100,9 @@ export function propertyOf(view: LinstorView, definition: LinstorDefinition, key
   return definition.props?.[key] ?? groupOf(view, definition.name)?.props?.[key] ?? view.props[key];
 }
 
-export function groupOf(
-  { groups, definitions }: Pick<LinstorView, 'groups' | 'definitions'>,
-  resource: string,
-): LinstorGroup | undefined {
-  const definition = definitions.find((candidate) => sameName(candidate.name, resource));
-  return groups.find(
-    (group) => definition?.resource_group_name !== undefined && sameName(group.name, definition.resource_group_name),
-  );
+export function groupOf({ groups, definitions }: Groups, resource: string): LinstorGroup | undefined {
+  const group = findNamed(definitions, resource)?.resource_group_name;
+  return group === undefined ? undefined : findNamed(groups, group);
 }
 
 export function gib(bytes: number): string {

@@ -2,7 +2,7 @@ import type { LinstorDefinition, LinstorNode, LinstorPool, LinstorResource } fro
 import type { Symptom } from '../../cluster/check.js';
 import { counted } from '../../runtime/words.js';
 import { groupOf, propertyOf, wantedPlaces, type LinstorView } from './placement.js';
-import { hasFlag, isDiskful, isDrbd, isOpen, sameName } from './rules.js';
+import { findNamed, hasFlag, isAmong, isDiskful, isDrbd, isOpen, sameName } from './rules.js';
 import { isDamaged, snapshotName, WAY_OUT_OF_DAMAGE } from './snapshots.js';
 
 /* What protects the data besides its present replicas. LINSTOR reports none of this as a fault. */
@@ -14,26 +14,11 @@ const DEFAULT_GROUP = 'DfltRscGrp';
 
 /** Each problem lasts until someone repairs it. @param away nodes that are out of service. */
 export function missingProtection(view: LinstorView, away: readonly string[] = []): Symptom[] {
-  const present = view.nodes.filter(({ name }) => !away.some((other) => sameName(other, name)));
+  const present = view.nodes.filter(({ name }) => !isAmong(name, away));
   return [
-    ...view.pools
-      .filter((pool) => isUnusable(pool) && present.some(({ name }) => sameName(name, pool.node_name)))
-      .map(({ storage_pool_name: pool, node_name: node }) =>
-        lasting(
-          `storage pool ${pool} on ${node} has no capacity`,
-          pool,
-          `Find out why: linstor storage-pool list --nodes ${node}`,
-        ),
-      ),
-    ...view.definitions.flatMap(({ name }) => missingReplicas(view, name)),
-    ...view.definitions.flatMap((definition) => {
-      const [node] = placesForTieBreaker(view, definition, present);
-      // Rules for the placement may leave no node for it.
-      if (!node || hasPlacementRules(view, definition)) return [];
-      const harm = definition.props?.[QUORUM] === 'off' ? ", so DRBD's quorum is off" : '';
-      const repair = `Make LINSTOR create it: linstor node reconnect ${node.name}`;
-      return lasting(`resource ${definition.name} has no tie breaker${harm}`, definition.name, repair);
-    }),
+    ...view.pools.filter((pool) => isUnusable(pool) && findNamed(present, pool.node_name)).map(missingPool),
+    ...view.definitions.flatMap((definition) => missingReplicas(view, definition)),
+    ...view.definitions.flatMap((definition) => missingTieBreaker(view, definition, present)),
     ...view.snapshots
       .filter(isDamaged)
       .map((one) => lasting(`snapshot ${snapshotName(one)} has failed`, one.resource_name, `${WAY_OUT_OF_DAMAGE}.`)),
@@ -50,8 +35,22 @@ export function isUnusable({ provider_kind: kind, total_capacity: total }: Linst
   return kind !== 'DISKLESS' && total === 0;
 }
 
-function missingReplicas(view: LinstorView, resource: string): Symptom[] {
-  const group = view.definitions.find(({ name }) => name === resource)?.resource_group_name ?? DEFAULT_GROUP;
+function missingPool({ storage_pool_name: pool, node_name: node }: LinstorPool): Symptom {
+  const repair = `Find out why: linstor storage-pool list --nodes ${node}`;
+  return lasting(`storage pool ${pool} on ${node} has no capacity`, pool, repair);
+}
+
+function missingTieBreaker(view: LinstorView, definition: LinstorDefinition, nodes: LinstorNode[]): Symptom[] {
+  const [node] = placesForTieBreaker(view, definition, nodes);
+  // Rules for the placement may leave no node for it.
+  if (!node || hasPlacementRules(view, definition)) return [];
+  const harm = definition.props?.[QUORUM] === 'off' ? ", so DRBD's quorum is off" : '';
+  const repair = `Make LINSTOR create it: linstor node reconnect ${node.name}`;
+  return [lasting(`resource ${definition.name} has no tie breaker${harm}`, definition.name, repair)];
+}
+
+function missingReplicas(view: LinstorView, { name: resource, resource_group_name }: LinstorDefinition): Symptom[] {
+  const group = resource_group_name ?? DEFAULT_GROUP;
   const count = votersOf(view, resource).filter(isDiskful).length;
   const wanted = wantedPlaces(view, resource) ?? 0;
   if (count === 0 || count >= wanted || sameName(group, DEFAULT_GROUP)) return [];

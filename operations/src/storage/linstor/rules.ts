@@ -6,8 +6,18 @@ export function sameName(a: string, b: string): boolean {
   return a.toLowerCase() === b.toLowerCase();
 }
 
+export function isAmong(name: string, names: readonly string[]): boolean {
+  return names.some((other) => sameName(other, name));
+}
+
+export function findNamed<T extends { name: string }>(all: readonly T[], name: string): T | undefined {
+  return all.find((one) => sameName(one.name, name));
+}
+
+/** Flags of a node that is leaving, or that LINSTOR has given up. */
+export const LEAVING = ['EVACUATE', 'EVICTED', 'DELETE'];
 const GOOD_DISK_STATES = new Set(['UpToDate', 'Created', 'Attached']);
-const DELETING = ['DELETE', 'DRBD_DELETE'];
+export const DELETING = ['DELETE', 'DRBD_DELETE'];
 /** States of a running synchronisation. `Established` means that it is finished. */
 const MOVING = /Sync|WFBitMap|Ahead|Behind/;
 
@@ -18,6 +28,19 @@ export function hasFlag(object: { flags?: string[] }, ...flags: string[]): boole
 /** Whether it holds data. Diskless clients and tie breakers do not. */
 export function isDiskful(resource: LinstorResource): boolean {
   return !hasFlag(resource, 'DISKLESS', 'DRBD_DISKLESS', 'TIE_BREAKER');
+}
+
+export function diskfulOn(resources: LinstorResource[], node: string): LinstorResource[] {
+  return resources.filter((replica) => sameName(replica.node_name, node) && isDiskful(replica));
+}
+
+export function diskfulOf(resources: LinstorResource[], resource: string): LinstorResource[] {
+  return resources.filter((replica) => sameName(replica.name, resource) && isDiskful(replica));
+}
+
+/** The other replicas of its resource, also diskless ones. */
+export function peersOf(resources: LinstorResource[], { name, node_name: node }: LinstorResource): LinstorResource[] {
+  return resources.filter((other) => sameName(other.name, name) && !sameName(other.node_name, node));
 }
 
 export function isUpToDate(resource: LinstorResource): boolean {
@@ -46,11 +69,8 @@ export function hasData(resource: LinstorResource): boolean {
 
 /** Replicas on a node that hold data in one of the guarded pools. */
 export function guardedReplicas(resources: LinstorResource[], node: string, pools: string[]): LinstorResource[] {
-  return resources.filter(
-    (resource) =>
-      sameName(resource.node_name, node) &&
-      isDiskful(resource) &&
-      (resource.volumes ?? []).some(({ storage_pool_name: pool }) => pools.some((guarded) => sameName(guarded, pool))),
+  return diskfulOn(resources, node).filter(({ volumes }) =>
+    volumes?.some((one) => isAmong(one.storage_pool_name, pools)),
   );
 }
 
@@ -62,11 +82,7 @@ export function replicasToMove(
 ): LinstorResource[] {
   const guarded = guardedReplicas(resources, node, pools);
   const last = lastCopies(nodes, resources, node);
-  return resources.filter(
-    (replica) =>
-      guarded.includes(replica) ||
-      (sameName(replica.node_name, node) && isDiskful(replica) && last.includes(replica.name)),
-  );
+  return diskfulOn(resources, node).filter((replica) => guarded.includes(replica) || last.includes(replica.name));
 }
 
 /**
@@ -74,17 +90,17 @@ export function replicasToMove(
  * replicas count as faulty, too. @param away nodes that are expected to be offline: their replicas do not count.
  */
 export function faults(resources: LinstorResource[], away: readonly string[] = []): string[] {
-  const isAway = (node: string): boolean => away.some((other) => sameName(other, node));
-  return resources.flatMap((resource) => {
-    if (isAway(resource.node_name)) return [];
-    const why = [...flagFaults(resource), ...connectionFaults(resource, isAway), ...volumeFaults(resource)];
-    return why.length > 0 ? [`${resource.name} on ${resource.node_name}: ${[...new Set(why)].join(', ')}`] : [];
-  });
+  return resources
+    .filter(({ node_name: node }) => !isAmong(node, away))
+    .flatMap((one) => withStates(one, [...flagFaults(one), ...connectionFaults(one, away), ...volumeFaults(one)]));
+}
+
+function withStates({ name, node_name: node }: LinstorResource, states: string[]): string[] {
+  return states.length > 0 ? [`${name} on ${node}: ${[...new Set(states)].join(', ')}`] : [];
 }
 
 function flagFaults(resource: LinstorResource): string[] {
-  const why: string[] = [];
-  if (hasFlag(resource, ...DELETING)) why.push('DELETING');
+  const why = deletions(resource);
   if (hasFlag(resource, 'INACTIVE')) why.push('INACTIVE');
   if (resource.state === undefined) why.push('unknown, because its satellite does not report');
   return why;
@@ -94,9 +110,9 @@ function connectionsOf(resource: LinstorResource): [string, { connected?: boolea
   return Object.entries(drbdLayer(resource.layer_object)?.drbd?.connections ?? {});
 }
 
-function connectionFaults(resource: LinstorResource, isAway: (node: string) => boolean): string[] {
+function connectionFaults(resource: LinstorResource, away: readonly string[]): string[] {
   return connectionsOf(resource)
-    .filter(([peer, { connected }]) => connected !== true && !isAway(peer))
+    .filter(([peer, { connected }]) => connected !== true && !isAmong(peer, away))
     .map(([peer, { message }]) => `${message ?? 'no connection'} to ${peer}`);
 }
 
@@ -117,10 +133,7 @@ function diskFault(resource: LinstorResource, { state }: LinstorVolume): string[
 
 /** Replicas that are still connecting, synchronising or being deleted. @param away as in `faults`. */
 export function unsettled(resources: LinstorResource[], away: readonly string[] = []): string[] {
-  return resources.flatMap((resource) => {
-    const why = [...deletions(resource), ...connecting(resource, away), ...syncing(resource)];
-    return why.length > 0 ? [`${resource.name} on ${resource.node_name}: ${[...new Set(why)].join(', ')}`] : [];
-  });
+  return resources.flatMap((one) => withStates(one, [...deletions(one), ...connecting(one, away), ...syncing(one)]));
 }
 
 function deletions(resource: LinstorResource): string[] {
@@ -130,7 +143,7 @@ function deletions(resource: LinstorResource): string[] {
 /** Connections of a replica that are being opened or closed. */
 export function connecting(resource: LinstorResource, away: readonly string[] = []): string[] {
   return connectionsOf(resource)
-    .filter(([peer]) => !away.some((other) => sameName(other, peer)))
+    .filter(([peer]) => !isAmong(peer, away))
     .filter(([, { message = '' }]) => ['Connecting', 'Unconnected', 'Disconnecting', 'TearDown'].includes(message))
     .map(([peer, { message }]) => `${message} to ${peer}`);
 }
@@ -180,9 +193,7 @@ function volumeKib(volume: LinstorVolume): number {
 /** Number of diskful replicas by resource. */
 export function placeCounts(resources: LinstorResource[]): Record<string, number> {
   const counts: Record<string, number> = {};
-  for (const resource of resources) {
-    if (isDiskful(resource)) counts[resource.name] = (counts[resource.name] ?? 0) + 1;
-  }
+  for (const { name } of resources.filter(isDiskful)) counts[name] = (counts[name] ?? 0) + 1;
   return counts;
 }
 
@@ -191,15 +202,10 @@ export function placeCounts(resources: LinstorResource[]): Record<string, number
  * Resources without DRBD report no state, so their other copies do not count.
  */
 export function lastCopies(nodes: LinstorNode[], resources: LinstorResource[], node: string): string[] {
-  const online = nodes.filter(({ connection_status }) => connection_status === 'ONLINE').map(({ name }) => name);
   const isGood = (other: LinstorResource): boolean =>
-    isDiskful(other) && isUpToDate(other) && online.some((name) => sameName(name, other.node_name));
-  const held = resources.filter((resource) => sameName(resource.node_name, node) && isDiskful(resource));
-  return held
-    .filter(
-      ({ name }) =>
-        !resources.some((other) => sameName(other.name, name) && !sameName(other.node_name, node) && isGood(other)),
-    )
+    isDiskful(other) && isUpToDate(other) && isOnline(nodes, other.node_name);
+  return diskfulOn(resources, node)
+    .filter((replica) => !peersOf(resources, replica).some(isGood))
     .map(({ name }) => name);
 }
 
@@ -207,9 +213,9 @@ export function lastCopies(nodes: LinstorNode[], resources: LinstorResource[], n
 export function nodeFaults(nodes: LinstorNode[], except: string | readonly string[]): string[] {
   const away = [except].flat();
   return nodes
-    .filter(({ name, type }) => !away.some((other) => sameName(name, other)) && isSatellite(type))
+    .filter(({ name, type }) => !isAmong(name, away) && isSatellite(type))
     .flatMap((node) => {
-      const flags = (node.flags ?? []).filter((flag) => ['EVACUATE', 'EVICTED', 'DELETE'].includes(flag));
+      const flags = (node.flags ?? []).filter((flag) => LEAVING.includes(flag));
       const why = [...(node.connection_status === 'ONLINE' ? [] : [node.connection_status]), ...flags];
       // `linstor node lost` would forget replicas that return on a kept data disk: never suggest it without the runbook.
       const dead = node.connection_status === 'OFFLINE' ? ` (if its machine is dead: ${DEAD_MACHINE})` : '';
@@ -222,8 +228,15 @@ export const TARGET = 'AutoplaceTarget';
 
 /** Whether LINSTOR may place something new on the node. */
 export function isOpen(node: LinstorNode): boolean {
-  const isClosed = hasFlag(node, 'EVACUATE', 'EVICTED', 'DELETE') || node.props?.[TARGET]?.toLowerCase() === 'false';
-  return isSatellite(node.type) && node.connection_status === 'ONLINE' && !isClosed;
+  return isSatellite(node.type) && isInService(node) && node.props?.[TARGET]?.toLowerCase() !== 'false';
+}
+
+export function isInService(node: LinstorNode): boolean {
+  return node.connection_status === 'ONLINE' && !hasFlag(node, ...LEAVING);
+}
+
+export function isOnline(nodes: LinstorNode[], name: string): boolean {
+  return findNamed(nodes, name)?.connection_status === 'ONLINE';
 }
 
 export function isSatellite(type: string): boolean {

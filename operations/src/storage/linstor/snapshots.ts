@@ -1,6 +1,6 @@
 import type { LinstorSnapshot } from '../../clients/linstor/types.js';
 import type { LinstorView } from './placement.js';
-import { hasFlag, isDiskful, isOpen, sameName } from './rules.js';
+import { findNamed, hasFlag, isAmong, isDiskful, isOnline, isOpen, sameName } from './rules.js';
 
 /** The REST version of LINSTOR 1.33, the first release that copies a snapshot within its cluster. */
 export const COPIES_SNAPSHOTS = [1, 27] as const;
@@ -48,7 +48,7 @@ export function isInTransit(snapshot: LinstorSnapshot): boolean {
 /** Whether the node has sent it to another one, which still has it. */
 export function wasCopiedFrom(snapshot: LinstorSnapshot, node: string): boolean {
   const { [`${SENT}/SrcNode`]: from = '', [`${RECEIVED}/DstNode`]: to = '' } = snapshot.props ?? {};
-  return sameName(from, node) && !sameName(to, node) && holders(snapshot).some((holder) => sameName(holder, to));
+  return sameName(from, node) && !sameName(to, node) && isAmong(to, holders(snapshot));
 }
 
 /** The snapshots that a node has a copy of, except those that the user has deleted. */
@@ -65,10 +65,8 @@ export function lastSnapshots(
   { nodes, snapshots }: Pick<LinstorView, 'nodes' | 'snapshots'>,
   node: string,
 ): LinstorSnapshot[] {
-  const online = nodes.filter((other) => other.connection_status === 'ONLINE' && !sameName(other.name, node));
-  return snapshotsOn(snapshots, node).filter(
-    (snapshot) => !holders(snapshot).some((holder) => online.some(({ name }) => sameName(name, holder))),
-  );
+  const staysOnline = (holder: string): boolean => !sameName(holder, node) && isOnline(nodes, holder);
+  return snapshotsOn(snapshots, node).filter((snapshot) => !holders(snapshot).some(staysOnline));
 }
 
 /**
@@ -84,19 +82,17 @@ export function copyOf(
   if (isDamaged(snapshot)) return 'an earlier copy of it has failed';
   if (!isAtLeast(view.restVersion, COPIES_SNAPSHOTS)) return 'LINSTOR copies snapshots only from release 1.33 on';
   const replicas = view.resources.filter(({ name }) => sameName(name, snapshot.resource_name));
-  const senders = replicas.filter(
-    (one) => isDiskful(one) && holders(snapshot).some((name) => sameName(name, one.node_name)),
-  );
+  const senders = replicas.filter((one) => isDiskful(one) && isAmong(one.node_name, holders(snapshot)));
   const sender = senders.find(({ node_name: name }) => sameName(name, node)) ?? senders[0];
   const pool = sender?.volumes?.[0]?.storage_pool_name;
   if (!sender || pool === undefined) return 'no node has both the snapshot and a replica of its volume';
   const taken = [node, ...apart, ...(snapshot.snapshots ?? []).map(({ node_name: name }) => name)];
-  const open = view.nodes.filter((other) => isOpen(other) && !taken.some((name) => sameName(name, other.name)));
+  const open = view.nodes.filter((other) => isOpen(other) && !isAmong(other.name, taken));
   if (open.length === 0) return 'no further node can take it';
   // An evacuation prefers a diskless peer, too. The snapshot should stay next to a replica.
   const isPeer = (name: string): number => Number(replicas.some((one) => sameName(one.node_name, name)));
   const [target] = view.pools
-    .filter((one) => sameName(one.storage_pool_name, pool) && open.some(({ name }) => sameName(name, one.node_name)))
+    .filter((one) => sameName(one.storage_pool_name, pool) && findNamed(open, one.node_name))
     .filter(({ free_capacity: free = 0 }) => free > (sender.volumes?.[0]?.allocated_size_kib ?? 0))
     .sort((a, b) => isPeer(b.node_name) - isPeer(a.node_name) || (b.free_capacity ?? 0) - (a.free_capacity ?? 0));
   return target

@@ -3,9 +3,7 @@ import { hasEnded } from '../../clients/podLife.js';
 import { isSelected, untolerated } from '../../scheduler/nodeFilters.js';
 import { BACK_UP, type LastCopy, type StorageBackend } from '../backend.js';
 import { type ClusterObjects, ownerOf, staysOnNode, withoutEndSlash, workloadOf } from '../../workloads/objects.js';
-import { Writers } from './writers.js';
-
-const NAME = 'hostPath directories';
+import { possibleWriters } from './writers.js';
 
 /** Directories that belong to the operating system or that every new machine recreates. */
 const SYSTEM =
@@ -31,26 +29,24 @@ const STORAGE_PODS: [label: string, value: RegExp][] = [
 const KIND_OF_NODE = /kubernetes\.io\/(os|arch)$|^node-role\.kubernetes\.io\/|^nvidia\.com\//;
 
 /** Directories of the node's disk that pods mount directly. */
-export const hostPaths: StorageBackend = {
-  name: NAME,
-  read: (_, cluster, idle) => {
-    const writers = new Writers({ ...cluster, pods: cluster.pods.filter(mayKeepData) }, idle.filter(mayKeepData));
-    const lastCopies = (node: string): LastCopy[] => {
-      const known = directoriesOf(writers.seenOn(node), node, cluster);
-      const possible = directoriesOf(writers.possibleOn(node), node, cluster).filter(
-        ({ name, dispensable }) => !known.some((copy) => copy.name === name && (dispensable ?? !copy.dispensable)),
-      );
-      return [...known, ...possible.map(ofIdle)];
-    };
-    return Promise.resolve({
-      name: NAME,
-      lastCopies,
-      copies: (node) =>
-        lastCopies(node)
-          .filter(({ dispensable }) => dispensable === undefined)
-          .map(({ name, place }) => ({ volume: name, bytes: 0, place })),
-    });
-  },
+export const hostPaths: StorageBackend = (_, cluster, idle) => {
+  const [pods, templates] = [cluster.pods.filter(mayKeepData), idle.filter(mayKeepData)];
+  const lastCopies = (node: string): LastCopy[] => {
+    const here = pods.filter(({ spec }) => spec?.nodeName === node);
+    const known = directoriesOf(here, node, cluster);
+    const possible = directoriesOf(possibleWriters(node, { ...cluster, pods }, templates), node, cluster).filter(
+      ({ name, dispensable }) => !known.some((copy) => copy.name === name && (dispensable ?? !copy.dispensable)),
+    );
+    return [...known, ...possible.map(ofIdle)];
+  };
+  return {
+    name: 'hostPath directories',
+    lastCopies,
+    copies: (node) =>
+      lastCopies(node)
+        .filter(({ dispensable }) => dispensable === undefined)
+        .map(({ name, place }) => ({ volume: name, bytes: 0, place })),
+  };
 };
 
 function ofIdle(copy: LastCopy): LastCopy {
@@ -116,8 +112,7 @@ function pathsOf(pod: Pod): string[] {
 }
 
 function writes({ spec }: Pod, volume: string): boolean {
-  const mounts = [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])].flatMap(
-    (one) => one.volumeMounts ?? [],
-  );
+  const containers = [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])];
+  const mounts = containers.flatMap(({ volumeMounts }) => volumeMounts ?? []);
   return mounts.some(({ name, readOnly }) => name === volume && readOnly !== true);
 }

@@ -12,7 +12,7 @@ import {
 } from '../../workloads/objects.js';
 import { isCheckedElsewhere, isLocal, isOnDevices } from '../drivers.js';
 import { keepsCephData } from '../rookCeph/rookCeph.js';
-import { Writers } from './writers.js';
+import { possibleWriters } from './writers.js';
 
 interface Located {
   volume: Volume;
@@ -24,23 +24,20 @@ interface Located {
 }
 
 /** PersistentVolumes on the disk of a node: local-path, OpenEBS, TopoLVM, manual local volumes, unknown CSI drivers. */
-export const localVolumes: StorageBackend = {
-  name: 'local volumes',
-  read: (_, cluster, idle) => {
-    const claims = new Map(cluster.claims.map((claim) => [fullName(claim), claim]));
-    const local = cluster.volumes.filter(mayBeLocal).flatMap((volume): Located[] => {
-      const claim = claims.get(claimOf(volume));
-      return claim && diesWithItsPod(claim) ? [] : [{ volume, claim, ...locate(volume, cluster, idle) }];
-    });
-    const on = (node: string): Located[] =>
-      local.filter(({ nodes, anywhere }) => anywhere === true || nodes.includes(node));
-    return Promise.resolve({
-      name: 'local volumes',
-      copies: (node) =>
-        on(node).map(({ volume }) => ({ volume: claimOf(volume), bytes: bytesOf(volume), place: placeOf(volume) })),
-      lastCopies: (node) => on(node).map((located) => lastCopy(node, located, cluster)),
-    });
-  },
+export const localVolumes: StorageBackend = (_, cluster, idle) => {
+  const claims = new Map(cluster.claims.map((claim) => [fullName(claim), claim]));
+  const local = cluster.volumes.filter(mayBeLocal).flatMap((volume): Located[] => {
+    const claim = claims.get(claimOf(volume));
+    return claim && diesWithItsPod(claim) ? [] : [{ volume, claim, ...locate(volume, cluster, idle) }];
+  });
+  const on = (node: string): Located[] =>
+    local.filter(({ nodes, anywhere }) => anywhere === true || nodes.includes(node));
+  return {
+    name: 'local volumes',
+    copies: (node) =>
+      on(node).map(({ volume }) => ({ volume: claimOf(volume), bytes: bytesOf(volume), place: placeOf(volume) })),
+    lastCopies: (node) => on(node).map((located) => lastCopy(node, located, cluster)),
+  };
 };
 
 function mayBeLocal(volume: Volume): boolean {
@@ -74,8 +71,7 @@ function locate(volume: Volume, cluster: ClusterObjects, idle: readonly Pod[]): 
   const isUser = (pod: Pod): boolean => uses(pod, claimOf(volume));
   const [pods, templates] = [cluster.pods.filter(isUser), idle.filter(isUser)];
   if (templates.length === 0 && pods.every(hasEnded)) return { nodes: candidates, anywhere: !admitted };
-  const writers = new Writers({ ...cluster, pods }, templates);
-  const possible = candidates.filter((node) => writers.possibleOn(node).length > 0);
+  const possible = candidates.filter((node) => possibleWriters(node, { ...cluster, pods }, templates).length > 0);
   const nodes = [...new Set([...pods.flatMap(({ spec }) => spec?.nodeName ?? []), ...possible])];
   return { nodes: nodes.some((node) => all.includes(node)) ? nodes : candidates };
 }

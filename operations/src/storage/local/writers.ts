@@ -2,7 +2,7 @@ import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject, Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
 import { isSelected, untolerated } from '../../scheduler/nodeFilters.js';
-import { type ClusterObjects, ownerOf, workloadOf } from '../../workloads/objects.js';
+import { type NodesAndPods, ownerOf, workloadOf } from '../../workloads/objects.js';
 
 type Workload = KubeObject<{ replicas?: number; template?: Pod; jobTemplate?: { spec?: { template?: Pod } } }>;
 
@@ -18,7 +18,7 @@ const WORKLOADS = {
  * A pod from the template of each workload that has none now, and of each CronJob: its earlier runs may have been on other
  * nodes. @throws when the API does not answer.
  */
-export async function readIdlePods(kubernetes: Kubernetes, { pods }: ClusterObjects): Promise<Pod[]> {
+export async function readIdlePods(kubernetes: Kubernetes, { pods }: NodesAndPods): Promise<Pod[]> {
   const present = new Set(pods.filter((pod) => !hasEnded(pod) || ownerOf(pod)?.kind === 'Job').map(workloadOf));
   const found = Object.entries(WORKLOADS).map(async ([kind, path]) => {
     const all = (await kubernetes.list<Workload>(path)) ?? [];
@@ -40,31 +40,17 @@ function podOf(kind: string, { metadata: { name, namespace = 'default', labels }
   };
 }
 
-/** Finds the nodes on whose disks pods have written. Kubernetes records that only as long as the pod exists. */
-export class Writers {
-  private readonly unplaced: Pod[];
-
-  /** @param idle see `readIdlePods` */
-  constructor(
-    private readonly cluster: ClusterObjects,
-    idle: readonly Pod[],
-  ) {
-    this.unplaced = [...cluster.pods.filter((pod) => pod.spec?.nodeName === undefined && !hasEnded(pod)), ...idle];
-  }
-
-  /** Pods that run on the node, or have ended there. */
-  seenOn(node: string): Pod[] {
-    return this.cluster.pods.filter(({ spec }) => spec?.nodeName === node);
-  }
-
-  /** Pods without a node whose predecessors may have run on this one. */
-  possibleOn(name: string): Pod[] {
-    const node = this.cluster.nodes.find(({ metadata }) => metadata.name === name);
-    // Kubernetes' own taints, as of a drained node, are temporary.
-    const taints = (node?.spec?.taints ?? []).filter(({ key }) => !key.startsWith('node.kubernetes.io/'));
-    return this.unplaced.filter((pod) => {
-      if (pod.spec?.nodeName !== undefined) return pod.spec.nodeName === name;
-      return !node || (isSelected(pod, node) && !untolerated(pod, { ...node, spec: { taints } }));
-    });
-  }
+/**
+ * Pods without a node whose predecessors may have written to the disks of this one. Kubernetes records that only as long as
+ * a pod exists. @param idle see `readIdlePods`
+ */
+export function possibleWriters(name: string, { nodes, pods }: NodesAndPods, idle: readonly Pod[]): Pod[] {
+  const unplaced = [...pods.filter((pod) => pod.spec?.nodeName === undefined && !hasEnded(pod)), ...idle];
+  const node = nodes.find(({ metadata }) => metadata.name === name);
+  // Kubernetes' own taints, as of a drained node, are temporary.
+  const taints = (node?.spec?.taints ?? []).filter(({ key }) => !key.startsWith('node.kubernetes.io/'));
+  return unplaced.filter((pod) => {
+    if (pod.spec?.nodeName !== undefined) return pod.spec.nodeName === name;
+    return !node || (isSelected(pod, node) && !untolerated(pod, { ...node, spec: { taints } }));
+  });
 }

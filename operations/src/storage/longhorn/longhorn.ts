@@ -12,6 +12,7 @@ import {
   type Obstacle,
   type Rebuild,
   type Setting,
+  type SettingStore,
   type StorageBackend,
   type StorageSystem,
 } from '../backend.js';
@@ -22,6 +23,7 @@ import {
   isGood,
   LONGHORN_API,
   placeOfDisk,
+  volumeOf,
   type Attachment,
   type Engine,
   type LonghornNode,
@@ -47,42 +49,36 @@ const DRAIN_POLICY = { name: 'node-drain-policy', away: 'allow-if-replica-is-sto
 const STALE_MINUTES = 2_880;
 
 /** Longhorn's replicas. A failed one is reused when its node returns, and only receives what has changed. */
-export const longhorn: StorageBackend = {
+export const longhorn: StorageBackend = async ({ kubernetes }, cluster) => {
+  const [replicas = [], nodes = [], volumes = [], engines = [], settings = [], attachments = []] = await Promise.all([
+    kubernetes.list<Replica>(`${LONGHORN_API}/replicas`),
+    kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`),
+    kubernetes.list<LonghornVolume>(`${LONGHORN_API}/volumes`),
+    kubernetes.list<Engine>(`${LONGHORN_API}/engines`),
+    kubernetes.list<SettingObject>(`${LONGHORN_API}/settings`),
+    kubernetes.list<Attachment>(`${LONGHORN_API}/volumeattachments`),
+  ]);
+  return new Longhorn(cluster, { replicas, nodes, volumes, engines, settings, attachments });
+};
+
+export const longhornSettings: SettingStore = {
   name: NAME,
-  read: async ({ kubernetes }, cluster) => {
-    const [replicas = [], nodes = [], volumes = [], engines = [], settings = [], attachments = []] = await Promise.all([
-      kubernetes.list<Replica>(`${LONGHORN_API}/replicas`),
-      kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`),
-      kubernetes.list<LonghornVolume>(`${LONGHORN_API}/volumes`),
-      kubernetes.list<Engine>(`${LONGHORN_API}/engines`),
-      kubernetes.list<SettingObject>(`${LONGHORN_API}/settings`),
-      kubernetes.list<Attachment>(`${LONGHORN_API}/volumeattachments`),
-    ]);
-    return new Longhorn(cluster, { replicas, nodes, volumes, engines, settings, attachments });
-  },
   restoresItself: true,
-  readSetting: async ({ kubernetes }, { object, key }) => {
-    const [namespace = '', name = ''] = object.split('/');
-    if (key === 'value') return (await kubernetes.get<SettingObject>(settingPath(namespace, name)))?.value;
-    const volume = await kubernetes.get<LonghornVolume>(volumePath(namespace, name));
-    return volume && String(volume.spec?.staleReplicaTimeout ?? 0);
+  readSetting: async ({ kubernetes }, setting) => {
+    const found = await kubernetes.get<SettingObject & LonghornVolume>(pathOf(setting));
+    return setting.key === 'value' ? found?.value : found && String(found.spec?.staleReplicaTimeout ?? 0);
   },
-  writeSetting: async ({ kubernetes }, { object, key }, value) => {
-    const [namespace = '', name = ''] = object.split('/');
-    if (key === 'value') await kubernetes.patch(settingPath(namespace, name), { value });
-    else await kubernetes.patch(volumePath(namespace, name), { spec: { staleReplicaTimeout: Number(value) } });
+  writeSetting: async ({ kubernetes }, setting, value) => {
+    const change = setting.key === 'value' ? { value } : { spec: { staleReplicaTimeout: Number(value) } };
+    await kubernetes.patch(pathOf(setting), change);
   },
 };
 
-function settingPath(
-  namespace: string,
-  name: string,
-): `${typeof LONGHORN_API}/namespaces/${string}/settings/${string}` {
-  return `${LONGHORN_API}/namespaces/${namespace}/settings/${name}`;
-}
+type SettingPath = `${typeof LONGHORN_API}/namespaces/${string}/${'settings' | 'volumes'}/${string}`;
 
-function volumePath(namespace: string, name: string): `${typeof LONGHORN_API}/namespaces/${string}/volumes/${string}` {
-  return `${LONGHORN_API}/namespaces/${namespace}/volumes/${name}`;
+function pathOf({ object, key }: Setting): SettingPath {
+  const [namespace = '', name = ''] = object.split('/');
+  return `${LONGHORN_API}/namespaces/${namespace}/${key === 'value' ? 'settings' : 'volumes'}/${name}`;
 }
 
 class Longhorn implements StorageSystem {
@@ -121,7 +117,7 @@ class Longhorn implements StorageSystem {
 
   private lastReplicas(node: string, away: readonly string[], earlier?: Earlier): { volume: string; copy: LastCopy }[] {
     // Two replicas of one volume may be on two disks of the node.
-    const volumes = new Map(this.replicas.on(node).map((replica) => [replica.spec?.volumeName ?? '', replica]));
+    const volumes = new Map(this.replicas.on(node).map((replica) => [volumeOf(replica), replica]));
     // With these policies, Longhorn copies them to other nodes before the drain, or always allows it.
     const isDrained = this.drainPolicy(/^block-for-eviction|^always-allow/).length > 0;
     return [...volumes].flatMap(([volume, replica]) => {
@@ -180,58 +176,40 @@ class Longhorn implements StorageSystem {
 
   /** Volumes that lack a copy now, and would have a single one without the node. */
   private withOneCopyLeft(node: string, { others }: Absence): Obstacle[] {
-    const held = this.replicas
-      .on(node)
-      .filter(isGood)
-      .map(({ spec }) => spec?.volumeName ?? '');
-    return [...new Set(held)].flatMap((volume): Obstacle[] => {
+    return this.replicas.volumesOn(node).flatMap((volume): Obstacle[] => {
       const { state, robustness } = this.replicas.volume(volume)?.status ?? {};
       // Longhorn completes a volume only while a pod uses it.
       if (state !== 'attached' || robustness !== 'degraded') return [];
       if (this.replicas.good(volume, [node, ...others]).length !== 1 || !this.replicas.willGrow(volume)) return [];
-      return [
-        {
-          code: 'longhorn-degraded',
-          object: `Longhorn volume ${volume}`,
-          found: `a replica is missing, and only one is healthy on other nodes${this.progressOf(volume)}`,
-          message: `${node} cannot leave yet, because the Longhorn volume ${volume} would have only one healthy replica. A missing one is not rebuilt yet${this.progressOf(volume)}.`,
-          temporary: true,
-        },
-      ];
+      const [object, progress] = [`Longhorn volume ${volume}`, this.progressOf(volume)];
+      const found = `a replica is missing, and only one is healthy on other nodes${progress}`;
+      const message = `${node} cannot leave yet, because the ${object} would have only one healthy replica. A missing one is not rebuilt yet${progress}.`;
+      return [{ code: 'longhorn-degraded', object, found, message, temporary: true }];
     });
   }
 
   private unavailable(node: string, { others }: Absence): Obstacle[] {
-    return this.lastReplicas(node, others).flatMap(({ volume, copy: { name, object } }): Obstacle[] => {
+    return this.lastReplicas(node, others).flatMap(({ volume, copy }): Obstacle[] => {
+      const [name, object] = [copy.name, `${copy.name} (${copy.object})`];
       const { state, currentNodeID: user } = this.replicas.volume(volume)?.status ?? {};
       const copies = this.replicas.of(volume).filter(({ spec }) => spec?.nodeID !== node);
       const outdated = copies.filter(({ spec }) => Boolean(spec?.healthyAt) && Boolean(spec?.failedAt));
       const isRebuilt = state === 'attached' && copies.length > 0 && this.replicas.willGrow(volume);
-      if (!isRebuilt && outdated.length > 0)
-        return [
-          {
-            code: 'longhorn-replicas-outdated',
-            object: `${name} (${object})`,
-            message: `The volume ${name} could lose recent data while ${node} is away, because Longhorn would use its outdated replicas on other nodes.`,
-            remedy:
-              'start its workload until Longhorn has rebuilt them, or delete only these outdated replicas in Longhorn',
-          },
-        ];
-      if (state !== 'attached') return [];
-      if (isRebuilt)
-        return [
-          {
-            code: 'longhorn-rebuilding',
-            object: `${name} (${object})`,
-            found: `its replicas on other nodes are not healthy yet${this.progressOf(volume)}`,
-            message: `${node} cannot leave yet, because the other replicas of the volume ${name} are not healthy yet${this.progressOf(volume)}.`,
-            temporary: true,
-          },
-        ];
-      if (user === undefined || user === '' || user === node) return [];
+      if (isRebuilt) {
+        const found = `its replicas on other nodes are not healthy yet${this.progressOf(volume)}`;
+        const message = `${node} cannot leave yet, because the other replicas of the volume ${name} are not healthy yet${this.progressOf(volume)}.`;
+        return [{ code: 'longhorn-rebuilding', object, found, message, temporary: true }];
+      }
+      if (outdated.length > 0) {
+        const message = `The volume ${name} could lose recent data while ${node} is away, because Longhorn would use its outdated replicas on other nodes.`;
+        const remedy =
+          'start its workload until Longhorn has rebuilt them, or delete only these outdated replicas in Longhorn';
+        return [{ code: 'longhorn-replicas-outdated', object, message, remedy }];
+      }
+      if (state !== 'attached' || !user || user === node) return [];
       const message = `A pod on ${user} would lose access to the volume ${name}, because its only replica is on ${node}.`;
       const remedy = 'stop its workload, or give it a second replica';
-      return [{ code: 'longhorn-used-remotely', object: `${name} (${object})`, message, remedy }];
+      return [{ code: 'longhorn-used-remotely', object, message, remedy }];
     });
   }
 
@@ -246,17 +224,9 @@ class Longhorn implements StorageSystem {
       ({ metadata, spec }) => held.has(metadata.name) && (spec?.staleReplicaTimeout ?? 0) < STALE_MINUTES,
     );
     return [
-      ...interval.map((found) => ({
-        ...about(found),
-        key: 'value',
-        away: String(REPLENISHMENT.seconds),
-      })),
+      ...interval.map((found) => settingOf(found, 'value', REPLENISHMENT.seconds)),
       ...this.drainPolicy(/^block-/),
-      ...volumes.map((found) => ({
-        ...about(found),
-        key: 'staleReplicaTimeout',
-        away: String(STALE_MINUTES),
-      })),
+      ...volumes.map((found) => settingOf(found, 'staleReplicaTimeout', STALE_MINUTES)),
     ];
   }
 
@@ -264,7 +234,7 @@ class Longhorn implements StorageSystem {
   private drainPolicy(blocking: RegExp): Setting[] {
     return this.objects.settings
       .filter(({ metadata, value = '' }) => metadata.name === DRAIN_POLICY.name && blocking.test(value))
-      .map((found) => ({ ...about(found), key: 'value', away: DRAIN_POLICY.away }));
+      .map((found) => settingOf(found, 'value', DRAIN_POLICY.away));
   }
 
   /**
@@ -272,25 +242,20 @@ class Longhorn implements StorageSystem {
    * another one meanwhile. It does not report how many bytes differ.
    */
   rebuilds(node: string): Rebuild[] {
+    const held = this.replicas.volumesOn(node);
     return this.replicas
       .on(node)
-      .filter((replica) => !isGood(replica) && this.isIncomplete(replica.spec?.volumeName))
-      .filter(
-        ({ spec }) =>
-          !spec?.failedAt ||
-          !this.replicas.on(node).some((other) => isGood(other) && other.spec?.volumeName === spec.volumeName),
-      )
-      .map(({ spec }) => {
-        const volume = spec?.volumeName ?? '';
-        return { copy: volume, state: `is rebuilt${this.progressOf(volume)}`, bytes: 0 };
-      });
+      .filter((replica) => !isGood(replica) && !(replica.spec?.failedAt && held.includes(volumeOf(replica))))
+      .map(volumeOf)
+      .filter((volume) => this.isIncomplete(volume))
+      .map((volume) => ({ copy: volume, state: `is rebuilt${this.progressOf(volume)}`, bytes: 0 }));
   }
 
   left(): Left {
     return leftToRebuild(usedIn(this.objects));
   }
 
-  private isIncomplete(volume: string | undefined): boolean {
+  private isIncomplete(volume: string): boolean {
     const { state, robustness } = this.replicas.volume(volume)?.status ?? {};
     return state === 'attached' && robustness !== 'healthy';
   }
@@ -343,25 +308,21 @@ export async function usedVolumes(kubernetes: Kubernetes): Promise<UsedVolume[] 
   return volumes && usedIn({ volumes, engines, replicas });
 }
 
-function usedIn({
-  volumes,
-  engines,
-  replicas,
-}: Pick<LonghornObjects, 'volumes' | 'engines' | 'replicas'>): UsedVolume[] {
+function usedIn(objects: Pick<LonghornObjects, 'volumes' | 'engines' | 'replicas'>): UsedVolume[] {
+  const { volumes, engines, replicas } = objects;
   return volumes
     .filter(({ status }) => status?.state === 'attached')
     .map(({ metadata: { name }, spec, status: { robustness = 'unknown' } = {} }) => ({
       name,
       robustness,
-      missing:
-        (spec?.numberOfReplicas ?? 0) - replicas.filter((one) => one.spec?.volumeName === name && isGood(one)).length,
+      missing: (spec?.numberOfReplicas ?? 0) - replicas.filter((one) => volumeOf(one) === name && isGood(one)).length,
       state: `${robustness}${percent(progressOf(engines, name))}`,
       rebuilt: progressOf(engines, name) ?? 0,
     }));
 }
 
-function about({ metadata }: KubeObject): Pick<Setting, 'system' | 'object'> {
-  return { system: NAME, object: `${metadata.namespace}/${metadata.name}` };
+function settingOf({ metadata }: KubeObject, key: string, away: string | number): Setting {
+  return { system: NAME, object: `${metadata.namespace}/${metadata.name}`, key, away: String(away) };
 }
 
 function lastCopy(volume: string, { metadata, spec }: Replica, cluster: ClusterObjects): LastCopy {

@@ -88,6 +88,10 @@ export function placeOfDisk(path: string | undefined): Place {
   return path.startsWith('/dev/') ? 'device' : { path: withoutEndSlash(path) };
 }
 
+export function volumeOf({ spec }: Replica): string {
+  return spec?.volumeName ?? '';
+}
+
 /** Replicas of a volume that was never attached have no data. */
 export function wasUsed({ spec }: Replica): boolean {
   const { healthyAt, failedAt, lastHealthyAt, lastFailedAt } = spec ?? {};

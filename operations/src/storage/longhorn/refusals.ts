@@ -15,24 +15,15 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
       const { name } = identify(volume.metadata, cluster);
       // A shared volume is attached to the node of its NFS server, which the drain moves.
       const staying = volume.spec?.accessMode === 'rwx' ? [] : stayingUsers(name, node, cluster);
-      if (staying.length > 0)
-        return [
-          {
-            code: 'longhorn-stays-attached',
-            object,
-            message: `The drain of ${node} would never end, because ${named(staying)} keeps the ${object} attached there.`,
-            remedy: `stop its pod on ${node} during the rollout`,
-          },
-        ];
+      const endless = `The drain of ${node} would never end, because`;
+      if (staying.length > 0) {
+        const message = `${endless} ${named(staying)} keeps the ${object} attached there.`;
+        const remedy = `stop its pod on ${node} during the rollout`;
+        return [{ code: 'longhorn-stays-attached', object, message, remedy }];
+      }
       if (!isAttachedByHand(volume, name, objects, cluster)) return [];
-      return [
-        {
-          code: 'longhorn-attached-by-hand',
-          object,
-          message: `The drain of ${node} would never end, because the ${object} was attached there by hand.`,
-          remedy: "detach it in Longhorn's web interface",
-        },
-      ];
+      const message = `${endless} the ${object} was attached there by hand.`;
+      return [{ code: 'longhorn-attached-by-hand', object, message, remedy: "detach it in Longhorn's web interface" }];
     });
 }
 
@@ -86,13 +77,8 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
 
 /** With the drain policy block-for-eviction, the drain ends only when every replica has moved to another node. */
 export function neverEvicted(node: string, replicas: Replicas): Obstacle[] {
-  const volumes = new Set(
-    replicas
-      .on(node)
-      .filter(isGood)
-      .map(({ spec }) => spec?.volumeName ?? ''),
-  );
-  return [...volumes]
+  return replicas
+    .volumesOn(node)
     .filter((volume) => !replicas.mayShareNodes(volume) && !replicas.hasSpareNode(volume))
     .map((volume) => ({
       code: 'longhorn-no-target',

@@ -2,6 +2,7 @@ import { holds } from '../../clients/kubernetesObjects.js';
 import type { ClusterObjects } from '../../workloads/objects.js';
 import {
   isGood,
+  volumeOf,
   wasUsed,
   type LonghornNode,
   type LonghornObjects,
@@ -41,6 +42,11 @@ export class Replicas {
   /** Those that have data. */
   on(node: string): Replica[] {
     return this.objects.replicas.filter((replica) => replica.spec?.nodeID === node && wasUsed(replica));
+  }
+
+  /** The volumes of which the node has a healthy replica. */
+  volumesOn(node: string): string[] {
+    return [...new Set(this.on(node).filter(isGood).map(volumeOf))];
   }
 
   of(volume: string | undefined): Replica[] {

@@ -1,13 +1,20 @@
 import { fullName, holds, type Conditioned, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
 import { hasEnded, isLiving } from '../../clients/podLife.js';
-import { type ClusterObjects, podsOf, workloadOf } from '../../workloads/objects.js';
+import { type NodesAndPods, podsOf, workloadOf } from '../../workloads/objects.js';
+import { containersOf } from '../../workloads/podState.js';
 
 export const OSD = 'rook-ceph-osd';
 export const MONITOR = 'rook-ceph-mon';
 export const METADATA_SERVER = 'rook-ceph-mds';
 
-/** The node that is asked about, the cluster, and other nodes that are out of service. */
-export type Asked = [node: string, cluster: Pick<ClusterObjects, 'nodes' | 'pods'>, away: readonly string[]];
+export type CephCluster = Conditioned & {
+  spec?: { external?: { enable?: boolean }; dataDirHostPath?: string; mon?: { volumeClaimTemplate?: object } };
+};
+
+/** The directory that has the database of a monitor. */
+export function dataDirectoryOf({ spec }: CephCluster): string {
+  return spec?.dataDirHostPath ?? '/var/lib/rook';
+}
 
 /** One pod for each daemon of a kind. A terminating one counts until it has a successor. */
 export function daemonsOf(app: string, ceph: Conditioned, pods: readonly Pod[]): Pod[] {
@@ -29,26 +36,36 @@ export function daemonsServing({ csi }: NonNullable<Volume['spec']>, pods: reado
 }
 
 /** Pods of one kind of Ceph daemon, on the node and on all others that are in service. */
-export class Daemons {
-  readonly here: Pod[];
-  readonly elsewhere: Pod[];
+type Daemons = Record<'here' | 'elsewhere', Pod[]>;
 
-  constructor(app: string, ceph: Conditioned, [node, { nodes, pods }, away]: Asked) {
+/** A Ceph cluster, and the node that is asked about. */
+export interface CephOnNode {
+  ceph: CephCluster;
+  node: string;
+  osds: Daemons;
+  monitors: Daemons;
+}
+
+/** @param away other nodes that are out of service. */
+export function cephOn(
+  node: string,
+  ceph: CephCluster,
+  { nodes, pods }: NodesAndPods,
+  away: readonly string[] = [],
+): CephOnNode {
+  const daemons = (app: string): Daemons => {
     const all = daemonsOf(app, ceph, pods);
-    this.here = podsOf(node, { nodes, pods: all });
-    const gone = away.flatMap((other) => podsOf(other, { nodes, pods: all }));
-    this.elsewhere = all.filter((pod) => !this.here.includes(pod) && !gone.includes(pod));
-  }
+    const leaving = [node, ...away].flatMap((name) => podsOf(name, { nodes, pods: all }));
+    return { here: podsOf(node, { nodes, pods: all }), elsewhere: all.filter((pod) => !leaving.includes(pod)) };
+  };
+  return { ceph, node, osds: daemons(OSD), monitors: daemons(MONITOR) };
 }
 
 /** Between two crashes, a container is not in CrashLoopBackOff. */
 export function crashes(pod: Pod): boolean {
-  const containers = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])];
-  return (
-    !holds(pod, 'Ready') &&
-    containers.some(
-      ({ state }) => state?.waiting?.reason === 'CrashLoopBackOff' || (state?.terminated?.exitCode ?? 0) !== 0,
-    )
+  if (holds(pod, 'Ready')) return false;
+  return containersOf(pod).some(
+    ({ state }) => state?.waiting?.reason === 'CrashLoopBackOff' || (state?.terminated?.exitCode ?? 0) !== 0,
   );
 }
 

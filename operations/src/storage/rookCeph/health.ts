@@ -1,8 +1,8 @@
 import { fullName, type Conditioned } from '../../clients/kubernetesObjects.js';
 import { isServing } from '../../clients/podLife.js';
 import type { Left } from '../../runtime/waiting.js';
-import type { ClusterObjects } from '../../workloads/objects.js';
-import { Daemons, MONITOR, OSD } from './daemons.js';
+import type { NodesAndPods } from '../../workloads/objects.js';
+import { type CephCluster, cephOn } from './daemons.js';
 
 /** Copies are damaged or cannot be found: the one on this node may be the last good one. */
 export const DAMAGED = ['OBJECT_UNFOUND', 'PG_DAMAGED', 'OSD_SCRUB_ERRORS'];
@@ -37,8 +37,8 @@ export function isAcceptable(code: string): boolean {
 }
 
 /** It runs outside the cluster, for example on the Proxmox hosts. No node holds its data. */
-export function isExternal({ spec }: Conditioned): boolean {
-  return (spec as { external?: { enable?: boolean } } | undefined)?.external?.enable === true;
+export function isExternal({ spec }: CephCluster): boolean {
+  return spec?.external?.enable === true;
 }
 
 /** Pods that move could not use their volumes again. */
@@ -71,16 +71,13 @@ export function codesOf({ status }: Conditioned, counted: readonly string[]): st
 }
 
 /** The one node whose stopped daemons explain all of these warnings. */
-export function causeOf(
-  ceph: Conditioned,
-  codes: readonly string[],
-  cluster: Pick<ClusterObjects, 'nodes' | 'pods'>,
-): string | undefined {
+export function causeOf(ceph: Conditioned, codes: readonly string[], cluster: NodesAndPods): string | undefined {
   // Ceph also counts daemons that have no pod, or whose pod is Ready.
   const reported = (code: string): number =>
     Number(/^\d+/.exec(ceph.status?.ceph?.details?.[code]?.message ?? '')?.[0] ?? 1);
   const explains = (node: string): boolean => {
-    const daemons = [OSD, MONITOR].map((app) => new Daemons(app, ceph, [node, cluster, []]));
+    const site = cephOn(node, ceph, cluster);
+    const daemons = [site.osds, site.monitors];
     const [osds = 0, monitors = 0] = daemons.map(({ here }) => here.filter((pod) => !isServing(pod)).length);
     const isExplained = (code: string): boolean =>
       code === 'MON_DOWN' ? monitors >= reported(code) : OF_OSDS.test(code) && osds >= reported('OSD_DOWN');

@@ -1,11 +1,4 @@
-import {
-  type Claim,
-  type Budget,
-  fullName,
-  type Conditioned,
-  type KubeObject,
-  type Pod,
-} from '../../clients/kubernetesObjects.js';
+import { type Claim, type Budget, fullName, type KubeObject, type Pod } from '../../clients/kubernetesObjects.js';
 import { isServing } from '../../clients/podLife.js';
 import {
   BACK_UP,
@@ -17,7 +10,17 @@ import {
   type StorageBackend,
 } from '../backend.js';
 import { type ClusterObjects, hasData, identityOf } from '../../workloads/objects.js';
-import { crashes, Daemons, idOf, MONITOR, OSD, outdated, purgeCommand, type Asked } from './daemons.js';
+import {
+  type CephCluster,
+  cephOn,
+  type CephOnNode,
+  crashes,
+  dataDirectoryOf,
+  idOf,
+  MONITOR,
+  outdated,
+  purgeCommand,
+} from './daemons.js';
 import {
   codesOf,
   DAMAGED,
@@ -29,10 +32,6 @@ import {
   reportedCodes,
 } from './health.js';
 import { proxOps } from '../../runtime/remedy.js';
-
-interface CephCluster extends Conditioned {
-  spec?: Conditioned['spec'] & { dataDirHostPath?: string };
-}
 
 interface Pool {
   /** The name in Ceph, if it differs from the one in Kubernetes. */
@@ -59,37 +58,32 @@ const INTERNAL_POOL = '.mgr';
  * copies on one host, when the other copies are incomplete, or when the node runs the only monitor. An OSD whose disk
  * is kept returns with its data: Rook finds it again, and sets noout while its node is cordoned.
  */
-export const rookCeph: StorageBackend = {
-  name: 'Rook-Ceph',
-  read: async ({ kubernetes }, cluster, idle) => {
-    const [clusters, budgets, ...owners] = await Promise.all([
-      kubernetes.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters'),
-      kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
-      kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephblockpools'),
-      kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephfilesystems'),
-      kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephobjectstores'),
-    ]);
-    const own = (clusters ?? []).filter((ceph) => !isExternal(ceph));
-    const pools = owners.flatMap((found) => found ?? []);
-    return {
-      name: 'Rook-Ceph',
-      copies: (node) =>
-        own.flatMap((ceph) =>
-          new Daemons(OSD, ceph, [node, cluster, []]).here.map((osd) => ({
-            volume: `OSD ${idOf(osd)}`,
-            bytes: 0,
-            place: 'device' as const,
-          })),
-        ),
-      lastCopies: (node, away) => own.flatMap((ceph) => lastCopies(ceph, pools, [node, cluster, away])),
-      obstacles: (node, { others }) => own.flatMap((ceph) => obstacles(ceph, budgets ?? [], [node, cluster, others])),
-      refusals: (node, departure) => own.flatMap((ceph) => refusals(ceph, departure, idle, [node, cluster, []])),
-      notices: (node, departure) => own.flatMap((ceph) => deletedOsds(ceph, departure, [node, cluster, []])),
-      warnings: (clusters ?? []).flatMap((ceph) => (isExternal(ceph) ? externalWarnings : harmlessWarnings)(ceph)),
-      left: () => Object.fromEntries(own.flatMap((ceph) => Object.entries(leftToRecover(ceph)))),
-      rebuilds: (node) => own.flatMap((ceph) => rebuilds(ceph, [node, cluster, []])),
-    };
-  },
+export const rookCeph: StorageBackend = async ({ kubernetes }, cluster, idle) => {
+  const [clusters = [], budgets = [], ...owners] = await Promise.all([
+    kubernetes.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters'),
+    kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
+    kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephblockpools'),
+    kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephfilesystems'),
+    kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephobjectstores'),
+  ]);
+  const own = clusters.filter((ceph) => !isExternal(ceph));
+  const pools = owners.flatMap((found) => found ?? []);
+  const on = (node: string, away?: readonly string[]): CephOnNode[] =>
+    own.map((ceph) => cephOn(node, ceph, cluster, away));
+  return {
+    name: 'Rook-Ceph',
+    copies: (node) =>
+      on(node).flatMap(({ osds }) =>
+        osds.here.map((osd) => ({ volume: `OSD ${idOf(osd)}`, bytes: 0, place: 'device' })),
+      ),
+    lastCopies: (node, away) => on(node, away).flatMap((site) => lastCopies(site, pools, cluster)),
+    obstacles: (node, { others }) => on(node, others).flatMap((site) => obstacles(site, budgets)),
+    refusals: (node, departure) => on(node).flatMap((site) => refusals(site, departure, idle)),
+    notices: (node, departure) => on(node).flatMap((site) => deletedOsds(site, departure)),
+    warnings: clusters.flatMap((ceph) => (isExternal(ceph) ? externalWarnings : harmlessWarnings)(ceph)),
+    left: () => Object.fromEntries(own.flatMap((ceph) => Object.entries(leftToRecover(ceph)))),
+    rebuilds: (node) => on(node).flatMap((site) => rebuilds(site, cluster.pods)),
+  };
 };
 
 /** Whether Ceph's own daemons keep their data on this claim. */
@@ -98,58 +92,37 @@ export function keepsCephData({ metadata }: Claim): boolean {
   return labels['ceph.rook.io/DeviceSet'] !== undefined || labels['app'] === MONITOR;
 }
 
-function lastCopies(
-  ceph: CephCluster,
-  pools: PoolOwner[],
-  asked: [string, ClusterObjects, readonly string[]],
-): LastCopy[] {
-  const [node, cluster] = asked;
-  const osds = new Daemons(OSD, ceph, asked);
-  const monitors = new Daemons(MONITOR, ceph, asked);
-  const about = {
-    name: fullName(ceph),
-    object: `Ceph cluster ${fullName(ceph)}`,
-    usedBy: [],
-    wholeSystem: true as const,
-  };
-  const onlyMonitor = monitors.here.length > 0 && !monitors.elsewhere.some(isServing);
-  const incomplete = osds.here.length > 0 ? whyIncomplete(ceph, osds) : undefined;
-  return [
-    ...(onlyMonitor
-      ? [
-          {
-            ...about,
-            why: `its only working monitor is on ${node}: without the monitor's database no data of this cluster can be read`,
-            remedy: 'run three monitors (spec.mon.count)',
-            place: { path: ceph.spec?.dataDirHostPath ?? '/var/lib/rook' },
-          },
-        ]
-      : []),
-    ...(incomplete === undefined
-      ? []
-      : [
-          {
-            ...about,
-            why: `${node} has OSDs, and the copies on other nodes may be incomplete: ${incomplete}`,
-            remedy: 'wait until Ceph has recovered (HEALTH_OK)',
-            place: 'device' as const,
-          },
-        ]),
-    ...(osds.here.length > 0
-      ? pools
-          .filter(({ metadata }) => metadata.namespace === ceph.metadata.namespace)
-          .flatMap((owner) => unsafePool(node, owner, cluster))
-      : []),
-  ];
+function lastCopies(site: CephOnNode, pools: PoolOwner[], cluster: ClusterObjects): LastCopy[] {
+  const { ceph, node, osds, monitors } = site;
+  const name = fullName(ceph);
+  const about = { name, object: `Ceph cluster ${name}`, usedBy: [], wholeSystem: true as const };
+  const found: LastCopy[] = [];
+  if (monitors.here.length > 0 && !monitors.elsewhere.some(isServing))
+    found.push({
+      ...about,
+      why: `its only working monitor is on ${node}: without the monitor's database no data of this cluster can be read`,
+      remedy: 'run three monitors (spec.mon.count)',
+      place: { path: dataDirectoryOf(ceph) },
+    });
+  if (osds.here.length === 0) return found;
+  const incomplete = whyIncomplete(site);
+  if (incomplete !== undefined)
+    found.push({
+      ...about,
+      why: `${node} has OSDs, and the copies on other nodes may be incomplete: ${incomplete}`,
+      remedy: 'wait until Ceph has recovered (HEALTH_OK)',
+      place: 'device',
+    });
+  const own = pools.filter(({ metadata }) => metadata.namespace === ceph.metadata.namespace);
+  return [...found, ...own.flatMap((owner) => unsafePool(node, owner, cluster))];
 }
 
 /** Only one host may be away. Rook allows no eviction on the others while it drains one, or while data is incomplete. */
-function obstacles(ceph: CephCluster, budgets: Budget[], asked: Asked): Obstacle[] {
-  const [node] = asked;
-  const osds = new Daemons(OSD, ceph, asked);
+function obstacles(site: CephOnNode, budgets: Budget[]): Obstacle[] {
+  const { ceph, node, osds } = site;
   const object = `Ceph cluster ${fullName(ceph)}`;
   const found: Obstacle[] = [];
-  const incomplete = osds.here.length > 0 ? whyIncomplete(ceph, osds) : undefined;
+  const incomplete = osds.here.length > 0 ? whyIncomplete(site) : undefined;
   if (incomplete !== undefined)
     found.push({
       code: 'rook-recovering',
@@ -158,7 +131,7 @@ function obstacles(ceph: CephCluster, budgets: Budget[], asked: Asked): Obstacle
       message: `${node} cannot leave yet, because the ${object} may lack copies on other nodes (${incomplete}).`,
       temporary: true,
     });
-  found.push(...withoutMajority(ceph, asked));
+  found.push(...withoutMajority(site));
   const blocked = budgets.filter(
     ({ metadata, spec }) =>
       metadata.namespace === ceph.metadata.namespace &&
@@ -176,8 +149,7 @@ function obstacles(ceph: CephCluster, budgets: Budget[], asked: Asked): Obstacle
   return found;
 }
 
-function withoutMajority(ceph: CephCluster, asked: Asked): Obstacle[] {
-  const { here, elsewhere } = new Daemons(MONITOR, ceph, asked);
+function withoutMajority({ ceph, node, monitors: { here, elsewhere } }: CephOnNode): Obstacle[] {
   const working = elsewhere.filter(isServing).length;
   const all = here.length + elsewhere.length;
   if (here.length === 0 || all === 1 || working > all / 2) return [];
@@ -185,18 +157,17 @@ function withoutMajority(ceph: CephCluster, asked: Asked): Obstacle[] {
     {
       code: 'rook-quorum-lost',
       object: `Ceph cluster ${fullName(ceph)}`,
-      message: `The Ceph cluster ${fullName(ceph)} would stop while ${asked[0]} is away. ${working} of its ${all} monitors would work, which is no majority.`,
+      message: `The Ceph cluster ${fullName(ceph)} would stop while ${node} is away. ${working} of its ${all} monitors would work, which is no majority.`,
       remedy: 'run three monitors (spec.mon.count), and repair those that do not work',
     },
   ];
 }
 
-function refusals(ceph: CephCluster, departure: Departure, idle: readonly Pod[], asked: Asked): Obstacle[] {
-  const [node] = asked;
-  const osds = new Daemons(OSD, ceph, asked);
+function refusals(site: CephOnNode, departure: Departure, idle: readonly Pod[]): Obstacle[] {
+  const { ceph, node, osds } = site;
   const object = `Ceph cluster ${fullName(ceph)}`;
   // With a kept data disk, this is one of the obstacles.
-  const found = departure.keepsDataDisk ? [] : withoutMajority(ceph, asked);
+  const found = departure.keepsDataDisk ? [] : withoutMajority(site);
   if (osds.here.length === 0) return found;
   const crashing = osds.elsewhere.filter(crashes);
   if (crashing.length > 0)
@@ -224,14 +195,14 @@ function refusals(ceph: CephCluster, departure: Departure, idle: readonly Pod[],
 }
 
 /** Rook does not replace an OSD whose disk is gone. The disk of a portable one is a volume that follows its pod. */
-function deletedOsds(ceph: CephCluster, { deletes, returns }: Departure, asked: Asked): Notice[] {
-  const osds = new Daemons(OSD, ceph, asked).here.filter(({ metadata }) => metadata.labels?.['portable'] !== 'true');
+function deletedOsds({ ceph, node, osds: { here } }: CephOnNode, { deletes, returns }: Departure): Notice[] {
+  const osds = here.filter(({ metadata }) => metadata.labels?.['portable'] !== 'true');
   if (osds.length === 0 || !deletes('device')) return [];
   return [
     {
       code: 'rook-osd-lost',
       object: `Ceph cluster ${fullName(ceph)}`,
-      message: `OSD ${osds.map(idOf).join(', ')} of the Ceph cluster ${fullName(ceph)} will never start again, because its disk is deleted with the VM of ${asked[0]}.`,
+      message: `OSD ${osds.map(idOf).join(', ')} of the Ceph cluster ${fullName(ceph)} will never start again, because its disk is deleted with the VM of ${node}.`,
       advice: `No other node is changed until you have purged it. When the VM is deleted, run: ${purgeCommand(ceph, osds)}${returns ? `\nThen restart Rook's operator, which creates a new OSD, and run: ${proxOps('roll')}` : ''}`,
       consent: osds.map((osd) => `${ceph.metadata.namespace}/osd.${idOf(osd)}`),
     },
@@ -255,23 +226,19 @@ function harmlessWarnings(ceph: CephCluster): Notice[] {
 }
 
 /** Ceph reports its own progress as the share of objects that are degraded. Its status may be a minute old. */
-function rebuilds(ceph: CephCluster, asked: Asked): Rebuild[] {
-  const [, cluster] = asked;
-  const daemons = [OSD, MONITOR].flatMap((app) => new Daemons(app, ceph, asked).here);
+function rebuilds({ ceph, osds, monitors }: CephOnNode, pods: Pod[]): Rebuild[] {
+  const daemons = [...osds.here, ...monitors.here];
   if (daemons.length === 0) return [];
-  const copy = `Ceph cluster ${fullName(ceph)}`;
-  const down = daemons
-    .filter((pod) => !isServing(pod))
-    .map((pod) => ({ copy, state: `${fullName(pod)} is not Ready` }));
-  const counted = [outdated(ceph, cluster.pods) ?? [], ...codesOf(ceph, [...INCOMPLETE, 'MON_DOWN'])].flat();
-  return [...down, ...counted.map((state) => ({ copy, state }))].map((left) => ({ ...left, bytes: 0 }));
+  const down = daemons.filter((pod) => !isServing(pod)).map((pod) => `${fullName(pod)} is not Ready`);
+  const states = [down, outdated(ceph, pods) ?? [], codesOf(ceph, [...INCOMPLETE, 'MON_DOWN'])].flat();
+  return states.map((state) => ({ copy: `Ceph cluster ${fullName(ceph)}`, state, bytes: 0 }));
 }
 
 /**
  * The drain stops this node's OSDs, so Ceph reports degraded data. That is expected while every other OSD works,
  * because a replacement starts only when no other node's copies are missing.
  */
-function whyIncomplete(ceph: CephCluster, { here, elsewhere }: Daemons): string | undefined {
+function whyIncomplete({ ceph, osds: { here, elsewhere } }: CephOnNode): string | undefined {
   const down = elsewhere.filter((pod) => !isServing(pod));
   if (down.length > 0) return `${down.map(fullName).join(', ')} not Ready`;
   const old = outdated(ceph, [...here, ...elsewhere]);

@@ -1,11 +1,8 @@
-import { type Conditioned, fullName, type Pod } from '../../clients/kubernetesObjects.js';
+import { fullName, type Pod } from '../../clients/kubernetesObjects.js';
 import type { Session } from '../../clients/session.js';
 import { dataDiskPaths, isOnDataDisk } from '../dataDisk.js';
-import { daemonsOf, MONITOR } from './daemons.js';
-
-type CephCluster = Conditioned & {
-  spec?: { external?: { enable?: boolean }; dataDirHostPath?: string; mon?: { volumeClaimTemplate?: object } };
-};
+import { type CephCluster, daemonsOf, dataDirectoryOf, MONITOR } from './daemons.js';
+import { isExternal } from './health.js';
 
 /**
  * Ceph clusters that do not survive the deletion of all VMs. No etcd snapshot has the database of the monitors, so most of
@@ -17,11 +14,11 @@ export async function cephLostWithVms(
   addresses: Record<string, string>,
 ): Promise<string[]> {
   const all = (await kubernetes.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters')) ?? [];
-  const own = all.filter(({ spec }) => spec?.external?.enable !== true);
+  const own = all.filter((ceph) => !isExternal(ceph));
   const pods = own.length === 0 ? [] : ((await kubernetes.list<Pod>('/api/v1/pods')) ?? []);
   const lost = own.map(async (ceph) => {
     if (ceph.spec?.mon?.volumeClaimTemplate) return [`${fullName(ceph)} (unless the claims of its monitors survive)`];
-    const path = ceph.spec?.dataDirHostPath ?? '/var/lib/rook';
+    const path = dataDirectoryOf(ceph);
     const kept = await Promise.all(
       daemonsOf(MONITOR, ceph, pods).map(async ({ spec }) => {
         const address = addresses[spec?.nodeName ?? ''];

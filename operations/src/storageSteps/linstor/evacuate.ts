@@ -1,7 +1,7 @@
 import { describe, type Linstor } from '../../clients/linstor/client.js';
-import { LINSTOR_CODES } from '../../clients/linstor/types.js';
+import { LINSTOR_CODES, type LinstorEntry, type LinstorNode } from '../../clients/linstor/types.js';
 import type { LinstorView } from '../../storage/linstor/placement.js';
-import { isDiskful, placeCounts, replicasToMove, sameName } from '../../storage/linstor/rules.js';
+import { diskfulOn, findNamed, placeCounts, replicasToMove, sameName } from '../../storage/linstor/rules.js';
 import { copySnapshots, dropSnapshots } from './snapshots.js';
 import { guardedPools } from '../../runtime/settings.js';
 import { PreconditionFailed } from '../../runtime/errors.js';
@@ -10,7 +10,7 @@ import type { Step } from '../../step/step.js';
 import { LINSTOR, LinstorSystem } from '../../storage/linstor/linstor.js';
 import { EvacuationWatch, requestEvacuation } from './evacuationWatch.js';
 import { keptSystems } from '../keptStorage.js';
-import { waitForLinstor, LINSTOR_POLL, reach, reachTimeout, refuseEvicted } from './guard.js';
+import { errorsOf, waitForLinstor, LINSTOR_POLL, reach, reachTimeout, refuseEvicted } from './guard.js';
 import { closeToReplicas } from './target.js';
 import { waitUntilSettled } from './join.js';
 import { batchOf } from '../../step/batch.js';
@@ -32,21 +32,21 @@ export async function evacuateNode(step: Step): Promise<void> {
   const { linstor } = step.session;
   const view = (await trustedStorage(step)).systems.find((system) => system instanceof LinstorSystem)?.view;
   if (!linstor || !view) return;
-  const node = view.nodes.find(({ name }) => sameName(name, step.node.name));
+  const node = findNamed(view.nodes, step.node.name);
   if (!node) return step.report('the node is not registered in LINSTOR, so it has no replicas to move');
   refuseEvicted(node);
   if ((await keptSystems(step)).includes(LINSTOR)) {
     // The data disk outlives the VM, so LINSTOR only has to release its replicas.
     await waitUntilUnused(step, linstor);
     await recordProgress(step, { places: placeCounts(view.resources) });
-    const hasReplicas = view.resources.some((one) => sameName(one.node_name, node.name) && isDiskful(one));
+    const hasReplicas = diskfulOn(view.resources, node.name).length > 0;
     const why = hasReplicas ? 'its replicas stay on its data disk' : 'it has no replicas';
     return step.report(`${why}, so there is nothing to move`);
   }
   const { progress } = await requireLease(step);
   // Trust the lease, not the flag: the Piraeus operator clears the flag of an online node while LINSTOR keeps evacuating.
   if (progress.evacuated) step.report('this rollout already started the evacuation: resuming');
-  else await startEvacuation(step, linstor, view);
+  else await startEvacuation(step, linstor, view, node);
   await waitUntilEvacuated(step, linstor);
   await waitUntilSettled(step, linstor, 'after the evacuation');
   await dropSnapshots(step, linstor);
@@ -70,7 +70,7 @@ async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
   });
 }
 
-async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView): Promise<void> {
+async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView, node: LinstorNode): Promise<void> {
   const away = await otherMembersOut(step);
   const next = { node: step.node.name, excused: await excusedNodes(step), away, kept: false, begun: false };
   refuseBlockers(
@@ -81,8 +81,7 @@ async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView):
   await copySnapshots(step, linstor, view);
   // Recorded before the request: after a crash this proves that the flag is ours.
   await recordProgress(step, { evacuated: true, places: placeCounts(view.resources) });
-  const node = view.nodes.find(({ name }) => sameName(name, step.node.name));
-  if (node) await closeToReplicas(step, linstor, node);
+  await closeToReplicas(step, linstor, node);
   await askToEvacuate(step, linstor);
 }
 
@@ -95,7 +94,7 @@ async function askToEvacuate(step: Step, linstor: Linstor): Promise<void> {
     await waitUntilUnused(step, linstor);
     const entries = await requestEvacuation(step, linstor);
     if (!entries) return;
-    const errors = entries.filter((entry) => entry.severity === 'error');
+    const errors = errorsOf(entries);
     if (errors.length === 0) return refuseUnplaced(step, linstor, entries);
     const inUse = errors.every((entry) => entry.number === LINSTOR_CODES.inUse);
     if (!inUse || attempt === EVACUATE_TRIES)
@@ -106,11 +105,7 @@ async function askToEvacuate(step: Step, linstor: Linstor): Promise<void> {
 }
 
 /** The warning 'not evacuating' means that a replica stays on the node. That is accepted only for unguarded replicas. */
-async function refuseUnplaced(
-  step: Step,
-  linstor: Linstor,
-  entries: Awaited<ReturnType<Linstor['evacuate']>>,
-): Promise<void> {
+async function refuseUnplaced(step: Step, linstor: Linstor, entries: LinstorEntry[]): Promise<void> {
   const staying = entries.filter(
     (entry) => entry.severity === 'warning' && entry.number === LINSTOR_CODES.notEvacuating,
   );
@@ -143,7 +138,7 @@ async function waitUntilUnused(step: Step, linstor: Linstor): Promise<void> {
 
 async function waitUntilEvacuated(step: Step, linstor: Linstor): Promise<void> {
   const { progress } = await requireLease(step);
-  const watch = new EvacuationWatch(step, linstor, progress);
+  const watch = new EvacuationWatch(step, linstor, progress.places);
   await waitForLinstor(step, {
     failure: 'The evacuation did not finish',
     setting: 'linstor.evacuationTimeout',

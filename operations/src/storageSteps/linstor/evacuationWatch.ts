@@ -2,14 +2,16 @@ import { describe, LinstorUnreachable, type Linstor } from '../../clients/linsto
 import type { LinstorEntry, LinstorResource } from '../../clients/linstor/types.js';
 import { gib, wantedPlaces } from '../../storage/linstor/placement.js';
 import {
+  DELETING,
   faults,
+  findNamed,
   hasFlag,
   isDiskful,
   isUpToDate,
   leftToSync,
+  peersOf,
   received,
   replicasToMove,
-  sameName,
   sizeOf,
   syncing,
 } from '../../storage/linstor/rules.js';
@@ -19,7 +21,6 @@ import type { Look } from '../../runtime/waiting.js';
 import type { Step } from '../../step/step.js';
 import { refuseEvicted } from './guard.js';
 import { fenced } from '../../lease/rolloutLease.js';
-import type { NodeInProgress } from '../../lease/leaseRecord.js';
 import { counted } from '../../runtime/words.js';
 
 /** How often the request is repeated when nothing moves. */
@@ -63,7 +64,7 @@ export class EvacuationWatch {
   constructor(
     private readonly step: Step,
     private readonly linstor: Linstor,
-    private readonly before: Pick<NodeInProgress, 'places'>,
+    private readonly before: Record<string, number>,
   ) {
     this.movedAt = step.ctx.clock.elapsed();
   }
@@ -74,7 +75,7 @@ export class EvacuationWatch {
     const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);
     const left = replicasToMove({ nodes, resources }, node.name, guardedPools(settings));
     if (left.length === 0) return { done: undefined };
-    const satellite = nodes.find(({ name }) => sameName(name, node.name));
+    const satellite = findNamed(nodes, node.name);
     if (satellite) refuseEvicted(satellite);
     this.noteFlag(satellite !== undefined && hasFlag(satellite, 'EVACUATE'));
     await this.askAgainWhenStalled(resources, left);
@@ -90,11 +91,9 @@ export class EvacuationWatch {
   }
 
   private progress(resources: LinstorResource[], left: LinstorResource[]): string {
+    const size = left.reduce((sum, replica) => sum + sizeOf(replica), 0);
     const remaining = left.reduce((sum, replica) => sum + sizeOf(replica) * (1 - this.share(resources, replica)), 0);
-    this.total = Math.max(
-      this.total,
-      left.reduce((sum, replica) => sum + sizeOf(replica), 0),
-    );
+    this.total = Math.max(this.total, size);
     const percent = this.total > 0 ? (100 * (this.total - remaining)) / this.total : 0;
     this.done = Math.max(this.done, Math.floor(percent / PERCENT_STEP) * PERCENT_STEP);
     const names = left.map(({ name }) => name);
@@ -124,7 +123,7 @@ export class EvacuationWatch {
 
   /** A controller that has restarted no longer deletes the old replicas. Another request does only that, if they are surplus. */
   private async areForgotten(resources: LinstorResource[], left: LinstorResource[]): Promise<boolean> {
-    if (left.some((replica) => hasFlag(replica, 'DELETE', 'DRBD_DELETE'))) return false;
+    if (left.some((replica) => hasFlag(replica, ...DELETING))) return false;
     const [groups, definitions] = await Promise.all([this.linstor.groups(), this.linstor.definitions()]);
     return left.every(
       (replica) => goodCopies(resources, replica) >= (wantedPlaces({ groups, definitions }, replica.name) ?? Infinity),
@@ -133,32 +132,28 @@ export class EvacuationWatch {
 
   /** How much of a replica has been copied to its new node, 0 to 1. */
   private share(resources: LinstorResource[], replica: LinstorResource): number {
-    if (goodCopies(resources, replica) >= (this.before.places[replica.name] ?? Infinity)) return 1;
-    return Math.max(0, ...copiesOf(resources, replica).map((copy) => received(copy) ?? 0));
+    if (goodCopies(resources, replica) >= (this.before[replica.name] ?? Infinity)) return 1;
+    return Math.max(0, ...peersOf(resources, replica).map((copy) => received(copy) ?? 0));
   }
 
   private hasNewCopy(resources: LinstorResource[], replica: LinstorResource): boolean {
-    const others = copiesOf(resources, replica).filter(isDiskful).length;
-    return others > 0 && others >= (this.before.places[replica.name] ?? Infinity);
+    const others = peersOf(resources, replica).filter(isDiskful).length;
+    return others > 0 && others >= (this.before[replica.name] ?? Infinity);
   }
 }
 
-function copiesOf(resources: LinstorResource[], replica: LinstorResource): LinstorResource[] {
-  return resources.filter((other) => other !== replica && sameName(other.name, replica.name));
-}
-
 function moves(resources: LinstorResource[], replica: LinstorResource): boolean {
-  return copiesOf(resources, replica).some((copy) => syncing(copy).length > 0);
+  return peersOf(resources, replica).some((copy) => syncing(copy).length > 0);
 }
 
 /** What LINSTOR shows of the replicas that are left and of their copies: after any difference, no request is repeated yet. */
 function fingerprint(resources: LinstorResource[], left: LinstorResource[]): string {
-  const shown = left.flatMap((replica) => [replica, ...copiesOf(resources, replica)]);
+  const shown = left.flatMap((replica) => [replica, ...peersOf(resources, replica)]);
   return JSON.stringify(
     shown.map(({ name, node_name, flags, volumes }) => [name, node_name, flags, volumes?.map(({ state }) => state)]),
   );
 }
 
 function goodCopies(resources: LinstorResource[], replica: LinstorResource): number {
-  return copiesOf(resources, replica).filter((copy) => isDiskful(copy) && isUpToDate(copy)).length;
+  return peersOf(resources, replica).filter((copy) => isDiskful(copy) && isUpToDate(copy)).length;
 }

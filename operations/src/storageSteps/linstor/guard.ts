@@ -1,9 +1,9 @@
-import type { Linstor } from '../../clients/linstor/client.js';
-import { LinstorUnreachable } from '../../clients/linstor/client.js';
-import type { LinstorNode } from '../../clients/linstor/types.js';
+import { type Linstor, LinstorUnreachable } from '../../clients/linstor/client.js';
+import type { LinstorEntry, LinstorNode } from '../../clients/linstor/types.js';
 import { hasFlag } from '../../storage/linstor/rules.js';
 import { DEFAULT_SETTINGS } from '../../runtime/settings.js';
-import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import { messageOf, onError, PreconditionFailed } from '../../runtime/errors.js';
+import type { Look } from '../../runtime/waiting.js';
 import { expectWithin, waitFor, type Deadline, type Step } from '../../step/step.js';
 import type { StorageSource } from '../../storage/backend.js';
 import { readView } from '../../storage/linstor/placement.js';
@@ -36,24 +36,19 @@ export function reachTimeout(step: Step): number {
  * @throws PreconditionFailed when it does not answer for `seconds`.
  */
 export function reach<T>(step: Step, seconds: number, ask: () => Promise<T>): Promise<T> {
+  const look = async (): Promise<Look<T>> => ({ done: await ask() });
+  const silent = onError([LinstorUnreachable], (error) => ({ waiting: messageOf(error) }));
   return waitFor<T>(step, {
     timeout: seconds,
     every: LINSTOR_POLL,
-    look: async () => {
-      try {
-        return { done: await ask() };
-      } catch (error) {
-        if (error instanceof LinstorUnreachable) return { waiting: messageOf(error) };
-        throw error;
-      }
-    },
+    look: () => look().catch(silent),
     onTimeout: ({ waiting }) => {
       throw unreachable(waiting, seconds);
     },
   });
 }
 
-export function unreachable(found: string, seconds: number): PreconditionFailed {
+function unreachable(found: string, seconds: number): PreconditionFailed {
   return new PreconditionFailed({
     message: `No node is safe to delete, because the LINSTOR controller has not answered for ${seconds} s (${found}).`,
   });
@@ -61,33 +56,30 @@ export function unreachable(found: string, seconds: number): PreconditionFailed 
 
 /** Polls LINSTOR. It may not answer for a short time. @throws PreconditionFailed after the timeout. */
 export function waitForLinstor<T>(step: Step, { look, ...deadline }: Deadline<T>): Promise<T> {
-  const silence = new Silence(step);
-  return expectWithin(step, { ...deadline, every: LINSTOR_POLL, look: () => silence.tolerate(look) });
+  return expectWithin(step, { ...deadline, every: LINSTOR_POLL, look: toleratingSilence(step, look) });
 }
 
-/** Tolerates a controller that does not answer for a short time, within one wait. */
-export class Silence {
-  private since: number | undefined;
-
-  constructor(private readonly step: Step) {}
-
-  /**
-   * Runs one check. @throws PreconditionFailed when the controller has not answered for longer than the reach timeout.
-   */
-  async tolerate<T>(look: () => Promise<T>): Promise<T | { waiting: string }> {
-    const { clock } = this.step.ctx;
+/** For one wait. The result throws PreconditionFailed when the controller has not answered for the reach timeout. */
+export function toleratingSilence<T>(step: Step, look: () => Promise<Look<T>>): () => Promise<Look<T>> {
+  const { clock } = step.ctx;
+  let since: number | undefined;
+  return async () => {
     try {
       const found = await look();
-      this.since = undefined;
+      since = undefined;
       return found;
     } catch (error) {
       if (!(error instanceof LinstorUnreachable)) throw error;
-      this.since ??= clock.elapsed();
-      const limit = reachTimeout(this.step);
-      if (clock.elapsed() - this.since >= limit * 1000) throw unreachable(messageOf(error), limit);
+      since ??= clock.elapsed();
+      const limit = reachTimeout(step);
+      if (clock.elapsed() - since >= limit * 1000) throw unreachable(messageOf(error), limit);
       return { waiting: 'the LINSTOR controller does not answer' };
     }
-  }
+  };
+}
+
+export function errorsOf(entries: LinstorEntry[]): LinstorEntry[] {
+  return entries.filter(({ severity }) => severity === 'error');
 }
 
 /**

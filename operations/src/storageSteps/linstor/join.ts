@@ -26,14 +26,13 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
   const look = async (): Promise<Look<void>> => {
     const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);
     const moving = unsettled(resources, members);
-    if (moving.length > 0) restedAt = undefined;
-    // Without the percentage, which would print a new line of progress at every check.
-    const names = moving.sort().map((text) => text.replace(/\([\d.]+%\)/g, ''));
-    if (moving.length > 0)
-      return {
-        waiting: `LINSTOR still moves ${listed(names, 3)}`,
-        left: { moving: moving.length, ...leftToSync(resources) },
-      };
+    if (moving.length > 0) {
+      restedAt = undefined;
+      // Without the percentage, which would print a new line of progress at every check.
+      const names = moving.sort().map((text) => text.replace(/\([\d.]+%\)/g, ''));
+      const left = { moving: moving.length, ...leftToSync(resources) };
+      return { waiting: `LINSTOR still moves ${listed(names, 3)}`, left };
+    }
     const wrong = [...faults(resources, members), ...nodeFaults(nodes, away)];
     if (wrong.length === 0) return { done: undefined };
     restedAt ??= clock.elapsed();
@@ -57,13 +56,10 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
   const node = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
   if (node) refuseEvicted(node);
   const flagged = node !== undefined && hasFlag(node, 'EVACUATE');
-  if (!pendingRestore) {
-    if (flagged) step.report('someone else has asked LINSTOR to evacuate the node, and that continues');
-    return { linstor: 'online' };
-  }
-  const { progress } = await requireLease(step);
-  if (flagged && !progress.evacuated)
+  const progress = pendingRestore ? (await requireLease(step)).progress : undefined;
+  if (flagged && !progress?.evacuated)
     step.report('someone else has asked LINSTOR to evacuate the node, and that continues');
+  if (!progress) return { linstor: 'online' };
   if (flagged && progress.evacuated) await restoreNode(step, linstor);
   await waitForPools(step, linstor);
   await openToReplicas(step, linstor, node);
@@ -97,7 +93,6 @@ async function waitForSatellite(step: Step, linstor: Linstor): Promise<boolean> 
     return { waiting: `its satellite is ${found.connection_status}` };
   };
   const timeout = settings.linstorSettleTimeout;
-
   const downloads = new Downloads(step, timeout);
   return waitForLinstor(step, {
     failure: 'The LINSTOR satellite was not ONLINE',
@@ -108,7 +103,7 @@ async function waitForSatellite(step: Step, linstor: Linstor): Promise<boolean> 
 }
 
 /** Cancels the evacuation and checks that the flag is gone. Replicas that already move still finish. */
-export async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
+async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
   const entries = await fenced(step, () => linstor.restore(step.node.name));
   const node = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
   if (node && hasFlag(node, 'EVACUATE', 'EVICTED')) {
@@ -126,7 +121,6 @@ export async function undoEvacuation(step: Step): Promise<string> {
   if (!linstor || !step.settings.linstorGuardEnabled) return 'LINSTOR was not changed';
   const { progress } = await requireLease(step);
   if (!progress.evacuated) return 'LINSTOR was not changed';
-  const unknown = `LINSTOR node ${step.node.name} may still be flagged EVACUATE`;
   try {
     const node = await linstor.node(step.node.name);
     await openToReplicas(step, linstor, node);
@@ -138,7 +132,7 @@ export async function undoEvacuation(step: Step): Promise<string> {
     await restoreNode(step, linstor);
     return 'the evacuation was cancelled, but replicas that already move will finish';
   } catch (error) {
-    return `${unknown} (${messageOf(error)})`;
+    return `LINSTOR node ${step.node.name} may still be flagged EVACUATE (${messageOf(error)})`;
   }
 }
 

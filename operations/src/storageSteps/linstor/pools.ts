@@ -5,7 +5,7 @@ import { PreconditionFailed } from '../../runtime/errors.js';
 import type { Look, WaitTimeout } from '../../runtime/waiting.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { LINSTOR } from '../../storage/linstor/linstor.js';
-import { LINSTOR_POLL, Silence } from './guard.js';
+import { errorsOf, LINSTOR_POLL, toleratingSilence } from './guard.js';
 import { fenced, requireLease, recordProgress } from '../../lease/rolloutLease.js';
 import { named, ended } from '../../runtime/words.js';
 
@@ -17,7 +17,6 @@ import { named, ended } from '../../runtime/words.js';
  */
 export async function waitForPools(step: Step, linstor: Linstor): Promise<void> {
   const deleted = new Set<string>();
-  const silence = new Silence(step);
   const look = async (): Promise<Look<void>> => {
     const pools = (await linstor.pools()).filter(
       (pool) => sameName(pool.node_name, step.node.name) && pool.provider_kind !== 'DISKLESS',
@@ -48,15 +47,14 @@ export async function waitForPools(step: Step, linstor: Linstor): Promise<void> 
     throw new PreconditionFailed({ message, remedy: { fix } });
   };
   const timeout = step.settings.linstorSettleTimeout;
-  await waitFor(step, { timeout, every: LINSTOR_POLL, look: () => silence.tolerate(look), onTimeout });
+  await waitFor(step, { timeout, every: LINSTOR_POLL, look: toleratingSilence(step, look), onTimeout });
 }
 
 async function deleteEmptyPool(step: Step, linstor: Linstor, pool: string): Promise<void> {
   const { progress } = await requireLease(step);
   // Recorded first: after a crash the pool is missing, and only the lease shows that it should exist.
   await recordProgress(step, { pools: [...new Set([...(progress.pools ?? []), pool])] });
-  const entries = await fenced(step, () => linstor.deletePool(step.node.name, pool));
-  const errors = entries.filter(({ severity }) => severity === 'error');
+  const errors = errorsOf(await fenced(step, () => linstor.deletePool(step.node.name, pool)));
   if (errors.length > 0) step.report(`LINSTOR keeps the empty storage pool ${pool}: ${describe(errors)}`);
   else step.report(`deleted the empty storage pool ${pool} in LINSTOR, so that the Piraeus operator recreates it`);
 }

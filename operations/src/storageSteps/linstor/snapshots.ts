@@ -1,5 +1,5 @@
 import { describe, type Linstor } from '../../clients/linstor/client.js';
-import type { LinstorEntry, LinstorSnapshot } from '../../clients/linstor/types.js';
+import type { LinstorSnapshot } from '../../clients/linstor/types.js';
 import { fenced } from '../../lease/rolloutLease.js';
 import { listed, PreconditionFailed } from '../../runtime/errors.js';
 import { ended } from '../../runtime/words.js';
@@ -24,7 +24,7 @@ import {
   type SnapshotCopy,
 } from '../../storage/linstor/snapshots.js';
 import { holdSettings } from '../storageSettings.js';
-import { waitForLinstor } from './guard.js';
+import { errorsOf, waitForLinstor } from './guard.js';
 
 /*
  * LINSTOR's own evacuation copies snapshots while the new replicas still synchronise. It aborts such a copy, and then deletes
@@ -100,8 +100,4 @@ function atRest(step: Step, linstor: Linstor): Promise<LinstorView> {
       return busy.length === 0 ? { done: view } : { waiting: `LINSTOR still copies ${listed(busy, 3)}` };
     },
   });
-}
-
-function errorsOf(entries: LinstorEntry[]): LinstorEntry[] {
-  return entries.filter(({ severity }) => severity === 'error');
 }

@@ -3,6 +3,7 @@ import type { LinstorNode, LinstorProperties } from '../../clients/linstor/types
 import type { Step } from '../../step/step.js';
 import { TARGET } from '../../storage/linstor/rules.js';
 import { fenced } from '../../lease/rolloutLease.js';
+import { errorsOf } from './guard.js';
 
 /** Marks the value as ours, even when the lease is gone. */
 const MARK = 'Aux/prox-ops.io/leaving';
@@ -24,7 +25,6 @@ export async function openToReplicas(step: Step, linstor: Linstor, node: Linstor
 
 /** LINSTOR makes the change even when it answers with an error about one satellite, so errors are only reported. */
 async function change(step: Step, linstor: Linstor, properties: LinstorProperties): Promise<void> {
-  const entries = await fenced(step, () => linstor.setProperties(step.node.name, properties));
-  const errors = entries.filter(({ severity }) => severity === 'error');
+  const errors = errorsOf(await fenced(step, () => linstor.setProperties(step.node.name, properties)));
   if (errors.length > 0) step.report(`LINSTOR reported errors when ${TARGET} was changed: ${describe(errors)}`);
 }

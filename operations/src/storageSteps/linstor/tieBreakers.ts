@@ -6,7 +6,7 @@ import type { Step } from '../../step/step.js';
 import { readView } from '../../storage/linstor/placement.js';
 import { placesForTieBreaker, TIE_BREAKERS } from '../../storage/linstor/protection.js';
 import { sameName } from '../../storage/linstor/rules.js';
-import { reach, reachTimeout } from './guard.js';
+import { errorsOf, reach, reachTimeout } from './guard.js';
 
 const NUDGE = 'Aux/prox-ops.io/nudge';
 
@@ -32,7 +32,7 @@ export async function returnTieBreakers(step: Step, linstor: Linstor): Promise<v
   for (const definition of lacking) {
     const { name } = definition;
     const entries = await fenced(step, () => linstor.setDefinitionProperties(name, searchForTieBreaker(definition)));
-    const errors = entries.filter(({ severity }) => severity === 'error');
+    const errors = errorsOf(entries);
     if (errors.length > 0) step.report(`LINSTOR reported errors about the tie breaker of ${name}: ${describe(errors)}`);
   }
   if (lacking.length > 0) step.report(`asked LINSTOR for the tie breakers of ${counted(lacking.length, 'resource')}`);

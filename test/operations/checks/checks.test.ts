@@ -1,41 +1,17 @@
 import assert from 'node:assert/strict';
-import {
-  CHECKS,
-  awaitHealthy,
-  runChecks,
-  type Check,
-  type CheckContext,
-  type HealthReport,
-} from '../../../operations/src/index';
+import { CHECKS, awaitHealthy, runChecks, type Check, type HealthReport } from '../../../operations/src/index';
 import { fail, pass, skipped } from '../../../operations/src/cluster/check';
 import { World } from '../support/world';
+import { contextOf, resultText } from './context';
 
 describe('health checks', () => {
   let world: World;
 
   beforeEach(() => void (world = new World()));
 
-  const context = (): CheckContext => {
-    const { settings, access } = world.inputs('w1');
-    const { kubernetes, talos, proxmox, linstor, clock } = world;
-    return {
-      session: {
-        apiServers: world.talos.apiServers,
-        kubernetes,
-        talos,
-        proxmox,
-        ...(world.withoutLinstor ? {} : { linstor }),
-      },
-      access,
-      settings,
-      clock,
-    };
-  };
   const look = async (id: string): Promise<string> => {
     const check = CHECKS.find((candidate) => candidate.id === id) ?? assert.fail(id);
-    const result = await world.clock.run(check.run(context()));
-    if (result.outcome === 'skipped') return `skipped: ${result.why}`;
-    return `${result.outcome}: ${result.found}`;
+    return resultText(await world.clock.run(check.run(contextOf(world))));
   };
   const conditions = (ready: boolean, message = ''): object => ({
     conditions: [{ type: 'Ready', status: ready ? 'True' : 'False', message }],
@@ -60,10 +36,7 @@ describe('health checks', () => {
 
     it('fail if a control plane has no healthy etcd voter', async () => {
       delete world.machine('c3').member;
-      assert.match(
-        await look('nodes'),
-        /^fail: 10\.0\.0\.3: etcd service is not running; 2 members for 3 control planes$/,
-      );
+      assert.match(await look('nodes'), /^fail: 10\.0\.0\.3: .*not running; 2 members for 3 control planes$/);
       Object.assign(world.machine('c2').member ?? {}, { learner: true });
       assert.match(await look('nodes'), /etcd member c2 is still a learner/);
     });
@@ -116,10 +89,7 @@ describe('health checks', () => {
     it('fails with a faulty resource or an offline satellite', async () => {
       world.linstor.replica('pvc-1', 'w1', 1, { flags: ['INACTIVE'] });
       world.linstor.find('w2').connection_status = 'OFFLINE';
-      assert.equal(
-        await look('storage'),
-        "fail: pvc-1 on w1: INACTIVE; satellite w2: OFFLINE (if its machine is dead: docs/outages.md, 'A machine is dead')",
-      );
+      assert.match(await look('storage'), /^fail: pvc-1 on w1: INACTIVE; satellite w2: OFFLINE .*docs\/outages\.md/);
     });
 
     it('fails if Ceph is not HEALTH_OK, with the reasons', async () => {
@@ -172,7 +142,7 @@ describe('health checks', () => {
 
     it('fails if the LINSTOR controller does not answer', async () => {
       world.linstor.down = true;
-      const report = await world.clock.run(runChecks(context()));
+      const report = await world.clock.run(runChecks(contextOf(world)));
       assert.match(report.summary, /storage: connection refused/);
     });
   });
@@ -213,27 +183,19 @@ describe('health checks', () => {
   });
 
   describe('runner', () => {
-    const good: Check = { id: 'good', describe: 'is good', how: '', run: () => Promise.resolve(pass('fine')) };
-    const bad: Check = {
-      id: 'bad',
-      describe: 'is bad',
-      how: '',
-      run: () => Promise.resolve(fail('good', 'bad', 'It is bad.')),
-    };
-    const never: Check = { id: 'never', describe: 'never ends', how: '', run: () => new Promise(() => undefined) };
+    const check = (id: string, run: Check['run']): Check => ({ id, describe: id, how: '', run });
+    const good = check('good', () => Promise.resolve(pass('fine')));
+    const bad = check('bad', () => Promise.resolve(fail('good', 'bad', 'It is bad.')));
+    const never = check('never', () => new Promise(() => undefined));
+    const flaky = (passes: () => unknown): Check => check('flaky', (ctx) => (passes() ? good : bad).run(ctx));
     const healthy = async (checks: Check[]): Promise<{ report: HealthReport; lines: string[] }> => {
       const lines: string[] = [];
       const options = { signal: new AbortController().signal, report: (line: string) => void lines.push(line), checks };
-      return { report: await world.clock.run(awaitHealthy(context(), options)), lines };
+      return { report: await world.clock.run(awaitHealthy(contextOf(world), options)), lines };
     };
 
     it('reports the number of passed checks, and the skipped ones', async () => {
-      const other: Check = {
-        id: 'other',
-        describe: 'no',
-        how: '',
-        run: () => Promise.resolve(skipped('not installed')),
-      };
+      const other = check('other', () => Promise.resolve(skipped('not installed')));
       const { report } = await healthy([good, other]);
       assert.deepEqual([report.ok, report.summary], [true, '1/1 checks passed (skipped other: not installed)']);
     });
@@ -248,25 +210,24 @@ describe('health checks', () => {
     });
 
     it('counts an error as a failure, and a check that never ends after healthCheckTimeout', async () => {
-      const throws: Check = {
-        id: 'throws',
-        describe: 'throws',
-        how: '',
-        run: () => Promise.reject(new Error('no way')),
-      };
-      const report = await world.clock.run(runChecks(context(), [throws, never]));
+      const throws = check('throws', () => Promise.reject(new Error('no way')));
+      const report = await world.clock.run(runChecks(contextOf(world), [throws, never]));
       assert.equal(report.summary, '0/2 checks passed; throws: no way; never: no result within 30 s');
     });
 
     it('restarts the count of passes after a failure', async () => {
       const outcomes = [true, false, true, true];
       let rounds = 0;
-      const flaky: Check = {
-        ...good,
-        run: () => Promise.resolve(outcomes[rounds++] ? pass('fine') : fail('fine', 'flaked', 'It has flaked.')),
-      };
-      const { report } = await healthy([flaky]);
+      const { report } = await healthy([flaky(() => outcomes[rounds++])]);
       assert.deepEqual([report.ok, rounds], [true, 4]);
     });
+
+    for (const first of [0, 1])
+      it(`is not healthy at the timeout if a check passes only in ${first ? 'even' : 'odd'} rounds`, async () => {
+        let round = first;
+        const { report } = await healthy([flaky(() => round++ % 2 === 0)]);
+        assert.equal(report.ok, false);
+        assert.match(report.summary, /flaky: bad/);
+      });
   });
 });

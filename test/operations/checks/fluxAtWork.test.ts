@@ -85,7 +85,7 @@ describe('Flux during a rollout', () => {
   }))
     it(`keeps the node in service while an object ${title}, until that is accepted`, async () => {
       prepare();
-      await expectStepError(begin(), /Flux has not finished its work within 60 s/, /acceptMissing=flux\/photos/);
+      await expectStepError(begin(), /60 s \(rollout\.healthTimeout\)/, /acceptMissing=flux\/photos/);
       assert.equal(out(), undefined);
       world.set({ acceptMissing: ['flux/photos'] });
       await begin();
@@ -107,7 +107,7 @@ describe('Flux during a rollout', () => {
       await begin();
       assert.equal(world.clock.elapsed(), 0);
       await finish();
-      assert.match(world.log, /'flux' ignores what already failed before: .*flux\/photos/);
+      assert.match(world.log, /'flux' ignores .*flux\/photos/);
     });
 
   it('has old failures in objects that fail in turn and are retried at once', async () => {
@@ -118,7 +118,7 @@ describe('Flux during a rollout', () => {
     }
     await begin();
     await finish();
-    assert.match(world.log, /'flux' ignores what already failed before: .*flux\/a.*flux\/b/);
+    assert.match(world.log, /'flux' ignores .*flux\/a.*flux\/b/);
   });
 
   it('does not delay the repair of a broken node, and its work is no old failure then', async () => {

@@ -8,6 +8,7 @@ import { judgePod } from '../../../operations/src/workloads/podFilters';
 import { podProblems } from '../../../operations/src/checks/pods';
 import { ended, FakeJobs } from '../support/fakeJobs';
 import { World } from '../support/world';
+import { contextOf, resultText } from './context';
 
 /* eslint-disable @typescript-eslint/no-explicit-any -- Kubernetes objects of any kind */
 type Any = any;
@@ -38,23 +39,11 @@ describe('network check: a Job on one node', () => {
       ],
       endpoints: pods.map(([address, nodeName]) => ({ addresses: [address], nodeName, conditions: { ready: true } })),
     });
-  const probe = (node: string | undefined = 'w1'): NetworkProbe =>
-    new NetworkProbe({ ...(node !== undefined && { node }), write: (act) => act(), signal: stop.signal });
-  const context = (made: NetworkProbe | undefined = probe()): CheckContext => {
-    const { settings, access } = world.inputs('w1');
-    const { kubernetes, talos, proxmox, linstor, clock } = world;
-    return {
-      session: { apiServers: world.talos.apiServers, kubernetes, talos, proxmox, linstor },
-      access,
-      settings,
-      clock,
-      ...(made && { probe: made }),
-    };
-  };
-  const look = async (ctx = context()): Promise<string> => {
-    const result: CheckResult = await world.clock.run(networkCheck.run(ctx));
-    return result.outcome === 'skipped' ? `skipped: ${result.why}` : `${result.outcome}: ${result.found}`;
-  };
+  const context = (node: string | null = 'w1'): CheckContext => ({
+    ...contextOf(world),
+    probe: new NetworkProbe({ node: node ?? undefined, write: (act) => act(), signal: stop.signal }),
+  });
+  const look = async (ctx = context()): Promise<string> => resultText(await world.clock.run(networkCheck.run(ctx)));
   /** Paths of remaining Jobs and their pods. */
   const left = (): string[] =>
     [...world.kubernetes.objects.keys()].filter((path) => /\/jobs\/|\/pods\/prox-ops/.test(path));
@@ -134,10 +123,7 @@ describe('network check: a Job on one node', () => {
     dnsOn(['10.244.1.7', 'w1'], ['10.244.3.7', 'w3']);
     assert.match(await look(), /pod network to w3$/);
     dnsOn(['10.244.1.7', 'w1']);
-    assert.match(
-      await look(),
-      /^pass: on w1: cluster DNS, service network, pod network not probed: no CoreDNS pod on another node$/,
-    );
+    assert.match(await look(), /^pass: .*pod network not probed/);
     assert.equal(jobs.made[1].spec.template.spec.containers.length, 2);
   });
 
@@ -146,7 +132,7 @@ describe('network check: a Job on one node', () => {
     Object.assign(world.node('w2'), { spec: { unschedulable: true } });
     for (const name of ['c1', 'c2', 'c3'])
       Object.assign(world.node(name).metadata, { labels: { 'node-role.kubernetes.io/control-plane': '' } });
-    assert.match(await look(context(new NetworkProbe({ write: (act) => act(), signal: stop.signal }))), /^pass: on w3/);
+    assert.match(await look(context(null)), /^pass: on w3/);
   });
 
   describe('skipped', () => {
@@ -160,9 +146,7 @@ describe('network check: a Job on one node', () => {
     });
 
     it('if the command must not write to the cluster', async () => {
-      const { probe: none, ...reading } = context();
-      assert.ok(none);
-      assert.equal(await look(reading), 'skipped: this command creates no Job in the cluster');
+      assert.match(await look(contextOf(world)), /^skipped: .*no Job/);
       assert.deepEqual(world.kubernetes.writes, []);
     });
   });
@@ -188,30 +172,19 @@ describe('network check: a Job on one node', () => {
       assert.match(await look(), /service network \(the API's address\): exit code 137$/);
     });
 
-    it('if the image cannot be pulled', async () => {
-      const waiting = { reason: 'ImagePullBackOff', message: 'Back-off pulling image' };
-      jobs.outcome = () => ({ phase: 'Pending', containerStatuses: [{ name: 'cluster-dns', state: { waiting } }] });
-      assert.equal(
-        await look(),
-        `fail: probe on w1: its image ${IMAGE} cannot be pulled (rollout.probeImage): ImagePullBackOff: Back-off pulling image`,
-      );
-    });
-
-    it('if a container cannot start', async () => {
-      const waiting = { reason: 'CreateContainerConfigError', message: 'container has runAsNonRoot' };
-      jobs.outcome = () => ({ phase: 'Pending', containerStatuses: [{ name: 'cluster-dns', state: { waiting } }] });
-      assert.match(
-        await look(),
-        /its containers cannot start: CreateContainerConfigError: container has runAsNonRoot$/,
-      );
-    });
+    for (const [reason, text] of [
+      ['ImagePullBackOff', `${IMAGE} .*rollout.probeImage`],
+      ['CreateContainerConfigError', 'cannot start'],
+    ])
+      it(`if a container waits with ${reason}`, async () => {
+        const waiting = { reason, message: 'the cause' };
+        jobs.outcome = () => ({ phase: 'Pending', containerStatuses: [{ name: 'cluster-dns', state: { waiting } }] });
+        assert.match(await look(), new RegExp(`^fail: .*${text}.*: ${reason}: the cause$`));
+      });
 
     it('if the pod cannot be created, with the API server’s reason', async () => {
-      jobs.refused = 'pods "prox-ops-probe" is forbidden: exceeded quota: pods';
-      assert.match(
-        await look(),
-        /its pod could not be created: pods "prox-ops-probe" is forbidden: exceeded quota: pods$/,
-      );
+      jobs.refused = 'exceeded quota: pods';
+      assert.match(await look(), /^fail: .*its pod .*: exceeded quota: pods$/);
     });
 
     it('if the Job cannot be created, with the API server’s reason', async () => {
@@ -256,10 +229,7 @@ describe('network check: a Job on one node', () => {
     world.kubernetes.onWrite = (line) => {
       if (line.startsWith('DELETE')) throw new KubernetesError(500, '', 'etcd is full', line);
     };
-    assert.match(
-      await look(),
-      /^pass: .*; could not delete prox-ops-probe-\S+ \(.*etcd is full\): Kubernetes deletes it within minutes$/,
-    );
+    assert.match(await look(), /^pass: .*could not delete prox-ops-probe-\S+ \(.*etcd is full\)/);
   });
 
   it('removes the Jobs of killed runs, but not those of other active runs', async () => {

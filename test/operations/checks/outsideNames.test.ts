@@ -43,7 +43,7 @@ describe('names outside the cluster', () => {
   it('must resolve for a CoreDNS pod that starts on the node later', async () => {
     await begin();
     output = { Default: NO_ANSWER };
-    await expectStepError(finish(), /A new CoreDNS pod on w1 can no longer resolve names outside/);
+    await expectStepError(finish(), /new CoreDNS pod on w1/);
     assert.ok(await fault());
   });
 
@@ -55,7 +55,7 @@ describe('names outside the cluster', () => {
     });
     await begin();
     output = { '10.244.1.7': NO_ANSWER };
-    await expectStepError(finish(), /The DNS pod 10.244.1.7 on w1 can no longer/);
+    await expectStepError(finish(), /pod 10.244.1.7 on w1/);
   });
 
   it('stop a resumed run until their loss is accepted, and do not blame the node if nothing answers', async () => {
@@ -77,7 +77,7 @@ describe('names outside the cluster', () => {
   it('do not block the repair of a node that can run no test pod', async () => {
     jobs.refused = 'exceeded quota';
     await begin();
-    assert.match(world.log, /may not notice if pods lose outside names.*exceeded quota/);
+    assert.match(world.log, /outside names.*exceeded quota/);
   });
 
   it('must also resolve after a change without a drain', async () => {

@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import { validate } from '../../../config/validate';
 import { foreignDestinations } from '../../../driver/cli/ci/proposed';
 import { driverRoles } from '../../../operations/src/clients/roles';
-import { join, ownChecks, stepSettings } from '../../../operations/src/index';
+import { ownChecks, stepSettings } from '../../../operations/src/index';
 import { section } from '../../support/manual';
 import { production } from '../../support/stack-files';
 import { LivedIn } from '../storage/livedIn';
@@ -77,7 +77,7 @@ describe('rollout.checks', () => {
     world.set({ checks: [VELERO] });
     put(VELERO, { phase: 'InProgress' });
     assert.match(await home.plan(), /^blocker - rollout.checks.0: own-check-fails: Backup default\/one: false/);
-    await assert.rejects(home.firstStep(), /did not pass within 3600 s.*Nothing was changed/);
+    await assert.rejects(home.firstStep(), /rollout\.checks\.0 .* 3600 s.*Nothing was changed/);
     world.clock.after(1_800_000, () => put(VELERO, { phase: 'Completed' }));
     await home.firstStep();
     assert.match(world.log, /rollout.checks: 1 of 1 check passed\./);
@@ -85,17 +85,15 @@ describe('rollout.checks', () => {
 
   it('lets a dead node leave, and keeps the lease until they pass afterwards', async () => {
     const { world } = home;
-    const { ctx, deps } = world.run('run-1');
-    const returns = () => world.clock.run(join('turn', world.inputs('w1'), ctx, deps));
     world.set({ checks: [ARGO] });
     put(ARGO, { health: { status: 'Degraded' } });
     world.ready('w1', false);
     assert.equal(await home.plan(), '');
     await home.firstStep();
     world.ready('w1', true);
-    await assert.rejects(returns(), /applications are healthy.*lease is still held/s);
+    await assert.rejects(home.lastStep(), /applications are healthy.*lease is still held/s);
     put(ARGO, { health: { status: 'Healthy' } });
-    await returns();
+    await home.lastStep();
     assert.equal(world.lease()?.spec.holderIdentity, '');
   });
 

@@ -4,6 +4,7 @@ import { awaitRestored } from '../../../operations/src/checks/restores';
 import { TalosError } from '../../../operations/src/clients/talos';
 import { verdict, type Check } from '../../../operations/src/cluster/check';
 import { World } from '../support/world';
+import { contextOf } from './context';
 
 const MINUTE = 60_000;
 const DESTINATIONS = '/apis/volsync.backube/v1alpha1/namespaces/media/replicationdestinations';
@@ -38,9 +39,7 @@ describe('the wait of a rebuild', () => {
     megabytes: (minutes: number) => number,
     { tool = undefined as 'flux' | 'argocd' | undefined, pending = (): boolean => false } = {},
   ) {
-    const { kubernetes, talos, proxmox, clock } = world;
-    const { settings, access } = world.inputs('w1');
-    const context = { session: { apiServers: talos.apiServers, kubernetes, talos, proxmox }, access, settings, clock };
+    const { clock } = world;
     const usedBytes = async (_address: string, path: string): Promise<number> => {
       paths.add(path);
       return Promise.resolve(megabytes(clock.elapsed() / MINUTE) * 2 ** 20);
@@ -57,7 +56,7 @@ describe('the wait of a rebuild', () => {
       talos: { usedBytes },
       checks: [applicationsCheck(tool), pods],
     };
-    const { ok, summary } = await clock.run(awaitRestored(context, options));
+    const { ok, summary } = await clock.run(awaitRestored(contextOf(world), options));
     return { ok, summary, minutes: Math.round(clock.elapsed() / MINUTE) };
   }
 

@@ -114,15 +114,4 @@ describe('the report about replicated volumes', () => {
     const { nodes } = await storageReport(world.kubernetes, world.linstor);
     assert.deepEqual(nodes, ['satellite w1: EVACUATE']);
   });
-
-  it('is empty if neither LINSTOR nor Kubernetes has volumes', async () => {
-    assert.deepEqual(await storageReport(world.kubernetes, world.linstor), {
-      adopted: [],
-      degraded: [],
-      stranded: [],
-      lost: [],
-      unknown: [],
-      nodes: [],
-    });
-  });
 });

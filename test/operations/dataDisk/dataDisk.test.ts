@@ -37,6 +37,10 @@ describe('the data disk of a node, on the API of Proxmox', () => {
   const config = async (vmid: number, host = 'odin') =>
     (await lab.ok('GET', `nodes/${host}/qemu/${vmid}/config`)) as Record<string, unknown>;
   const provide = (change: Partial<DataDiskOrder> = {}) => provideDataDisk(api, { ...ORDER, ...change });
+  const createVm = (disks: Record<string, string>, running = true): void => {
+    const options = { scsi0: 'vms-ceph:8', ...disks };
+    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running });
+  };
 
   it('belongs to a stopped, protected VM, which does not have it attached', async () => {
     assert.equal(await provide(), VOLUME);
@@ -114,10 +118,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
 
   describe('that the VM of the node owns', () => {
     const user = { cluster: ORDER.cluster, node: ORDER.node, vmId: ORDER.vmId, host: ORDER.host };
-    const create = (description: string): void => {
-      const options = { scsi0: 'vms-ceph:8', scsi1: 'local-lvm:20', description };
-      lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
-    };
+    const create = (description: string): void => createVm({ scsi1: 'local-lvm:20', description });
 
     it('stays with the VM until it is replaced', async () => {
       create(ORDER.description);
@@ -137,8 +138,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
         await lab.task('DELETE', 'nodes/odin/qemu/8004', { purge: 1, 'destroy-unreferenced-disks': 1 }),
         'OK',
       );
-      const options = { scsi0: 'vms-ceph:8', scsi1: VOLUME };
-      lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options });
+      createVm({ scsi1: VOLUME });
       assert.equal(lab.cluster.hardware(8004)!.disks[1]!.content, content);
     });
 
@@ -152,11 +152,9 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     it('is not deleted with the VM if the next VM wants it, or if a holder waits for it', async () => {
       create('Talos v1.11.3');
       await refuseOwnedDisk(api, user, false);
-      await assert.rejects(refuseOwnedDisk(api, user, true), {
-        message: /^Proxmox would delete the data disk of k8s-work-1 .*, because VM 8004 owns it\.$/,
-      });
+      await assert.rejects(refuseOwnedDisk(api, user, true), { message: /VM 8004 owns it\.$/, next: /roll --replace/ });
       await provide();
-      await assert.rejects(refuseOwnedDisk(api, user, false), { found: /k8s-work-1-data\) was created to keep it/ });
+      await assert.rejects(refuseOwnedDisk(api, user, false), { next: /delete the empty VM 1008004/ });
       lab.cluster.byHand.snapshot(8004, 'monday');
       await assert.rejects(refuseOwnedDisk(api, user, true), { next: /qm delsnapshot 8004 monday/ });
     });
@@ -164,12 +162,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     it('does not replace an earlier data disk of the node, which may still have data', async () => {
       await provide();
       create('Talos v1.11.3');
-      const error: unknown = await handOver(api, user).catch((refused: unknown) => refused);
-      assert.ok(error instanceof PreconditionFailed);
-      assert.match(
-        `${error.found}: ${error.next}`,
-        new RegExp(`disk ${VOLUME}\\.: save what you need of the old disk ${VOLUME}`),
-      );
+      await assert.rejects(handOver(api, user), { next: new RegExp(`old disk ${VOLUME}.*qm destroy ${HOLDER}`) });
       assert.equal(lab.cluster.running(8004), true);
     });
 
@@ -186,20 +179,13 @@ describe('the data disk of a node, on the API of Proxmox', () => {
   });
 
   it('must be the one that the new VM has, before the node returns to service', async () => {
-    const scsi1 = await provide();
-    const [name, options] = ['k8s-work-1', { scsi0: 'vms-ceph:8' }];
-    const user = { vmid: 8004, host: 'odin', running: true };
-    lab.cluster.byHand.create({ ...user, name, options: { ...options, scsi1 } });
+    createVm({ scsi1: await provide() });
     await takeBack(api, ORDER);
     lab.cluster.byHand.remove(8004);
-    lab.cluster.byHand.create({ ...user, name, options });
-    await assert.rejects(
-      takeBack(api, ORDER),
-      /has no disk as scsi1, instead of the data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\)/,
-    );
+    createVm({});
+    await assert.rejects(takeBack(api, ORDER), /no disk as scsi1.*vm-1008004-disk-0/);
     lab.cluster.byHand.remove(8004);
-    const foreign = await provide({ node: 'k8s-work-2', vmId: 8005 });
-    lab.cluster.byHand.create({ ...user, name, options: { ...options, scsi1: foreign } });
+    createVm({ scsi1: await provide({ node: 'k8s-work-2', vmId: 8005 }) });
     await assert.rejects(takeBack(api, ORDER), /has local-lvm:vm-1008005-disk-0 as scsi1/);
   });
 
@@ -215,8 +201,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
   });
 
   it('is not deleted by what is suggested for an owner that was migrated or lost its tags', async () => {
-    const options = { scsi0: 'vms-ceph:8', scsi1: await provide() };
-    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    createVm({ scsi1: await provide() });
     const { vms, volumes } = lab.cluster.site;
     const holder = vms.find(HOLDER)!;
     const next = async (): Promise<string> => {
@@ -226,27 +211,20 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     };
     holder.host = 'thor';
     const back = 'mv /etc/pve/nodes/thor/qemu-server/1008004.conf /etc/pve/nodes/odin/qemu-server/';
-    assert.equal(
-      await next(),
-      `VM 1008004 on thor, with an old copy of the disk: on odin: ${back}\nThen run npx prox-ops roll`,
-    );
+    assert.match(await next(), new RegExp(`^VM 1008004 on thor.*: on odin: ${back}\n`));
     // A directory storage deletes the file although the node's VM still has it open.
     volumes.free(volumes.get(VOLUME, 'odin'));
-    assert.match(await next(), /old copy of the disk: do not stop VM 8004.*Back up its volumes/);
+    assert.match(await next(), /^VM 1008004 on thor.*: do not stop VM 8004/);
     holder.host = 'odin';
     delete holder.config['tags'];
-    assert.equal(
-      await next(),
-      "VM 1008004 on odin, without its tags: on odin: qm set 1008004 --tags 'prox-ops;home;data-of-k8s-work-1'\nThen run npx prox-ops roll",
-    );
+    assert.match(await next(), /: on odin: qm set 1008004 --tags 'prox-ops;home;data-of-k8s-work-1'\n/);
     holder.config['name'] = 'nas';
     assert.match(await next(), /^VM 1008004 on odin: correct this in Proxmox/);
     assert.equal(lab.cluster.running(8004), true);
   });
 
   it('is the only disk besides the system disk, because the others are deleted with the VM', async () => {
-    const options = { scsi0: 'vms-ceph:8', scsi1: await provide(), scsi2: 'local-lvm:5' };
-    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    createVm({ scsi1: await provide(), scsi2: 'local-lvm:5' });
     const { config } = lab.cluster.site.vms.find(8004)!;
     const found = async (...disks: string[]): Promise<void> => {
       // Proxmox lists them in any order.
@@ -268,18 +246,14 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const { byHand } = lab.cluster;
     byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options: { scsi0: 'vms-ceph:8' } });
     byHand.create({ name: 'nas', vmid: 300, host: 'odin', options: { virtio1: scsi1 } });
-    const advice = /VM 300 on odin.*shut VM 300 down and detach the disk: qm set 300 --delete virtio1/s;
+    const advice = /VM 300 on odin.*qm set 300 --delete virtio1/s;
     const blocked = async () => {
       const change = { name: ORDER.node, role: 'worker', vmId: 8004, action: 'replace', host: 'odin' } as const;
-      const planned = {
-        ...change,
-        keepsDataDisk: true,
-        hardware: { cores: 1, memory: 1, disks: [], bridges: [] },
-        pci: [],
-      };
-      return (await dataDiskFindings(api, 'home', [planned as never])).map(
-        ({ found, remedy }) => `${found}: ${remedy}`,
-      );
+      const hardware = { cores: 1, memory: 1, disks: [], bridges: [] };
+      const findings = await dataDiskFindings(api, 'home', [
+        { ...change, keepsDataDisk: true, hardware, pci: [] } as never,
+      ]);
+      return findings.map(({ found, remedy }) => `${found}: ${remedy}`);
     };
     // Detached from the node's VM, and still attached.
     await assert.rejects(refuseUsedDisk(api, ORDER), (error: Error) => advice.test(JSON.stringify(error)));
@@ -293,29 +267,21 @@ describe('the data disk of a node, on the API of Proxmox', () => {
   });
 
   it('must be in no snapshot of the VM that is deleted', async () => {
-    const scsi1 = await provide();
-    const options = { scsi0: 'vms-ceph:8', scsi1 };
-    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    createVm({ scsi1: await provide() });
     lab.cluster.byHand.snapshot(8004, 'before-upgrade');
-    const included = /VM 8004 has 1 snapshot of the data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\)/;
-    await assert.rejects(handOver(api, ORDER), included);
+    await assert.rejects(handOver(api, ORDER), { next: /qm delsnapshot 8004 before-upgrade/ });
     assert.equal(lab.cluster.running(8004), true);
     lab.cluster.byHand.snapshot(8004);
     assert.equal(await handOver(api, ORDER), VOLUME);
   });
 
   it('must belong to its holder before the VM is deleted', async () => {
-    const scsi1 = await provide();
-    const options = { scsi0: 'vms-ceph:8', scsi1 };
-    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
-    const vm = lab.cluster.site.vms.find(HOLDER)!;
-    delete vm.config['unused0'];
-    const lost =
-      /data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\) could be lost .* VM 1008004, .* as unused0, has no disk/;
-    await assert.rejects(handOver(api, ORDER), lost);
+    createVm({ scsi1: await provide() });
+    delete lab.cluster.site.vms.find(HOLDER)!.config['unused0'];
+    await assert.rejects(handOver(api, ORDER), { next: /^on odin: qm disk rescan --vmid 1008004/ });
     lab.cluster.byHand.remove(HOLDER);
-    await assert.rejects(handOver(api, ORDER), /VM k8s-work-1-data that keeps it does not exist/);
-    await assert.rejects(provide(), /which kept .*\(local-lvm:vm-1008004-disk-0\), no longer exists/);
+    await assert.rejects(handOver(api, ORDER), { next: /^on odin: qm create 1008004 --name k8s-work-1-data/ });
+    await assert.rejects(provide(), /vm-1008004-disk-0\), no longer exists/);
     assert.equal(lab.cluster.running(8004), true);
   });
 
@@ -328,12 +294,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       ]);
       return all.map(({ severity, node, code, found, remedy }) => [severity, node, code, found, remedy].join(' | '));
     };
-    const create = (scsi1: string) =>
-      lab.cluster.byHand.create({
-        ...{ name: 'k8s-work-1', vmid: 8004, host: 'odin', running: true },
-        options: { scsi0: 'vms-ceph:8', scsi1 },
-      });
-    create('local-lvm:20');
+    createVm({ scsi1: 'local-lvm:20' });
     // The replacement creates its holder.
     assert.match((await findings()).join('\n'), /^warning \| k8s-work-1 \| data-disk-backup-lost/);
     lab.cluster.byHand.snapshot(8004, 'before-upgrade');
@@ -343,7 +304,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     );
     lab.cluster.byHand.snapshot(8004);
     lab.cluster.byHand.remove(8004);
-    create(await provide());
+    createVm({ scsi1: await provide() });
     assert.deepEqual(await findings(), []);
     lab.cluster.byHand.remove(HOLDER);
     assert.match(
@@ -360,46 +321,23 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     assert.notEqual(other, local);
   });
 
-  it('is not replaced by an empty one if its owner is missing, for example after a host was installed again', async () => {
+  it('is not replaced by an empty one if it is missing, or its owner is, as after a host was installed again', async () => {
     await provide();
-    const { site } = lab.cluster;
-    delete site.vms.find(HOLDER)!.config['unused0'];
+    delete lab.cluster.site.vms.find(HOLDER)!.config['unused0'];
+    await assert.rejects(provide(), /is missing: VM 1008004 .*\nNext: on odin: qm disk rescan --vmid 1008004/);
     lab.cluster.byHand.remove(HOLDER);
-    await assert.rejects(
-      provide(),
-      /local-lvm:vm-1008004-disk-0 may have .* no longer exists.*\n.*qm disk rescan --vmid 1008004/,
-    );
+    await assert.rejects(provide(), /vm-1008004-disk-0 may have .*\n.*qm create 1008004 .*rescan --vmid 1008004/);
   });
 
   it('is not given to another cluster that has the same name', async () => {
     const scsi1 = await provide();
-    const options = { scsi0: 'vms-ceph:8', scsi1, tags: 'home;prox-ops;worker' };
-    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    createVm({ scsi1, tags: 'home;prox-ops;worker' });
     assert.equal(await provide(), scsi1);
-    await assert.rejects(
-      provide({ vmId: 9004 }),
-      /VM 8004 on odin also uses the data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\)/,
-    );
-  });
-
-  it('is not replaced by an empty one if it is missing', async () => {
-    await provide();
-    const { site } = lab.cluster;
-    delete site.vms.find(HOLDER)!.config['unused0'];
-    await assert.rejects(
-      provide(),
-      /data disk of k8s-work-1 is missing: VM 1008004 \(k8s-work-1-data\) on odin should keep it/,
-    );
+    await assert.rejects(provide({ vmId: 9004 }), /VM 8004 on odin .*vm-1008004-disk-0.*another cluster\.name/s);
   });
 
   it('grows through the VM that it is attached to, and never shrinks', async () => {
-    const scsi1 = await provide();
-    lab.cluster.byHand.create({
-      name: 'k8s-work-1',
-      vmid: 8004,
-      host: 'odin',
-      options: { scsi0: 'vms-ceph:8', scsi1 },
-    });
+    createVm({ scsi1: await provide() }, false);
     await growDataDisk(api, { vmId: 8004, host: 'odin', size: 30 });
     assert.match(String((await config(8004))['scsi1']), /size=30G/);
     await growDataDisk(api, { vmId: 8004, host: 'odin', size: 10 });

@@ -3,6 +3,7 @@ import { type Api, provideDataDisk } from '../../../operations/src/dataDisk/hold
 import { giveDiskBack, type RestoredDisk } from '../../../operations/src/dataDisk/restoredDisk';
 import { diskBackupsCheck } from '../../../operations/src/verify/diskBackups';
 import { Lab } from '../../lab/proxmox/harness';
+import { resultText } from '../checks/context';
 import { labApi } from '../support/labApi';
 
 const HOLDER = 1_008_004;
@@ -99,8 +100,7 @@ describe("a data disk in Proxmox's backups", () => {
       lab.cluster.site.memberships.backup = [job as never];
       const nodes = [{ name: 'w1', vmId: 8004, dataDisks: [{ slot: 1 }] }] as never;
       const context = { session: { proxmox: { writer: api } } } as never;
-      const result = await diskBackupsCheck({ nodes, backupDataDisks }).run(context);
-      return `${result.outcome}: ${result.outcome === 'skipped' ? result.why : result.found}`;
+      return resultText(await diskBackupsCheck({ nodes, backupDataDisks }).run(context));
     };
     for (const job of [{ all: 1 }, { vmid: '100,8004', node: 'odin' }]) assert.match(await look(job), /^pass/);
     for (const gap of [{ enabled: 0 }, { exclude: '8004' }, { node: 'thor' }, { pool: 'other' }, { vmid: `${HOLDER}` }])

@@ -58,7 +58,7 @@ describe('several data disks of a node', () => {
     create({ scsi1: await provide(1), scsi2: await provide(2) });
     assert.equal(await handOverProblem(api, { ...NODE, slots: [1, 2, 3] }), undefined);
     assert.match((await handOverProblem(api, NODE))?.next ?? '', /qm set 8004 --delete scsi2/);
-    await assert.rejects(handOver(api, NODE), /and the stack file does not have/);
+    await assert.rejects(handOver(api, NODE), { next: /qm set 8004 --delete scsi2/ });
   });
 
   it('must all exist for a rebuild, and be attached before the node returns to service', async () => {

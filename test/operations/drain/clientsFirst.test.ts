@@ -96,10 +96,10 @@ describe('a pod that serves volumes to other pods', () => {
 
   it('gets a warning for its clients on other nodes, unless a second server stays', async () => {
     const plan = async (): Promise<string> =>
-      (await preflight(world, [change(world, 'w1')])).map(({ message }) => message).join('\n');
+      (await preflight(world, [change(world, 'w1')])).map(({ code, message }) => `${code}: ${message}`).join('\n');
     deploy(world, 'StatefulSet', 'photos', ['w2'], nfs('10.43.0.49'));
-    assert.match(await plan(), /The volumes of default\/photos-0 will hang, because their server default\/files-0/);
+    assert.match(await plan(), /volume-server-down: .*default\/photos-0 .*default\/files-0/);
     deploy(world, 'StatefulSet', 'files', ['w1', 'w3']);
-    assert.doesNotMatch(await plan(), /will hang/);
+    assert.doesNotMatch(await plan(), /volume-server-down/);
   });
 });

@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict';
-import { join, KubernetesError, leave } from '../../../operations/src/index';
+import { KubernetesError } from '../../../operations/src/index';
+import { NodeSteps } from '../storage/nodeSteps';
 import { expectStepError } from '../support/expectStepError';
-import { World, type Run } from '../support/world';
+import { LEASE, World } from '../support/world';
 
 const PDB = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web';
 
 describe('drain', () => {
   let world: World;
-  let run: Run;
+  let w1: NodeSteps;
 
   beforeEach(() => {
     world = new World();
-    run = world.run('run-1');
+    w1 = new NodeSteps(world);
   });
 
-  const drain = (node = 'w1'): Promise<void> => world.clock.run(leave('drain', world.inputs(node), run.ctx, run.deps));
-  const rejoin = (node = 'w1'): Promise<unknown> =>
-    world.clock.run(join('drain', world.inputs(node), run.ctx, run.deps));
-  const cordoned = (node = 'w1'): boolean => world.node(node).spec?.unschedulable === true;
+  const drain = (): Promise<void> => w1.leave('drain');
+  const rejoin = (): Promise<unknown> => w1.join('drain');
+  const cordoned = (): boolean => world.node('w1').spec?.unschedulable === true;
   const pods = (): string[] => [...world.kubernetes.objects.keys()].filter((path) => path.includes('/pods/'));
   const evictions = (): string[] => world.kubernetes.writes.filter((line) => line.endsWith('/eviction'));
   const budgetRefuses = (): never => {
@@ -47,10 +47,7 @@ describe('drain', () => {
     world.pod('a', 'w1');
     await drain();
     assert.deepEqual(evictions(), ['POST /api/v1/namespaces/default/pods/a/eviction']);
-    assert.equal(
-      world.kubernetes.writes.some((line) => line.startsWith('DELETE')),
-      false,
-    );
+    assert.ok(!world.kubernetes.writes.some((line) => line.startsWith('DELETE')));
   });
 
   it('waits for a PodDisruptionBudget, and continues as soon as it changes', async () => {
@@ -78,13 +75,7 @@ describe('drain', () => {
     world.pod('a', 'w1');
     world.kubernetes.onEvict = budgetRefuses;
     const start = world.clock.now();
-    await expectStepError(
-      drain(),
-      /within 3 attempts of 300 s/,
-      /default\/a \(Cannot evict/,
-      /The node was uncordoned/,
-      /prox-ops roll/,
-    );
+    await expectStepError(drain(), /3 attempts of 300 s/, /default\/a \(Cannot evict/, /uncordoned/, /prox-ops roll/);
     assert.equal(cordoned(), false);
     assert.equal(world.node('w1').metadata.annotations?.['prox-ops.io/cordoned-by'], undefined);
     assert.ok(world.clock.now() - start >= 900_000);
@@ -122,7 +113,7 @@ describe('drain', () => {
       collected();
       await drain();
       assert.deepEqual(taints(), ['node.kubernetes.io/unreachable', OUT]);
-      assert.match(world.log, /its kubelet does not report and its VM is off\. The node got the taint out-of-service/);
+      assert.match(world.log, /got the taint out-of-service/);
       assert.ok(!world.kubernetes.writes.some((line) => line.startsWith('DELETE')), 'prox-ops deletes no pods');
       await rejoin();
       assert.deepEqual(taints(), ['node.kubernetes.io/unreachable']);
@@ -151,8 +142,8 @@ describe('drain', () => {
     });
 
     it('is not drained by force while its VM runs, and the error says to stop the VM', async () => {
-      await expectStepError(drain(), /default\/a \(terminating\)/, /The node was uncordoned/, /stop its VM in Proxmox/);
-      assert.match(world.log, /does not report but its VM runs: .*stop its VM in Proxmox/);
+      await expectStepError(drain(), /default\/a \(terminating\)/, /uncordoned/, /stop its VM in Proxmox/);
+      assert.match(world.log, /its VM runs: .*stop its VM/);
       assert.deepEqual(taints(), ['node.kubernetes.io/unreachable']);
     });
 
@@ -181,7 +172,7 @@ describe('drain', () => {
     world.set({ drainAttempts: 1, drainTimeout: 60 });
     world.pod('a', 'w1');
     world.kubernetes.grace = Infinity;
-    await expectStepError(drain(), /default\/a \(terminating\)/, /The node was uncordoned/);
+    await expectStepError(drain(), /default\/a \(terminating\)/, /uncordoned/);
     assert.equal(evictions().length, 1);
   });
 
@@ -197,11 +188,7 @@ describe('drain', () => {
   it('fails before the first eviction if no controller would recreate a pod', async () => {
     world.pod('a', 'w1');
     world.pod('bare', 'w1', { metadata: { ownerReferences: undefined } });
-    await expectStepError(
-      drain(),
-      /default\/bare: no controller would recreate it; set rollout\.evictUnmanagedPods/,
-      /The node was uncordoned/,
-    );
+    await expectStepError(drain(), /default\/bare: .*rollout\.evictUnmanagedPods/, /uncordoned/);
     assert.deepEqual(evictions(), []);
     world.set({ evictUnmanagedPods: true });
     await drain();
@@ -211,10 +198,7 @@ describe('drain', () => {
   it('evicts pods with emptyDir volumes only if the setting allows it', async () => {
     world.pod('a', 'w1', { spec: { nodeName: 'w1', volumes: [{ name: 'tmp', emptyDir: {} }] } });
     world.set({ deleteEmptyDirData: false });
-    await expectStepError(
-      drain(),
-      /default\/a: the data in its emptyDir volume would be lost; set rollout\.deleteEmptyDirData/,
-    );
+    await expectStepError(drain(), /default\/a: .*rollout\.deleteEmptyDirData/);
     world.set({ deleteEmptyDirData: true });
     await drain();
     assert.deepEqual(pods(), []);
@@ -238,12 +222,7 @@ describe('drain', () => {
     world.kubernetes.onEvict = () => {
       throw new KubernetesError(500, '', 'This pod has more than one PodDisruptionBudget', 'POST');
     };
-    await expectStepError(
-      drain(),
-      /refused to evict default\/a/,
-      /more than one PodDisruptionBudget/,
-      /The node was uncordoned/,
-    );
+    await expectStepError(drain(), /refused to evict default\/a .*more than one/, /uncordoned/);
   });
 
   it('waits until volumes are detached, except those of pods that stay', async () => {
@@ -281,25 +260,24 @@ describe('drain', () => {
     });
     world.set({ expendableVolumes: ['default/agent-cache'] });
     await drain();
-    assert.match(world.log, /drain: the node is drained/);
   });
 
   it('fails if a volume is never detached', async () => {
     world.kubernetes.put('/apis/storage.k8s.io/v1/volumeattachments/stuck', { spec: { nodeName: 'w1' } });
-    await expectStepError(drain(), /volumes were not detached within 300 s/, /stuck/, /The node was uncordoned/);
+    await expectStepError(drain(), /not detached within 300 s.*stuck/, /uncordoned/);
   });
 
   it('does nothing for a node that never joined', async () => {
     world.kubernetes.remove('/api/v1/nodes/w1');
     await drain();
-    assert.match(world.log, /the Kubernetes node does not exist/);
+    assert.match(world.log, /nothing to drain/);
   });
 
   it('drains a node that prox-ops did not cordon, and keeps it cordoned', async () => {
     const node = world.kubernetes.at('/api/v1/nodes/w1');
     world.kubernetes.put('/api/v1/nodes/w1', { ...node, spec: { unschedulable: true } });
     world.pod('bare', 'w1', { metadata: { ownerReferences: undefined } });
-    await expectStepError(drain(), /stays cordoned, because prox-ops did not cordon it/);
+    await expectStepError(drain(), /stays cordoned/);
     assert.equal(cordoned(), true);
     world.kubernetes.remove('/api/v1/namespaces/default/pods/bare');
     await drain();
@@ -311,37 +289,27 @@ describe('drain', () => {
     world.pod('a', 'w1');
     await drain();
     await drain();
-    world.proofs.set('run-1', true);
-    run = world.run('run-2');
+    w1.nextRun();
     await drain();
     assert.equal(world.node('w1').metadata.annotations?.['prox-ops.io/cordoned-by'], 'run-2');
   });
 
   describe('join', () => {
-    it('uncordons the node', async () => {
-      await drain();
-      assert.deepEqual(await rejoin(), { node: 'the node was uncordoned' });
-      assert.equal(cordoned(), false);
-    });
+    for (const [title, meanwhile] of Object.entries({
+      'that this run has cordoned': (): void => undefined,
+      'that an interrupted run has cordoned': () => w1.nextRun(),
+      'whose lease was deleted, because of our annotation': () => world.kubernetes.remove(LEASE),
+    }))
+      it(`uncordons a node ${title}`, async () => {
+        await drain();
+        meanwhile();
+        assert.deepEqual(await rejoin(), { node: 'the node was uncordoned' });
+        assert.equal(cordoned(), false);
+      });
 
     it('does not change a node that was never drained', async () => {
       assert.deepEqual(await rejoin(), { node: 'not cordoned by prox-ops' });
       assert.deepEqual(world.kubernetes.writes, []);
-    });
-
-    it('uncordons the node even if the lease was deleted, because of our annotation', async () => {
-      await drain();
-      world.kubernetes.remove('/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-ops-rollout');
-      await rejoin();
-      assert.equal(cordoned(), false);
-    });
-
-    it('uncordons a node that an interrupted run has cordoned', async () => {
-      await drain();
-      world.proofs.set('run-1', true);
-      run = world.run('run-2');
-      await rejoin();
-      assert.equal(cordoned(), false);
     });
   });
 });

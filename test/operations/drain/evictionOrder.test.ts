@@ -58,11 +58,7 @@ describe('the evictions of a drain', () => {
   it('keep the last replica and fail if its successor never starts', async () => {
     deploy(world, 'Deployment', 'shop', ['w1', 'w1']);
     afterEviction((name) => world.pod(name, 'w2', { metadata, status: STARTING }));
-    await expectStepError(
-      drain(),
-      /shop-1 \(keeps Deployment default\/shop available .* shop-0x on w2: Pending/,
-      /acceptMissing=default\/shop/,
-    );
+    await expectStepError(drain(), /shop-1 \(keeps .* shop-0x on w2: Pending/, /acceptMissing=default\/shop/);
     assert.deepEqual(story, ['shop-0']);
   });
 
@@ -83,7 +79,7 @@ describe('the evictions of a drain', () => {
     afterEviction((name) => world.pod(name, '', { metadata, spec: { nodeName: undefined }, status: NO_NODE }));
     await drain();
     assert.deepEqual(story, ['shop-0', 'shop-1']);
-    assert.match(world.log, /default\/shop has no Ready pod on another node/);
+    assert.match(world.log, /default\/shop .*is down/);
     assert.doesNotMatch(world.log, /timed out/);
   });
 
@@ -101,7 +97,7 @@ describe('the evictions of a drain', () => {
     afterEviction((name) => world.pod(name, 'w1', { metadata }));
     await drain();
     assert.deepEqual(story, ['shop-0']);
-    assert.match(world.log, /tolerate the cordon, so they have returned.*shop-0x/);
+    assert.match(world.log, /tolerate the cordon.*shop-0x/);
   });
 
   it('do not leave a returned successor that has a volume', async () => {

@@ -62,11 +62,7 @@ describe('the drain of a node with several members of a StatefulSet', () => {
     successors((name) => member(name, STARTING));
     await step('turn');
     for (const attempt of ['first', 'resumed']) {
-      await expectStepError(
-        step('drain'),
-        /majority of StatefulSet default\/web: web-0 on w3: Pending/,
-        /acceptMissing=default\/web/,
-      );
+      await expectStepError(step('drain'), /majority .*: web-0 on w3: Pending/, /acceptMissing=default\/web/);
       assert.deepEqual(story, ['web-0'], attempt);
     }
     world.set({ acceptMissing: ['default/web'] });

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { join } from '../../../operations/src/index';
 import { HOST, LivedIn, ownedBy, writing } from './livedIn';
 import { rollout } from '../../../config/shapes/rollout';
+import { KEPT } from './nodeSteps';
 
-const KEPT = { keepsDataDisk: true } as const;
+const CRASHING = { initContainerStatuses: [{ state: { waiting: { reason: 'CrashLoopBackOff' } } }] };
 const DOWN = { conditions: [{ type: 'Ready', status: 'False' }] };
 
 describe('an external Ceph', () => {
@@ -18,13 +18,9 @@ describe('an external Ceph', () => {
 
   it('only gets a warning while one of its hosts is dead', async () => {
     const home = reporting('HEALTH_WARN', HOST_IS_DEAD);
-    assert.match(
-      await home.plan(),
-      /^warning - Ceph cluster default\/hosts: rook-external-warns: HEALTH_WARN, OSD_DOWN[^\n]*$/,
-    );
+    assert.match(await home.plan(), /^warning - .*default\/hosts: rook-external-warns: HEALTH_WARN, OSD_DOWN[^\n]*$/);
     await home.firstStep();
-    const { ctx, deps } = home.world.run('run-1');
-    await home.world.clock.run(join('turn', home.world.inputs('w1'), ctx, deps));
+    await home.lastStep();
   });
 
   for (const [health, code] of [
@@ -59,10 +55,6 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
     for (const kind of ['osd', 'mon']) daemon(kind, 'w1', DOWN);
     warns({ OSD_DOWN: '1 osds down', OSD_HOST_DOWN: '', MON_DOWN: '1/3 mons down', PG_DEGRADED: '', ...more });
   };
-  const lastStep = () => {
-    const { ctx, deps } = home.world.run('run-1');
-    return home.world.clock.run(join('turn', home.world.inputs('w1'), ctx, deps));
-  };
 
   beforeEach(() => {
     home = new LivedIn();
@@ -83,18 +75,40 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
     await home.firstStep(KEPT);
   });
 
-  for (const more of [{ OSD_DOWN: '2 osds down' }, { OBJECT_UNFOUND: '' }, { PG_AVAILABILITY: '' }])
+  for (const more of [{ OSD_DOWN: '2 osds down' }, { OBJECT_UNFOUND: '' }])
     it(`do not delete the disks of a dead node with ${JSON.stringify(more)}`, async () => {
       dies(more);
       assert.match(await home.plan(), /^blocker/);
       await assert.rejects(home.firstStep(), new RegExp(Object.keys(more).join()));
     });
 
+  it('do not delete the disks of a dead node that may have the only copy of some data', async () => {
+    dies({ PG_AVAILABILITY: '' });
+    await home.refuses('rook-data-unavailable', {}, /PG_AVAILABILITY/);
+  });
+
+  it('refuse a node without which the monitors have no majority', async () => {
+    daemon('mon', 'w2', DOWN);
+    await home.refuses('rook-quorum-lost', KEPT, /1 of its 3/);
+  });
+
+  it('refuse a node while an OSD crashes on another one', async () => {
+    daemon('osd', 'w2', { ...DOWN, ...CRASHING });
+    await home.refuses('rook-osd-crashes', KEPT, /purge-osd 2 --force/);
+  });
+
+  it('wait while an OSD is down on another node, and while Rook drains that node', async () => {
+    daemon('osd', 'w2', DOWN);
+    home.put('/apis/policy/v1', 'poddisruptionbudgets', 'rook-ceph-osd-host-w1', { spec: { maxUnavailable: 0 } });
+    const codes = (await home.findings(['w1'], KEPT)).map(({ code }) => code);
+    assert.ok(codes.includes('rook-recovering') && codes.includes('rook-drains-other-host'), codes.join());
+  });
+
   it('only warn, and only once, about a harmless warning', async () => {
     warns({ BLUESTORE_SLOW_OP_ALERT: '', AUTH_INSECURE_KEYS_ALLOWED: '' });
-    assert.match(await home.plan(['w1', 'w2'], KEPT), /^warning - Ceph cluster [^\n]*BLUESTORE_SLOW_OP_ALERT[^\n]*$/);
+    assert.match(await home.plan(['w1', 'w2'], KEPT), /^warning - .*: rook-warns: BLUESTORE_SLOW_OP_ALERT[^\n]*$/);
     await home.firstStep();
-    await lastStep();
+    await home.lastStep();
   });
 
   it('name the setting that accepts another warning, but never accept missing copies', async () => {
@@ -113,9 +127,8 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   it('delete the disk of an OSD only if its name is accepted, because the user must purge it', async () => {
     home.world.set({ expendableVolumes: ['*/*', 'default/*', 'default/osd.2'] });
     const wayOut = /purge-osd 1 --force.*--set rollout.expendableVolumes=default\/osd.1/s;
-    assert.match(await home.plan(), /^blocker w1 .*rook-osd-lost[^\n]*$/);
-    assert.match(await home.plan(), wayOut);
-    await assert.rejects(home.firstStep(), wayOut);
+    assert.match(await home.plan(), /^blocker w1 [^\n]*$/);
+    await home.refuses('rook-osd-lost', {}, wayOut);
     home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: ['default/osd.1'] }).expendableVolumes });
     assert.doesNotMatch(await home.plan(), /blocker/);
     await home.firstStep();
@@ -124,16 +137,15 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   it('name the OSD that must be purged if its disk is deleted', async () => {
     assert.match(await home.plan(), /^warning w1 .*purge-osd 1 --force/);
     await home.firstStep();
-    daemon('osd', 'w1', { ...DOWN, initContainerStatuses: [{ state: { waiting: { reason: 'CrashLoopBackOff' } } }] });
+    daemon('osd', 'w1', { ...DOWN, ...CRASHING });
     warns({ OSD_DOWN: '1 osds down' });
-    await assert.rejects(lastStep(), /purge-osd 1 --force/);
+    await assert.rejects(home.lastStep(), /purge-osd 1 --force/);
   });
 
   it('refuse to wait for an operator that is scaled to zero', async () => {
     const template = { metadata: { labels: { app: 'rook-ceph-operator' } } };
     home.put('/apis/apps/v1', 'deployments', 'operator', { spec: { replicas: 0, template } });
-    assert.match(await home.plan(['w1'], KEPT), /^blocker .*operator has no pod/);
-    await assert.rejects(home.firstStep(KEPT), /operator has no pod/);
+    await home.refuses('rook-operator-off', KEPT, /rook-ceph-operator/);
   });
 
   it('ignore what a reboot has left behind, and a CSI pod that was already broken', async () => {
@@ -142,6 +154,6 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
     home.world.pod('csi-smb', 'w3', { metadata: ownedBy('DaemonSet', 'csi-smb'), status: DOWN });
     assert.equal(await home.plan(['w1'], KEPT), '');
     await home.firstStep();
-    await lastStep();
+    await home.lastStep();
   });
 });

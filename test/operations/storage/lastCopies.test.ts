@@ -1,22 +1,23 @@
 import assert from 'node:assert/strict';
 import { leave } from '../../../operations/src/index';
 import { expectStepError } from '../support/expectStepError';
-import { World, type Run } from '../support/world';
+import { World } from '../support/world';
+import { NodeSteps } from './nodeSteps';
 
 describe('a node with LINSTOR data', () => {
   let world: World;
-  let run: Run;
+  let w1: NodeSteps;
 
   beforeEach(async () => {
     world = new World();
-    run = world.run('run-1');
-    await world.opened('w1', run);
+    w1 = new NodeSteps(world);
+    await world.opened('w1', w1.run);
     world.node('w1').spec = { unschedulable: true };
     world.linstor.replica('pvc-1', 'w1', 10);
     world.linstor.replica('pvc-1', 'w2', 10);
   });
 
-  const evacuate = (): Promise<void> => world.clock.run(leave('evacuation', world.inputs('w1'), run.ctx, run.deps));
+  const evacuate = (): Promise<void> => w1.leave('evacuation');
   const asked = (): string[] => world.linstor.writes;
 
   describe('the last copy of a volume', () => {
@@ -35,19 +36,14 @@ describe('a node with LINSTOR data', () => {
 
     it('prevents the replacement if LINSTOR cannot move it', async () => {
       lastCopy({ layer_object: { type: 'STORAGE' }, state: {} });
-      await expectStepError(
-        evacuate(),
-        /photos cannot move .*not replicated by DRBD, so LINSTOR cannot move it/,
-        /LINSTOR was not changed/,
-      );
+      await w1.refuses('evacuation', 'linstor-no-target', /photos .*not replicated by DRBD/, /not changed/);
       assert.deepEqual(asked(), []);
     });
 
     it('is not deleted with the VM, because the last step checks all pools', async () => {
       await evacuate();
       lastCopy();
-      const gate = leave('gate', world.inputs('w1'), run.ctx, run.deps);
-      await expectStepError(world.clock.run(gate), /w1 still has a replica/, /photos/);
+      await expectStepError(w1.leave('gate'), /still has a replica of photos/);
     });
   });
 
@@ -70,10 +66,9 @@ describe('a node with LINSTOR data', () => {
 
     it('is not copied twice after a killed run', async () => {
       snapshot('w1');
-      leave('evacuation', world.inputs('w1'), run.ctx, run.deps).catch(() => undefined);
+      leave('evacuation', world.inputs('w1'), w1.run.ctx, w1.run.deps).catch(() => undefined);
       await world.clock.pass(10_000);
-      world.proofs.set('run-1', true);
-      run = world.run('run-2');
+      w1.nextRun();
       await evacuate();
       assert.deepEqual(holders(), ['w2']);
     });
@@ -86,28 +81,22 @@ describe('a node with LINSTOR data', () => {
       assert.deepEqual(world.linstor.writes, ['copy daily to w2']);
     });
 
-    it('is not deleted with the VM after the evacuation of an earlier release has damaged it', async () => {
-      snapshot('w1', 'w3');
-      world.linstor.snapshotsList[0]!.flags = ['DELETE', 'FAILED_DEPLOYMENT'];
-      world.linstor.list = [];
-      const gate = leave('gate', world.inputs('w1'), run.ctx, run.deps);
-      await expectStepError(world.clock.run(gate), /snapshot pvc-1\/daily/);
-    });
-
     it('prevents the replacement if LINSTOR does not copy snapshots', async () => {
       snapshot('w1');
       world.linstor.rest = '1.26.0';
-      await expectStepError(evacuate(), /pvc-1\/daily would be lost/, /1\.33/, /LINSTOR was not changed/);
+      await w1.refuses('evacuation', 'linstor-only-snapshot', /pvc-1\/daily .*1\.33/, /not changed/);
       snapshot('w1', 'w2');
       await evacuate();
       assert.deepEqual(holders(), ['w2'], 'the next evacuation must not count the copy on the deleted disk');
     });
 
-    it('is not deleted with the VM', async () => {
+    it('is not deleted with the VM, also if the evacuation of an earlier release has left a damaged copy', async () => {
       snapshot('w1');
       world.linstor.list = [];
-      const gate = leave('gate', world.inputs('w1'), run.ctx, run.deps);
-      await expectStepError(world.clock.run(gate), /w1 still has a replica/, /snapshot pvc-1\/daily/);
+      await expectStepError(w1.leave('gate'), /replica of snapshot pvc-1\/daily/);
+      snapshot('w1', 'w3');
+      world.linstor.snapshotsList[0]!.flags = ['DELETE', 'FAILED_DEPLOYMENT'];
+      await expectStepError(w1.leave('gate'), /replica of snapshot pvc-1\/daily/);
     });
   });
 
@@ -117,37 +106,34 @@ describe('a node with LINSTOR data', () => {
         spec: { csi: { driver: 'linstor.csi.linbit.com', volumeHandle: handle } },
       });
     /** Checks all of these steps, because a run may begin with any of them. */
-    const refused = async (...patterns: RegExp[]): Promise<void> => {
-      for (const step of ['turn', 'evacuation', 'gate'] as const) {
-        const left = leave(step, world.inputs('w1'), run.ctx, run.deps);
-        await expectStepError(world.clock.run(left), ...patterns);
-      }
+    const refused = async (code: string, facts: RegExp): Promise<void> => {
+      for (const step of ['turn', 'evacuation', 'gate'] as const) await w1.refuses(step, code, facts);
       assert.deepEqual(asked(), []);
     };
 
     it('causes an error for an unknown storage pool, and lists the existing ones', async () => {
       world.set({ linstorStoragePool: 'lvm-thik' });
-      await refused(/no satellite has the storage pool lvm-thik \(linstor.storagePool\); found: lvm-thick/);
+      await refused('linstor-mismatch', /lvm-thik \(linstor.storagePool\); found: lvm-thick/);
     });
 
     it('causes an error if the controller does not know a PersistentVolume', async () => {
       volume('pvc-9');
-      await refused(/PersistentVolume pvc-9 is unknown to LINSTOR/, /restore the database of the controller/);
+      await refused('linstor-mismatch', /PersistentVolume pvc-9/);
     });
 
     it('causes an error if LINSTOR does not know a running satellite', async () => {
       world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
-      await refused(/satellite w1 is unknown to LINSTOR/);
+      await refused('linstor-mismatch', /satellite w1/);
     });
 
     it('causes an error if the cluster has LINSTOR volumes, but no linstor section', async () => {
       world.withoutLinstor = true;
-      run = world.run('run-1');
+      w1 = new NodeSteps(world);
       volume('pvc-1');
-      await refused(/1 PersistentVolume of linstor.csi.linbit.com, but no linstor section/, /Add the section/);
+      await refused('linstor-not-configured', /1 PersistentVolume.*prox-ops:linstor/s);
       world.kubernetes.remove('/api/v1/persistentvolumes/pvc-1');
       world.kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {});
-      await refused(/1 LinstorSatellite, but no linstor section/);
+      await refused('linstor-not-configured', /1 LinstorSatellite/);
     });
   });
 });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { claiming, LivedIn, ownedBy } from './livedIn';
-
-const KEPT = { keepsDataDisk: true } as const;
+import { KEPT } from './nodeSteps';
 
 describe('LINSTOR: the plan and the first step agree', () => {
   it('need no room on other nodes for a pool in a directory of the data disk', async () => {
@@ -12,7 +11,7 @@ describe('LINSTOR: the plan and the first step agree', () => {
     const props = { 'StorDriver/StorPoolName': '/var/mnt/data/pool' };
     const pools = (await linstor.pools()).map((pool) => ({ ...pool, provider_kind: 'FILE', free_capacity: 0, props }));
     linstor.pools = () => Promise.resolve(pools);
-    assert.match(await home.plan(), /^blocker w1 LINSTOR resource pvc-1/);
+    assert.match(await home.plan(), /^blocker w1 LINSTOR resource pvc-1: linstor-no-target/);
     assert.equal(await home.plan(['w1'], KEPT), '');
   });
 
@@ -22,7 +21,6 @@ describe('LINSTOR: the plan and the first step agree', () => {
     home.world.linstor.replica('pvc-1', 'w2', 1);
     home.volume('logs', { csi: { driver: 'linstor.csi.linbit.com', volumeHandle: 'pvc-1' } });
     home.world.pod('d', 'w1', { metadata: ownedBy('DaemonSet', 'd'), spec: claiming('logs') });
-    assert.match(await home.plan(['w1'], KEPT), /^blocker .*linstor-stays-in-use: .*DaemonSet default\/d\b/);
-    await assert.rejects(home.firstStep(KEPT), /DaemonSet default\/d would still use the LINSTOR resource pvc-1/);
+    await home.refuses('linstor-stays-in-use', KEPT, /DaemonSet default\/d .*pvc-1/);
   });
 });

@@ -1,6 +1,8 @@
+import assert from 'node:assert/strict';
 import { healthBeforeDrain } from '../../../operations/src/checks/healthBeforeDrain';
 import {
   findProblems,
+  join,
   leave,
   ownChecks,
   runChecks,
@@ -8,6 +10,7 @@ import {
   type NodeChange,
 } from '../../../operations/src/index';
 import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { expectStepError } from '../support/expectStepError';
 import { change, cluster, CONTROL_PLANES } from '../support/preflight';
 
 export const HOST = 'kubernetes.io/hostname';
@@ -60,6 +63,21 @@ export class LivedIn {
           `${severity} ${node} ${object}: ${code}: ${found} => ${remedy.replaceAll('\n', ' ')}`,
       )
       .join('\n');
+  }
+
+  /** Asserts that the plan has this blocker, and that the first step stops for it. Both must show the facts. */
+  async refuses(code: string, how: Partial<NodeChange> = {}, facts = /./): Promise<void> {
+    const findings = await this.findings(['w1'], how);
+    const blocker = findings.find((one) => one.severity === 'blocker' && one.code === code);
+    const { message = '', remedy } = blocker ?? assert.fail(`no ${code} in ${JSON.stringify(findings)}`);
+    assert.match(`${message} ${remedy}`, facts);
+    const error = await expectStepError(this.firstStep(how), facts);
+    assert.ok(error.message.includes(message), error.message);
+  }
+
+  async lastStep(): Promise<void> {
+    const { ctx, deps } = this.world.run('run-1');
+    await this.world.clock.run(join('turn', this.world.inputs('w1'), ctx, deps));
   }
 
   firstStep({ keepsDataDisk, keepsVm }: Partial<NodeChange> = {}, node = 'w1'): Promise<void> {

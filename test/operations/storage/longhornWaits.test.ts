@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { join } from '../../../operations/src/index';
 import { budget } from '../support/preflight';
 import { claiming, HOST, LivedIn, ownedBy } from './livedIn';
+import { KEPT } from './nodeSteps';
 
 const API = '/apis/longhorn.io/v1beta2';
-const KEPT = { keepsDataDisk: true } as const;
 
 describe('Longhorn: the plan and the first step agree', () => {
   let home: LivedIn;
@@ -32,6 +31,7 @@ describe('Longhorn: the plan and the first step agree', () => {
       },
     });
   };
+  const codes = async () => (await home.findings(['w1'], KEPT)).map(({ code }) => code);
   const ticket = (type: string) =>
     home.put(API, 'volumeattachments', 'v', { spec: { attachmentTickets: { a: { type } } } });
   const manager = () =>
@@ -50,14 +50,16 @@ describe('Longhorn: the plan and the first step agree', () => {
       volume(nodes);
       replica('', '');
       home.world.pod('notes', 'w1', { spec: { ...claiming('notes'), nodeSelector: { [HOST]: 'w1' } } });
-      assert.doesNotMatch(await home.plan(['w1'], KEPT), /blocker|the rollout waits/);
+      assert.doesNotMatch(await home.plan(['w1'], KEPT), /blocker|longhorn-(degraded|rebuilding)/);
       await home.firstStep(KEPT);
     });
 
   it('wait for a third replica only if Longhorn can place it', async () => {
     volume(['w1', 'w2']);
     disk('w3');
-    assert.match(await home.plan(['w1'], KEPT), /the rollout waits/);
+    assert.ok((await codes()).includes('longhorn-degraded'));
+    replica('w2', '');
+    assert.ok((await codes()).includes('longhorn-rebuilding'));
     volume(['w1', 'w2'], { conditions: [{ type: 'Scheduled', status: 'False' }] });
     assert.equal(await home.plan(['w1'], KEPT), '');
   });
@@ -69,42 +71,32 @@ describe('Longhorn: the plan and the first step agree', () => {
     replica('w1', '');
     const rebuilt = world.clock.now() + 900_000;
     world.clock.after(900_000, () => replica('w1'));
-    const { ctx, deps } = world.run('run-1');
-    await world.clock.run(join('turn', world.inputs('w1'), ctx, deps));
+    await home.lastStep();
     assert.ok(world.clock.now() >= rebuilt);
   });
 
-  const endless: [string, () => void, RegExp][] = [
-    ['a volume that was attached by hand', () => ticket('longhorn-api'), /w1 .* volume v was attached there by hand/],
-    ['an attached volume without a pod', manager, /w1 .* volume v was attached there by hand/],
-    [
-      'the volume of a DaemonSet',
-      () => home.world.pod('d', 'w1', { metadata: ownedBy('DaemonSet', 'd'), spec: claiming('notes') }),
-      /DaemonSet default\/d keeps the Longhorn volume v attached/,
-    ],
-    ['a disk without scheduling', () => disk('w1', false), /scheduling is disabled/],
-    [
-      'rebuilds that are switched off',
-      () => home.put(API, 'settings', 'concurrent-replica-rebuild-per-node-limit', { value: '0' }),
-      /limit is 0/,
-    ],
+  const daemon = () => home.world.pod('d', 'w1', { metadata: ownedBy('DaemonSet', 'd'), spec: claiming('notes') });
+  const noRebuilds = () => home.put(API, 'settings', 'concurrent-replica-rebuild-per-node-limit', { value: '0' });
+  const endless: [title: string, prepare: () => void, code: string, facts: RegExp][] = [
+    ['a volume that was attached by hand', () => ticket('longhorn-api'), 'longhorn-attached-by-hand', /volume v\b/],
+    ['an attached volume without a pod', manager, 'longhorn-attached-by-hand', /volume v\b/],
+    ['the volume of a DaemonSet', daemon, 'longhorn-stays-attached', /DaemonSet default\/d .*volume v\b/],
+    ['a disk without scheduling', () => disk('w1', false), 'longhorn-scheduling-off', /v on w1/],
+    ['rebuilds that are switched off', noRebuilds, 'longhorn-rebuilds-off', /rebuild-per-node-limit/],
   ];
-  for (const [title, prepare, message] of endless)
+  for (const [title, prepare, code, facts] of endless)
     for (const how of [{}, KEPT, { keepsVm: true } as const])
       it(`refuse ${title}: ${JSON.stringify(how)}`, async () => {
         volume(['w1', 'w2', 'w3']);
         prepare();
-        const [first] = await home.findings(['w1'], how);
-        assert.match(`${first?.severity} ${first?.message}`, new RegExp(`^blocker .*${message.source}`));
-        await assert.rejects(home.firstStep(how), message);
+        await home.refuses(code, how, facts);
       });
 
   it('refuse an eviction of replicas that no node can take', async () => {
     volume(['w1', 'w2', 'w3']);
     home.put(API, 'settings', 'node-drain-policy', { value: 'block-for-eviction' });
-    assert.match(await home.plan(), /^blocker .*no other node can take/);
     assert.equal(await home.plan(['w1'], KEPT), '');
-    await assert.rejects(home.firstStep(), /no other node can take/);
+    await home.refuses('longhorn-no-target');
   });
 
   it('accept a volume that is attached for a backup', async () => {
@@ -123,16 +115,15 @@ describe('Longhorn: the plan and the first step agree', () => {
 
   it('refuse the only replica of a detached volume', async () => {
     volume(['w1'], { state: 'detached' });
-    assert.match(await home.plan(), /^blocker w1 default\/notes .*last good one/);
+    assert.match(await home.plan(), /^blocker w1 default\/notes .*: last-copy: .*last good one/);
+    home.world.set({ expendableVolumes: ['default/notes'] });
+    await home.refuses('lost-volume-in-the-way', {}, /default\/notes.*delete its claim/s);
   });
 
   it('count the replicas of a detached volume that earlier nodes of the run lose', async () => {
     volume(['w1', 'w2', 'w3'], { state: 'detached' });
-    assert.match(
-      await home.plan(['w1', 'w2', 'w3']),
-      /^blocker w3 default\/notes .*first deletes its replicas on w1, w2/,
-    );
-    assert.match(await home.plan(['w1', 'w2']), /^warning w1 detached Longhorn volumes/);
+    assert.match(await home.plan(['w1', 'w2', 'w3']), /^blocker w3 default\/notes .*: last-copy: .* on w1, w2\b/);
+    assert.match(await home.plan(['w1', 'w2']), /^warning w1 .*: longhorn-replica-lost/);
     assert.equal(await home.plan(['w1', 'w2', 'w3'], { keepsVm: true }), '');
   });
 

@@ -1,30 +1,20 @@
 import assert from 'node:assert/strict';
 import { userVolumesCheck } from '../../../operations/src/checks/userVolumes';
-import {
-  join,
-  leave,
-  runChecks,
-  stepSettings,
-  type LifecycleStep,
-  type TalosVolume,
-} from '../../../operations/src/index';
+import { runChecks, stepSettings, type TalosVolume } from '../../../operations/src/index';
 import { setTaints } from '../../../operations/src/node/taints';
 import { LEASE } from '../support/world';
 import { admitting, LivedIn } from './livedIn';
+import { KEPT, NodeSteps } from './nodeSteps';
 
-const KEPT = { keepsDataDisk: true } as const;
 const ON_DATA_DISK = { phase: 'ready', disk: '/dev/sdb' };
 const RAW: TalosVolume = { id: 'r-lvm', phase: 'ready', disk: '/dev/sda' };
 
 describe('data counts as kept only if that is proven', () => {
   let home: LivedIn;
+  let w1: NodeSteps;
   const machine = () => home.world.machine('w1');
-  const steps = async (act: typeof leave | typeof join, ...names: LifecycleStep[]): Promise<void> => {
-    const { ctx, deps } = home.world.run('run-1');
-    for (const name of names) await home.world.clock.run<unknown>(act(name, home.world.inputs('w1', KEPT), ctx, deps));
-  };
-  const isRefused = async (why: RegExp): Promise<void> => {
-    assert.match(await home.plan(['w1'], KEPT), new RegExp(`^blocker w1 .*${why.source}`, 'm'));
+  const isLost = async (why: RegExp): Promise<void> => {
+    assert.match(await home.plan(['w1'], KEPT), new RegExp(`^blocker w1 .*: last-copy: .*${why.source}`, 'm'));
     await assert.rejects(home.firstStep(KEPT), why);
   };
   const isAllowed = async (how = {}): Promise<void> => {
@@ -34,6 +24,7 @@ describe('data counts as kept only if that is proven', () => {
 
   beforeEach(() => {
     home = new LivedIn();
+    w1 = new NodeSteps(home.world, KEPT);
   });
 
   describe('a volume on a device', () => {
@@ -41,12 +32,12 @@ describe('data counts as kept only if that is proven', () => {
 
     it('is lost if the system disk has a raw volume', async () => {
       machine().moreVolumes = [RAW];
-      await isRefused(/may be on the raw volume lvm on the system disk/);
+      await isLost(/raw volume lvm/);
     });
 
     it('is lost if a loop device has a volume group', async () => {
       machine().loopPools = ['/dev/loop7'];
-      await isRefused(/may be on the loop device \/dev\/loop7/);
+      await isLost(/\/dev\/loop7/);
     });
 
     it('stays if the raw volume is on the data disk', async () => {
@@ -63,21 +54,21 @@ describe('data counts as kept only if that is proven', () => {
       ];
       const { rawVolumeOnSystemDisk } = stepSettings({ rollout: {}, talos: { patches: { cluster } } });
       home.world.set({ rawVolumeOnSystemDisk: rawVolumeOnSystemDisk! });
-      await isRefused(/a raw volume that a patch puts on the system disk/);
+      await isLost(/raw volume that a patch/);
     });
   });
 
   it('moves the replicas of LINSTOR away if the system disk has a raw volume', async () => {
     machine().moreVolumes = [RAW];
     for (const node of ['w1', 'w2']) home.world.linstor.replica('pvc-1', node, 100);
-    await steps(leave, 'turn', 'drain', 'evacuation');
-    assert.match(home.world.log, /evacuated: no replica left/);
+    await w1.leave('turn', 'drain', 'evacuation');
+    assert.deepEqual(home.world.linstor.on('w1'), []);
   });
 
   it('counts a directory as lost if its user volume is ready, but not mounted', async () => {
     home.volume('photos', { local: { path: '/var/mnt/data/photos' }, ...admitting('w1') });
     machine().moreVolumes = [{ id: 'u-data', ...ON_DATA_DISK, unmounted: true }];
-    await isRefused(/default\/photos/);
+    await isLost(/default\/photos/);
   });
 
   describe('an encrypted volume', () => {
@@ -88,29 +79,27 @@ describe('data counts as kept only if that is proven', () => {
 
     it('blocks while Talos has opened it with a key that is locked to the system disk', async () => {
       encrypted(['nodeID'], { lockedToState: true });
-      await isRefused(/lockToState.*add a key without it in another slot.*prox-ops roll --nodes w1/s);
+      await home.refuses('volume-key-lost', KEPT, /lockToState: true.*prox-ops roll --nodes w1/s);
     });
 
     it('blocks if its only key is in the TPM, or its other key was never written', async () => {
       encrypted(['tpm']);
-      await isRefused(/in the VM's TPM/);
+      await home.refuses('volume-key-lost', KEPT, /VM's TPM/);
       encrypted(['kms', 'tpm'], { unwritten: ['error adding key slot 1 *keys.KMSKeyHandler: no route'] });
-      await isRefused(/could not write its other key/);
+      await home.refuses('volume-key-lost', KEPT, /KMSKeyHandler: no route/);
     });
 
     it('blocks if its key is made from a UUID that changes', async () => {
       encrypted(['nodeID']);
-      const { ctx, deps } = home.world.run('run-1');
-      const inputs = home.world.inputs('w1', KEPT);
-      const run = leave('turn', inputs, { ...ctx, successor: { ...inputs.node, uuid: 'another' } }, deps);
-      await assert.rejects(home.world.clock.run(run), /UUID, which changes/);
+      w1.run.ctx.successor = { ...home.world.inputs('w1', KEPT).node, uuid: 'another' };
+      await assert.rejects(w1.leave('turn'), /VM's UUID/);
       await isAllowed();
     });
 
     it('is checked again right before the VM is deleted', async () => {
-      await steps(leave, 'turn', 'drain', 'evacuation');
+      await w1.leave('turn', 'drain', 'evacuation');
       encrypted(['nodeID'], { lockedToState: true });
-      await assert.rejects(steps(leave, 'gate'), /lockToState/);
+      await assert.rejects(w1.leave('gate'), /lockToState/);
     });
 
     it('does not block a change in place', async () => {
@@ -130,25 +119,25 @@ describe('data counts as kept only if that is proven', () => {
 
     it('gets no pods while a volume that it had is ready, but not mounted', async () => {
       Object.assign(machine(), { dataDisk: 'a1', userVolumes: ['data'] });
-      await steps(leave, 'turn', 'drain', 'evacuation', 'gate');
+      await w1.leave('turn', 'drain', 'evacuation', 'gate');
       Object.assign(machine(), { userVolumes: [], moreVolumes: [{ id: 'u-data', ...ON_DATA_DISK, unmounted: true }] });
-      await assert.rejects(steps(join, 'drain'), /Talos has not mounted \/var\/mnt\/data/);
+      await assert.rejects(w1.join('drain'), /Talos has not mounted \/var\/mnt\/data/);
     });
 
     it('is not held back by the UUID of swap in the lease of an earlier release', async () => {
       Object.assign(machine(), { dataDisk: 'a1', moreVolumes: [{ id: 's-swap', ...ON_DATA_DISK }] });
-      await steps(leave, 'turn', 'drain', 'evacuation', 'gate');
+      await w1.leave('turn', 'drain', 'evacuation', 'gate');
       const { annotations } = home.world.kubernetes.at(LEASE).metadata;
       annotations['prox-ops.io/data-disk'] = JSON.stringify({ paths: [], contents: ['a1', 'swap'] });
       machine().dataDisk = 'b1';
-      await assert.rejects(steps(join, 'drain'), /its data disk lacks the UUIDs that it had \(missing: a1/);
+      await assert.rejects(w1.join('drain'), /missing: a1/);
       machine().dataDisk = 'a1';
-      await steps(join, 'drain');
+      await w1.join('drain');
     });
 
     it('names a volume that Talos cannot create, and so does the health check', async () => {
       machine().moreVolumes = [FAILED];
-      await steps(join, 'gate');
+      await w1.join('gate');
       assert.match(home.world.log, named);
       const { summary } = await home.world.clock.run(runChecks(await home.context(), [userVolumesCheck]));
       assert.match(summary, new RegExp(`^0/1 checks passed; volumes: w1: ${named.source}$`));
@@ -173,14 +162,18 @@ describe('data counts as kept only if that is proven', () => {
       it(`blocks the replacement of its dead node with deletionPolicy: ${policy}`, async () => {
         piraeus(policy);
         dies();
-        await isRefused(new RegExp(`deletionPolicy: ${policy}.*deletionPolicy: Retain`, 's'));
+        await home.refuses(
+          'linstor-satellite-deleted',
+          KEPT,
+          new RegExp(`deletionPolicy: ${policy}.*deletionPolicy: Retain`, 's'),
+        );
       });
 
     it('is not given up if its node dies after the first step', async () => {
       piraeus('Delete');
       await isAllowed();
       dies();
-      await assert.rejects(steps(leave, 'drain'), /make LINSTOR forget its replicas/);
+      await assert.rejects(w1.leave('drain'), /out-of-service.*deletionPolicy: Delete/);
       assert.equal(isTainted(), false);
     });
 
@@ -191,14 +184,14 @@ describe('data counts as kept only if that is proven', () => {
       it(`survives the taint with ${policy} and ${tolerations.length} tolerations`, async () => {
         piraeus(policy, [...tolerations]);
         dies();
-        await steps(leave, 'turn', 'drain');
+        await w1.leave('turn', 'drain');
         assert.equal(isTainted(), true);
       });
 
     it('is not given up for a NoExecute taint of the stack file', async () => {
       piraeus('Delete');
       const taint = (effect: string) => setTaints(home.world.kubernetes, 'w1', [{ key: 'gpu', effect }]);
-      await assert.rejects(taint('NoExecute'), /Piraeus would delete the satellite of w1 .* gets the taint gpu/);
+      await assert.rejects(taint('NoExecute'), /taint gpu.*deletionPolicy: Delete/);
       await taint('NoSchedule');
     });
   });

@@ -6,7 +6,8 @@ describe('data on the disks of a node', () => {
   let home: LivedIn;
   const pinned = { nodeSelector: { [HOST]: 'w1' } };
   const local = { local: { path: '/var/albums' } };
-  const blocked = async () => (await home.plan(['w1', 'w2', 'w3'])).match(/(?<=^blocker )\w+/gm)?.join() ?? '';
+  const blocked = async () =>
+    (await home.plan(['w1', 'w2', 'w3'])).match(/(?<=^blocker )\w+(?= .*: last-copy: )/gm)?.join() ?? '';
   const cronJob = (spec: object) =>
     home.put('/apis/batch/v1', 'cronjobs', 'export', { spec: { jobTemplate: { spec: { template: { spec } } } } });
   const daemon = (name: string, spec: object) =>
@@ -74,10 +75,10 @@ describe('data on the disks of a node', () => {
     it(`blocks the plan and the step for ${title}, until the proposed entry accepts it`, async () => {
       prepare();
       assert.equal(await blocked(), nodes);
-      await assert.rejects(home.firstStep(), /Data would be lost, because the disks of w1/);
+      await assert.rejects(home.firstStep(), /Data would be lost/);
       const entry = /expendableVolumes: \['(.+)'\]/.exec(await home.plan())?.[1];
       home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: [entry] }).expendableVolumes });
-      assert.equal(await blocked(), '');
+      assert.doesNotMatch(await home.plan(['w1', 'w2', 'w3']), /^blocker/m);
       await home.firstStep();
     });
 

@@ -44,10 +44,3 @@ export function onlyOn(value: string, key = 'kubernetes.io/hostname'): object {
   const matchExpressions = [{ key, operator: 'In', values: [value] }];
   return { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } };
 }
-
-export function usesClaim(claim: string): object {
-  return {
-    metadata: { namespace: 'data' },
-    spec: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: claim } }] },
-  };
-}

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
-import { join, KubernetesError, leave, type LifecycleInputs, type LifecycleStep } from '../../../operations/src/index';
+import { KubernetesError } from '../../../operations/src/index';
 import { StorageWorld } from '../storage/world';
-import type { Run } from '../support/world';
+import { NodeSteps } from '../storage/nodeSteps';
 
 const API = '/apis/longhorn.io/v1beta2/namespaces/longhorn-system';
 const NODE = `${API}/nodes/w1`;
@@ -11,11 +10,9 @@ const NOW = '2026-11-21T12:00:00Z';
 /** Longhorn refuses a directory whose disk was replaced by an empty one, until its entry is recreated. */
 describe("Longhorn's disks of a replaced node", () => {
   let world: StorageWorld;
-  let run: Run;
 
   beforeEach(() => {
     world = new StorageWorld();
-    run = world.run('run-1');
     machine('machine-1');
     const disk = { path: '/var/lib/longhorn', allowScheduling: true, storageReserved: 5, tags: ['ssd'] };
     world.kubernetes.put(NODE, {
@@ -34,8 +31,6 @@ describe("Longhorn's disks of a replaced node", () => {
       });
   });
 
-  afterEach(() => rmSync(world.snapshots, { recursive: true, force: true }));
-
   const condition = (status: string, reason = ''): object => ({ type: 'Ready', status, reason });
   const machine = (machineID: string): void => {
     const { status, ...node } = world.kubernetes.at('/api/v1/nodes/w1');
@@ -44,15 +39,8 @@ describe("Longhorn's disks of a replaced node", () => {
       status: { ...status, nodeInfo: { ...status.nodeInfo, machineID } },
     });
   };
-  const inputs = (more = {}): LifecycleInputs => world.inputs('w1', more);
-  const leaves = async (more = {}): Promise<void> => {
-    for (const step of ['turn', 'drain', 'gate'] as LifecycleStep[])
-      await world.clock.run(leave(step, inputs(more), run.ctx, run.deps));
-  };
-  const returns = async (more = {}): Promise<void> => {
-    for (const step of ['drain', 'turn'] as LifecycleStep[])
-      await world.clock.run(join(step, inputs(more), run.ctx, run.deps));
-  };
+  const leaves = (node = {}): Promise<void> => new NodeSteps(world, node).leave('turn', 'drain', 'gate');
+  const returns = (node = {}): Promise<unknown> => new NodeSteps(world, node).join('drain', 'turn');
   const disks = (): object => world.kubernetes.at(NODE).spec.disks as object;
 
   /** What Longhorn does every 30 seconds: its webhook accepts no removal of a disk that is in use. */
@@ -83,11 +71,11 @@ describe("Longhorn's disks of a replaced node", () => {
       [...world.kubernetes.objects.keys()].filter((path) => path.includes('/replicas/')),
       [`${API}/replicas/pvc-1-r-w2`],
     );
-    assert.match(world.log, /Longhorn can use the new disk in \/var\/lib\/longhorn/);
+    assert.match(world.log, /new disk in \/var\/lib\/longhorn/);
   });
 
   it('are also recreated if the VM was gone before the run, as on a dead host', async () => {
-    world.proxmox.vms.delete(inputs().node.vmId);
+    world.proxmox.vms.delete(world.inputs('w1').node.vmId);
     world.ready('w1', false);
     await leaves();
     world.ready('w1', true);
@@ -152,7 +140,7 @@ describe("Longhorn's disks of a replaced node", () => {
     world.kubernetes.onWrite = (line) => {
       if (line.includes('/replicas/')) throw new KubernetesError(422, 'Invalid', 'webhook denied the request', line);
     };
-    await assert.rejects(returns(), /delete the claim and the volume of data\/cache/);
+    await assert.rejects(returns(), /Next: delete .*data\/cache/);
     assert.notEqual(world.lease()?.spec.holderIdentity, '');
     world.kubernetes.remove(`${API}/replicas/pvc-1-r-w1`);
     await returns();
@@ -163,7 +151,7 @@ describe("Longhorn's disks of a replaced node", () => {
     await leaves();
     machine('machine-2');
     await returns();
-    assert.match(world.log, /Longhorn does not use its new disks yet.*default/);
+    assert.match(world.log, /Recreate them.*default/);
     assert.equal(world.lease()?.spec.holderIdentity, '');
   });
 });

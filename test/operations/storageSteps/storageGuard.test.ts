@@ -1,28 +1,21 @@
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
-import { leave } from '../../../operations/src/index';
+import { KEPT, NodeSteps } from '../storage/nodeSteps';
 import { onlyOn, StorageWorld } from '../storage/world';
 import { expectStepError } from '../support/expectStepError';
-import type { Run } from '../support/world';
 
 describe("leave steps: data on the node's own disk", () => {
   let world: StorageWorld;
-  let run: Run;
+  let w1: NodeSteps;
 
   beforeEach(() => {
     world = new StorageWorld();
-    run = world.run('run-1');
+    w1 = new NodeSteps(world);
     world.volume('db-0', { local: { path: '/var/mnt/data' }, ...onlyOn('w1') });
   });
 
-  afterEach(() => rmSync(world.snapshots, { recursive: true, force: true }));
-
-  const leaveBy = (step: 'turn' | 'gate', ctx: Run['ctx'] = {}): Promise<void> =>
-    world.clock.run(leave(step, world.inputs('w1'), { ...run.ctx, ...ctx }, run.deps));
-
   it('fails before the drain, and reports what to do', async () => {
     await expectStepError(
-      leaveBy('turn'),
+      w1.leave('turn'),
       /with its VM\. data\/db-0 \(PersistentVolume pv-db-0, no pod uses it now\): its only copy is on the disk of w1/,
       /Nothing was changed, and the rollout lease was released/,
       /back it up.*add to prox-ops:rollout in the stack file: expendableVolumes: \['data\/db-0'\]\nThen run npx prox-ops roll$/,
@@ -32,25 +25,26 @@ describe("leave steps: data on the node's own disk", () => {
 
   it('continues if the stack file accepts the loss of the volume, and reports it', async () => {
     world.set({ expendableVolumes: ['data/db-0'] });
-    await leaveBy('turn');
-    assert.match(world.log, /lost with the VM, as rollout\.expendableVolumes accepts: data\/db-0/);
+    await w1.leave('turn');
+    assert.match(world.log, /rollout\.expendableVolumes .*data\/db-0/);
   });
 
   it('fails if the stack file only accepts the loss of another volume', async () => {
     world.set({ expendableVolumes: ['data/db-1'] });
-    await expectStepError(leaveBy('turn'), /with its VM\. data\/db-0/);
+    await expectStepError(w1.leave('turn'), /with its VM\. data\/db-0/);
   });
 
   it('checks again right before the VM is deleted', async () => {
     world.set({ expendableVolumes: ['data/db-0'] });
-    await leaveBy('turn');
+    await w1.leave('turn');
     world.node('w1').spec = { unschedulable: true };
     world.volume('late', { local: { path: '/var/mnt/late' }, ...onlyOn('w1') });
-    await expectStepError(leaveBy('gate'), /with its VM\. data\/late/, /Data would be lost/);
+    await expectStepError(w1.leave('gate'), /with its VM\. data\/late/, /Data would be lost/);
   });
 
   it('ignores the data if the VM is kept', async () => {
-    await leaveBy('turn', { keepsVm: true });
+    w1.run.ctx.keepsVm = true;
+    await w1.leave('turn');
     assert.match(world.log, /all checks passed/);
   });
 
@@ -59,6 +53,33 @@ describe("leave steps: data on the node's own disk", () => {
     const list = kubernetes.list.bind(kubernetes);
     kubernetes.list = (path, query) =>
       path === '/api/v1/persistentvolumes' ? Promise.reject(new Error('403 forbidden')) : list(path, query);
-    await expectStepError(leaveBy('turn'), /cannot begin\. 403 forbidden/);
+    await expectStepError(w1.leave('turn'), /403 forbidden/);
+  });
+
+  describe('with a data disk that outlives the VM', () => {
+    beforeEach(() => {
+      w1.node = KEPT;
+      world.machine('w1').userVolumes = ['data'];
+    });
+
+    it('leaves with a volume on it, whose workload waits, also after a killed run that has shut it down', async () => {
+      await w1.leave('turn', 'drain');
+      assert.match(world.log, /not available .*: data\/db-0/);
+      w1.nextRun();
+      world.machine('w1').reachable = false;
+      await w1.leave('turn', 'drain', 'gate');
+    });
+
+    for (const path of ['/var/local-path/db-0', '/var/mnt/scratch/db-0'])
+      it(`is refused with a volume in ${path}, which is on the system disk`, async () => {
+        world.volume('db-0', { hostPath: { path }, ...onlyOn('w1') });
+        await expectStepError(w1.leave('turn'), /Data would be lost.*data\/db-0/);
+      });
+
+    it('counts every directory as lost if the machine does not answer', async () => {
+      world.machine('w1').reachable = false;
+      await expectStepError(w1.leave('turn'), /Data would be lost.*data\/db-0/);
+      assert.match(world.log, /which directories/);
+    });
   });
 });

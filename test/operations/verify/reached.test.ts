@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { createAuthority, issue, type Authority } from '../../../lab/world/certificates';
 import { realClock, verifyChecks, type CheckContext, type ExpectedCluster } from '../../../operations/src/index';
+import { contextOf, resultText } from '../checks/context';
 import { World } from '../support/world';
 
 const HOST = '127.0.0.1';
@@ -30,16 +31,12 @@ describe('verification over the network', () => {
   });
 
   const look = async (id: string, proxmoxEndpoint = ''): Promise<string> => {
-    const { settings, access } = world.inputs('w1');
-    const { kubernetes, talos, proxmox } = world;
-    const session = { apiServers: world.talos.apiServers, kubernetes, talos, proxmox };
-    const context: CheckContext = { session, access: { ...access, proxmoxEndpoint }, settings, clock: realClock };
+    const { access, ...others } = contextOf(world);
+    const context: CheckContext = { ...others, access: { ...access, proxmoxEndpoint }, clock: realClock };
     // These checks need neither machines nor VMs.
     const none = {} as Parameters<typeof verifyChecks>[1];
     const check = verifyChecks(expected, none).find((candidate) => candidate.id === id) ?? assert.fail(id);
-    const result = await check.run(context);
-    if (result.outcome === 'skipped') return `skipped: ${result.why}`;
-    return `${result.outcome}: ${result.found}`;
+    return resultText(await check.run(context));
   };
 
   async function listening(server: Server | ReturnType<typeof createTlsServer>): Promise<number> {
@@ -94,10 +91,7 @@ describe('verification over the network', () => {
       assert.equal(await look('ingress'), 'pass: 1 reachable');
       listeners.push({ name: 'https', port: 1, protocol: 'HTTPS' });
       put();
-      assert.match(
-        await look('ingress'),
-        /^fail: Gateway shop\/public: listener https at 127\.0\.0\.1:1: .*ECONNREFUSED/,
-      );
+      assert.match(await look('ingress'), /^fail: Gateway shop\/public: .*https at 127\.0\.0\.1:1: .*ECONNREFUSED/);
     });
   });
 

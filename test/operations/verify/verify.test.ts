@@ -5,11 +5,11 @@ import {
   TalosError,
   verifyChecks,
   verifyCluster,
-  type CheckContext,
   type ExpectedCluster,
   type ExpectedNode,
   type VerifyReaders,
 } from '../../../operations/src/index';
+import { contextOf, resultText } from '../checks/context';
 import { RELEASE, World } from '../support/world';
 import { snapshotBytes } from '../support/fakeMachines';
 
@@ -107,24 +107,9 @@ describe('verification', () => {
     };
   };
 
-  const context = (): CheckContext => {
-    const { settings, access } = world.inputs('w1');
-    const { kubernetes, talos, proxmox, linstor, clock } = world;
-    const session = {
-      apiServers: world.talos.apiServers,
-      kubernetes,
-      talos,
-      proxmox,
-      ...(world.withoutLinstor ? {} : { linstor }),
-    };
-    return { session, access, settings, clock };
-  };
-
   const look = async (id: string): Promise<string> => {
     const check = verifyChecks(expected, readers()).find((candidate) => candidate.id === id) ?? assert.fail(id);
-    const result = await check.run(context());
-    if (result.outcome === 'skipped') return `skipped: ${result.why}`;
-    return `${result.outcome}: ${result.found}`;
+    return resultText(await check.run(contextOf(world)));
   };
 
   const node = (name: string): ExpectedNode => expected.nodes.find((one) => one.name === name) ?? assert.fail(name);
@@ -138,30 +123,34 @@ describe('verification', () => {
 
   it('fails if one check fails, and names it', async () => {
     machine('w2').off = 90_000;
-    const report = await world.clock.run(verifyCluster(context(), { ...expected, nodes: [node('w2')] }, readers()));
+    const report = await world.clock.run(
+      verifyCluster(contextOf(world), { ...expected, nodes: [node('w2')] }, readers()),
+    );
     assert.equal(report.ok, false);
     assert.match(report.summary, /clocks: w2: 90\.0 s off ntp/);
   });
 
-  describe('versions', () => {
-    it('pass if all are as planned', async () =>
-      assert.equal(await look('versions'), 'pass: 6 nodes: Talos v1.13.0, kubelet v1.36.3'));
+  for (const [id, result] of Object.entries({
+    versions: 'pass: 6 nodes: Talos v1.13.0, kubelet v1.36.3',
+    images: 'pass: 1 schematic, 1 extension on 6 nodes',
+    members: 'pass: 6 nodes on their machines',
+    links: 'pass: 9 NICs up, 6 with their address, on 6 nodes',
+    vlans: 'pass: VLANs none on 6 VMs',
+    multus: 'skipped: no NetworkAttachmentDefinition',
+  }))
+    it(`${id}: finds no problem if all is as planned`, async () => assert.equal(await look(id), result));
 
-    it('fail for another Talos or kubelet, or if a machine does not answer', async () => {
-      world.machine('c2').version = 'v1.12.4';
-      answers.delete(node('w1').address);
-      world.kubernetes.at('/api/v1/nodes/w2').status.nodeInfo.kubeletVersion = 'v1.35.0';
-      assert.equal(
-        await look('versions'),
-        'fail: c2: Talos v1.12.4 instead of v1.13.0; w1: connection refused; w2: kubelet v1.35.0 instead of v1.36.3',
-      );
-    });
+  it('versions: fails for another Talos or kubelet, or if a machine does not answer', async () => {
+    world.machine('c2').version = 'v1.12.4';
+    answers.delete(node('w1').address);
+    world.kubernetes.at('/api/v1/nodes/w2').status.nodeInfo.kubeletVersion = 'v1.35.0';
+    assert.equal(
+      await look('versions'),
+      'fail: c2: Talos v1.12.4 instead of v1.13.0; w1: connection refused; w2: kubelet v1.35.0 instead of v1.36.3',
+    );
   });
 
   describe('images', () => {
-    it('pass if all are as planned', async () =>
-      assert.equal(await look('images'), 'pass: 1 schematic, 1 extension on 6 nodes'));
-
     it('fail for another schematic or a missing extension', async () => {
       machine('w1').extensions = [{ name: 'schematic', version: 'fedcba9876543210' }];
       assert.equal(
@@ -170,23 +159,14 @@ describe('verification', () => {
       );
     });
 
-    it('accept an extension that the image factory has renamed', async () => {
-      node('w1').extensions = ['siderolabs/i915-ucode'];
-      machine('w1').extensions.push({ name: 'i915', version: '1' });
-      assert.match(await look('images'), /^pass/);
-    });
-
-    it('accept an extension without its track', async () => {
-      node('w1').extensions = ['siderolabs/nonfree-kmod-nvidia-production'];
-      machine('w1').extensions.push({ name: 'nonfree-kmod-nvidia', version: '1' });
+    it('accept an extension that the image factory has renamed, and one without its track', async () => {
+      node('w1').extensions = ['siderolabs/i915-ucode', 'siderolabs/nonfree-kmod-nvidia-production'];
+      for (const name of ['i915', 'nonfree-kmod-nvidia']) machine('w1').extensions.push({ name, version: '1' });
       assert.match(await look('images'), /^pass/);
     });
   });
 
   describe('members', () => {
-    it('pass if all are as planned', async () =>
-      assert.equal(await look('members'), 'pass: 6 nodes on their machines'));
-
     it('pass if discovery is off', async () => {
       discovered = [];
       assert.match(await look('members'), /^pass/);
@@ -213,54 +193,39 @@ describe('verification', () => {
     });
   });
 
-  describe('links', () => {
-    it('pass if all are as planned', async () =>
-      assert.equal(await look('links'), 'pass: 9 NICs up, 6 with their address, on 6 nodes'));
-
-    it('fail if a NIC is missing, has no carrier or another address', async () => {
-      machine('w1').links.pop();
-      Object.assign(machine('w2').links[2] ?? {}, { up: false });
-      machine('w3').addresses = [{ link: 'eth0', address: '10.9.9.9/24' }];
-      const found = await look('links');
-      assert.match(found, /w1: NIC 1 \(BC:24:11:00:01:\d+\) does not exist/);
-      assert.match(found, /w2: NIC 1 \(\S+\) eth1 has no carrier/);
-      assert.match(found, /w3: NIC 0 \(\S+\) eth0 has 10\.9\.9\.9\/24 instead of 10\.0\.1\.3\/23/);
-    });
+  it('links: fails if a NIC is missing, has no carrier or another address', async () => {
+    machine('w1').links.pop();
+    Object.assign(machine('w2').links[2] ?? {}, { up: false });
+    machine('w3').addresses = [{ link: 'eth0', address: '10.9.9.9/24' }];
+    const found = await look('links');
+    assert.match(found, /w1: NIC 1 \(BC:24:11:00:01:\d+\) does not exist/);
+    assert.match(found, /w2: NIC 1 \(\S+\) eth1 has no carrier/);
+    assert.match(found, /w3: NIC 0 \(\S+\) eth0 has 10\.9\.9\.9\/24 instead of 10\.0\.1\.3\/23/);
   });
 
-  describe('vlans', () => {
-    it('pass if all are as planned', async () => assert.equal(await look('vlans'), 'pass: VLANs none on 6 VMs'));
-
-    it('fail for another bridge, tag or trunk, an additional NIC or a missing VM', async () => {
-      const [w1, w2, w3] = ['w1', 'w2', 'w3'].map(node);
-      vms.set(w1?.vmId ?? 0, { net0: `virtio=${w1?.nics[0]?.mac},bridge=vmbr9,tag=7` });
-      Object.assign(vms.get(w2?.vmId ?? 0) ?? {}, {
-        net1: `virtio=${w2?.nics[1]?.mac},bridge=vmbr0,trunks=62`,
-        net2: 'x',
-      });
-      vms.delete(w3?.vmId ?? 0);
-      assert.equal(
-        await look('vlans'),
-        'fail: w1: net0 bridge vmbr9 instead of vmbr1, net0 vlan 7 instead of none, net1 does not exist; ' +
-          'w2: net1 trunks 62 instead of 62;81, 1 unplanned NIC; w3: Proxmox has no VM 8013',
-      );
+  it('vlans: fails for another bridge, tag or trunk, an additional NIC or a missing VM', async () => {
+    const [w1, w2, w3] = ['w1', 'w2', 'w3'].map(node);
+    vms.set(w1?.vmId ?? 0, { net0: `virtio=${w1?.nics[0]?.mac},bridge=vmbr9,tag=7` });
+    Object.assign(vms.get(w2?.vmId ?? 0) ?? {}, {
+      net1: `virtio=${w2?.nics[1]?.mac},bridge=vmbr0,trunks=62`,
+      net2: 'x',
     });
+    vms.delete(w3?.vmId ?? 0);
+    assert.equal(
+      await look('vlans'),
+      'fail: w1: net0 bridge vmbr9 instead of vmbr1, net0 vlan 7 instead of none, net1 does not exist; ' +
+        'w2: net1 trunks 62 instead of 62;81, 1 unplanned NIC; w3: Proxmox has no VM 8013',
+    );
   });
 
-  describe('multus', () => {
+  it('multus: fails if a worker has not all master links, of one plugin or a list', async () => {
     const path = '/apis/k8s.cni.cncf.io/v1/namespaces/default/network-attachment-definitions';
-
-    it('is skipped if there is none', async () =>
-      assert.equal(await look('multus'), 'skipped: no NetworkAttachmentDefinition'));
-
-    it('fails if a worker has not all master links, of one plugin or a list', async () => {
-      const metadata = { namespace: 'default' };
-      world.kubernetes.put(`${path}/iot`, { metadata, spec: { config: '{"type":"macvlan","master":"eth1"}' } });
-      world.kubernetes.put(`${path}/disk`, { metadata, spec: {} });
-      assert.equal(await look('multus'), 'pass: 2 attachments');
-      world.kubernetes.put(`${path}/dmz`, { metadata, spec: { config: '{"plugins":[{"master":"eth7"}]}' } });
-      assert.match(await look('multus'), /^fail: w1: default\/dmz needs eth7, which does not exist; w2: /);
-    });
+    const metadata = { namespace: 'default' };
+    world.kubernetes.put(`${path}/iot`, { metadata, spec: { config: '{"type":"macvlan","master":"eth1"}' } });
+    world.kubernetes.put(`${path}/disk`, { metadata, spec: {} });
+    assert.equal(await look('multus'), 'pass: 2 attachments');
+    world.kubernetes.put(`${path}/dmz`, { metadata, spec: { config: '{"plugins":[{"master":"eth7"}]}' } });
+    assert.match(await look('multus'), /^fail: w1: default\/dmz needs eth7, which does not exist; w2: /);
   });
 
   describe('replicas', () => {
@@ -338,14 +303,10 @@ describe('verification', () => {
   it('etcd snapshots: fails if the latest one is missing or incomplete', async () => {
     assert.match(await look('etcd snapshots'), /^fail: none in .*; to create one: npx prox-ops snapshot/);
     mkdirSync(world.snapshots, { recursive: true });
-    const [older, latest] = ['1', '2'].map((name) => join(world.snapshots, `etcd-test-c1-${name}.db`)) as [
-      string,
-      string,
-    ];
-    for (const [file, minutes] of [
-      [older, 90],
-      [latest, 5],
-    ] as const) {
+    const fileOf = (minutes: number): string => join(world.snapshots, `etcd-test-c1-${minutes}.db`);
+    const latest = fileOf(5);
+    for (const minutes of [90, 5]) {
+      const file = fileOf(minutes);
       writeFileSync(file, snapshotBytes());
       const at = new Date(world.clock.now() - minutes * 60_000);
       utimesSync(file, at, at);
@@ -353,7 +314,7 @@ describe('verification', () => {
     writeFileSync(join(world.snapshots, 'etcd-other-c1-9.db'), 'of another cluster');
     assert.equal(await look('etcd snapshots'), `pass: ${latest}, 5 min old, with a valid checksum`);
     truncateSync(latest, 4096);
-    assert.match(await look('etcd snapshots'), /^fail: .*c1-2\.db: The file is not a complete etcd snapshot/);
+    assert.match(await look('etcd snapshots'), /^fail: .*c1-5\.db: .*not a complete/);
   });
 
   it('etcd snapshots: passes if only a backup has one', async () => {

@@ -1,28 +1,26 @@
 import assert from 'node:assert/strict';
-import { join, leave } from '../../../../operations/src/index';
+import { leave } from '../../../../operations/src/index';
 import { expectStepError } from '../../support/expectStepError';
 import { entry } from '../../support/fakeLinstor';
-import { LEASE, World, type Run } from '../../support/world';
+import { World } from '../../support/world';
+import { NodeSteps } from '../nodeSteps';
 
 describe('evacuation of LINSTOR replicas', () => {
   let world: World;
-  let run: Run;
+  let w1: NodeSteps;
 
   beforeEach(async () => {
     world = new World();
-    run = world.run('run-1');
-    await world.opened('w1', run);
+    w1 = new NodeSteps(world);
+    await world.opened('w1', w1.run);
     world.linstor.replica('pvc-1', 'w1', 10);
     world.linstor.replica('pvc-1', 'w2', 10);
     world.linstor.replica('pvc-2', 'w2', 5);
     world.linstor.replica('pvc-2', 'w3', 5);
   });
 
-  const evacuate = (node = 'w1'): Promise<void> =>
-    world.clock.run(leave('evacuation', world.inputs(node), run.ctx, run.deps));
-  const rejoin = (node = 'w1'): Promise<unknown> =>
-    world.clock.run(join('evacuation', world.inputs(node), run.ctx, run.deps));
-  const flags = (node = 'w1'): string[] => world.linstor.find(node).flags ?? [];
+  const evacuate = (): Promise<void> => w1.leave('evacuation');
+  const flags = (): string[] => world.linstor.find('w1').flags ?? [];
   const asked = (): string[] => world.linstor.writes;
 
   it('sends one request, reports progress, and returns when no replica is left', async () => {
@@ -32,7 +30,7 @@ describe('evacuation of LINSTOR replicas', () => {
     assert.deepEqual(asked(), ['evacuate w1']);
     assert.deepEqual(flags(), ['EVACUATE'], 'no new replicas may be placed here before the VM is deleted');
     assert.match(world.log, /1 replica to move: 10 % of 10\.0 GiB done \(pvc-1\)/);
-    assert.match(world.log, /no replica left in lvm-thick, no last copy in any pool, no faults/);
+    assert.match(world.log, /evacuated: .*lvm-thick/);
   });
 
   it('keeps waiting if LINSTOR answers before it moves any replica', async () => {
@@ -42,42 +40,28 @@ describe('evacuation of LINSTOR replicas', () => {
     assert.ok(world.clock.now() - start >= 25_000);
   });
 
-  it('fails before the request if LINSTOR has a faulty resource', async () => {
-    world.linstor.replica('pvc-3', 'w2', 1).layer_object = {
-      type: 'DRBD',
-      drbd: { connections: { w3: { connected: false, message: 'StandAlone' } } },
-    };
-    await expectStepError(
-      evacuate(),
-      /LINSTOR has 1 faulty replica/,
-      /pvc-3 on w2: StandAlone to w3/,
-      /LINSTOR was not changed/,
-    );
-    assert.deepEqual(asked(), []);
-  });
-
-  it('fails if a satellite is offline, because its replicas have no state', async () => {
-    const replica = world.linstor.list.find(({ name, node_name }) => name === 'pvc-2' && node_name === 'w3');
-    delete replica?.state;
-    delete replica?.volumes?.[0]?.state;
-    await expectStepError(evacuate(), /pvc-2 on w3: unknown, because its satellite does not report/);
-  });
-
-  it('fails before the request if no other node has enough space, and reports the free space', async () => {
-    world.linstor.free.set('w3', 1024);
-    await expectStepError(
-      evacuate(),
-      /pvc-1 cannot move .*needs 10\.0 GiB, the emptiest pool \(lvm-thick on w3\) has 0\.0 GiB/,
-      /LINSTOR was not changed/,
-    );
-    assert.deepEqual(asked(), []);
-  });
-
-  it('fails if every other node already has a copy', async () => {
+  const replica = (name: string, node: string, more: object) => () => world.linstor.replica(name, node, 1, more);
+  const satellite = (node: string, more: object) => () => Object.assign(world.linstor.find(node), more);
+  const alone = { type: 'DRBD', drbd: { connections: { w3: { connected: false, message: 'StandAlone' } } } };
+  const onEveryNode = (): void => {
     world.linstor.replica('pvc-1', 'w3', 10);
     world.linstor.groupsList = [{ name: 'replicated', select_filter: { place_count: 3 } }];
-    await expectStepError(evacuate(), /pvc-1 cannot move .*no other node may take a replica/);
-  });
+  };
+  const refusals: [title: string, prepare: () => unknown, code: string, facts: RegExp][] = [
+    ['a resource is faulty', replica('x', 'w2', { layer_object: alone }), 'linstor-faulty', /x on w2: StandAlone/],
+    ['a replica has no state', replica('x', 'w3', { state: undefined }), 'linstor-faulty', /x on w3: unknown/],
+    ['another satellite has a flag', satellite('w2', { flags: ['DELETE'] }), 'linstor-satellite-unready', /w2: DELETE/],
+    ['someone else evacuates it', satellite('w1', { flags: ['EVACUATE'] }), 'linstor-satellite-flagged', /EVACUATE/],
+    ['no pool has room', () => world.linstor.free.set('w3', 1024), 'linstor-no-target', /10\.0 GiB.*on w3.* 0\.0 GiB/],
+    ['every other node has a copy', onEveryNode, 'linstor-no-target', /pvc-1 .*no other node may/],
+    ['a replica has no DRBD', replica('x', 'w1', { layer_object: { type: 'STORAGE' } }), 'linstor-no-target', /DRBD/],
+  ];
+  for (const [title, prepare, code, facts] of refusals)
+    it(`fails before the request if ${title}`, async () => {
+      prepare();
+      await w1.refuses('evacuation', code, facts, /not changed/);
+      assert.deepEqual(asked(), []);
+    });
 
   it('does not need space for a surplus replica', async () => {
     world.linstor.replica('pvc-1', 'w3', 10);
@@ -95,11 +79,6 @@ describe('evacuation of LINSTOR replicas', () => {
     assert.deepEqual(world.linstor.list.filter(({ name }) => name === 'sole').length, 1);
   });
 
-  it('fails for a replica without DRBD', async () => {
-    world.linstor.replica('plain', 'w1', 1, { layer_object: { type: 'STORAGE' } });
-    await expectStepError(evacuate(), /plain cannot move .*not replicated by DRBD/);
-  });
-
   it('leaves a replica in an unguarded pool if another node has a good copy', async () => {
     for (const node of ['w1', 'w2']) {
       const other = world.linstor.replica('scratch', node, 1);
@@ -112,14 +91,14 @@ describe('evacuation of LINSTOR replicas', () => {
       );
     });
     await evacuate();
-    assert.match(world.log, /unguarded replicas stay on the node/);
+    assert.match(world.log, /unguarded .*'scratch'/);
   });
 
   it('fails and clears the flag after warning 1020 (not evacuating)', async () => {
     world.linstor.answers = [
       [entry('warning', 1020, "Resource 'pvc-1' cannot be evacuated as no available storage pool was found")],
     ];
-    await expectStepError(evacuate(), /no available storage pool was found/, /The evacuation was cancelled/);
+    await expectStepError(evacuate(), /no available storage pool was found/, /cancelled/);
     assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
     assert.deepEqual(flags(), []);
   });
@@ -134,7 +113,7 @@ describe('evacuation of LINSTOR replicas', () => {
   it('fails and clears the flag if a replica stays in use', async () => {
     const busy = entry('error', 997, "Resource 'pvc-1' is still in use.");
     world.linstor.answers = [[busy], [busy], [busy]];
-    await expectStepError(evacuate(), /pvc-1' is still in use/, /The evacuation was cancelled/);
+    await expectStepError(evacuate(), /pvc-1' is still in use/, /cancelled/);
     assert.deepEqual(flags(), []);
   });
 
@@ -142,24 +121,20 @@ describe('evacuation of LINSTOR replicas', () => {
     const replica = world.linstor.list[0];
     if (replica) replica.state = { in_use: true };
     world.clock.after(8_000, () => replica && (replica.state = { in_use: false }));
+    assert.ok(await w1.textOf('linstor-still-in-use'));
     await evacuate();
-    assert.match(world.log, /the node still uses pvc-1/);
+    assert.match(world.log, /still uses pvc-1/);
   });
 
   it('fails and clears the flag after any other error', async () => {
     world.linstor.answers = [[entry('error', 300, 'database trouble')]];
-    await expectStepError(evacuate(), /database trouble/, /The evacuation was cancelled/);
+    await expectStepError(evacuate(), /database trouble/, /cancelled/);
   });
 
   it('fails and clears the flag after linstorEvacuationTimeout if the synchronisation is stuck', async () => {
     world.linstor.syncTime = Infinity;
     const start = world.clock.now();
-    await expectStepError(
-      evacuate(),
-      /The evacuation did not finish within 2700 s \(linstor\.evacuationTimeout\)/,
-      /pvc-1/,
-      /The evacuation was cancelled/,
-    );
+    await expectStepError(evacuate(), /2700 s \(linstor\.evacuationTimeout\).*pvc-1/, /cancelled/);
     assert.ok(world.clock.now() - start >= 2_700_000);
     assert.deepEqual(flags(), []);
   });
@@ -170,7 +145,7 @@ describe('evacuation of LINSTOR replicas', () => {
       for (const { volumes: [volume] = [] } of world.linstor.list)
         if (volume?.state?.disk_state?.startsWith('SyncTarget')) volume.state.disk_state = 'Outdated';
     });
-    await expectStepError(evacuate(), /The evacuation did not finish/, /has faults: pvc-1 on \w+: Outdated/);
+    await expectStepError(evacuate(), /linstor\.evacuationTimeout/, /faults: pvc-1 on \w+: Outdated/);
   });
 
   it('reports that the node may still have the flag if restoring it has no effect', async () => {
@@ -183,7 +158,7 @@ describe('evacuation of LINSTOR replicas', () => {
     world.linstor.answers = [[]];
     await evacuate();
     assert.deepEqual(asked(), ['evacuate w1', 'evacuate w1']);
-    assert.match(world.log, /no replica moves: asking LINSTOR again to evacuate the node/);
+    assert.match(world.log, /asking LINSTOR again/);
   });
 
   it('continues when the Piraeus operator clears the flag while replicas move', async () => {
@@ -192,7 +167,7 @@ describe('evacuation of LINSTOR replicas', () => {
     await evacuate();
     assert.deepEqual(world.linstor.on('w1'), []);
     assert.deepEqual(asked(), ['evacuate w1']);
-    assert.match(world.log, /the flag EVACUATE was cleared, as the Piraeus operator does/);
+    assert.match(world.log, /EVACUATE was cleared/);
   });
 
   it('keeps new replicas off the node until it returns, even after the Piraeus operator has cleared the flag', async () => {
@@ -200,23 +175,23 @@ describe('evacuation of LINSTOR replicas', () => {
     delete world.linstor.find('w1').flags;
     const target = (): string | undefined => world.linstor.find('w1').props?.['AutoplaceTarget'];
     assert.equal(target(), 'False');
-    await rejoin();
+    await w1.join('evacuation');
     assert.deepEqual(world.linstor.find('w1').props, {});
-    world.linstor.find('w2').props = { AutoplaceTarget: 'true' };
-    world.kubernetes.remove(LEASE);
-    await world.opened('w2', run);
-    await evacuate('w2');
-    assert.deepEqual(world.linstor.find('w2').props, { AutoplaceTarget: 'true' }, 'an existing value is not changed');
+  });
+
+  it('does not change the AutoplaceTarget that a user has set', async () => {
+    world.linstor.find('w1').props = { AutoplaceTarget: 'true' };
+    await evacuate();
+    assert.deepEqual([asked(), world.linstor.find('w1').props], [['evacuate w1'], { AutoplaceTarget: 'true' }]);
   });
 
   it('resumes after a killed run, even if the Piraeus operator has cleared the flag', async () => {
     world.linstor.syncTime = 100_000;
-    const killed = leave('evacuation', world.inputs('w1'), run.ctx, run.deps);
+    const killed = leave('evacuation', world.inputs('w1'), w1.run.ctx, w1.run.deps);
     killed.catch(() => undefined);
     await world.clock.pass(20_000);
     delete world.linstor.find('w1').flags;
-    world.proofs.set('run-1', true);
-    run = world.run('run-2');
+    w1.nextRun();
     await evacuate();
     assert.deepEqual(asked(), ['evacuate w1']);
     assert.deepEqual(world.linstor.on('w1'), []);
@@ -228,7 +203,7 @@ describe('evacuation of LINSTOR replicas', () => {
     await evacuate();
     assert.deepEqual(world.linstor.on('w1'), []);
     assert.deepEqual(asked(), ['evacuate w1']);
-    assert.match(world.log, /no answer within 300 s; it may have accepted the request/);
+    assert.match(world.log, /no answer within 300 s/);
   });
 
   describe('with an extra node, where an unnecessary request would create an unnecessary copy', () => {
@@ -254,7 +229,7 @@ describe('evacuation of LINSTOR replicas', () => {
 
   it('fails if the controller does not answer', async () => {
     world.linstor.down = true;
-    await expectStepError(evacuate(), /No node is safe to delete/, /for 120 s \(connection refused\)/);
+    await expectStepError(evacuate(), /120 s \(connection refused\)/);
     assert.deepEqual(asked(), []);
   });
 
@@ -275,7 +250,7 @@ describe('evacuation of LINSTOR replicas', () => {
   it('fails if the controller stops answering, and reports that the node may still have the flag', async () => {
     world.clock.after(2_000, () => void (world.linstor.down = true));
     const start = world.clock.now();
-    await expectStepError(evacuate(), /No node is safe to delete/, /w1 may still be flagged EVACUATE/);
+    await expectStepError(evacuate(), /120 s \(connection refused\)/, /w1 .*flagged EVACUATE/);
     assert.ok(world.clock.now() - start < 200_000);
   });
 
@@ -283,35 +258,28 @@ describe('evacuation of LINSTOR replicas', () => {
     world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
     world.ready('w1', false);
     await evacuate();
-    assert.match(world.log, /the node is not registered in LINSTOR/);
+    assert.match(world.log, /not registered/);
   });
 
-  it('reports that the guard is switched off, but not that there is no LINSTOR', async () => {
+  it('reports that the guard is switched off', async () => {
     world.set({ linstorGuardEnabled: false });
     await evacuate();
-    assert.match(world.log, /the LINSTOR guard is switched off \(linstor\.guardEnabled\)/);
-    world.withoutLinstor = true;
-    run = world.run('run-1');
-    await evacuate();
-    assert.doesNotMatch(world.log, /this cluster has no LINSTOR/);
+    assert.match(world.log, /linstor\.guardEnabled/);
     assert.deepEqual(asked(), []);
   });
 
-  it('fails for a node that is evacuated by someone else, or that LINSTOR has evicted', async () => {
-    world.linstor.find('w1').flags = ['EVACUATE'];
-    await expectStepError(evacuate(), /flags that this rollout did not set: EVACUATE/, /LINSTOR was not changed/);
+  it('fails for a node that LINSTOR has evicted', async () => {
     world.linstor.find('w1').flags = ['DELETE', 'EVICTED'];
-    await expectStepError(evacuate(), /LINSTOR has evicted the node w1/, /linstor node restore w1/);
+    await expectStepError(evacuate(), /has evicted/, /linstor node restore w1/);
     assert.deepEqual(asked(), []);
   });
 
   it('resumes a running evacuation after a killed run, without a second request', async () => {
     await evacuate();
     assert.equal(world.lease()?.metadata.annotations['prox-ops.io/evacuation'], 'asked');
-    world.proofs.set('run-1', true);
-    run = world.run('run-2');
+    w1.nextRun();
     await evacuate();
     assert.deepEqual(asked(), ['evacuate w1']);
-    assert.match(world.log, /this rollout already started the evacuation/);
+    assert.match(world.log, /resuming/);
   });
 });

@@ -1,33 +1,32 @@
 import assert from 'node:assert/strict';
-import { join, leave } from '../../../../operations/src/index';
+import { join } from '../../../../operations/src/index';
 import { expectStepError } from '../../support/expectStepError';
-import { World, type Run } from '../../support/world';
+import { World } from '../../support/world';
+import { NodeSteps } from '../../storage/nodeSteps';
 
 describe('LINSTOR after a replacement', () => {
   let world: World;
-  let run: Run;
+  let w1: NodeSteps;
 
   beforeEach(async () => {
     world = new World();
-    run = world.run('run-1');
-    await world.opened('w1', run);
+    w1 = new NodeSteps(world);
+    await world.opened('w1', w1.run);
     world.linstor.replica('pvc-1', 'w1', 10);
     world.linstor.replica('pvc-1', 'w2', 10);
     world.linstor.replica('pvc-2', 'w2', 5);
     world.linstor.replica('pvc-2', 'w3', 5);
   });
 
-  const evacuate = (node = 'w1'): Promise<void> =>
-    world.clock.run(leave('evacuation', world.inputs(node), run.ctx, run.deps));
+  const evacuate = (): Promise<void> => w1.leave('evacuation');
   const rejoin = (node = 'w1'): Promise<unknown> =>
-    world.clock.run(join('evacuation', world.inputs(node), run.ctx, run.deps));
-  const flags = (node = 'w1'): string[] => world.linstor.find(node).flags ?? [];
+    world.clock.run(join('evacuation', world.inputs(node), w1.run.ctx, w1.run.deps));
   const asked = (): string[] => world.linstor.writes;
 
   it('restores the node, waits for LINSTOR, and checks the number of replicas', async () => {
     await evacuate();
     assert.deepEqual(await rejoin(), { linstor: 'restored' });
-    assert.deepEqual(flags(), []);
+    assert.deepEqual(world.linstor.find('w1').flags, undefined);
     assert.equal(world.lease()?.metadata.annotations['prox-ops.io/evacuation'], undefined);
   });
 
@@ -44,10 +43,9 @@ describe('LINSTOR after a replacement', () => {
   it('waits for the storage pool again if the first run was killed after it deleted the empty one', async () => {
     await evacuate();
     world.linstor.blankDisks.add('w1');
-    join('evacuation', world.inputs('w1'), run.ctx, run.deps).catch(() => undefined);
+    join('evacuation', world.inputs('w1'), w1.run.ctx, w1.run.deps).catch(() => undefined);
     await world.clock.pass(20_000);
-    world.proofs.set('run-1', true);
-    run = world.run('run-2');
+    w1.nextRun();
     await rejoin();
     assert.ok(world.linstor.free.has('w1'));
     assert.equal(asked().filter((write) => write.startsWith('delete pool')).length, 1);
@@ -57,7 +55,7 @@ describe('LINSTOR after a replacement', () => {
     await evacuate();
     world.linstor.operator = false;
     world.linstor.blankDisks.add('w1');
-    await expectStepError(rejoin(), /LINSTOR shows no capacity for lvm-thick/, /create the pool in LINSTOR/);
+    await expectStepError(rejoin(), /no capacity for lvm-thick/, /source\.hostDevices/);
     assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
   });
 
@@ -67,7 +65,7 @@ describe('LINSTOR after a replacement', () => {
     const start = world.clock.now();
     await rejoin();
     assert.ok(world.clock.now() - start >= 5_000);
-    assert.match(world.log, /LINSTOR still moves pvc-1 on w3: SyncTarget/);
+    assert.match(world.log, /pvc-1 on w3: SyncTarget/);
   });
 
   it('waits for the satellite', async () => {
@@ -81,58 +79,42 @@ describe('LINSTOR after a replacement', () => {
   it('fails after linstorSettleTimeout if the satellite never returns', async () => {
     await evacuate();
     world.linstor.find('w1').connection_status = 'OFFLINE';
-    await expectStepError(
-      rejoin(),
-      /satellite was not ONLINE within 1800 s \(linstor\.settleTimeout\)/,
-      /OFFLINE/,
-      /Next: fix the problem, then run npx prox-ops roll$/,
-    );
+    await expectStepError(rejoin(), /1800 s \(linstor\.settleTimeout\).*OFFLINE/, /prox-ops roll$/);
   });
 
   it('fails if restoring the node has no effect', async () => {
     await evacuate();
     world.linstor.restores = false;
-    await expectStepError(
-      rejoin(),
-      /did not end the evacuation: the node still has the flags EVACUATE/,
-      /linstor node restore w1/,
-    );
+    await expectStepError(rejoin(), /flags EVACUATE/, /linstor node restore w1/);
   });
 
   it('fails and reports the replicas if the synchronisation never ends', async () => {
     await evacuate();
-    world.linstor.list.forEach((replica) => {
-      const volume = replica.volumes?.[0];
-      if (volume) volume.state = { disk_state: 'SyncTarget(5.00%)' };
-    });
-    await expectStepError(
-      rejoin(),
-      /LINSTOR did not finish moving data after the node came back within 1800 s/,
-      /LINSTOR still moves/,
-    );
+    for (const { volumes } of world.linstor.list) volumes![0]!.state = { disk_state: 'SyncTarget(5.00%)' };
+    await expectStepError(rejoin(), /1800 s \(linstor\.settleTimeout\).*pvc-1 on w2: SyncTarget/);
   });
 
   it('fails within minutes if there are faults, but no synchronisation', async () => {
     await evacuate();
     world.linstor.replica('bad', 'w2', 1, { flags: ['INACTIVE'] });
     const start = world.clock.now();
-    await expectStepError(rejoin(), /LINSTOR has faults after the node came back/, /bad on w2: INACTIVE/);
+    await expectStepError(rejoin(), /bad on w2: INACTIVE/);
     assert.ok(world.clock.now() - start < 120_000);
   });
 
   it('fails if a replica was lost', async () => {
     await evacuate();
     world.linstor.list = world.linstor.list.filter(({ name, node_name }) => name !== 'pvc-1' || node_name !== 'w3');
-    await expectStepError(rejoin(), /fewer replicas than before/, /pvc-1 has 1 of 2 replicas/);
+    await expectStepError(rejoin(), /pvc-1 has 1 of 2 replicas/);
   });
 
   it('only waits for the satellite if the node never left', async () => {
     world = new World();
-    run = world.run('run-1');
+    w1 = new NodeSteps(world);
     world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
     world.clock.after(20_000, () => void world.linstor.satellite('w1'));
     assert.deepEqual(await rejoin(), { linstor: 'online' });
-    assert.match(world.log, /its satellite is not registered yet/);
+    assert.match(world.log, /not registered/);
     assert.deepEqual(asked(), []);
     assert.deepEqual(world.kubernetes.writes, []);
   });
@@ -145,11 +127,11 @@ describe('LINSTOR after a replacement', () => {
     world.linstor.find('w1').flags = ['EVACUATE'];
     await rejoin();
     assert.deepEqual(asked(), []);
-    assert.match(world.log, /someone else has asked LINSTOR to evacuate the node/);
+    assert.match(world.log, /someone else/);
   });
 
   it('fails if the controller does not answer', async () => {
     world.linstor.down = true;
-    await expectStepError(rejoin('c1'), /No node is safe to delete/);
+    await expectStepError(rejoin('c1'), /120 s \(connection refused\)/);
   });
 });

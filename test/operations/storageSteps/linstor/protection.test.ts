@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
-import { join, leave, type LifecycleStep } from '../../../../operations/src/index';
 import { storageCheck } from '../../../../operations/src/checks/storage';
 import { LinstorWorld } from '../../../simulation/world/linstor';
 import { expectStepError } from '../../support/expectStepError';
 import { change, preflight } from '../../support/preflight';
-import { WORKERS, World, type Run } from '../../support/world';
+import { WORKERS, World } from '../../support/world';
+import { contextOf } from '../../checks/context';
+import { NodeSteps } from '../../storage/nodeSteps';
 
 /** With the lab's model, which has tie breakers and passes the contract suite. */
 describe("what protects LINSTOR's data, on three workers", () => {
   let world: World;
   let linstor: LinstorWorld;
-  let run: Run;
+  let w1: NodeSteps;
 
   beforeEach(() => {
     world = new World();
@@ -22,15 +23,9 @@ describe("what protects LINSTOR's data, on three workers", () => {
       { name: 'mail', sizeGib: 1, placeCount: 2, nodes: ['w2', 'w3'] },
     ]);
     Object.assign(world, { linstor: { ...linstor.client, writes: [] } });
-    run = world.run('run-1');
+    w1 = new NodeSteps(world);
   });
 
-  const leaves = async (...steps: LifecycleStep[]) => {
-    for (const step of steps) await world.clock.run(leave(step, world.inputs('w1'), run.ctx, run.deps));
-  };
-  const returns = async (...steps: LifecycleStep[]) => {
-    for (const step of steps) await world.clock.run(join(step, world.inputs('w1'), run.ctx, run.deps));
-  };
   const pool = (node: string) => linstor.model.cluster.node(node)!.pools.get('LVM-THICK')!;
   const forget = (resource: string, node: string) => {
     linstor.model.forget(linstor.model.cluster.replica(resource, node)!);
@@ -39,27 +34,26 @@ describe("what protects LINSTOR's data, on three workers", () => {
   };
 
   async function health(): Promise<string[]> {
-    const session = await run.deps.connect!(world.inputs('w1').access, world.clock);
-    const result = await storageCheck.run({ ...world.inputs('w1'), session, clock: world.clock });
+    const result = await storageCheck.run(contextOf(world));
     return result.outcome === 'fail' ? (result.problems ?? []).map(({ key }) => key) : [];
   }
 
   it('is complete again after an evacuation whose flag the operator has cleared', async () => {
-    await leaves('turn', 'evacuation');
+    await w1.leave('turn', 'evacuation');
     assert.deepEqual(linstor.withoutQuorum(), ['photos', 'mail']);
-    await returns('evacuation', 'turn');
+    await w1.join('evacuation', 'turn');
     assert.deepEqual([linstor.withoutQuorum(), await health()], [[], []]);
   });
 
   it('is complete before the node gets pods, if the engine skips the restore of a killed evacuation', async () => {
-    await leaves('turn', 'drain', 'evacuation');
-    await returns('drain');
+    await w1.leave('turn', 'drain', 'evacuation');
+    await w1.join('drain');
     assert.deepEqual(linstor.withoutQuorum(), []);
   });
 
   it('has its tie breakers again after an evacuation that has failed', async () => {
     linstor.stuck = true;
-    await expectStepError(leaves('turn', 'evacuation'), /linstor\.evacuationTimeout/);
+    await expectStepError(w1.leave('turn', 'evacuation'), /linstor\.evacuationTimeout/);
     assert.deepEqual(linstor.withoutQuorum(), []);
   });
 
@@ -89,11 +83,11 @@ describe("what protects LINSTOR's data, on three workers", () => {
 
   it('stops the rollout for what was lost during the change, but not for what was missing before', async () => {
     forget('photos', 'w3');
-    await leaves('turn');
-    await returns('turn');
-    await leaves('turn');
+    await w1.leave('turn');
+    await w1.join('turn');
+    await w1.leave('turn');
     forget('mail', 'w3');
-    await expectStepError(returns('turn'), /resource-group adjust sc-r2/, /acceptMissing=linstor\/mail/);
+    await expectStepError(w1.join('turn'), /resource-group adjust sc-r2/, /acceptMissing=linstor\/mail/);
   });
 
   it('ends with the removal of the third satellite, which the plan says', async () => {
@@ -105,7 +99,7 @@ describe("what protects LINSTOR's data, on three workers", () => {
 
   it('does not wait for a controller that has restarted, and forgotten the old replicas', async () => {
     world.clock.after(5_000, () => (linstor.model.cluster.migrations = []));
-    await leaves('turn', 'evacuation');
+    await w1.leave('turn', 'evacuation');
     assert.ok(world.clock.elapsed() < 60_000, `${world.clock.elapsed()} ms`);
     const percents = [...world.log.matchAll(/to move: (\d+) %/g)].map(([, percent]) => Number(percent));
     assert.deepEqual([percents, percents.at(-1)], [percents.toSorted((a, b) => a - b), 100]);

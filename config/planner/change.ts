@@ -1,8 +1,8 @@
 import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
+import { OF_SETTINGS, type Action, type SettingsAction } from '@prox-ops/operations/preflight/action';
 import { needing, type Difference } from './differences';
 
-/** The methods for new settings, from the gentlest on. See `SettingsMethod`. */
-export const OF_SETTINGS = ['apply', 'drain', 'reboot', 'restart'] as const;
+export { changesSettings, isDrained, keepsVm, OF_SETTINGS } from '@prox-ops/operations/preflight/action';
 
 /** A change of one node. The planner gets one for each node, with the action that Pulumi would take, and all differences. */
 export interface NodeChange {
@@ -13,14 +13,7 @@ export interface NodeChange {
   /** Talos releases. `from` is undefined for a new node. */
   from: string | undefined;
   to: string;
-  /**
-   * - replace: delete the VM and create a new one. roll back: the same, with its previous release.
-   * - finish: continue an interrupted replacement.
-   * - upgrade: install another Talos in place. kubernetes: update only Kubernetes, without a reboot.
-   * - add, remove: the node joins or leaves the cluster for good.
-   */
-  action:
-    'replace' | 'roll back' | 'finish' | 'upgrade' | 'kubernetes' | 'add' | 'remove' | (typeof OF_SETTINGS)[number];
+  action: Action;
   differences: Difference[];
   /** Why a node that could both keep its VM and be replaced gets the one or the other. */
   choice?: string | undefined;
@@ -33,21 +26,6 @@ export interface NodeChange {
 }
 
 /** The gentlest method that changes all of these settings. */
-export function settingsAction(differences: Difference[]): (typeof OF_SETTINGS)[number] {
+export function settingsAction(differences: Difference[]): SettingsAction {
   return OF_SETTINGS.findLast((method) => needing(differences, method).length > 0) ?? 'apply';
-}
-
-/** Whether it changes settings, and no release. */
-export function changesSettings({ action }: Pick<NodeChange, 'action'>): boolean {
-  return OF_SETTINGS.some((method) => method === action);
-}
-
-/** Whether the node keeps its VM and its disks. */
-export function keepsVm(node: Pick<NodeChange, 'action'>): boolean {
-  return changesSettings(node) || node.action === 'upgrade' || node.action === 'kubernetes';
-}
-
-/** Whether the change evicts the node's pods. */
-export function isDrained({ action }: Pick<NodeChange, 'action'>): boolean {
-  return action !== 'kubernetes' && action !== 'apply';
 }

@@ -3,6 +3,7 @@ import { METHODS } from '@prox-ops/operations/methods/settings/table';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import semver from 'semver';
 import { describesSecureBoot, readDescription } from '../plan';
+import { differenceBetween, type VersionStep } from '../releases/upgradePath';
 import type { VmMethod } from './vmProperties';
 
 /** The gentlest method for each kind of difference. Settings and the properties of a VM have separate tables. */
@@ -55,10 +56,10 @@ export function ofKind<Kind extends Difference['kind']>(
   return differences.filter((one): one is Difference & { kind: Kind } => one.kind === kind);
 }
 
-/** How far apart two releases are. */
-export function stepOf({ from, to }: { from: string; to: string }): 'patch' | 'minor' | 'major' {
-  const [old, next] = [semver.parse(from), semver.parse(to)];
-  return old?.major !== next?.major ? 'major' : old?.minor === next?.minor ? 'patch' : 'minor';
+/** How far apart two releases are, in either direction. A version that cannot be read counts as the largest step. */
+export function stepOf({ from, to }: { from: string; to: string }): VersionStep {
+  if (!semver.valid(from) || !semver.valid(to)) return 'major';
+  return semver.lt(to, from) ? differenceBetween(to, from) : differenceBetween(from, to);
 }
 
 /** The description of a VM, and the versions of its node. Those count where the description has none. */

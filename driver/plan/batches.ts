@@ -19,10 +19,6 @@ interface BatchOptions {
   ownNode?: string | undefined;
 }
 
-interface NextBatchOptions extends Partial<BatchOptions> {
-  stack: Stack;
-}
-
 /** All batches, as the cluster is now. A roll plans each batch again, because the cluster changes. */
 export function planBatches(
   nodes: PlannedNode[],
@@ -35,7 +31,10 @@ export function planBatches(
 }
 
 /** The next batch of the nodes that are left, as the cluster is now. */
-export async function planNextBatch(options: NextBatchOptions, left: PlannedNode[]): Promise<PlannedBatch> {
+export async function planNextBatch(
+  options: Partial<BatchOptions> & { stack: Stack },
+  left: PlannedNode[],
+): Promise<PlannedBatch> {
   const { stack, parallel = 1, ownNode } = options;
   if (parallel < 2) return { nodes: left.slice(0, 1) };
   const config = await stackConfig(stack);

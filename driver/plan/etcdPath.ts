@@ -19,30 +19,26 @@ export function etcdPathFindings(
   nodes: Pick<PlannedNode, 'name' | 'action' | 'to'>[],
 ): Finding[] {
   const versions = new EtcdVersions(view);
-  return nodes.flatMap(({ name, action, to }): Finding[] => {
+  return nodes.flatMap(({ name, action, to }) => {
     const before = versions.cluster;
     const about = { node: name, object: 'etcd' };
     if (LEAVES_ETCD.includes(action)) versions.leave(name);
     const keepsEtcd = action === 'remove' || action === 'kubernetes' || changesSettings({ action });
     const own = keepsEtcd ? undefined : etcdOf(config, name, to);
     if (own !== undefined && !versions.start(name, own))
-      return [
-        blocker('etcd-too-old', {
-          ...about,
-          expected: `etcd ${versions.cluster} or newer, because an older one cannot start in this cluster`,
-          found: `etcd ${own} with Talos ${to}`,
-          message: `etcd would not start on ${name}, because Talos ${to} has etcd ${own}, and the cluster already runs ${versions.cluster}.`,
-          remedy: `give ${name} a release with etcd ${versions.cluster}: ${RUNBOOK}`,
-        }),
-      ];
-    if (!isOlderEtcd(before, versions.cluster)) return [];
-    return [
-      warning('etcd-no-way-back', {
+      return blocker('etcd-too-old', {
         ...about,
-        found: `etcd ${before} -> ${versions.cluster}`,
-        message: `Once ${name} is ${action === 'remove' ? 'removed' : 'upgraded'}, the control planes cannot be rolled back, because etcd then goes from ${before} to ${versions.cluster}.`,
-        remedy: `try the release on the other nodes first (--nodes): ${RUNBOOK}`,
-      }),
-    ];
+        expected: `etcd ${versions.cluster} or newer, because an older one cannot start in this cluster`,
+        found: `etcd ${own} with Talos ${to}`,
+        message: `etcd would not start on ${name}, because Talos ${to} has etcd ${own}, and the cluster already runs ${versions.cluster}.`,
+        remedy: `give ${name} a release with etcd ${versions.cluster}: ${RUNBOOK}`,
+      });
+    if (!isOlderEtcd(before, versions.cluster)) return [];
+    return warning('etcd-no-way-back', {
+      ...about,
+      found: `etcd ${before} -> ${versions.cluster}`,
+      message: `Once ${name} is ${action === 'remove' ? 'removed' : 'upgraded'}, the control planes cannot be rolled back, because etcd then goes from ${before} to ${versions.cluster}.`,
+      remedy: `try the release on the other nodes first (--nodes): ${RUNBOOK}`,
+    });
   });
 }

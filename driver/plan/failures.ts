@@ -10,22 +10,16 @@ import type { StackState } from '../engine/state';
 import { isEncrypted } from '../stack/talosCheck';
 import { withPlaintexts } from './machines/render';
 import type { PlannedNode } from './rollPlan';
-import type { RolloutContext } from './rolloutContext';
+import { kubernetesIn, type RolloutContext } from './rolloutContext';
 
 const { blocker, warning } = findingsAbout('node');
+
+type Known = { config: StackConfig; state: Pick<StackState, 'joinedNodes'>; snapshot?: RolloutContext['snapshot'] };
 
 /** What `config check` names. It blocks where the state and the planned changes make it certain. */
 export async function failureFindings(
   stack: ReadableStack,
-  {
-    config,
-    state,
-    snapshot,
-  }: {
-    config: StackConfig;
-    snapshot?: RolloutContext['snapshot'];
-    state: Pick<StackState, 'joinedNodes'>;
-  },
+  { config, state, snapshot }: Known,
   planned: Pick<PlannedNode, 'name' | 'action'>[] = [],
 ): Promise<Finding[]> {
   const joined = new Set(state.joinedNodes().map(({ name }) => name));
@@ -37,8 +31,7 @@ export async function failureFindings(
     never: () => false,
   };
   const readable = isEncrypted(config) ? withPlaintexts(config, await nestedSecrets(stack)) : config;
-  const live =
-    snapshot && 'kubernetes' in snapshot && 'value' in snapshot.kubernetes ? snapshot.kubernetes.value : undefined;
+  const live = snapshot && kubernetesIn({ snapshot });
   // The node may still become Ready, so nothing else in a plan would show it.
   const ofNics = repeatedInterfaces(readable).map(({ path, expected, found, message }) =>
     warning('patched-nic', { object: path, expected, found, message, advice: '' }),

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';
-import { ALL_PHASES, type Phase } from '../run/phases';
+import { ALL_PHASES } from '../run/phases';
 import { reportOf } from '../run/runReport';
 import { runEvents, runIds } from '../run/eventLog';
 import type { NodeChange } from '../../config/planner/change';
@@ -26,20 +26,20 @@ export const SUCCESS: Record<NodeChange['action'], Outcome> = {
 };
 
 const MEASURED = ['replaced', 'upgraded', 'updated', 'configured', 'rebooted', 'restarted'] as const;
-type MeasuredOutcome = (typeof MEASURED)[number];
 
 /** The measured phases of a node's replacement or in-place update in an earlier run. */
-export interface MeasuredReplacement {
-  run: string;
-  role: string;
-  outcome: MeasuredOutcome;
+const measuredReplacement = z.object({
+  run: z.string(),
+  role: z.string(),
+  outcome: z.enum(MEASURED),
   /** Milliseconds of each phase. */
-  phases: Partial<Record<Phase, number>>;
+  phases: z.partialRecord(z.enum(ALL_PHASES), z.number()),
   /** Bytes of the replicas that it moved. Undefined when unknown. */
-  bytes?: number;
+  bytes: z.number().exactOptional(),
   /** Seconds that it was watched. They are a part of its phases. */
-  watch?: number;
-}
+  watch: z.number().exactOptional(),
+});
+export type MeasuredReplacement = z.infer<typeof measuredReplacement>;
 
 export interface ExpectedDuration {
   /** Milliseconds. Undefined without a comparable earlier run. */
@@ -51,20 +51,9 @@ export interface ExpectedDuration {
 /** Only the newest runs count: older ones had other hardware and other data. */
 const NEWEST_RUNS = 20;
 
-const sharedShape = z.array(
-  z.object({
-    run: z.string(),
-    role: z.string(),
-    outcome: z.enum(MEASURED),
-    phases: z.partialRecord(z.enum(ALL_PHASES), z.number()),
-    bytes: z.number().exactOptional(),
-    watch: z.number().exactOptional(),
-  }),
-);
-
 /** Event logs stay on their machine, and a timer's runs with nothing to do soon fill the newest ones. */
 function shared(project: Pick<Project, 'directory' | 'stackName'>): StackNote<MeasuredReplacement[]> {
-  return new StackNote(project, 'durations', sharedShape);
+  return new StackNote(project, 'durations', z.array(measuredReplacement));
 }
 
 /**
@@ -145,8 +134,7 @@ export function expectedDuration(
       ? `${counted(replicas.count, 'replica')}, ${bytesText(replicas.bytes)} to move`
       : undefined;
   const earlier = history.filter((replacement) => replacement.role === role && replacement.outcome === kind);
-  if (earlier.length === 0)
-    return { basis: ['no history yet', moving].filter((part) => part !== undefined).join(': ') };
+  if (earlier.length === 0) return { basis: moving ? `no history yet: ${moving}` : 'no history yet' };
   const rate = syncRate(history);
   const byBytes = replicas !== undefined && rate !== undefined;
   const phases = ALL_PHASES.filter((phase) => !(byBytes && phase === 'evacuate'));

@@ -1,7 +1,7 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Change } from '../engine/changes';
 import { OWN_PACK } from '../engine/policyPacks';
@@ -42,10 +42,5 @@ function addTree(hash: ReturnType<typeof createHash>, path: string): void {
 }
 
 function textOf(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
-    throw error;
-  }
+  return existsSync(file) ? readFileSync(file, 'utf8') : '';
 }

@@ -1,36 +1,27 @@
 import { admissionFindings } from '@prox-ops/operations/preflight/admission';
-import { dataDiskFindings, unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
-import { haManagerFindings } from '@prox-ops/operations/preflight/haManager';
-import { cephBeforeDelete } from '@prox-ops/operations/preflight/hostCeph';
-import { systemsOf, type NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
-import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
+import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Replicas } from '@prox-ops/operations/storage/backend';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { nextWindow, type NextWindow } from '../../config/releases/windows';
-import { connectKubernetes, proxmoxToken } from '../engine/access';
+import { connectKubernetes } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
+import { actionFindings } from './actionNeeds';
 import type { PlannedBatch } from './batches';
 import { etcdPathFindings } from './etcdPath';
 import { failureFindings } from './failures';
-import { firewallNeeds } from './firewall';
 import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
 import { leftDiskFindings } from './leftDisks';
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import { nextBoots } from './nextBoots';
-import type { RollPlan } from './rollPlan';
 import { preflightRequest } from './preflightRequest';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
 import { removedVolumes } from './removedVolumes';
-import { offlineTargets } from './replication';
 import { unknownReleases } from './unknownReleases';
 import { staleFindings } from '../engine/repairs/staleState';
 import { planCluster } from '../../config/plan';
-import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
-import type { RolloutContext } from './rolloutContext';
-import { keepsVm } from '../../config/planner/change';
-import { usedAddresses } from './usedAddresses';
+import { kubernetesIn, proxmoxOf, siteIn, type RolloutContext } from './rolloutContext';
 import { endpointFindings } from './endpoint';
 import { clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
@@ -62,37 +53,39 @@ export async function preflightReport(
   plan: ComparedPlan,
   context: RolloutContext,
 ): Promise<PreflightReport> {
+  const { config, snapshot, controlPlanes, halfMade } = context;
+  const { clock, deps } = clusterPorts(stack);
+  const [live, site] = [kubernetesIn(context), siteIn(context)];
   // Nothing in the cluster blocks settings that need no drain: they may be the cure.
   const nodes = plan.nodes.filter(({ action }) => action !== 'apply');
-  const request = preflightRequest({ ...plan, nodes }, context.config);
-  const { findings, replicas, storage } = assessPlan(stack, request, context);
-  // A half-made VM has its own finding. Another one, that its id or address is in use, would only confuse.
-  const halfMade = context.halfMade.map(({ vm }) => vm.vmId);
+  const request = preflightRequest({ ...plan, nodes }, config);
+  const { findings, replicas, storage }: Preflight =
+    'unbuilt' in snapshot
+      ? { findings: [], replicas: {}, storage: {} }
+      : findProblems(snapshot, request, controlPlanes, (holder) => deps.processes.gone(holder));
   const machines = await machineReport(stack, plan, context);
+  const inProgress = live && (live.lease?.inProgress ?? []).map(({ node }) => node);
   const all = [
     ...context.locks,
-    ...nextBoots(plan.nodes, context.snapshot, request.settings),
+    ...nextBoots(plan.nodes, snapshot, request.settings),
     ...(await staleState(stack, context, machines.findings)),
-    ...(await unknownReleases(plan, context.config, planPorts(stack).factoryList)),
+    ...(await unknownReleases(plan, config, planPorts(stack).factoryList)),
     ...(await failureFindings(stack, context, plan.nodes)),
-    ...removedVolumes(plan.nodes, 'unbuilt' in context.snapshot ? [] : systemsOf(context.snapshot)),
-    ...missingFor(plan, context),
-    ...etcdPath(plan, context),
-    ...previousReleaseFindings(context.config, plan.nodes),
-    ...previousDiskFindings(context.config, plan.nodes),
-    ...endpointFindings(request.changes, context.config),
+    ...removedVolumes(plan.nodes, live?.storage.systems ?? []),
+    ...('etcd' in snapshot && 'value' in snapshot.etcd
+      ? etcdPathFindings(snapshot.etcd.value, config, plan.nodes)
+      : []),
+    ...previousReleaseFindings(config, plan.nodes),
+    ...previousDiskFindings(config, plan.nodes),
+    ...endpointFindings(request.changes, config),
     ...(plan.refused ?? []),
-    ...halfMadeFindings(context.halfMade),
-    ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
-    ...(await admission(stack, request, context)),
+    ...halfMadeFindings(halfMade),
+    // A half-made VM has its own finding. Another one, that its id is in use, would only confuse.
+    ...findings.filter(({ object }) => !halfMade.some(({ vm }) => object === `VM ${vm.vmId}`)),
+    ...(live && nodes.length > 0 ? await admissionFindings(await connectKubernetes(stack, config), live, request) : []),
     ...machines.findings,
-    ...leftDisks(plan, context),
-    ...(await keptDisks(stack, request, context)),
-    ...(await ofDeletedVms(stack, request, context)),
-    ...(await usedAddresses(
-      request.changes.filter(({ vmId }) => !halfMade.includes(vmId)),
-      context.config,
-    )),
+    ...(site ? leftDiskFindings(plan.nodes, context, site.storages) : []),
+    ...(await actionFindings(stack, request, { ...context, site, inProgress })),
   ];
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {
@@ -105,24 +98,8 @@ export async function preflightReport(
     storage,
     differences: machines.differences,
     expected: Object.fromEntries(expected),
-    window: nextWindow(context.config.rollout.windows, clusterPorts(stack).clock.now()),
+    window: nextWindow(config.rollout.windows, clock.now()),
   };
-}
-
-function missingFor({ nodes }: Pick<RollPlan, 'nodes'>, { config, token, snapshot }: RolloutContext): Finding[] {
-  if (!token) return [];
-  const replaced = nodes.filter((node) => node.action !== 'add' && !keepsVm(node) && !node.metal);
-  const needed = replaced.flatMap(({ vmId }) =>
-    membershipNeeds(vmId, token.memberships.get(vmId) ?? {}, token.version),
-  );
-  const hosts = 'proxmox' in snapshot && 'value' in snapshot.proxmox ? snapshot.proxmox.value.hosts : undefined;
-  return [
-    ...missingPrivileges(token, [...neededPrivileges(config), ...needed]),
-    ...replaced.filter(({ action }) => action !== 'remove').flatMap((node) => lostAccess(token, node)),
-    ...replaced.flatMap(({ name, vmId }) =>
-      hosts ? offlineTargets(name, vmId, token.memberships.get(vmId) ?? {}, hosts) : [],
-    ),
-  ];
 }
 
 /** @param compared what the comparison of the changing machines has found. It is not repeated as a warning. */
@@ -132,70 +109,8 @@ async function staleState(
   compared: Finding[],
 ): Promise<Finding[]> {
   if (!token) return [];
-  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  return (await staleFindings(state, planCluster(config).nodes, proxmox)).filter(
+  return (await staleFindings(state, planCluster(config).nodes, await proxmoxOf(stack, config))).filter(
     ({ severity, node, object }) =>
       severity === 'blocker' || !compared.some((other) => other.node === node && other.object === object),
   );
-}
-
-function leftDisks({ nodes }: Pick<RollPlan, 'nodes'>, context: RolloutContext): Finding[] {
-  const { snapshot } = context;
-  if ('unbuilt' in snapshot || 'trouble' in snapshot.proxmox) return [];
-  return leftDiskFindings(nodes, context, snapshot.proxmox.value.storages);
-}
-
-function etcdPath({ nodes }: Pick<RollPlan, 'nodes'>, { snapshot, config }: RolloutContext): Finding[] {
-  return 'etcd' in snapshot && 'value' in snapshot.etcd ? etcdPathFindings(snapshot.etcd.value, config, nodes) : [];
-}
-
-function assessPlan(stack: Stack, request: PreflightRequest, { snapshot, controlPlanes }: RolloutContext): Preflight {
-  if ('unbuilt' in snapshot) return { findings: [], replicas: {}, storage: {} };
-  return findProblems(snapshot, request, controlPlanes, (holder) => clusterPorts(stack).deps.processes.gone(holder));
-}
-
-async function admission(
-  stack: Stack,
-  request: PreflightRequest,
-  { config, snapshot }: RolloutContext,
-): Promise<Finding[]> {
-  if (request.changes.length === 0 || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return [];
-  return admissionFindings(await connectKubernetes(stack, config), snapshot.kubernetes.value, request);
-}
-
-async function keptDisks(stack: Stack, { changes }: PreflightRequest, context: RolloutContext): Promise<Finding[]> {
-  const { cluster, proxmox } = context.config;
-  if (!context.token) return [];
-  const api = clusterPorts(stack).proxmox(proxmox.endpoint, await proxmoxToken(stack)).writer;
-  return dataDiskFindings(
-    api,
-    cluster.name,
-    changes.filter(({ metal }) => !metal),
-    proxmox.backupDataDisks,
-  );
-}
-
-/** A node that is already out of service must return, so only its steps ask about it. */
-async function ofDeletedVms(
-  stack: Stack,
-  { changes, settings }: PreflightRequest,
-  { config, token, snapshot }: RolloutContext,
-): Promise<Finding[]> {
-  if (!token || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return [];
-  const out = snapshot.kubernetes.value.lease?.inProgress.map(({ node }) => node) ?? [];
-  const deleted = changes
-    .filter(
-      ({ name, action, metal, keepsVm: stays }) =>
-        ['replace', 'remove'].includes(action) && !metal && !stays && !out.includes(name),
-    )
-    .map(({ name, vmId, hardware }) => ({ name, vmId, storages: hardware.disks.map(({ storage }) => storage) }));
-  const stopped = [...deleted, ...changes.filter(({ restartsVm }) => restartsVm)];
-  if (stopped.length === 0) return [];
-  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  const replaced = planCluster(config).nodes.filter((node) => deleted.some(({ name }) => name === node.name));
-  return [
-    ...(await haManagerFindings(proxmox, stopped)),
-    ...((await cephBeforeDelete(proxmox, deleted, settings).catch(unreadable)) ?? []),
-    ...missingPrivileges(token, await firewallNeeds(proxmox.writer, replaced)),
-  ];
 }

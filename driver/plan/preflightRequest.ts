@@ -1,3 +1,4 @@
+import { isDrained, keepsVm } from '@prox-ops/operations/preflight/action';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from '@prox-ops/operations/preflight/request';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { bootNeeds } from '../../config/machines/bootNeeds';
@@ -6,7 +7,6 @@ import type { StackConfig } from '../../config/schema';
 import { scratchDisksOf } from '../../config/nodes/scratchDisks';
 import type { Change } from '../engine/changes';
 import type { PlannedNode, RollPlan } from './rollPlan';
-import { keepsVm } from '../../config/planner/change';
 import { VM_TYPE } from '../engine/state';
 import { dataDiskSlots, placeOf } from '../../config/nodes/placement';
 
@@ -18,7 +18,7 @@ export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, conf
   return {
     changes: plan.nodes.map((node) => ({
       ...nodeChange(node, cluster),
-      ...(settings.alwaysEvacuate && actionOf(node) !== 'kubernetes' && { alwaysEvacuates: true as const }),
+      ...(settings.alwaysEvacuate && isDrained(node) && { alwaysEvacuates: true as const }),
     })),
     prepare: plan.prepare.flatMap((change) => preparedTemplate(change, config)),
     settings,
@@ -27,28 +27,14 @@ export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, conf
 }
 
 function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
-  const { name, role, vmId, vmName, vmHost, vmAddress, from } = node;
-  const action = actionOf(node);
-  const optional = {
-    ...(node.metal && { metal: true as const }),
-    ...(from !== undefined && { from }),
-    ...(vmName !== undefined && { vmName }),
-    ...(vmHost !== undefined && { vmHost }),
-    ...(vmAddress !== undefined && { vmAddress }),
-    ...(node.part !== undefined && { part: node.part }),
-    ...(action === 'replace' && keepsVm(node) && { keepsVm: true as const }),
-    ...(node.action === 'restart' && { restartsVm: true as const }),
-    ...(node.keepsDataDisk && { keepsDataDisk: true as const }),
-  };
-  const common = { name, role, vmId, action, ...optional };
-  const planned = cluster.nodes.find((candidate) => candidate.name === name);
+  const planned = cluster.nodes.find(({ name }) => name === node.name);
   // A removed node is no longer in the stack file.
-  if (!planned) return { ...common, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] };
+  if (!planned) return { ...node, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] };
   // A VM that Proxmox has migrated stays on that host, and does not need the one that it has left.
-  const host = keepsVm(node) ? (vmHost ?? planned.host) : planned.host;
+  const host = keepsVm(node) ? (node.vmHost ?? planned.host) : planned.host;
   const template = cluster.templates.find(({ key }) => key === planned.template && host === planned.host);
   return {
-    ...common,
+    ...node,
     address: planned.address,
     ...(planned.etcdAddresses && { etcdAddresses: planned.etcdAddresses }),
     host,
@@ -65,18 +51,6 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
     cpuType: planned.cpuType,
     ...devicesOf(planned),
   };
-}
-
-/** All that are drained count as a replacement. `apply` keeps its pods, like an update of Kubernetes. */
-function actionOf({ action }: PlannedNode): NodeChange['action'] {
-  if (action === 'apply') return 'kubernetes';
-  return action === 'roll back' ||
-    action === 'upgrade' ||
-    action === 'drain' ||
-    action === 'reboot' ||
-    action === 'restart'
-    ? 'replace'
-    : action;
 }
 
 function disksOf({ hardware, storage, dataDisks, vm }: NodePlan): { storage: string; size: number }[] {

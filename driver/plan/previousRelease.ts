@@ -1,5 +1,5 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { oppositeOf, slotFor } from '../../config/releases/slots';
+import { oppositeOf, slotFor, slotOf } from '../../config/releases/slots';
 import { whyNoDisk } from '../../config/nodes/images';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './rollPlan';
@@ -11,20 +11,18 @@ export function previousDiskFindings(
   config: StackConfig,
   nodes: Pick<PlannedNode, 'name' | 'action' | 'from'>[],
 ): Finding[] {
-  return nodes.flatMap(({ name, action, from }): Finding[] => {
+  return nodes.flatMap(({ name, action, from }) => {
     const node = config.nodes[name];
-    const slot = (node?.release ?? config.releases.active) === 'a' ? 'b' : 'a';
+    const slot = oppositeOf(slotOf(config, name));
     const noDisk = node && whyNoDisk(config, { slot, variant: node.variant });
     if (!noDisk || action !== 'replace' || config.releases[slot]?.talos !== from) return [];
-    return [
-      warning('previous-image-missing', {
-        topic: 'template',
-        node: name,
-        object: `releases.${slot}`,
-        message: `If the new VM of ${name} fails, it cannot be rolled back, because ${noDisk.because}.`,
-        remedy: 'upgrade it in place with --strategy in-place, or give that slot a disk image',
-      }),
-    ];
+    return warning('previous-image-missing', {
+      topic: 'template',
+      node: name,
+      object: `releases.${slot}`,
+      message: `If the new VM of ${name} fails, it cannot be rolled back, because ${noDisk.because}.`,
+      remedy: 'upgrade it in place with --strategy in-place, or give that slot a disk image',
+    });
   });
 }
 

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { replacesVm } from '@prox-ops/operations/preflight/action';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
@@ -149,7 +150,7 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
 
 /** Names of those nodes whose update replaces their VM. */
 export function replacedVms(nodes: PlannedNode[]): string[] {
-  return nodes.filter(({ action }) => action === 'replace' || action === 'roll back').map(({ name }) => name);
+  return nodes.filter(replacesVm).map(({ name }) => name);
 }
 
 /** Lets the state remember which releases these nodes leave. A release that is rolled back is no way back. */

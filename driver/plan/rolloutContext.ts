@@ -1,12 +1,21 @@
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { readCluster } from '@prox-ops/operations/preflight/findProblems';
-import { withBootProblems, type Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import {
+  valueOf,
+  withBootProblems,
+  type KubernetesState,
+  type Snapshot,
+} from '@prox-ops/operations/preflight/snapshot';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access';
+import type { ReadableStack } from '../engine/directRead';
 import { halfMadeVms, type HalfMade } from '../engine/halfMade';
 import { describeLock } from '../engine/locks/owner';
 import type { StackLock } from '../engine/locks/store';
@@ -55,19 +64,27 @@ export async function compareMachines(
   stack: Stack,
   context: RolloutContext,
 ): Promise<RolloutContext & { machines?: Comparison }> {
-  const { snapshot } = context;
-  if ('unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return context;
-  const { nodes, lease } = snapshot.kubernetes.value;
+  const live = kubernetesIn(context);
+  if (!live) return context;
+  const { nodes, lease } = live;
   const cluster = { nodes: nodes.map(nodeState), ...(lease && { lease }) };
   return { ...context, machines: await compareCluster(stack, { ...context, cluster }, 'by hand') };
 }
 
-/** Each request to an API that does not answer takes until the client's timeout. */
-export function isKubernetesUp({ snapshot }: Pick<RolloutContext, 'snapshot'>): boolean {
-  return !('unbuilt' in snapshot) && 'value' in snapshot.kubernetes;
+/** Undefined if the API did not answer. Each further request to it would take until the client's timeout. */
+export function kubernetesIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): KubernetesState | undefined {
+  return 'unbuilt' in snapshot ? undefined : valueOf(snapshot.kubernetes);
 }
 
-async function readToken(stack: Stack, config: StackConfig): Promise<TokenAccess | undefined> {
+export function siteIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): ProxmoxSite | undefined {
+  return 'unbuilt' in snapshot ? undefined : valueOf(snapshot.proxmox);
+}
+
+export async function proxmoxOf(stack: ReadableStack, { proxmox }: StackConfig): Promise<ProxmoxClient> {
+  return clusterPorts(stack).proxmox(proxmox.endpoint, await proxmoxToken(stack));
+}
+
+export async function readToken(stack: Stack, config: StackConfig): Promise<TokenAccess | undefined> {
   if (!hasProxmox(config)) return undefined;
   const vmIds = planCluster(config).nodes.flatMap(({ vmId, metal }) => (metal ? [] : vmId));
   try {
@@ -107,7 +124,10 @@ export async function readClusterSnapshot(
 
 /** A lock whose owner is gone is only a warning: the rollout clears it. */
 async function stackLocks(stack: Stack): Promise<Finding[]> {
-  return (await readLocks(stack)).map((lock): Finding => {
+  const read = async (): Promise<StackLock[]> => (await backendPorts(stack).lockStore(stack)).list();
+  // None for a backend whose locks cannot be read: the engine reports a held lock when the rollout begins.
+  const locks = await read().catch(onError([CommandError], () => []));
+  return locks.map((lock): Finding => {
     const state = backendPorts(stack).ownership(lock);
     const ends = state === 'gone' || state === 'orphaned';
     return (ends ? warning : blocker)('state-locked', {
@@ -118,14 +138,4 @@ async function stackLocks(stack: Stack): Promise<Finding[]> {
         : `Wait until that run has ended. When you are sure that it is gone: ${proxOps('unlock')}`,
     });
   });
-}
-
-/** None for a backend whose locks cannot be read: the engine reports a held lock when the rollout begins. */
-async function readLocks(stack: Stack): Promise<StackLock[]> {
-  try {
-    return await (await backendPorts(stack).lockStore(stack)).list();
-  } catch (error) {
-    if (error instanceof CommandError) return [];
-    throw error;
-  }
 }

@@ -2,6 +2,7 @@ import { splitUrn } from '../run/urn';
 import { SCHEMATIC_TYPE, type StackState } from '../engine/state';
 
 type State = Pick<StackState, 'resources'>;
+type Built = { id: string; text: unknown };
 
 /** Schematic ids by variant, from the last update. Only the image factory can compute an id. */
 export function wantedSchematics(state: State): Record<string, string> {
@@ -9,23 +10,19 @@ export function wantedSchematics(state: State): Record<string, string> {
 }
 
 /** The schematic that the last update has sent to the factory, with its id. */
-export function builtSchematic(state: State, variant: string): { id: string; text: unknown } | undefined {
+export function builtSchematic(state: State, variant: string): Built | undefined {
   return builtSchematics(state).get(variant);
 }
 
-const known = new WeakMap<State, Map<string, { id: string; text: unknown }>>();
+const known = new WeakMap<State, Map<string, Built>>();
 
-function builtSchematics(state: State): Map<string, { id: string; text: unknown }> {
+function builtSchematics(state: State): Map<string, Built> {
+  const found = known.get(state) ?? new Map<string, Built>();
+  if (known.has(state)) return found;
   // A replaced schematic stays in the state until an update can delete it.
-  const read = (): [string, { id: string; text: unknown }][] =>
-    state
-      .resources()
-      .filter((entry) => entry.type === SCHEMATIC_TYPE && !('delete' in entry))
-      .map(({ urn, id = '', inputs }) => [
-        splitUrn(urn).name.replace(/^schematic-/, ''),
-        { id, text: inputs['schematic'] },
-      ]);
-  const found = known.get(state) ?? new Map(read());
+  const current = state.resources().filter((entry) => entry.type === SCHEMATIC_TYPE && !('delete' in entry));
+  for (const { urn, id = '', inputs } of current)
+    found.set(splitUrn(urn).name.replace(/^schematic-/, ''), { id, text: inputs['schematic'] });
   known.set(state, found);
   return found;
 }

@@ -5,6 +5,7 @@ import type { Difference, Size } from '../../config/planner/differences';
 import { isAmong, propertyOf, vmMethodsOf, type VmMethod } from '../../config/planner/vmProperties';
 import { valueAt } from '../../config/reading/values';
 import type { Change } from '../engine/changes';
+import { objects } from './machines/documents';
 
 /** Values that make the VM another machine, or move one of its disks, by the property that has them. */
 const IDENTITY: Record<string, (inputs: unknown) => unknown> = {
@@ -68,6 +69,5 @@ function firstAddress(inputs: unknown): string | undefined {
 }
 
 function listAt(inputs: unknown, key: string): Record<string, unknown>[] {
-  const list = valueAt(inputs, [key]);
-  return Array.isArray(list) ? (list as Record<string, unknown>[]) : [];
+  return objects(valueAt(inputs, [key]));
 }

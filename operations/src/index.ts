@@ -106,13 +106,13 @@ export {
   type ProxmoxAccess,
 } from './vm/vmGuard.js';
 export { clusterState, type ClusterState, type NodeState } from './node/status.js';
-export { findProblems, readCluster, type Preflight } from './preflight/findProblems.js';
-export { admissionFindings } from './preflight/admission.js';
-export { dataDiskFindings } from './preflight/dataDisks.js';
-export { formBatches, nextBatch, type Batch } from './preflight/batches.js';
+export { readCluster, type Preflight } from './preflight/findProblems.js';
+export * from './migrations/preflight.js';
+export { findProblems as assess, type NodeChange as TurnRequest } from './migrations/preflight.js';
+export type { Batch } from './preflight/batches.js';
 export { TOPICS, type Finding } from './runtime/finding.js';
 export { isHeld } from './preflight/lease.js';
-export type { PreflightRequest, PreparedTemplate, NodeChange } from './preflight/request.js';
+export type { PreparedTemplate } from './preflight/request.js';
 export type { Snapshot } from './preflight/snapshot.js';
 export type { Replicas } from './storage/backend.js';
 export type { NodeStorage } from './preflight/nodeStorage.js';

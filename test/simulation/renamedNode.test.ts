@@ -4,7 +4,7 @@ import { Process } from './process';
 import { product } from './product';
 import { Scenario } from './scenario';
 
-const { refuseUnknownNodes } = product('build/driver/rollout/commands/roll');
+const { refuseWrongNodes } = product('build/driver/rollout/commands/roll');
 
 describe('a node that gets another name in the stack file', () => {
   async function refusalFor(node: string): Promise<string> {
@@ -40,8 +40,8 @@ describe('a node that was removed from the stack file', () => {
     const site = await Scenario.start({ nodes: ['w1'] });
     site.file.edit(/^ +w4:.*\n/m, '');
     const stack = new SimulatedStack(site, new Process(site.world, 'laptop', 'roll'), []).asStack();
-    await refuseUnknownNodes(stack, ['w4']);
-    await assert.rejects(refuseUnknownNodes(stack, ['w4', 'w9']), /--nodes: .* found w9\.$/);
-    await assert.rejects(refuseUnknownNodes(stack, ['w4'], '--replace'), /--replace: .* found w4\.$/);
+    await refuseWrongNodes(stack, { nodes: ['w4'] });
+    await assert.rejects(refuseWrongNodes(stack, { nodes: ['w4', 'w9'] }), /--nodes: .* found w9\.$/);
+    await assert.rejects(refuseWrongNodes(stack, { nodes: ['w4'], replace: ['w4'] }), /--replace: .* found w4\.$/);
   });
 });

@@ -47,12 +47,15 @@ export function hasOtherImage({ wanted, live, recorded }: Sides): boolean {
 
 export function changesByHand(sources: HandSources, sides: Sides): Drift[] {
   if (sides.isOut) return [];
+  const { name: node } = sides.wanted;
   const settings = settingsByHand(sources, sides);
   return [
     ...releaseByHand(sources, sides, 'talos', sides.live.talos),
     ...releaseByHand(sources, sides, 'kubernetes', kubernetesIn(settings)),
     ...imageByHand(sources, sides),
-    ...settings.filter((change) => !isSetByProxOps(change)).map((change) => settingByHand(sources, sides, change)),
+    ...settings
+      .filter((change) => !isSetByProxOps(change))
+      .map((change) => byDifference(node, 'configuration', differenceOf(node, change, sources.encrypted), false)),
     ...hostByHand(sources, sides),
     ...hardwareByHand(sources, sides),
     ...powerOf(sides),
@@ -94,14 +97,9 @@ function releaseByHand(sources: HandSources, sides: Sides, part: keyof Release, 
 function keepingRelease({ config, others }: HandSources, node: string, runs: Release): WayOut {
   const choice = slotFor(config, node, runs);
   const isCommon = others.every(({ talos, kubernetes }) => talos === runs.talos && kubernetes === runs.kubernetes);
+  const purpose = isCommon ? 'keep it' : 'give it to all nodes';
   if (isCommon || typeof choice === 'string')
-    return command(
-      isCommon ? 'keep it' : 'give it to all nodes',
-      'release',
-      runs.talos,
-      '--kubernetes',
-      runs.kubernetes,
-    );
+    return command(purpose, 'release', runs.talos, '--kubernetes', runs.kubernetes);
   const { slot, write } = choice;
   const edits = [
     ...(write ? [{ key: `releases.${slot}`, value: write }] : []),
@@ -139,10 +137,6 @@ function kubernetesIn(changes: SettingChange[]): string | undefined {
     (one) => isSetByProxOps(one) && /^(cluster\..*|machine\.kubelet)\.image$/.test(one.name),
   );
   return images.flatMap(({ live }) => (typeof live === 'string' ? live.split(':').slice(-1) : []))[0];
-}
-
-function settingByHand({ encrypted }: HandSources, { wanted: { name: node } }: Sides, change: SettingChange): Drift {
-  return byDifference(node, 'configuration', differenceOf(node, change, encrypted), false);
 }
 
 function byDifference(node: string, of: Drift['of'], difference: OptionDifference, needsNewVm: boolean): Drift {

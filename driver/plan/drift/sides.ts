@@ -1,14 +1,12 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
-import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import { schematicOf } from '@prox-ops/operations/node/runningRelease';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeState } from '@prox-ops/operations/node/status';
-import type { Schematics } from '@prox-ops/operations/preflight/installed';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { schematicIn, type Schematics } from '@prox-ops/operations/preflight/installed';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
-import { onError } from '@prox-ops/operations/runtime/errors';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
@@ -87,8 +85,7 @@ export async function readLive(readers: Readers, recorded: Recorded, node: NodeS
 
 async function readMachine({ talos }: Readers, { node, release }: Recorded): Promise<Live> {
   try {
-    const id = schematicOf(await talos.extensions(node.address));
-    const reported = id === undefined ? { trouble: 'Talos reports no schematic', hasNone: true as const } : { id };
+    const reported = schematicIn(await talos.extensions(node.address));
     // A machine cannot report an own installer.
     const image = isOwnInstaller(release.schematic) ? { id: release.schematic } : reported;
     return { image, configuration: (await talos.machineConfiguration(node.address)) || undefined };
@@ -101,7 +98,7 @@ async function readMachine({ talos }: Readers, { node, release }: Recorded): Pro
 async function readVm({ proxmox, rows }: Readers, { node }: Recorded): Promise<Live> {
   const row = rows && (rows.find(({ vmid }) => vmid === node.vmId) ?? null);
   if (row?.status === undefined) return { row };
-  const vm = await proxmox.vm(node.vmId).catch(onError([ProxmoxError], () => undefined));
+  const vm = await proxmox.vm(node.vmId).catch(unreadable);
   // Another machine with its id has its own finding.
   if (vm?.uuid !== node.uuid.toLowerCase()) return {};
   return { row: { ...row, node: vm.host }, options: vm.config && liveOptions(vm.config, vm.vmid) };

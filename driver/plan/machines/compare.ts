@@ -1,7 +1,8 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
@@ -86,9 +87,6 @@ export function macsOf(options: VmOptions): string[] {
 
 /** Undefined for a VM that is missing, does not answer or is another one: these have their own findings. */
 async function readVm({ proxmox }: Sources, { vmId, name }: Record<string, unknown>): Promise<VmOptions | undefined> {
-  const unreadable = (error: unknown): undefined => {
-    if (!(error instanceof ProxmoxError)) throw error;
-  };
   const vm = await proxmox.vm(Number(vmId)).catch(unreadable);
   if (!vm?.config || vm.name !== name) return undefined;
   return liveOptions(vm.config, vm.vmid);
@@ -105,14 +103,13 @@ async function compareTalos(
   if (applied === undefined) return { configuration: [], image: [] };
   const address = String(inputsOf(state, node.name, CONFIGURATION_TYPE)?.['node']);
   let unread = answers ? undefined : 'a node that is not Ready';
-  const unreadable = (error: unknown): undefined => {
-    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
-    unread = error.message;
-  };
+  const noteWhy = onError([TalosError, UnexpectedOutput], ({ message }): undefined => {
+    unread = message;
+  });
   const [next, live = applied, image] = await Promise.all([
     nextConfiguration(node),
-    answers ? talos.machineConfiguration(address).catch(unreadable) : undefined,
-    answers && gets !== 'configuration' ? readImage(talos, address).catch(unreadable) : undefined,
+    answers ? talos.machineConfiguration(address).catch(noteWhy) : undefined,
+    answers && gets !== 'configuration' ? readImage(talos, address).catch(noteWhy) : undefined,
   ]);
   const read = (text: string) => byHardwareAddress(documentsOf(text), macs);
   const changes = settingChanges(read(live), read(next), read(applied));

@@ -5,7 +5,7 @@ import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings
 import { planCluster } from '../../../config/plan';
 import { ofKind } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
-import { connectKubernetes, proxmoxToken } from '../../engine/access';
+import { connectKubernetes } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
@@ -13,7 +13,7 @@ import { clusterPorts } from '../../engine/ports';
 import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
 import type { PlannedNode, RollPlan } from '../rollPlan';
-import type { RolloutContext } from '../rolloutContext';
+import { kubernetesIn, proxmoxOf, type RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
 import { compareMachine, type Renewal, type Sources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
@@ -30,7 +30,7 @@ export interface MachineDifference {
   next?: string | undefined;
 }
 
-export interface MachineReport {
+interface MachineReport {
   differences: MachineDifference[];
   findings: Finding[];
 }
@@ -73,10 +73,11 @@ function withWays(lost: Finding[], byHand: Finding[]): Finding[] {
 }
 
 async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: RolloutContext): Promise<MachineReport> {
-  const { config, snapshot, token } = context;
+  const { config, token } = context;
+  const live = kubernetesIn(context);
   const report: MachineReport = { differences: [], findings: [] };
-  if ((!token && hasProxmox(config)) || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return report;
-  const { nodes, lease } = snapshot.kubernetes.value;
+  if ((!token && hasProxmox(config)) || !live) return report;
+  const { nodes, lease } = live;
   let sources: (Sources & NicSources) | undefined;
   // One at a time, because each starts three talosctl processes.
   for (const planned of planCluster(config).nodes) {
@@ -98,12 +99,8 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const mayBlock = !isOut && (isDrained || (isReady && knowsEdits));
     for (const of of ['vm', 'image', 'configuration'] as const) {
       report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
-      const lost = lostSettingFindings(
-        { node, topic: of === 'vm' ? 'proxmox' : 'node' },
-        compared[of],
-        nodes,
-        stepSettings(config),
-      );
+      const topic = of === 'vm' ? 'proxmox' : 'node';
+      const lost = lostSettingFindings({ node, topic }, compared[of], nodes, stepSettings(config));
       report.findings.push(...lost.map((one): Finding => (mayBlock ? one : { ...one, severity: 'warning' })));
     }
     const renamed = isReady ? await renamedNics(sources, planned, nicChange(entries, gets)) : [];
@@ -145,7 +142,7 @@ async function sourcesOf(
     const isNew = prepare.some((one) => one.type === SCHEMATIC_TYPE && one.name === `schematic-${variant}`);
     return render(name, isNew && installer === undefined ? { schematic: NEW_SCHEMATIC } : {});
   };
-  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await proxmoxOf(stack, config);
   const kubernetes: NicSources['kubernetes'] = () => connectKubernetes(stack, config);
   return { config, state, proxmox, talos, kubernetes, nextConfiguration, encrypted: [...plaintexts.values()] };
 }

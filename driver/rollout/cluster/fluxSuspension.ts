@@ -53,11 +53,7 @@ export class FluxSuspension {
       for (const name of await resumeKustomizations(this.kubernetes))
         this.run.log.progress(`resumed Kustomization ${name}`);
     };
-    return bestEffort(
-      this.run.log,
-      'Flux',
-      resume,
-      `Flux may still be suspended. To resume it, run ${proxOps('roll')}`,
-    );
+    const left = `Flux may still be suspended. To resume it, run ${proxOps('roll')}`;
+    return bestEffort(this.run.log, 'Flux', resume, left);
   }
 }

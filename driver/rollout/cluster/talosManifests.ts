@@ -5,7 +5,7 @@ import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { clusterAccess } from '../../engine/access';
 import type { RollPlan } from '../../plan/rollPlan';
-import { isKubernetesUp, type RolloutContext } from '../../plan/rolloutContext';
+import { kubernetesIn, type RolloutContext } from '../../plan/rolloutContext';
 import { messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { bestEffort } from '../common/bestEffort';
@@ -39,7 +39,7 @@ export async function plannedComponents(
   plan: RollPlan,
   context: RolloutContext,
 ): Promise<string[]> {
-  if (plan.nodes.length > 0 || !isKubernetesUp(context)) return [];
+  if (plan.nodes.length > 0 || !kubernetesIn(context)) return [];
   return (await outdatedComponents(stack).catch(() => [])).map(changeOf);
 }
 

@@ -1,5 +1,5 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
-import type { Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import { valueOf, type Snapshot } from '@prox-ops/operations/preflight/snapshot';
 import { sameName } from '@prox-ops/operations/storage/linstor/rules';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Change } from '../../engine/changes';
@@ -37,8 +37,8 @@ export function urgentConfigurations(
 }
 
 function unhealthyNodes({ kubernetes, linstor, apiServers = [] }: Snapshot): string[] {
-  const nodes = 'value' in kubernetes ? kubernetes.value.nodes : [];
-  const satellites = linstor && 'value' in linstor ? linstor.value.nodes : [];
+  const nodes = valueOf(kubernetes)?.nodes ?? [];
+  const satellites = valueOf(linstor)?.nodes ?? [];
   return [
     ...nodes.filter((node) => !holds(node, 'Ready')).map(({ metadata }) => metadata.name),
     ...apiServers.flatMap(({ node = [] }) => node),

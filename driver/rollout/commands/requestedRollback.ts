@@ -17,7 +17,9 @@ import { reasonsOf } from '../../../config/planner/reasons';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { Blocked, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
-import { refuse, refuseUncreatable } from '../guards/blockers';
+import { actionBlockers } from '../../plan/actionNeeds';
+import { namesInProgress } from '../methods/nodesInProgress';
+import { refuse } from '../guards/blockers';
 import { tryReadLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
 import { exitCodeOf } from '../common/outcome';
@@ -108,9 +110,10 @@ async function methodFor(
     if (noDisk && needs.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
     if (noDisk) return inPlace(options, node, way);
-    await refuseUncreatable(stack, config, node);
-    const needsTemplates = templatesOf(plan).prepare.length > 0;
-    return { method: new Replacement(options, back), from: node.from ?? '', needsTemplates };
+    const { prepare } = templatesOf(plan);
+    const inProgress = namesInProgress(await tryReadLease(stack), state.halfReplacedNodes());
+    refuse(await actionBlockers(stack, { nodes: [back], prepare }, way.config, inProgress));
+    return { method: new Replacement(options, back), from: node.from ?? '', needsTemplates: prepare.length > 0 };
   }
   // The state gets a change in place only when the node is healthy.
   const running = await runningNode(stack, name).catch(() => undefined);

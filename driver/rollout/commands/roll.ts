@@ -13,7 +13,7 @@ import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { removedNodes } from '../../plan/renamedNodes';
-import { compareMachines, isKubernetesUp, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
+import { compareMachines, kubernetesIn, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -68,10 +68,8 @@ const STAGES = [takeBackFirst, keepRequests, chooseMethods, removeHalfMade, endI
  */
 export async function roll(options: RollOptions): Promise<ExitCode> {
   const started = Date.now();
-  const { outcome, exitCode, message } = await planAndRun({
-    ...options,
-    began: clusterPorts(options.stack).clock.now(),
-  });
+  const began = clusterPorts(options.stack).clock.now();
+  const { outcome, exitCode, message } = await planAndRun({ ...options, began });
   options.log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
   return exitCode;
 }
@@ -207,7 +205,7 @@ async function finishOnly({ options, context, plan }: Planning, blocked: string)
   if (unfinished.length === 0 || unfinished.length === planned.length) {
     // This run would not change them, so it cannot finish them.
     const others = inProgress.filter((name) => !planned.includes(name)).join(', ');
-    if (isKubernetesUp(context)) await cleanUpAfterCrash(options, context.config);
+    if (kubernetesIn(context)) await cleanUpAfterCrash(options, context.config);
     // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
     if (others === '' || lease?.host !== undefined) return stopped(ExitCode.blocked, blocked);
     const advice = `An earlier run left ${others} out of service, which may be the reason. Next: ${proxOps('abort')} && ${proxOps('roll')}`;
@@ -243,29 +241,27 @@ async function confirm({ options, plan }: Planning): Ending {
   return (await options.confirm(plan)) ? undefined : NOT_CONFIRMED;
 }
 
-export async function refuseWrongNodes(stack: Stack, options: Pick<RollOptions, 'nodes' | 'replace'>): Promise<void> {
-  await refuseUnknownNodes(stack, options.nodes, options.replace && '--replace');
-  const { nodes } = await stackConfig(stack);
-  const name = options.replace?.find((one) => nodes[one]?.metal);
-  if (name === undefined) return;
-  throw new Blocked(
-    `${name} cannot be replaced, because it has no VM. Nothing was changed. To install it again, remove it from the stack file ` +
-      `and run ${proxOps('roll')}\nThen reset the machine and add it again.`,
-  );
-}
-
 /** Without this check, a misspelt node name would end as "nothing to do". */
-export async function refuseUnknownNodes(stack: Stack, nodes: string[] = [], option = '--nodes'): Promise<void> {
+export async function refuseWrongNodes(
+  stack: Stack,
+  { nodes = [], replace }: Pick<RollOptions, 'nodes' | 'replace'>,
+): Promise<void> {
   const config = await stackConfig(stack);
   const known = planCluster(config).nodes.map((node) => node.name);
   const others = nodes.filter((name) => !known.includes(name));
   // The removal of a node is a change, too, and the stack file no longer has its name.
-  const removed = others.length > 0 && option === '--nodes' ? removedNodes(config, await readState(stack)) : [];
+  const removed = others.length > 0 && !replace ? removedNodes(config, await readState(stack)) : [];
   const unknown = others.filter((name) => !removed.some((node) => node.name === name));
   if (unknown.length > 0)
     throw new CommandError(
-      `${option}: expected nodes of the stack (${known.join(', ')}), found ${unknown.join(', ')}.`,
+      `${replace ? '--replace' : '--nodes'}: expected nodes of the stack (${known.join(', ')}), found ${unknown.join(', ')}.`,
     );
+  const metal = replace?.find((name) => config.nodes[name]?.metal);
+  if (metal === undefined) return;
+  throw new Blocked(
+    `${metal} cannot be replaced, because it has no VM. Nothing was changed. To install it again, remove it from the stack file ` +
+      `and run ${proxOps('roll')}\nThen reset the machine and add it again.`,
+  );
 }
 
 function logStart(

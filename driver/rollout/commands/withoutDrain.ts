@@ -7,6 +7,7 @@ import type { StackConfig } from '../../../config/schema';
 import { type ClusterState, readNodes } from '@prox-ops/operations/node/status';
 import { connectKubernetes } from '../../engine/access';
 import { readState } from '../../engine/state';
+import { actionBlockers } from '../../plan/actionNeeds';
 import { compareCluster, type Comparison } from '../../plan/drift/compare';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
@@ -17,7 +18,7 @@ import { tryReadLease } from '../common/lease';
 import { readPlan } from '../../plan/readPlan';
 import { VERBS } from '../../show/planView';
 import { changesSettings, settingsAction } from '../../../config/planner/change';
-import { interruptedSettings, takeBackInterrupted } from '../methods/nodesInProgress';
+import { interruptedSettings, namesInProgress, takeBackInterrupted } from '../methods/nodesInProgress';
 import { afterSettings, exitCodeOf } from '../common/outcome';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
@@ -45,7 +46,11 @@ export async function planUp(
   const { stack, policyPacks } = options;
   const preview = (): Promise<RollPlan> => planRoll(stack, contextOf(options), policyPacks);
   // Before the bootstrap there are no nodes to protect: `up` continues an interrupted first build.
-  if (!(await readState(stack)).isBootstrapped()) return { plan: await preview(), changes: [] };
+  if (!(await readState(stack)).isBootstrapped()) {
+    const plan = await preview();
+    refuse(await actionBlockers(stack, withoutBegun(plan, config), config, undefined));
+    return { plan, changes: [] };
+  }
   const [previewed, lease, machines] = await Promise.all([preview(), tryReadLease(stack), machinesOf(stack, config)]);
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
@@ -54,18 +59,21 @@ export async function planUp(
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
   const current = interrupted.length > 0 ? await preview() : previewed;
-  const plan = await readPlan(
-    stack,
-    current,
-    { config, state: await readState(stack), machines },
-    { approveMajor: true },
-  );
+  const state = await readState(stack);
+  const plan = await readPlan(stack, current, { config, state, machines }, { approveMajor: true });
   refuse(plan.refused ?? []);
   const nodes = plan.nodes.flatMap(withoutReboot);
   refuseRollout(nodes, current);
   refuse(plan.byHand?.filter(({ severity }) => severity === 'blocker') ?? []);
   await refuseLostSettings(stack, { ...plan, nodes });
+  refuse(await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease)));
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
+}
+
+/** A new node has its VM already if it is adopted, or if its first join was interrupted. */
+function withoutBegun(plan: RollPlan, { adopted }: StackConfig): RollPlan {
+  const hasVm = ({ name, vmName }: PlannedNode): boolean => vmName !== undefined || name in adopted.nodes;
+  return { ...plan, nodes: plan.nodes.filter((node) => node.action !== 'add' || !hasVm(node)) };
 }
 
 /** Undefined if the Kubernetes API does not answer: the new settings may be the cure. */

@@ -1,4 +1,3 @@
-import type { Replicas } from '@prox-ops/operations/storage/backend';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from '../../../config/releases/windows';
@@ -128,7 +127,8 @@ export class Deadline {
     const today = this.measured.get(kindOf(node));
     if (earlier !== undefined) return Math.max(earlier, today ?? 0) * MARGIN;
     const assumed = (isDrained(node) ? ASSUMED.drained : ASSUMED.undrained) + (node.watch ?? 0) * 1000;
-    return (today === undefined ? assumed : today * MARGIN) + moveTime(this.estimates.replicas[node.name]);
+    const moving = (this.estimates.replicas[node.name]?.bytes ?? 0) / ASSUMED_RATE;
+    return (today === undefined ? assumed : today * MARGIN) + moving;
   }
 }
 
@@ -138,8 +138,4 @@ function kindOf({ role, action, part }: PlannedNode): string {
 
 function lengthOf({ start, end }: Opening): number {
   return end - start;
-}
-
-function moveTime(replicas: Replicas | undefined): number {
-  return (replicas?.bytes ?? 0) / ASSUMED_RATE;
 }

@@ -3,7 +3,7 @@ import { isHeld } from '@prox-ops/operations/preflight/lease';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { connectKubernetes } from '../../engine/access';
-import type { RolloutContext } from '../../plan/rolloutContext';
+import { kubernetesIn, type RolloutContext } from '../../plan/rolloutContext';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../../engine/ports';
@@ -22,9 +22,8 @@ export async function tryReadLease(stack: Stack): Promise<RolloutLease | undefin
 }
 
 /** The rollout lease when the plan was made. Undefined also when the cluster did not answer. */
-export function leaseIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): RolloutLease | undefined {
-  if ('unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return undefined;
-  return snapshot.kubernetes.value.lease;
+export function leaseIn(context: Pick<RolloutContext, 'snapshot'>): RolloutLease | undefined {
+  return kubernetesIn(context)?.lease;
 }
 
 /** Whether its holder is at work, as far as this machine can know. */

@@ -10,7 +10,8 @@ import { targetedUpdate } from '../../engine/targets';
 import { removedNodes } from '../../plan/renamedNodes';
 import { stackConfig } from '../../stack/stackFile';
 import { OWN_PACK } from '../../engine/policyPacks';
-import type { RollPlan } from '../../plan/rollPlan';
+import { planPorts } from '../../plan/ports';
+import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import type { RunLog } from '../../run/runLog';
 import type { FailedRelease } from './failedReleases';
 import type { PlanOptions } from '../../../config/planner/planner';
@@ -74,6 +75,17 @@ export function contextOf({ runId, batch }: Pick<ChangeOptions, 'runId' | 'batch
 /** For what must finish once it has begun: Ctrl-C does not interrupt it. */
 export function unstoppable(options: ChangeOptions): ChangeOptions {
   return { ...options, signal: new AbortController().signal };
+}
+
+/**
+ * Leaves out our own pack, which takes a fifth of an update's time to load, when it has checked these nodes in a preview of
+ * this run. It runs again when that preview had unknown values, or when the program or the stack's files have changed
+ * since.
+ */
+export function policyPacksFor(options: ChangeOptions, nodes: PlannedNode[]): string[] {
+  const { stack, planDigest, policyPacks = [] } = options;
+  const again = nodes.some(({ known }) => !known) || planDigest !== planPorts(stack).planDigest(stack);
+  return again ? policyPacks : policyPacks.filter((pack) => pack !== OWN_PACK);
 }
 
 interface RollUpdate extends Omit<UpdateOptions, 'signal'> {

@@ -1,5 +1,4 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { creationProblems } from '@prox-ops/operations/preflight/creatable';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../../config/schema';
@@ -9,14 +8,12 @@ import { preflightReport, type PreflightReport } from '../../plan/preflightRepor
 import { preflightRequest } from '../../plan/preflightRequest';
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../../plan/privileges';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
-import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
+import type { RollPlan } from '../../plan/rollPlan';
 import { failureFindings } from '../../plan/failures';
 import { usedAddresses } from '../../plan/usedAddresses';
 import { Blocked, type CommandError } from '../../run/exit';
 import type { ChangeOptions } from '../common/update';
 import { refusalText } from '../../show/findings';
-import { clusterPorts } from '../../engine/ports';
-import { proxmoxToken } from '../../engine/access';
 import { hasProxmox } from '../../../config/nodes/metal';
 
 /**
@@ -37,7 +34,7 @@ export async function findBlockers(
   return { blocked, expected, replicas };
 }
 
-/** Without a preflight, `up` and `rebuild` configure nodes. @throws CommandError if one is certain to fail. */
+/** For `up` and `rebuild`, before their preview. @throws CommandError if a node is certain to fail. */
 export async function refuseFailures(stack: ChangeOptions['stack'], config: StackConfig): Promise<void> {
   const findings = await failureFindings(stack, { config, state: await readState(stack) });
   refuse(findings.filter(({ severity }) => severity === 'blocker'));
@@ -53,30 +50,18 @@ export async function refuseMissingPrivileges(token: string, config: StackConfig
   refuse(missingPrivileges(access, neededPrivileges(config)));
 }
 
-/** Without a preflight, `up` adds nodes. @throws CommandError if another device has the address of one. */
+/** @throws CommandError if another device has the address of a new node. */
 export async function refuseUsedAddresses(plan: RollPlan, config: StackConfig): Promise<void> {
   refuse(await usedAddresses(preflightRequest(plan, config).changes, config));
 }
 
-/** Without a preflight, `up` configures nodes. @throws CommandError if one would lose a setting that the state lacks. */
+/** Unlike `actionBlockers`, it reads the cluster. @throws CommandError if `up` would take a setting from a node. */
 export async function refuseLostSettings(stack: ChangeOptions['stack'], plan: RollPlan): Promise<void> {
   const isConfigured = plan.remaining.some(({ type }) => type === CONFIGURATION_TYPE);
   if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return;
   const { findings } = await machineReport(stack, plan, await readRolloutContext(stack));
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   refuse(blockers, `\nThe command up has no --set. To let a setting go, add that flag to ${proxOps('roll')}`);
-}
-
-/** Without a preflight, `rollback` deletes a VM. @throws CommandError if the next one could not be created or booted. */
-export async function refuseUncreatable(
-  stack: ChangeOptions['stack'],
-  { proxmox }: StackConfig,
-  { name, vmId }: PlannedNode,
-): Promise<void> {
-  const site = await clusterPorts(stack)
-    .proxmox(proxmox.endpoint, await proxmoxToken(stack))
-    .site();
-  refuse(creationProblems(site, { name, vmId, cpuType: proxmox.cpuType }));
 }
 
 export function refuse(findings: Finding[], more = ''): void {

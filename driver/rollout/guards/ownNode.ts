@@ -4,8 +4,7 @@ import { Blocked } from '../../run/exit';
 
 /** The node that the driver itself runs on. Undefined outside the cluster. */
 export function ownNode(environment: Readonly<Record<string, string | undefined>> = process.env): string | undefined {
-  const name = environment[OWN_NODE];
-  return name === '' ? undefined : name;
+  return environment[OWN_NODE] || undefined;
 }
 
 /** @throws CommandError when a command would take the node out of service that the driver runs on. */

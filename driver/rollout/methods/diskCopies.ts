@@ -2,11 +2,10 @@ import { hasRoomForCopy, makeCopy } from '@prox-ops/operations/vm/diskCopy';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import { nextVmOf } from '../../../config/machines/vmHardware';
-import { proxmoxToken } from '../../engine/access';
-import { clusterPorts } from '../../engine/ports';
 import { recordDiskCopies } from '../../engine/repairs/diskCopies';
 import { readState, VM_TYPE } from '../../engine/state';
 import type { PlannedNode } from '../../plan/rollPlan';
+import { proxmoxOf } from '../../plan/rolloutContext';
 import { messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { bestEffort } from '../common/bestEffort';
@@ -45,7 +44,7 @@ async function copyFor({ stack, log }: ChangeOptions, name: string, begin: () =>
   const vm = state.ofNode(name).find(({ type }) => type === VM_TYPE);
   // Only the id in the state leads to a copy that a killed run has left. A node that is away already would gain nothing.
   if (!planned || vm?.inputs.vmId !== planned.vmId || state.halfReplacedNodes().includes(name)) return false;
-  const { writer } = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const { writer } = await proxmoxOf(stack, config);
   const next = nextVmOf(planned);
   if (!(await hasRoomForCopy(writer, next))) return false;
   log.progress('copying its next system disk, while it still serves', name);

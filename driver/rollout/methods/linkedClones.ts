@@ -1,7 +1,7 @@
 import { placeOf } from '../../../config/nodes/placement';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import type { RolloutContext } from '../../plan/rolloutContext';
+import { siteIn, type RolloutContext } from '../../plan/rolloutContext';
 
 /**
  * Names of the nodes whose next VM can be a linked clone, so that no disk is copied while they are out of service. That
@@ -22,8 +22,7 @@ export function copyableNodes(config: StackConfig, snapshot: RolloutContext['sna
 
 /** The nodes that share a storage of these kinds with their template. */
 function nodesOn(kinds: string[], config: StackConfig, snapshot: RolloutContext['snapshot']): NodePlan[] {
-  if ('unbuilt' in snapshot || !('value' in snapshot.proxmox)) return [];
-  const { storages } = snapshot.proxmox.value;
+  const storages = siteIn({ snapshot })?.storages ?? [];
   return planCluster(config).nodes.filter(
     ({ host, storage, found }) =>
       // An adopted node does not ignore the kind of clone, so the next plan could replace it again.

@@ -15,7 +15,7 @@ import { replacements } from './changeBatch';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { isInUse, leaseIn, tryReadLease, type Asker } from '../common/lease';
 import { Restorable, removedNode } from './restorable';
-import { exitCodeOf } from '../common/outcome';
+import { exitCodeOf, type Result } from '../common/outcome';
 import { progressIn, type NodeProgress } from '../node/progress';
 import { runningNode } from '../node/runningNode';
 import type { ChangeOptions } from '../common/update';
@@ -39,11 +39,8 @@ export async function abortRollout(options: ChangeOptions, node?: string): Promi
   const methods = names.map((name) => new Restorable(inBatchOf(lease, name, options), name));
   const { ending, problems } = await recover(options, methods, 'abort');
   if (ending === 'unfinished') throw await unfinished(options, problems);
-  await cleanUpAfterCrash(options, await stackConfig(stack), {
-    outcome: 'done',
-    exitCode: ExitCode.ok,
-    message: 'aborted',
-  });
+  const result: Result = { outcome: 'done', exitCode: ExitCode.ok, message: 'aborted' };
+  await cleanUpAfterCrash(options, await stackConfig(stack), result);
 }
 
 /**

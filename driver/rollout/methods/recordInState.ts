@@ -3,8 +3,7 @@ import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
-import { policyPacksFor } from '../common/policyChecks';
-import { applyUpdate, type ChangeOptions } from '../common/update';
+import { applyUpdate, policyPacksFor, type ChangeOptions } from '../common/update';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 
 interface Recorded {

@@ -13,13 +13,12 @@ import { CONFIGURATION_TYPE, DATA_DISK_TYPE } from '../../engine/state';
 import { recordLeft } from '../../engine/repairs/repairs';
 import { CommandError, ExitCode } from '../../run/exit';
 import type { PlannedNode } from '../../plan/rollPlan';
-import type { PhaseTracker } from '../node/phaseTracker';
+import { stepReport, type PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import { readProgress, type NodeProgress } from '../node/progress';
 import { inputsFromState, nodeInputs } from '../node/runningNode';
 import type { ChangeOptions } from '../common/update';
 import { clusterPorts } from '../../engine/ports';
-import { stepReport } from '../node/phaseTracker';
 
 /**
  * Call before an update that replaces a VM. The engine skips the leave steps that an earlier update has deleted and not

@@ -7,10 +7,9 @@ import { readState } from '../../engine/state';
 import { ranBefore, replacedVms, type PlannedNode } from '../../plan/rollPlan';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
-import { policyPacksFor } from '../common/policyChecks';
 import { readProgress } from '../node/progress';
 import { repeatLeftSteps } from './repeatInterruptedLeave';
-import { applyUpdate, unstoppable, type ChangeOptions } from '../common/update';
+import { applyUpdate, policyPacksFor, unstoppable, type ChangeOptions } from '../common/update';
 import { Restorable } from './restorable';
 
 /** Gives a node a new VM; also adds or removes one. `LIFECYCLE` says which steps the engine runs, all in `change`. */

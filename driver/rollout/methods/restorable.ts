@@ -26,6 +26,8 @@ import { applyUpdate, contextOf, unstoppable, type ChangeOptions } from '../comm
 import { noWayBack, talosRollback } from './wayBack';
 import { takeBackSettings } from './settings';
 
+type Described = { talos: string; kubernetes?: string | undefined; schematic?: string | undefined };
+
 /** Returns a node to service as it is, whichever run or method has taken it out. A replacement builds on that. */
 export class Restorable implements Method {
   protected readonly tracker: PhaseTracker;
@@ -54,8 +56,7 @@ export class Restorable implements Method {
       return this.reinstall();
     const progress = await readProgress(stack, name);
     if (progress.isHalfReplaced) {
-      const tracker = new PhaseTracker(name, log);
-      const restoring = await this.restoring(progress, tracker);
+      const restoring = await this.restoring(progress, new PhaseTracker(name, log));
       // Neither a policy nor Ctrl-C may keep the node out of service.
       await applyUpdate(options, {
         ...restoring,
@@ -158,10 +159,7 @@ export async function removedNode(stack: Stack, name: string): Promise<StepInput
  * The release in the VM's description, which names only Talos if an early version wrote it. An adopted VM has none there:
  * then the release of its last join.
  */
-function runningOf({
-  vm,
-  ready,
-}: NodeProgress): ({ talos: string } & Partial<Record<'kubernetes' | 'schematic', string | undefined>>) | undefined {
+function runningOf({ vm, ready }: NodeProgress): Described | undefined {
   if (vm === undefined) return undefined;
   const { talos, kubernetes, schematic } = readDescription(vm.inputs.description);
   return talos === undefined ? (ready?.inputs.release as ReleaseTarget | undefined) : { talos, kubernetes, schematic };

@@ -28,14 +28,8 @@ export function procedureRun(
       since.set(node, Date.now());
     },
     ended: (node, ending, message) => {
-      const ms = Date.now() - (since.get(node) ?? Date.now());
-      log.emit({
-        type: 'node.finished',
-        node,
-        outcome: ending === 'changed' ? success : ending,
-        ms: Math.max(0, ms),
-        message,
-      });
+      const ms = Math.max(0, Date.now() - (since.get(node) ?? Date.now()));
+      log.emit({ type: 'node.finished', node, outcome: ending === 'changed' ? success : ending, ms, message });
     },
     isLocked: async (error) =>
       (error instanceof CommandError && error.exitCode === ExitCode.held) || (await isLeaseHeldByAnotherRun(options)),

@@ -5,7 +5,8 @@ import { probeJob } from '../checks/probe/manifest.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
 import { workloadOf } from '../workloads/objects.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
-import { asWarning, leaving } from './findProblems.js';
+import { leaves } from './action.js';
+import { asWarning } from './findProblems.js';
 import { drainOf, type Drain, deleteCommand } from './pods.js';
 import type { PreflightRequest } from './request.js';
 import { Scene } from '../scheduler/scene.js';
@@ -29,7 +30,8 @@ export async function admissionFindings(
   const { changes, settings } = request;
   const scene = new Scene(state);
   // The pods of a dead machine are removed without evictions.
-  const drains = leaving(changes)
+  const drains = changes
+    .filter(leaves)
     .filter(({ name }) => state.nodes.some((node) => node.metadata.name === name && !isSilent(node)))
     .map(({ name }) => drainOf(name, scene, settings, state.controllers));
   const found: Found[] = [];

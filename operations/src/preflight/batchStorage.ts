@@ -2,30 +2,27 @@ import type { Settings } from '../runtime/contract.js';
 import { isAccepted } from '../storage/acceptance.js';
 import { stays, systemsOf } from './nodeStorage.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import type { Snapshot } from './snapshot.js';
+import { valueOf, type Snapshot } from './snapshot.js';
 import { listed } from '../runtime/errors.js';
 
 /** Why a node must be replaced alone because of its data. */
-export function storageAlone(node: string, snapshot: Snapshot, request: PreflightRequest): string | undefined {
+export function storageAlone(change: NodeChange, snapshot: Snapshot, request: PreflightRequest): string | undefined {
   const { linstor } = snapshot;
-  const change = request.changes.find(({ name }) => name === node);
+  const { name: node } = change;
   const systems = systemsOf(snapshot);
-  const kept = systems.filter((system) => change?.keepsDataDisk && !system.batches && system.copies(node).length > 0);
+  const kept = systems.filter((system) => change.keepsDataDisk && !system.batches && system.copies(node).length > 0);
   if (kept.length > 0) return `it has data that stays on its data disk: ${listed(kept.map(({ name }) => name))}`;
   if (!linstor && request.linstorController) return 'the LINSTOR guard is disabled, so its replicas are not known';
   if (linstor && 'trouble' in linstor) return `LINSTOR does not answer (${linstor.trouble})`;
   return systems
-    .map((system) =>
-      system.batches?.alone(node, change !== undefined && stays(system, change, snapshot), request.settings),
-    )
+    .map((system) => system.batches?.alone(node, stays(system, change, snapshot), request.settings))
     .find((why) => why !== undefined);
 }
 
 /** Why nodes cannot be replaced together: they hold all copies of a volume, or there is no space for their replicas. */
 export function storageConflict(changes: NodeChange[], snapshot: Snapshot, settings: Settings): string | undefined {
-  const { kubernetes } = snapshot;
   const names = changes.map(({ name }) => name);
-  const storage = 'value' in kubernetes ? kubernetes.value.storage : undefined;
+  const storage = valueOf(snapshot.kubernetes)?.storage;
   const copies = names.flatMap((node) => storage?.lastCopies(node, names) ?? []);
   const lost = copies.filter((copy) => !isAccepted(copy, settings)).map(({ name }) => name);
   if (lost.length > 0) return `together they hold every copy of ${listed([...new Set(lost)])}`;

@@ -1,7 +1,8 @@
 import { type Budget, type Pod, fullName } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
 import { covers, namespaceOf, type Scene } from '../scheduler/scene.js';
-import { isRecreated } from './pods.js';
+import { ownerOf } from '../workloads/objects.js';
+import { isRecreated, withoutPods } from './pods.js';
 import { fitOf, withoutRoom } from '../scheduler/fit.js';
 import { listed } from '../runtime/errors.js';
 import { counted } from '../runtime/words.js';
@@ -16,8 +17,8 @@ export interface LeavingPods {
 const CEPH = ['rook-ceph-osd', 'rook-ceph-mon'];
 
 /** Why a node must be replaced alone because of its pods. */
-export function workloadAlone({ node, evict }: LeavingPods, closed: string[], scene: Scene): string | undefined {
-  const emptied = withoutPods(evict, closed, scene);
+export function workloadAlone({ node, evict }: LeavingPods, scene: Scene): string | undefined {
+  const emptied = withoutPods(evict, [node], scene);
   const recreated = evict.filter(isRecreated);
   const fits = recreated.map((pod) => ({ pod, nodes: fitOf(pod, emptied) }));
   const unplaceable = fits.filter(({ nodes }) => nodes.length === 0).map(({ pod }) => fullName(pod));
@@ -54,18 +55,14 @@ function unguardedConflict(leaving: LeavingPods[], budgets: Budget[]): string | 
   for (const { node, evict } of leaving) {
     for (const pod of evict.filter((one) => isLiving(one) && !budgets.some((budget) => covers(budget, one)))) {
       const owner = ownerOf(pod);
-      const other = owner === undefined ? undefined : owners.get(owner);
-      if (other !== undefined && other !== node)
-        return `both have pods of ${owner ?? ''}, which has no PodDisruptionBudget`;
-      if (owner !== undefined) owners.set(owner, node);
+      if (!owner) continue;
+      const workload = `${owner.kind} ${namespaceOf(pod)}/${owner.name}`;
+      if ((owners.get(workload) ?? node) !== node)
+        return `both have pods of ${workload}, which has no PodDisruptionBudget`;
+      owners.set(workload, node);
     }
   }
   return undefined;
-}
-
-function ownerOf(pod: Pod): string | undefined {
-  const owner = pod.metadata.ownerReferences?.find(({ controller }) => controller === true);
-  return owner && `${owner.kind} ${namespaceOf(pod)}/${owner.name}`;
 }
 
 /** A Ceph cluster tolerates the loss of only one host. */
@@ -83,11 +80,4 @@ function roomConflict(leaving: LeavingPods[], scene: Scene): string | undefined 
   return left.length > 0
     ? `not enough room on other nodes for the pods of all of them: ${listed(left.map(fullName), 3)}`
     : undefined;
-}
-
-function withoutPods(evict: Pod[], closed: string[], scene: Scene): Scene {
-  return scene.with(
-    scene.pods.filter((pod) => !evict.includes(pod)),
-    closed,
-  );
 }

@@ -97,7 +97,7 @@ class BatchPlanner {
     if (role === 'controlplane') return 'control planes are replaced one at a time';
     if (this.apart.includes(name)) return 'prox-ops itself runs on it';
     if (action !== 'replace') return `only replacements can run in parallel, but the action of ${name} is '${action}'`;
-    return this.notInService(name) ?? storageAlone(name, this.snapshot, this.request) ?? this.workloadAlone(name);
+    return this.notInService(name) ?? storageAlone(change, this.snapshot, this.request) ?? this.workloadAlone(name);
   }
 
   /** A node with problems is replaced alone, because they may affect other nodes. */
@@ -113,7 +113,7 @@ class BatchPlanner {
   }
 
   private workloadAlone(name: string): string | undefined {
-    return this.scene && workloadAlone(this.leaving(name, this.scene), [name], this.scene);
+    return this.scene && workloadAlone(this.leaving(name, this.scene), this.scene);
   }
 
   /** Why these nodes cannot be replaced together, although none of them must be replaced alone. */

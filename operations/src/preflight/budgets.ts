@@ -12,7 +12,7 @@ import { counted, ended, named } from '../runtime/words.js';
 const { blocker, warning } = findingsAbout('budget');
 
 /** The pods that the drain of a node evicts, and those of them that cannot run until the node is back. */
-export interface Leaving {
+interface Leaving {
   node: string;
   evict: Pod[];
   unplaceable: Pod[];
@@ -105,17 +105,8 @@ function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[]
       message: `The drain of ${node} would never end, because the ${object} never allows an eviction. It has ${ruleOf(budget)}, and covers ${counted(expectedPods, 'pod')}.`,
       remedy: wayOut(budget, covered),
     });
-  if (allowed === 0)
-    return notNow(
-      about,
-      budget,
-      covered,
-      brokenPods(
-        pods.filter((pod) => covers(budget, pod)),
-        leaving,
-        now,
-      ),
-    );
+  const all = pods.filter((pod) => covers(budget, pod));
+  if (allowed === 0) return notNow(about, budget, covered, brokenPods(all, leaving, now));
   const stuck = covered.filter((pod) => unplaceable.includes(pod));
   if (covered.length <= allowed || stuck.length < allowed) return [];
   return blocker('budget-without-room', {

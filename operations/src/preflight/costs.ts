@@ -62,16 +62,10 @@ function outagesOf(drain: Drain, state: KubernetesState): Outage[] {
   const serving = recreated.filter((pod) => isServing(pod) && isReplica(pod) && !isStorageDaemon(pod));
   return [...byWorkload(serving)].flatMap(([workload, pods]): Outage[] => {
     if (available.has(workload)) return [];
-    if (!pods.some((pod) => moving.includes(pod)))
-      return [
-        {
-          workload,
-          node,
-          until: 'the node is back',
-          reasons: whyOnlyHere(pods, drain),
-          cause: whyPending(pods, drain),
-        },
-      ];
+    if (!pods.some((pod) => moving.includes(pod))) {
+      const why = { reasons: whyOnlyHere(pods, drain), cause: whyPending(pods, drain) };
+      return [{ workload, node, until: 'the node is back', ...why }];
+    }
     // The drain, or a budget, keeps one of several pods until another one is Ready.
     const hasBudget = pods.length > 1 && pods.some((pod) => state.budgets.some((budget) => covers(budget, pod)));
     if (hasBudget || paced.includes(workload)) return [];

@@ -2,6 +2,7 @@ import { ProxmoxError } from '../clients/proxmox/request.js';
 import { handOverProblem, losesBackups } from '../dataDisk/handOver.js';
 import type { Api } from '../dataDisk/holder.js';
 import { type Finding, findingsAbout } from '../runtime/finding.js';
+import { replacesVm } from './action.js';
 import type { NodeChange } from './request.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -13,9 +14,7 @@ export async function dataDiskFindings(
   changes: NodeChange[],
   backedUp = false,
 ): Promise<Finding[]> {
-  const kept = changes.filter(
-    ({ action, keepsDataDisk, keepsVm }) => action === 'replace' && keepsDataDisk && !keepsVm,
-  );
+  const kept = changes.filter((change) => replacesVm(change) && change.keepsDataDisk);
   const found = kept.map(async ({ name: node, vmId, vmHost, host = '', dataSlots }): Promise<Finding[]> => {
     const user = { cluster, node, vmId, host: vmHost ?? host, slots: dataSlots };
     const problem = await handOverProblem(api, user).catch(unreadable);

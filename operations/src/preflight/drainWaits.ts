@@ -113,12 +113,12 @@ function lastReplicas(node: string, state: KubernetesState, settings: Settings, 
 }
 
 /** The drain moves members one by one, which does not help those that cannot move. */
-function lostMajorities({ node, recreated, fits, emptied }: Drain, { pods }: KubernetesState): Finding[] {
+function lostMajorities({ node, recreated, unplaceable, emptied }: Drain, { pods }: KubernetesState): Finding[] {
   const [all, elsewhere] = [membersOf(pods), membersOf(emptied.pods)];
   return [...membersOf(recreated)].flatMap(([object, here]) => {
     const size = all.get(object)?.length ?? 0;
     const ready = here.filter(isServing);
-    const bound = ready.filter((pod) => fits.get(pod)?.length === 0);
+    const bound = ready.filter((pod) => unplaceable.includes(pod));
     const staying = elsewhere.get(object)?.filter(isServing).length ?? 0;
     const moving = ready.length - bound.length;
     // One of those that can move may be on its way while the bound ones are down.

@@ -9,10 +9,11 @@ import {
   unhealthyMembers,
   voters,
 } from '../cluster/etcdView.js';
+import { keepsVm, leaves } from './action.js';
 import { assertCanSpare, type Runner } from './etcdSpare.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
-import type { Change } from './change.js';
+import type { Change } from './request.js';
 import { proxOps } from '../runtime/remedy.js';
 import { counted, ended } from '../runtime/words.js';
 
@@ -21,7 +22,7 @@ const { blocker, warning } = findingsAbout('etcd');
 /** A control plane that leaves must not be needed for the quorum. */
 export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner): Finding[] {
   return changes
-    .filter(({ role, action }) => role === 'controlplane' && action !== 'add' && action !== 'kubernetes')
+    .filter((change) => change.role === 'controlplane' && leaves(change))
     .flatMap((change) => withoutMember(view, change, runner));
 }
 
@@ -44,12 +45,13 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
   }
 }
 
-function interruption({ name: node, keepsVm }: Change): Finding {
+function interruption(change: Change): Finding {
+  const { name: node } = change;
   return warning('only-control-plane', {
     node,
     object: 'the Kubernetes API',
     effect: 'downtime',
-    message: `The Kubernetes API will be down until ${keepsVm ? `${node} is back` : `the new VM of ${node} has restored etcd from a snapshot`}, because ${node} is the only control plane. Pods on other nodes keep running.`,
+    message: `The Kubernetes API will be down until ${keepsVm(change) ? `${node} is back` : `the new VM of ${node} has restored etcd from a snapshot`}, because ${node} is the only control plane. Pods on other nodes keep running.`,
   });
 }
 

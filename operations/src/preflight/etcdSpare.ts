@@ -1,7 +1,8 @@
 import { assertMayReboot, assertQuorumWithout, type EtcdView, isOnlyMember } from '../cluster/etcdView.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import type { Environment } from '../runtime/runContext.js';
-import type { Change } from './change.js';
+import { keepsVm } from './action.js';
+import type { Change } from './request.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { proxOps } from '../runtime/remedy.js';
 
@@ -22,14 +23,10 @@ export function temporaryHost({ CI = '', KUBERNETES_SERVICE_HOST: pod = '' }: En
  * The only member may leave if its machine keeps its disk, or if prox-ops restores etcd on the next VM. A direct
  * `pulumi up` could not resume that. @throws PreconditionFailed if etcd cannot spare the member.
  */
-export function assertCanSpare(
-  view: EtcdView,
-  member: EtcdMember | undefined,
-  { name, action, keepsVm }: Change,
-  runner: Runner,
-): void {
-  const isRestored = !keepsVm && action !== 'remove' && !runner.isDirect;
-  (keepsVm || isRestored ? assertMayReboot : assertQuorumWithout)(view, member);
+export function assertCanSpare(view: EtcdView, member: EtcdMember | undefined, change: Change, runner: Runner): void {
+  const { name, action } = change;
+  const isRestored = !keepsVm(change) && action !== 'remove' && !runner.isDirect;
+  (keepsVm(change) || isRestored ? assertMayReboot : assertQuorumWithout)(view, member);
   // Until the next VM runs, this machine has the only copy of etcd.
   if (isRestored && isOnlyMember(view, member) && runner.temporaryHost !== undefined)
     throw new PreconditionFailed({

@@ -4,20 +4,21 @@ import { runChecks } from '../checks/runner.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import type { ClusterAccess } from '../runtime/contract.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
+import { keepsVm, leaves } from './action.js';
 import { announcedAddressFindings } from './announcedAddresses.js';
 import { volumeServerFindings } from './volumeServers.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
 import { isHeld, leaseFindings } from './lease.js';
-import { drainOf, movingPods, podFindings } from './pods.js';
-import { podWarnings, workloadsDown } from './podWarnings.js';
+import { drainOf, podFindings } from './pods.js';
+import { podWarnings } from './podWarnings.js';
 import { earlierNodeFindings, returnFindings } from './returnWaits.js';
 import { ownCheckFindings } from './ownChecks.js';
 import { proxmoxFindings } from './proxmox.js';
 import type { PreflightRequest, NodeChange } from './request.js';
 import { Scene } from '../scheduler/scene.js';
-import { takeSnapshot, type KubernetesState, type Read, type Snapshot } from './snapshot.js';
+import { takeSnapshot, valueOf, type KubernetesState, type Read, type Snapshot } from './snapshot.js';
 import {
   evacuationFindings,
   movedReplicas,
@@ -28,7 +29,7 @@ import {
   systemsOf,
   type NodeStorage,
 } from './nodeStorage.js';
-import { preconditions } from './preconditions.js';
+import { preconditions, type Facts } from './preconditions.js';
 import { temporaryHost } from './etcdSpare.js';
 import { realPorts } from '../step/step.js';
 import type { Replicas } from '../storage/backend.js';
@@ -69,48 +70,41 @@ export function findProblems(
   controlPlanes: string[],
   gone: Processes['gone'] = (holder) => realProcesses.gone(holder),
 ): Preflight {
-  const { kubernetes, proxmox, at } = snapshot;
-  const { changes, settings, prepare } = request;
-  const lease = valueOf(kubernetes)?.lease;
+  const { at } = snapshot;
+  const { changes, settings } = request;
+  const [state, site] = [valueOf(snapshot.kubernetes), valueOf(snapshot.proxmox)];
+  const lease = state?.lease;
   // Other findings would be about its nodes, with remedies that do not apply.
   if (lease?.host !== undefined) return { findings: leaseFindings(lease, at, gone), replicas: {}, storage: {} };
   const inProgress = (lease?.inProgress ?? []).map(({ node }) => node);
   const clusterProblems = clusterFindings(snapshot, request, controlPlanes).filter(isNotImpliedByLease(inProgress));
   const interrupted =
     isHeld(lease, at, gone) || inProgress.length > 0 || changes.some(({ action }) => action === 'finish');
+  // A node in progress that no longer runs is past its drain, and its own steps guard its data.
+  const out = changes.filter((change) => inProgress.includes(change.name) && isDown(change, snapshot));
+  const stillApplies = ({ node, severity }: Finding): boolean =>
+    severity === 'warning' || !out.some(({ name }) => name === node);
+  const ofNodes = [
+    ...(site ? proxmoxFindings(site, request, inProgress) : []),
+    ...(state ? workloadFindings(state, snapshot, request).filter(stillApplies) : []),
+  ];
   const findings = [
     ...unreachable(snapshot),
     ...leaseFindings(lease, at, gone),
     ...(interrupted ? clusterProblems.map(asWarning) : clusterProblems),
-    ...allowFinishing(inProgress, [
-      ...ask(proxmox, (site) =>
-        proxmoxFindings(
-          site,
-          resumed(
-            moving(changes).filter(({ metal }) => !metal),
-            inProgress,
-          ),
-          prepare,
-        ),
-      ),
-      ...ask(kubernetes, (state) => {
-        const out = changes.filter((change) => inProgress.includes(change.name) && isDown(change, state, snapshot));
-        return workloadFindings(state, snapshot, request).filter(stillApplies(out));
-      }),
-    ]),
+    // A node that is already out of service must return, so problems of its drain do not block it.
+    ...ofNodes.map((finding) => (inProgress.includes(finding.node ?? '') ? asWarning(finding) : finding)),
   ];
   return {
-    findings: [...bySeverity(findings, 'blocker'), ...dataFirst(bySeverity(findings, 'warning'))],
-    replicas: movedReplicas(leaving(changes), snapshot, settings),
-    storage: Object.fromEntries(leaving(changes).map((change) => [change.name, storageOf(change, snapshot)])),
+    findings: findings.toSorted((a, b) => rankOf(b) - rankOf(a)),
+    replicas: movedReplicas(changes.filter(leaves), snapshot, settings),
+    storage: Object.fromEntries(changes.filter(leaves).map((change) => [change.name, storageOf(change, snapshot)])),
   };
 }
 
-function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlPlanes: string[]): Finding[] {
-  const { changes, settings } = request;
-  const [first] = changes;
+export function factsOf(snapshot: Snapshot, controlPlanes: string[]): Facts {
   const state = valueOf(snapshot.kubernetes);
-  const facts = {
+  return {
     nodes: state?.nodes,
     etcd: valueOf(snapshot.etcd),
     controlPlanes,
@@ -120,7 +114,13 @@ function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlP
     apiServers: (state && snapshot.apiServers) ?? [],
     health: state && snapshot.health,
   };
-  const found = preconditions(facts, {
+}
+
+function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlPlanes: string[]): Finding[] {
+  const { changes, settings } = request;
+  const [first] = changes;
+  const state = valueOf(snapshot.kubernetes);
+  const found = preconditions(factsOf(snapshot, controlPlanes), {
     changes,
     settings,
     runner: { isDirect: false, temporaryHost: snapshot.temporaryHost },
@@ -130,14 +130,11 @@ function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlP
   // The flags and the new replicas of such a node are our own.
   const isEvacuating = ({ name }: NodeChange): boolean =>
     state?.lease?.inProgress.some(({ node, evacuated }) => node === name && evacuated) === true;
+  const waiting = changes.filter((change) => leaves(change) && !isEvacuating(change));
   return [
     ...found,
     ...(state ? earlierNodeFindings(state, request, snapshot.at) : []),
-    ...evacuationFindings(
-      leaving(changes).filter((change) => !isEvacuating(change)),
-      snapshot,
-      settings,
-    ),
+    ...evacuationFindings(waiting, snapshot, settings),
     ...storageWarnings(snapshot),
     ...ownCheckFindings(snapshot, changes),
   ];
@@ -146,43 +143,28 @@ function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlP
 function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: PreflightRequest): Finding[] {
   const scene = new Scene(state);
   const { changes, settings } = request;
-  const drains = leaving(changes).map((change) => ({
+  const drains = changes.filter(leaves).map((change) => ({
+    ...drainOf(change.name, scene, settings, state.controllers),
     change,
-    drain: drainOf(change.name, scene, settings, state.controllers),
   }));
-  const all = drains.map(({ drain }) => drain);
   const now = snapshot.at;
   return [
     ...versionFindings(changes, state, request.kubeletArgs),
-    ...drains.flatMap(({ drain }) => podFindings(drain, state, request, now)),
-    ...drains.flatMap(({ change, drain }) =>
-      drainWaitFindings(drain, state, settings, {
-        now,
-        vmRuns: vmRuns(change, snapshot) === true,
-        metal: change.metal,
-      }),
-    ),
-    ...drains.flatMap(({ drain }) => returnFindings(drain, state, request, now)),
-    ...drains.flatMap(({ change: { name, keepsVm, from, release }, drain }) => {
-      const hasImages = keepsVm === true && from === release?.talos;
-      return bootFindings(name, needsOf(name, settings, hasImages), [drain], state);
+    ...drains.flatMap((drain) => podFindings(drain, state, request, now)),
+    ...drains.flatMap(({ change, ...drain }) => {
+      const machine = { now, vmRuns: vmRuns(change, snapshot) === true, metal: change.metal };
+      return drainWaitFindings(drain, state, settings, machine);
     }),
-    ...podWarnings(all),
-    ...announcedAddressFindings(all, state),
-    ...volumeServerFindings(all, state),
-    ...drains.flatMap(({ change, drain }) =>
-      nodeStorageFindings(change, snapshot, request, movingPods(drain), workloadsDown(drain)),
-    ),
+    ...drains.flatMap((drain) => returnFindings(drain, state, request, now)),
+    ...drains.flatMap(({ change, ...drain }) => {
+      const hasImages = keepsVm(change) && change.from === change.release?.talos;
+      return bootFindings(change.name, needsOf(change.name, settings, hasImages), [drain], state);
+    }),
+    ...podWarnings(drains),
+    ...announcedAddressFindings(drains, state),
+    ...volumeServerFindings(drains, state),
+    ...drains.flatMap((drain) => nodeStorageFindings(drain.change, drain, snapshot, request)),
   ];
-}
-
-export function leaving(changes: NodeChange[]): NodeChange[] {
-  return moving(changes).filter(({ action }) => action !== 'add');
-}
-
-/** Without updates of only Kubernetes: their machines keep running, with all pods and replicas. */
-function moving(changes: NodeChange[]): NodeChange[] {
-  return changes.filter(({ action }) => action !== 'kubernetes');
 }
 
 /**
@@ -204,30 +186,17 @@ function isNotImpliedByLease(inProgress: string[]): (finding: Finding) => boolea
     !inProgress.some((node) => object === `node ${node}` || (topic === 'health' && severity === 'warning'));
 }
 
-/** A node in progress that no longer runs is past its drain, and its own steps guard its data. */
-function stillApplies(out: NodeChange[]): (finding: Finding) => boolean {
-  return ({ node, severity }) => severity === 'warning' || !out.some(({ name }) => name === node);
-}
-
 /** Kubernetes shows a node as Ready for a while after its VM has stopped. */
-function isDown(change: NodeChange, { nodes }: KubernetesState, snapshot: Snapshot): boolean {
+function isDown(change: NodeChange, snapshot: Snapshot): boolean {
   if (!change.metal && vmRuns(change, snapshot) === false) return true;
-  return !nodes.some((node) => node.metadata.name === change.name && holds(node, 'Ready'));
+  return !valueOf(snapshot.kubernetes)?.nodes.some(
+    (node) => node.metadata.name === change.name && holds(node, 'Ready'),
+  );
 }
 
 /** Undefined if Proxmox does not answer. */
 function vmRuns({ vmId }: NodeChange, { proxmox }: Snapshot): boolean | undefined {
   return valueOf(proxmox)?.guests.some(({ vmid, running }) => vmid === vmId && running);
-}
-
-/** A node that is already out of service must return, so problems of its drain do not block it. */
-function allowFinishing(inProgress: string[], findings: Finding[]): Finding[] {
-  return findings.map((finding) => (inProgress.some((node) => node === finding.node) ? asWarning(finding) : finding));
-}
-
-/** The VM of a node in progress may be deleted, half created or new. */
-function resumed(changes: NodeChange[], inProgress: string[]): NodeChange[] {
-  return changes.map((change) => (inProgress.includes(change.name) ? { ...change, action: 'finish' } : change));
 }
 
 export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): Finding[] {
@@ -273,20 +242,7 @@ function withoutAnswer(systems: Silent[], mayBeOff: boolean): Finding[] {
   );
 }
 
-function valueOf<T>(read: Read<T>): T | undefined {
-  return 'value' in read ? read.value : undefined;
-}
-
-function ask<T>(read: Read<T>, judge: (value: T) => Finding[]): Finding[] {
-  return 'value' in read ? judge(read.value) : [];
-}
-
-/** People read the first warnings, and lost data cannot be brought back. */
-function dataFirst(warnings: Finding[]): Finding[] {
-  const rank = ({ topic }: Finding): number => ['pod', 'storage'].indexOf(topic);
-  return warnings.toSorted((a, b) => rank(b) - rank(a));
-}
-
-function bySeverity(findings: Finding[], severity: Finding['severity']): Finding[] {
-  return findings.filter((finding) => finding.severity === severity);
+/** Blockers come first. People read the first warnings, and lost data cannot be brought back. */
+function rankOf({ severity, topic }: Finding): number {
+  return severity === 'blocker' ? 2 : ['pod', 'storage'].indexOf(topic);
 }

@@ -1,4 +1,4 @@
-import { holds, type Pod } from '../clients/kubernetesObjects.js';
+import { holds } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
@@ -11,9 +11,9 @@ import { budgetFindings } from './budgets.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { majorityFindings } from './etcd.js';
 import { distinct, findingsAbout, type Finding } from '../runtime/finding.js';
-import { unreachable } from './findProblems.js';
+import { factsOf, unreachable } from './findProblems.js';
 import { leaseFindings } from './lease.js';
-import { directoriesOn, separatedFrom, isReportedDown } from './nodeStorage.js';
+import { directoriesOn, obstacleFinding, separatedFrom, isReportedDown } from './nodeStorage.js';
 import { ownCheckFindings } from './ownChecks.js';
 import { crowding, drainOf, movingPods, podFindings, type Drain } from './pods.js';
 import { podWarnings, workloadsDown } from './podWarnings.js';
@@ -21,8 +21,7 @@ import { preconditions } from './preconditions.js';
 import { servedMounts, volumeServerFindings } from './volumeServers.js';
 import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState, Snapshot } from './snapshot.js';
-import type { Change } from './change.js';
-import type { PreflightRequest } from './request.js';
+import type { Change, PreflightRequest } from './request.js';
 import type { Processes } from '../runtime/processes.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -56,36 +55,26 @@ export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPla
   if (fatal.length > 0 || nodes.length === 0) return { nodes, findings: fatal };
   const scene = new Scene(state);
   const drains = names.map((name) => drainOf(name, scene, request.settings, state.controllers, names));
-  const facts = {
-    nodes: state.nodes,
-    etcd: etcd.value,
-    controlPlanes: request.nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address),
-    storage: state.storage.systems,
-    guests: proxmox.value.guests,
-    apiServers: snapshot.apiServers ?? [],
-    health: snapshot.health,
-  };
+  const controlPlanes = request.nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
+  const facts = factsOf(snapshot, controlPlanes);
   const intent = {
     settings: request.settings,
     runner: { isDirect: false, temporaryHost: undefined },
     keeps: () => true,
   };
+  const changes = nodes.map((node): Change => ({ ...node, action: 'restart' }));
   const findings = distinct([
     ...unreachable(snapshot),
     ...names.flatMap((name) => nextBootFindings(name, snapshot.atBoot?.[name] ?? [], 'all disks', request.settings)),
-    ...nodes.flatMap((node, index) =>
-      preconditions(facts, { ...intent, changes: [changeOf(node)], away: names.slice(0, index) }),
+    ...changes.flatMap((change, index) =>
+      preconditions(facts, { ...intent, changes: [change], away: names.slice(0, index) }),
     ),
-    ...ownCheckFindings(snapshot, nodes.map(changeOf)),
+    ...ownCheckFindings(snapshot, changes),
     ...drains.flatMap((drain) => volumeFindings(drain, names, state, request.settings)),
     ...workloadFindings(drains, { state, scene, site: proxmox.value, now: at }, request),
   ]);
   // A drain that was interrupted causes problems itself. Its steps check everything again.
   return { nodes, findings: isResumed ? [] : findings };
-}
-
-function changeOf({ name, role, address, etcdAddresses, satellite = false }: NodeTarget): Change {
-  return { name, role, address, satellite, action: 'replace', keepsVm: true, ...(etcdAddresses && { etcdAddresses }) };
 }
 
 function nodesOn({ guests }: ProxmoxSite, { host, nodes }: HostRequest): NodeTarget[] {
@@ -119,12 +108,7 @@ function volumeFindings(drain: Drain, names: string[], { storage }: KubernetesSt
   const { systems } = storage;
   const others = names.filter((name) => name !== node);
   const departure = departureOf({ keepsVm: true, keepsDataDisk: true, returns: true }, { paths: [] });
-  const obstacles = obstaclesToLeaving(systems, node, departure, { settings, others }).map(
-    ({ code, temporary, ...details }) =>
-      temporary
-        ? warning(code, { node, ...details, remedy: 'nothing to do: the drain waits for it' })
-        : blocker(code, { node, ...details }),
-  );
+  const obstacles = obstaclesToLeaving(systems, node, departure, { settings, others });
   const directories = directoriesOn(node, systems);
   const last = systems.flatMap((system) => system.lastCopies(node, others));
   const down = workloadsDown(drain);
@@ -139,7 +123,7 @@ function volumeFindings(drain: Drain, names: string[], { storage }: KubernetesSt
       message: `${copyName(copy)} will be unavailable until the host is back, because no other host has a copy. Its data is kept.`,
     });
   });
-  return [...obstacles, ...waiting];
+  return [...obstacles.map((one) => obstacleFinding(one, node, 'drain')), ...waiting];
 }
 
 interface Cluster {
@@ -158,8 +142,7 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
     ...drainWaitFindings(drain, state, settings, { now, vmRuns: runs(drain.node) }),
     ...bootFindings(drain.node, needsOf(drain.node, settings, true), drains, state),
   ]);
-  const unplaceable = (drain: Drain): Pod[] => drain.recreated.filter((pod) => drain.fits.get(pod)?.length === 0);
-  const all = { evict: drains.flatMap(({ evict }) => evict), unplaceable: drains.flatMap(unplaceable) };
+  const all = { evict: drains.flatMap(({ evict }) => evict), unplaceable: drains.flatMap((one) => one.unplaceable) };
   // A budget that allows each drain may not allow all of them.
   const together = [
     ...budgetFindings({ ...all, node: host, repaired: undefined }, state, settings, now),

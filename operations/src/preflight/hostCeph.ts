@@ -149,15 +149,8 @@ function onlyWarn(checks: CephCheck[]): Finding[] {
   if (checks.length === 0) return [];
   const found = listed(checks.map(inWords));
   const message = `Ceph has warnings, but its disks stay usable: ${found}.`;
-  return [
-    warning('ceph-warns', {
-      object: OBJECT,
-      expected: 'HEALTH_OK',
-      found,
-      message,
-      advice: 'To see why, run on a Proxmox host: ceph health detail',
-    }),
-  ];
+  const advice = 'To see why, run on a Proxmox host: ceph health detail';
+  return [warning('ceph-warns', { object: OBJECT, expected: 'HEALTH_OK', found, message, advice })];
 }
 
 function withoutNoout(host: string): Finding {

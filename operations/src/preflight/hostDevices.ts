@@ -4,15 +4,14 @@ import type { Step } from '../step/step.js';
 import { kindOf } from '../vmOptions/optionTable.js';
 import type { VmOptions } from '../vmOptions/vmOptions.js';
 import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.js';
+import { keepsVm, type WithAction } from './action.js';
 import type { NodeChange } from './request.js';
 import { ended } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
-export type VmDevices = Pick<
-  NodeChange,
-  'name' | 'host' | 'pci' | 'usb' | 'directories' | 'pool' | 'mtus' | 'keepsVm' | 'restartsVm'
->;
+export type VmDevices = Pick<NodeChange, 'name' | 'host' | 'pci' | 'usb' | 'directories' | 'pool' | 'mtus'> &
+  Partial<WithAction>;
 
 /** Mappings, devices, pools and MTUs without which Proxmox does not create or start the new VM. */
 export function missingDevices(site: ProxmoxSite, vm: VmDevices): Finding[] {
@@ -35,11 +34,9 @@ export async function refuseAbsentDevices(
 ): Promise<void> {
   const mapped = (kind: string, part: string): string[] =>
     Object.entries(next).flatMap(([option, parts]) => (kindOf(option) === kind ? (parts[part] ?? []) : []));
-  const [pci, usb, directories] = [
-    mapped('hostpciN', 'mapping'),
-    mapped('usbN', 'mapping'),
-    mapped('virtiofsN', 'dirid'),
-  ];
+  const pci = mapped('hostpciN', 'mapping');
+  const usb = mapped('usbN', 'mapping');
+  const directories = mapped('virtiofsN', 'dirid');
   if (pci.length + usb.length + directories.length === 0) return;
   const { name, host } = ctx.successor ?? node;
   const findings = missingDevices(await session.proxmox.site(), { name, host, pci, usb, directories });
@@ -53,8 +50,9 @@ function missingMappings(
   kind: MappingKind,
   mappings: ProxmoxSite['mappings'],
   wanted: string[],
-  { name: node, host = '', keepsVm, restartsVm }: VmDevices,
+  vm: VmDevices,
 ): Finding[] {
+  const { name: node, host = '' } = vm;
   if (!mappings) return [];
   return wanted.flatMap((name) => {
     const about = { node, object: `${KINDS[kind]} mapping ${name}` };
@@ -67,7 +65,7 @@ function missingMappings(
     const found = hosts.find((one) => one.name === host)?.brokenMappings?.[`${kind}/${name}`];
     if (found === undefined) return [];
     // A reboot of Talos does not stop the VM.
-    return (keepsVm && !restartsVm ? warning : blocker)('mapped-device-unusable', {
+    return (keepsVm(vm) && vm.action !== 'restart' ? warning : blocker)('mapped-device-unusable', {
       ...about,
       message: `Once the VM of ${node} is off, Proxmox cannot start it again, because the device of the ${about.object} is not usable on ${host}: ${ended(found)}`,
       remedy: `connect the device, correct the mapping (Datacenter, Resource Mappings), or remove ${name} from ${node} in the stack file`,

@@ -18,11 +18,14 @@ export async function installedSchematics(
 ): Promise<Schematics> {
   const found = await installedExtensions(access, addresses);
   return Object.fromEntries(
-    Object.entries(found).map(([name, answer]) => [name, 'trouble' in answer ? answer : schematic(answer)]),
+    Object.entries(found).map(([name, answer]) => [
+      name,
+      'trouble' in answer ? answer : schematicIn(answer.extensions),
+    ]),
   );
 }
 
-function schematic({ extensions }: { extensions: Extension[] }): Schematics[string] {
+export function schematicIn(extensions: Extension[]): Schematics[string] {
   const id = schematicOf(extensions);
   return id === undefined ? { trouble: 'Talos reports no schematic', hasNone: true } : { id };
 }

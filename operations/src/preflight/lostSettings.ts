@@ -7,7 +7,7 @@ import { deviceId, devicesIn, type OptionDifference, vmDifferences } from '../vm
 import { liveOptions } from '../vmOptions/vmOptions.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
-import { type Finding, adviceOf, findingsAbout } from '../runtime/finding.js';
+import { type Finding, type Found, adviceOf, findingsAbout } from '../runtime/finding.js';
 import { howToAccept } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('node');
@@ -26,7 +26,7 @@ export function lostSettingFindings(
 ): Finding[] {
   const { node } = about;
   const offered = nodes.filter(({ metadata }) => metadata.name === node).flatMap((one) => Object.keys(devicesOf(one)));
-  return differences.flatMap(({ setting, live, next, vanishes, isIntended, toKeep }): Finding[] => {
+  return differences.flatMap(({ setting, live, next, vanishes, isIntended, toKeep }): Found => {
     // The health checks wait for the node's extended resources, and some may come from this card.
     const resources = kindOf(setting) === 'hostpciN' ? offered : [];
     if (!vanishes || (isIntended && resources.length === 0)) return [];
@@ -38,14 +38,15 @@ export function lostSettingFindings(
     };
     const subjects = [settingSubject(setting), ...resources].map((name) => subjectOn(node, name));
     if (isAccepted(subjects[0], settings))
-      return [
-        warning('setting-loss-accepted', { ...details, remedy: 'nothing to do: rollout.acceptMissing lets it go' }),
-      ];
+      return warning('setting-loss-accepted', {
+        ...details,
+        remedy: 'nothing to do: rollout.acceptMissing lets it go',
+      });
     const keep = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
     const only = resources.length > 1 ? ' (leave out the resources of other devices)' : '';
     const accept = howToAccept(subjects);
     const advice = `${adviceOf({ remedy: keep })}\nTo let it go${only}: ${accept}`;
-    return [blocker('setting-lost', { ...details, remedy: `${keep}. To let it go: ${accept}${only}`, advice })];
+    return blocker('setting-lost', { ...details, remedy: `${keep}. To let it go: ${accept}${only}`, advice });
   });
 }
 

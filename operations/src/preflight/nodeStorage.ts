@@ -1,16 +1,19 @@
 import { hasEnded } from '../clients/podLife.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
 import { isAccepted } from '../storage/acceptance.js';
-import type { Departure, Earlier, LastCopy, Replicas, StorageSystem } from '../storage/backend.js';
+import type { Departure, Earlier, LastCopy, Obstacle, Replicas, StorageSystem } from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy, copyName } from '../storage/guard.js';
 import { uses } from '../workloads/objects.js';
 import { adviceOf, distinct, findingsAbout, type Finding } from '../runtime/finding.js';
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
+import { keepsVm, leaves } from './action.js';
 import { lossFindings } from './losses.js';
+import { movingPods, type Drain } from './pods.js';
+import { workloadsDown } from './podWarnings.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import type { Snapshot } from './snapshot.js';
+import { valueOf, type Snapshot } from './snapshot.js';
 import type { Settings } from '../runtime/contract.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended, named } from '../runtime/words.js';
@@ -32,7 +35,7 @@ export interface NodeStorage {
 
 /** Every storage system of the cluster; none if it could not be read. */
 export function systemsOf({ kubernetes }: Snapshot): StorageSystem[] {
-  return 'value' in kubernetes ? kubernetes.value.storage.systems : [];
+  return valueOf(kubernetes)?.storage.systems ?? [];
 }
 
 export function storageOf(change: NodeChange, snapshot: Snapshot): NodeStorage[] {
@@ -47,14 +50,14 @@ export function storageOf(change: NodeChange, snapshot: Snapshot): NodeStorage[]
 function fateOf(system: StorageSystem, change: NodeChange, snapshot: Snapshot): NodeStorage['fate'] {
   if (stays(system, change, snapshot)) return 'stays';
   if (system.evacuation) return 'moved';
-  if (change.keepsVm) return 'stays';
+  if (keepsVm(change)) return 'stays';
   return system.rebuilds ? 'rebuilt' : 'lost';
 }
 
 /** Whether the system's copies need not be moved away, because they are on a data disk that outlives the VM. */
 export function stays(system: StorageSystem, change: NodeChange, snapshot: Snapshot): boolean {
   if (change.keepsDataDisk !== true || (change.alwaysEvacuates && system.evacuation)) return false;
-  return change.keepsVm === true || staysOnDataDisk(system, change.name, keptOn(change.name, snapshot));
+  return (leaves(change) && keepsVm(change)) || staysOnDataDisk(system, change.name, keptOn(change.name, snapshot));
 }
 
 function keptOn(node: string, { disks, dataDisks }: Snapshot): KeptPlaces {
@@ -74,30 +77,24 @@ interface LastCopies {
 
 /** The data that only this node has when it leaves. @param changes the whole rollout. */
 export function lastCopiesOn(change: NodeChange, changes: NodeChange[], snapshot: Snapshot): LastCopies {
-  const { name: node, keepsVm, keepsDataDisk } = change;
+  const { name: node, keepsDataDisk } = change;
   const unmoved = systemsOf(snapshot).filter((system) => !system.evacuation || stays(system, change, snapshot));
-  const before = changes
-    .slice(0, changes.indexOf(change))
-    .filter(({ action }) => action !== 'add' && action !== 'kubernetes');
+  const before = changes.slice(0, changes.indexOf(change)).filter(leaves);
   const earlier = new Map(before.map((other) => [other.name, departureIn(other, snapshot)]));
   const copies = unmoved.flatMap((system) => system.lastCopies(node, [], earlier));
   const kept = keepsDataDisk ? sortLastCopies(copies, keptOn(node, snapshot)) : { lost: copies, waiting: [] };
-  return { before, earlier, copies, lost: keepsVm ? [] : kept.lost, waiting: kept.waiting };
+  return { before, earlier, copies, lost: keepsVm(change) ? [] : kept.lost, waiting: kept.waiting };
 }
 
-/**
- * Volumes that would be lost with the VM, or that would not be available without the node. The replacement checks both, too.
- * @param moving pods that start on other nodes while this one is away
- * @param down workloads whose downtime has its own warning
- */
+/** Volumes that would be lost with the VM, or that would not be available without the node. The replacement checks both, too. */
 export function nodeStorageFindings(
   change: NodeChange,
+  drain: Drain,
   snapshot: Snapshot,
-  { settings, changes }: Pick<PreflightRequest, 'settings' | 'changes'>,
-  moving: readonly Pod[],
-  down: ReadonlySet<string>,
+  { settings, changes }: PreflightRequest,
 ): Finding[] {
-  const { name: node, keepsVm, keepsDataDisk } = change;
+  const [moving, down] = [movingPods(drain), workloadsDown(drain)];
+  const { name: node, keepsDataDisk } = change;
   const systems = systemsOf(snapshot);
   const { before, earlier, copies, lost, waiting } = lastCopiesOn(change, changes, snapshot);
   const departure = departureIn(change, snapshot);
@@ -111,8 +108,8 @@ export function nodeStorageFindings(
   const isNeeded = (copy: LastCopy): boolean => {
     const accepted = isAccepted(copy, settings);
     if (waiting.includes(copy)) return copy.remote === true || !accepted;
-    if (copy.remote) return accepted || keepsVm === true;
-    return keepsVm === true && !accepted && directories.has(copy.name);
+    if (copy.remote) return accepted || departure.keepsVm;
+    return departure.keepsVm && !accepted && directories.has(copy.name);
   };
   // With a data disk, the obstacles include pods that already run on other nodes.
   const elsewhere = keepsDataDisk ? [] : runningElsewhere(node, snapshot);
@@ -125,11 +122,7 @@ export function nodeStorageFindings(
       .flatMap((system) => system.notices?.(node, departure) ?? [])
       .filter((notice) => !obstacles.some(({ code, object }) => code === notice.code && object === notice.object))
       .map(({ code, object, message, ...todo }) => warning(code, { node, object, message, advice: adviceOf(todo) })),
-    ...obstacles.map(({ code, temporary, ...details }) =>
-      temporary
-        ? warning(code, { node, ...details, remedy: 'nothing to do: the rollout waits for it' })
-        : blocker(code, { node, ...details }),
-    ),
+    ...obstacles.map((one) => obstacleFinding(one, node, 'rollout')),
     ...separated,
     ...waiting
       .filter((copy) => !isReportedDown(copy, down))
@@ -146,8 +139,14 @@ export function nodeStorageFindings(
         }),
       ),
   ];
-  const volumes = keepsDataDisk && !keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
+  const volumes = keepsDataDisk && !departure.keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
   return [...unopenableVolumes(node, volumes), ...findings.map((one) => afterBrokenNode(one, before[0], snapshot))];
+}
+
+/** @param waiter what waits for an obstacle that passes. */
+export function obstacleFinding({ code, temporary, ...details }: Obstacle, node: string, waiter: string): Finding {
+  if (!temporary) return blocker(code, { node, ...details });
+  return warning(code, { node, ...details, remedy: `nothing to do: the ${waiter} waits for it` });
 }
 
 /** That a volume is unavailable is no news if all of its workloads are known to be down. */
@@ -192,14 +191,15 @@ export function storageWarnings(snapshot: Snapshot): Finding[] {
   return systemsOf(snapshot).flatMap(({ warnings = [] }) => warnings.map((notice) => warning(notice.code, notice)));
 }
 
-function departureIn({ name, action, keepsVm, keepsDataDisk }: NodeChange, snapshot: Snapshot): Departure {
-  const way = { keepsVm: keepsVm === true, keepsDataDisk: keepsDataDisk === true, returns: action !== 'remove' };
+function departureIn(change: NodeChange, snapshot: Snapshot): Departure {
+  const { name, action, keepsDataDisk = false } = change;
+  const way = { keepsVm: keepsVm(change), keepsDataDisk, returns: action !== 'remove' };
   return departureOf(way, keptOn(name, snapshot));
 }
 
 /** The copies of a broken node do not count, so later nodes seem to have the last ones. No loss needs to be accepted yet. */
 function afterBrokenNode(finding: Finding, first: NodeChange | undefined, { kubernetes }: Snapshot): Finding {
-  const nodes = 'value' in kubernetes ? kubernetes.value.nodes : [];
+  const nodes = valueOf(kubernetes)?.nodes ?? [];
   const broken = nodes.find((node) => node.metadata.name === first?.name && !holds(node, 'Ready'))?.metadata.name;
   if (broken === undefined || finding.severity !== 'blocker') return finding;
   const remedy = `${broken} is not Ready, which may be the cause. Replace only that node first: ${proxOps(`roll --nodes ${broken}`)}`;
@@ -207,9 +207,8 @@ function afterBrokenNode(finding: Finding, first: NodeChange | undefined, { kube
 }
 
 function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {
-  if (!('value' in kubernetes)) return [];
   const isElsewhere = ({ spec: { nodeName } = {} }: Pod): boolean => nodeName !== undefined && nodeName !== node;
-  return kubernetes.value.pods.filter((pod) => isElsewhere(pod) && !hasEnded(pod));
+  return valueOf(kubernetes)?.pods.filter((pod) => isElsewhere(pod) && !hasEnded(pod)) ?? [];
 }
 
 /**

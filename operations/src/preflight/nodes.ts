@@ -1,10 +1,12 @@
+import type { Symptom } from '../cluster/check.js';
 import { CORDONED_BY, cordonedByUs, isBroken, pressuresOn } from '../cluster/nodes.js';
 import { type EtcdView, isHealthy } from '../cluster/etcdView.js';
 import { type Node, holds } from '../clients/kubernetesObjects.js';
 import type { SiteGuest } from '../clients/proxmox/inventory.js';
 import { isAccepted, nodeSubject } from '../workloads/accepted.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
-import type { Change } from './change.js';
+import { keepsVm } from './action.js';
+import type { Change } from './request.js';
 import type { Settings } from '../runtime/contract.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
@@ -15,7 +17,7 @@ const { blocker, warning } = findingsAbout('node');
  * Whether a problem of this node blocks the rollout. It does not if this node is replaced first, because that may fix
  * the problem.
  */
-export function blocksRollout(name: string, changes: Change[]): boolean {
+function blocksRollout(name: string, changes: Change[]): boolean {
   return changes[0] !== undefined && changes[0].name !== name;
 }
 
@@ -51,7 +53,7 @@ function howToRepair(broken: string[], changes: Change[], etcd: EtcdView | undef
     return 'fix it, or restart its VM in Proxmox: no node is replaced while two etcd members are down';
   const first = [...members, ...changes.map(({ name }) => name), ...broken].find((name) => broken.includes(name));
   const planned = changes.find(({ name }) => name === first);
-  const roll = `roll ${planned && !planned.keepsVm && planned.action !== 'kubernetes' ? '--nodes' : '--replace'} ${first}`;
+  const roll = `roll ${planned && !keepsVm(planned) ? '--nodes' : '--replace'} ${first}`;
   const others = broken.filter((name) => name !== first);
   if (others.length === 0) return `fix it, or replace it first: ${proxOps(roll)}`;
   const accept = `--set rollout.acceptMissing=${others.map(nodeSubject).join(',')}`;
@@ -102,5 +104,16 @@ function cordons(node: Node, changes: Change[]): Found {
     ...about,
     message: `No other node is drained while ${name} is cordoned. prox-ops did not cordon it, and does not uncordon it.`,
     advice: `When it may run pods again: kubectl uncordon ${name}`,
+  });
+}
+
+export function apiServerFindings(problems: Symptom[], changes: Change[]): Finding[] {
+  return problems.map(({ node = '', text, message = ended(text) }) => {
+    const option = changes.some(({ name }) => name === node) ? '--nodes' : '--replace';
+    return (blocksRollout(node, changes) ? blocker : warning)('api-server-down', {
+      object: `node ${node}`,
+      message: `No other node is drained until ${node} serves the Kubernetes API. ${message}`,
+      advice: `If a patch is the cause, correct it and run: ${proxOps('roll')}\nOtherwise, replace ${node} first: ${proxOps(`roll ${option} ${node}`)}`,
+    });
   });
 }

@@ -1,21 +1,15 @@
 import { type Runner, temporaryHost } from './etcdSpare.js';
-import type { Change } from './change.js';
+import type { Change } from './request.js';
 import { isOfARun } from '../step/planRefusal.js';
 import type { Step } from '../step/step.js';
 
-/** The change of a step's node, as a plan has it. A node that gets another role leaves its present one for good. */
+/**
+ * The change of a step's node, as a plan has it. A node that gets another role leaves its present one for good. A step
+ * does not know which method keeps its VM, and its rules treat all of them like a reboot.
+ */
 export function changeOf({ node, ctx: { successor = node, keepsVm } }: Step): Change {
-  const { name, role, address, etcdAddresses, satellite = false } = node;
-  const action = successor?.role === role ? 'replace' : 'remove';
-  return {
-    name,
-    role,
-    address,
-    satellite,
-    action,
-    ...(etcdAddresses && { etcdAddresses }),
-    ...(keepsVm && { keepsVm }),
-  };
+  if (keepsVm) return { ...node, action: 'reboot' };
+  return { ...node, action: successor?.role === node.role ? 'replace' : 'remove' };
 }
 
 export function runnerOf({ deps: { env } }: Step): Runner {

@@ -1,7 +1,7 @@
 import { FIX_OWN_CHECK } from '../checks/own/steps.js';
 import { isBroken } from '../cluster/nodes.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
-import type { Change } from './change.js';
+import type { Change } from './request.js';
 import type { Snapshot } from './snapshot.js';
 import { ended } from '../runtime/words.js';
 

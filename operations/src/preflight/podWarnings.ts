@@ -32,17 +32,14 @@ export function podWarnings(drains: Drain[]): Finding[] {
 }
 
 /** Pods that wait for their node, and whose workload is down meanwhile. It is routine if others keep serving. */
-function downDuring({ recreated, fits, emptied }: Drain): Pod[] {
+function downDuring({ unplaceable, emptied }: Drain): Pod[] {
   const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
-  return recreated.filter((pod) => fits.get(pod)?.length === 0 && !available.has(workloadOf(pod)));
+  return unplaceable.filter((pod) => !available.has(workloadOf(pod)));
 }
 
 export function workloadsDown(drain: Drain): Set<string> {
-  return new Set(
-    downDuring(drain)
-      .filter((pod) => !isStorageDaemon(pod))
-      .map(workloadOf),
-  );
+  const pods = downDuring(drain).filter((pod) => !isStorageDaemon(pod));
+  return new Set(pods.map(workloadOf));
 }
 
 function merged(warnings: Finding[]): Finding[] {
@@ -94,14 +91,10 @@ export function emptyDirsOf(pod: Pod): ('data' | 'scratch' | 'unknown')[] {
   });
 }
 
-function nodesOf(pods: Pod[]): string[] {
-  return [...new Set(pods.flatMap(({ spec }) => spec?.nodeName ?? []))];
-}
-
 /** Names the pods of one workload. */
 function about(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
-  const [node, ...others] = nodesOf(pods);
-  const object = pods.length === 1 ? `pod ${pods.map(fullName).join()}` : [...byWorkload(pods).keys()].join();
+  const [node, ...others] = new Set(pods.flatMap(({ spec }) => spec?.nodeName ?? []));
+  const object = pods.length === 1 ? `pod ${pods.map(fullName).join()}` : nameOf(pods);
   return { ...(node !== undefined && others.length === 0 && { node }), object };
 }
 

@@ -30,6 +30,8 @@ export interface Drain {
   /** Those of the evicted pods that get a successor. */
   recreated: Pod[];
   fits: Map<Pod, string[]>;
+  /** Those of the recreated pods that cannot run until the node is back. */
+  unplaceable: Pod[];
   /** The cluster without the evicted pods. */
   emptied: Scene;
 }
@@ -43,32 +45,24 @@ export function drainOf(
   together = [node],
 ): Drain {
   // A network probe ends within seconds and is not moved.
-  const pods = scene.podsOn(node).filter((pod) => isLiving(pod) && !isProbe(pod));
-  const terminating = scene
-    .podsOn(node)
-    .filter((pod) => isTerminating(pod) && judgePod(pod, settings).kind === 'evict');
-  const evict = pods.filter((pod) => judgePod(pod, settings).kind === 'evict');
+  const podsOn = (name: string): Pod[] => scene.podsOn(name).filter((pod) => isLiving(pod) && !isProbe(pod));
+  const isEvicted = (pod: Pod): boolean => judgePod(pod, settings).kind === 'evict';
+  const pods = podsOn(node);
+  const terminating = scene.podsOn(node).filter(isTerminating).filter(isEvicted);
+  const evict = pods.filter(isEvicted);
   const recreated = evict.filter(isRecreated);
-  const gone = together
-    .flatMap((name) => scene.podsOn(name))
-    .filter((pod) => isLiving(pod) && !isProbe(pod) && judgePod(pod, settings).kind === 'evict');
-  const emptied = scene.with(
-    scene.pods.filter((pod) => !gone.includes(pod)),
-    together,
-  );
+  const emptied = withoutPods(together.flatMap(podsOn).filter(isEvicted), together, scene);
   // A nodeName in the template bypasses the scheduler, and so the cordon.
   const fit = (pod: Pod): string[] =>
     sets.get(workloadOf(pod))?.spec?.template?.spec?.nodeName === node ? [node] : fitOf(pod, emptied);
-  return {
-    node,
-    together,
-    pods,
-    evict,
-    terminating,
-    recreated,
-    fits: new Map(recreated.map((pod) => [pod, fit(pod)])),
-    emptied,
-  };
+  const fits = new Map(recreated.map((pod) => [pod, fit(pod)]));
+  const unplaceable = recreated.filter((pod) => fits.get(pod)?.length === 0);
+  return { node, together, pods, evict, terminating, recreated, fits, unplaceable, emptied };
+}
+
+export function withoutPods(gone: Pod[], cordoned: string[], scene: Scene): Scene {
+  const left = scene.pods.filter((pod) => !gone.includes(pod));
+  return scene.with(left, cordoned);
 }
 
 /** Pods that start on other nodes while this one is away. */
@@ -88,8 +82,7 @@ export function podFindings(
   { changes, settings, linstorController }: PreflightRequest,
   now: number,
 ): Finding[] {
-  const { node, pods, evict, recreated, fits, emptied } = drain;
-  const unplaceable = recreated.filter((pod) => fits.get(pod)?.length === 0);
+  const { node, pods, evict, unplaceable, emptied } = drain;
   const own = emptied.node(node);
   const first = emptied.node(changes[0]?.name);
   const repaired = first && first !== own && !holds(first, 'Ready') ? first.metadata.name : undefined;

@@ -6,15 +6,14 @@ import type { SiteGuest } from '../clients/proxmox/inventory.js';
 import type { Runner } from './etcdSpare.js';
 import type { Settings } from '../runtime/contract.js';
 import type { StorageSystem } from '../storage/backend.js';
-import { apiServerFindings } from './apiServers.js';
 import { memberFindings, quorumFindings } from './etcd.js';
 import { distinct, type Finding } from '../runtime/finding.js';
 import { healthFindings } from './health.js';
-import { acceptedNodes, nodeFindings } from './nodes.js';
-import type { Change } from './change.js';
+import { acceptedNodes, apiServerFindings, nodeFindings } from './nodes.js';
+import type { Change } from './request.js';
 
 /** The cluster as it is now. A plan leaves out what it could not read, and reports that as a blocker. */
-interface Facts {
+export interface Facts {
   nodes: Node[] | undefined;
   etcd: EtcdView | undefined;
   controlPlanes: string[];

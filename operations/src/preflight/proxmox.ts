@@ -2,9 +2,10 @@ import { LOCK_MINUTES } from '../clients/proxmox/locks.js';
 import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmox/inventory.js';
 import { gib } from '../storage/linstor/placement.js';
 import { DEAD_HOST, LOST_STATE } from '../runtime/runbooks.js';
+import { isDrained, keepsVm } from './action.js';
 import { creationProblems, holderProblems, refusedId } from './creatable.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
-import type { PreparedTemplate, NodeChange } from './request.js';
+import type { PreflightRequest, PreparedTemplate, NodeChange } from './request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../runtime/remedy.js';
 import { named } from '../runtime/words.js';
@@ -17,14 +18,22 @@ export const OTHER_TEMPLATE_IDS = 'set proxmox.templateIds in the stack file to 
 const GIB = 2 ** 30;
 const MIB = 2 ** 20;
 
-/** Checks what the rollout needs from Proxmox: hosts, the right VMs and templates, storage, memory, PCI devices. */
-export function proxmoxFindings(site: ProxmoxSite, changes: NodeChange[], prepare: PreparedTemplate[]): Finding[] {
+/**
+ * Checks what the rollout needs from Proxmox: hosts, the right VMs and templates, storage, memory, PCI devices.
+ * @param inProgress nodes whose VM may be deleted, half created or new.
+ */
+export function proxmoxFindings(
+  site: ProxmoxSite,
+  { changes, prepare }: PreflightRequest,
+  inProgress: string[],
+): Finding[] {
+  const withVm = changes.filter((change) => isDrained(change) && !change.metal);
   return [
     quorum(site),
     prepare.flatMap((template) => preparedTemplate(site, template)),
-    changes.flatMap((change) => [
+    withVm.flatMap((change) => [
       host(site, change),
-      machine(site, change),
+      inProgress.includes(change.name) ? [] : machine(site, change),
       change.action === 'remove' ? [] : newMachine(site, change, prepare),
     ]),
   ].flat(2);
@@ -40,9 +49,8 @@ function quorum({ quorate }: ProxmoxSite): Found {
 }
 
 function host({ hosts }: ProxmoxSite, change: NodeChange): Found {
-  if (change.host === undefined) return [];
-  if (hosts.some(({ name, online }) => name === change.host && online)) return [];
   const known = hosts.find(({ name }) => name === change.host);
+  if (change.host === undefined || known?.online) return [];
   return blocker('host-unavailable', {
     node: change.name,
     object: `host ${change.host}`,
@@ -73,8 +81,9 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
 }
 
 /** A person deleted it. Never suggest `pulumi refresh`: then the next update creates a VM, but does not let it join. */
-function deletedMachine({ name, action, keepsVm }: NodeChange, about: Pick<Finding, 'node' | 'object'>): Found {
-  return keepsVm
+function deletedMachine(change: NodeChange, about: Pick<Finding, 'node' | 'object'>): Found {
+  const { name, action } = change;
+  return keepsVm(change)
     ? blocker('vm-missing-in-place', {
         ...about,
         message: `${name} cannot be changed in place, because its ${about.object} no longer exists.`,
@@ -115,7 +124,7 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
     memory(site, change),
     diskSpace(site, change),
     hostProblems(site, change),
-    change.keepsVm ? [] : [...creationProblems(site, change), ...holderProblems(site, change)],
+    keepsVm(change) ? [] : [...creationProblems(site, change), ...holderProblems(site, change)],
   ].flat();
 }
 

@@ -11,7 +11,7 @@ import { optionText, refusedOptions, type Started } from './kubernetesOptions.js
 const { blocker } = findingsAbout('version');
 
 /** Kinds whose last version a minor release removed. Their objects stay in etcd, but can no longer be read or deleted. */
-export const REMOVED_KINDS: Readonly<Record<number, readonly ApiPath<'list'>[]>> = {
+const REMOVED_KINDS: Readonly<Record<number, readonly ApiPath<'list'>[]>> = {
   32: ['/apis/resource.k8s.io/v1alpha3/podschedulingcontexts'],
   37: ['/apis/scheduling.k8s.io/v1alpha2/workloads', '/apis/scheduling.k8s.io/v1alpha2/podgroups'],
 };

@@ -1,8 +1,9 @@
-import type { Settings } from '../runtime/contract.js';
+import type { NodeTarget, Settings } from '../runtime/contract.js';
+import type { WithAction } from './action.js';
 import type { KubernetesPart } from '../cluster/kubernetesParts.js';
 
 /** The planned change of one node. */
-export interface NodeChange {
+export interface NodeChange extends WithAction {
   name: string;
   role: 'controlplane' | 'worker';
   /** It has no VM. */
@@ -19,23 +20,15 @@ export interface NodeChange {
   /** See `NodeTarget`. */
   etcdAddresses?: string[];
   host?: string;
-  /**
-   * replace: its VM is recreated. finish: an interrupted replacement continues. add, remove: a new node joins, or an
-   * old one leaves for good. kubernetes: `part` of Kubernetes is updated on the running machine.
-   */
-  action: 'replace' | 'finish' | 'add' | 'remove' | 'kubernetes';
+  /** The part of Kubernetes that is updated on the running machine. */
   part?: KubernetesPart;
-  /** The node is upgraded in place: its VM and the data on its disks are kept. */
-  keepsVm?: true;
-  /** The kept VM is shut down and started again. */
-  restartsVm?: true;
   /** The next VM gets the node's data disk with everything on it. */
   keepsDataDisk?: true;
   /** A storage system that can move its copies away does so, even from a disk that is kept. */
   alwaysEvacuates?: true;
   /** SCSI slots of the next VM's data disks. Absent: only scsi1, or none. */
   dataSlots?: number[];
-  from?: string;
+  from?: string | undefined;
   /** The new release; absent if the node leaves for good. */
   release?: { talos: string; kubernetes: string };
   template?: { vmId: number; name: string; host: string };
@@ -51,6 +44,10 @@ export interface NodeChange {
   /** Of the NICs that set one. */
   mtus?: { bridge: string; mtu: number }[];
 }
+
+/** What rules need of a node's change, so that both a plan and a step can ask them. */
+export type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'etcdAddresses' | 'action' | 'keepsVm'> &
+  Pick<NodeTarget, 'satellite'>;
 
 /** A template or image that is created before the first replacement. */
 export interface PreparedTemplate {

@@ -53,7 +53,7 @@ export function returnFindings(
   if (!node || (isRemoved && at === changes.length - 1)) return [];
   const grows = changes.slice(0, at).some(({ action }) => action === 'add');
   const whyNoPlace = (pod: Pod): string | undefined => {
-    if (grows || drain.fits.get(pod)?.length !== 0) return undefined;
+    if (grows || !drain.unplaceable.includes(pod)) return undefined;
     const back = afterReturn(node);
     if (!isRemoved && whyNotAgain(pod, back, drain.emptied) === undefined) return undefined;
     const own = (nodes: string): string =>

@@ -38,6 +38,10 @@ import type { SceneObjects } from '../scheduler/scene.js';
 /** The state of one system, or the error and its HTTP status if it could not be read. */
 export type Read<T> = { value: T } | { trouble: string; status?: unknown };
 
+export function valueOf<T>(read: Read<T> | undefined): T | undefined {
+  return read && 'value' in read ? read.value : undefined;
+}
+
 export interface KubernetesState extends SceneObjects {
   budgets: Budget[];
   controllers: Controllers;
@@ -90,8 +94,7 @@ export async function takeSnapshot(
     kubernetes: session.kubernetes,
     linstor: async () => {
       if (!view) return settings.linstorGuardEnabled ? 'unconfigured' : 'ignored';
-      const answer = await view;
-      return 'value' in answer ? answer.value : 'ignored';
+      return valueOf(await view) ?? 'ignored';
     },
   };
   const [kubernetes, etcd, proxmox, storage] = await Promise.all([
@@ -141,7 +144,7 @@ async function readDataDisks(
 /** Reads the machine configurations, which have the cluster's secrets. A machine that is left out is asked again by its step. */
 export async function withBootProblems(snapshot: Snapshot, talos: Session['talos']): Promise<Snapshot> {
   const atBoot: Snapshot['atBoot'] = {};
-  await fewAtOnce('value' in snapshot.kubernetes ? snapshot.kubernetes.value.nodes : [], async (node) => {
+  await fewAtOnce(valueOf(snapshot.kubernetes)?.nodes ?? [], async (node) => {
     const { name } = node.metadata;
     const volumes = snapshot.disks?.[name]?.volumes ?? [];
     // Now, so that the nodes keep their order.

@@ -22,21 +22,25 @@ export function versionFindings(
   kubeletArgs: Record<string, string> = {},
 ): Finding[] {
   const fleet = new Fleet(nodes, pods);
-  let served: Found = [];
+  const served: Found[] = [];
   const found = changes.flatMap((change) => {
-    const step = apiServerStep(change, fleet);
-    // All API servers serve the same objects, so only the first updated one reports it.
-    if (step && [served].flat().length === 0) served = removedFromApi(change.name, step, removedKinds);
+    const { name, role, part } = change;
+    const servers = role === 'controlplane' && part !== 'kubelet' && minorsOf(change, fleet.apiServers);
+    const kubelet = part !== 'control plane' && minorsOf(change, fleet.kubelets);
+    if (servers) served.push(removedFromApi(name, servers, removedKinds));
     const each = [
       talosPath(change, fleet),
       hiddenDowngrade(change, fleet),
       kubernetesPath(change, fleet),
-      removedFindings(change, fleet, pods, kubeletArgs),
+      // Checked for every kind of update, because the configuration stays the same.
+      servers ? removedFromControlPlane(name, servers, pods) : [],
+      kubelet ? removedFromKubelet(name, kubelet, kubeletArgs) : [],
     ].flat();
     fleet.apply(change);
     return each;
   });
-  return [found, served].flat(2);
+  // All API servers serve the same objects, so only the first updated one reports it.
+  return [...found, ...served.flat().slice(0, 1)];
 }
 
 /** The versions in the cluster during the rollout. `apply` updates them after each node. */
@@ -59,18 +63,16 @@ class Fleet {
   }
 
   apply({ name, role, release, part }: NodeChange): void {
-    if (release && part !== undefined) {
-      (part === 'kubelet' ? this.kubelets : this.apiServers).set(name, release.kubernetes);
-      return;
-    }
     if (!release) {
       this.kubelets.delete(name);
       this.apiServers.delete(name);
-      return;
+    } else if (part !== undefined) {
+      (part === 'kubelet' ? this.kubelets : this.apiServers).set(name, release.kubernetes);
+    } else {
+      this.talos.set(name, release.talos);
+      this.kubelets.set(name, release.kubernetes);
+      if (role === 'controlplane') this.apiServers.set(name, release.kubernetes);
     }
-    this.talos.set(name, release.talos);
-    this.kubelets.set(name, release.kubernetes);
-    if (role === 'controlplane') this.apiServers.set(name, release.kubernetes);
   }
 
   oldest(versions: Map<string, string>): { name: string; text: string; minor: number } | undefined {
@@ -127,22 +129,7 @@ function isNext(old: Version, next: Version): boolean {
   return next.major === old.major + 1 && next.minor === 0;
 }
 
-/** Checked for every kind of update, because the configuration stays the same. */
-function removedFindings(change: NodeChange, fleet: Fleet, pods: Pod[], args: Record<string, string>): Finding[] {
-  const { name, part } = change;
-  const [servers, kubelet] = [apiServerStep(change, fleet), stepOf(change, fleet.kubelets)];
-  return [
-    servers ? removedFromControlPlane(name, servers, pods) : [],
-    kubelet && part !== 'control plane' ? removedFromKubelet(name, kubelet, args) : [],
-  ].flat();
-}
-
-/** Undefined if this node's API server does not change. */
-function apiServerStep(change: NodeChange, fleet: Fleet): Step | undefined {
-  return change.role === 'controlplane' && change.part !== 'kubelet' ? stepOf(change, fleet.apiServers) : undefined;
-}
-
-function stepOf({ name, release }: NodeChange, running: Map<string, string>): Step | undefined {
+function minorsOf({ name, release }: NodeChange, running: Map<string, string>): Step | undefined {
   const [now, next] = [parse(running.get(name)), parse(release?.kubernetes)];
   return now && next && { from: now.minor, to: next.minor };
 }

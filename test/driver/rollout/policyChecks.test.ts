@@ -6,8 +6,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { OWN_PACK } from '../../../driver/engine/policyPacks';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { planDigest } from '../../../driver/plan/planDigest';
-import { policyPacksFor } from '../../../driver/rollout/common/policyChecks';
-import type { ChangeOptions } from '../../../driver/rollout/common/update';
+import { policyPacksFor, type ChangeOptions } from '../../../driver/rollout/common/update';
 
 const OTHER = '/packs/company';
 

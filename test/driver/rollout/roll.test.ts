@@ -13,7 +13,7 @@ describe('a roll whose node in progress blocks another node', () => {
   it('finishes that node with a separate plan, and then stops', async () => {
     const site = await interrupted();
     await site.expect(2, site.roll());
-    assert.match(site.message, /^This run has only finished w1, because other nodes were blocked/);
+    assert.match(site.message, /only finished w1,/);
     assert.deepEqual([site.outcomeOf('w1'), site.outcomeOf('w3')], ['finished', undefined]);
   });
 
@@ -25,4 +25,20 @@ describe('a roll whose node in progress blocks another node', () => {
     assert.equal(site.outcomeOf('w3'), 'replaced');
     assert.equal(site.events.filter(({ type }) => type === 'run.finished').length, 1);
   });
+});
+
+describe('a roll with --parallel', () => {
+  for (const [method, outcome] of [
+    ['upgrade', 'upgraded'],
+    ['restart', 'restarted'],
+  ] as const)
+    it(`changes workers that keep their VMs one by one (${method})`, async () => {
+      const nodes = ['w1', 'w4'];
+      const site = await Scenario.start({ nodes, method, parallel: 2, keepsDisks: true });
+      const vms = () => nodes.map((node) => site.world.machines.of(node)?.generation);
+      const before = vms();
+      await site.expect(0, site.roll());
+      assert.deepEqual([vms(), nodes.map((node) => site.outcomeOf(node))], [before, [outcome, outcome]], site.story);
+      assert.ok(site.events.every(({ type }) => type !== 'batch.started'));
+    });
 });

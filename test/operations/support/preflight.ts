@@ -6,7 +6,7 @@ import {
   type PreflightRequest,
   type NodeChange,
 } from '../../../operations/src/index';
-import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { takeSnapshot, type Snapshot } from '../../../operations/src/preflight/snapshot';
 import { addressOf, World } from './world';
 
 export const CONTROL_PLANES = ['c1', 'c2', 'c3'].map(addressOf);
@@ -47,13 +47,17 @@ export function change(world: World, name: string, more: Partial<NodeChange> = {
   };
 }
 
+export async function snapshotOf(world: World): Promise<Snapshot> {
+  const session = await world.run('plan').deps.connect!({} as never, world.clock);
+  return takeSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
+}
+
 export async function preflight(
   world: World,
   changes: NodeChange[],
   more: Partial<PreflightRequest> = {},
 ): Promise<Finding[]> {
-  const session = await world.run('plan').deps.connect!({} as never, world.clock);
-  const snapshot = await takeSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
+  const snapshot = await snapshotOf(world);
   const request = { changes, prepare: [], settings: DEFAULT_SETTINGS, ...more };
   const { findings } = findProblems(snapshot, request, CONTROL_PLANES, ({ start }) => world.proofs.get(start));
   assert.deepEqual([...world.kubernetes.writes, ...world.linstor.writes, ...world.talos.writes], []);
@@ -64,6 +68,19 @@ export function blockers(findings: Finding[]): string[] {
   return findings
     .filter(({ severity }) => severity === 'blocker')
     .map(({ topic, code, object, found }) => `${topic} ${object}: ${code}: ${found}`);
+}
+
+/** Asserts a blocker with this code. Each fact must be in its object, in what it has found, or in its remedy. */
+export function assertBlocks(findings: Finding[], code: string, ...facts: string[]): void {
+  const texts = findings
+    .filter((one) => one.severity === 'blocker' && one.code === code)
+    .map(({ object, found, remedy }) => `${object}: ${found} -> ${remedy}`);
+  const hasFacts = (text: string): boolean => facts.every((fact) => text.includes(fact));
+  assert.ok(texts.some(hasFacts), `no ${code} with ${facts.join(', ')} in ${JSON.stringify(findings, null, 1)}`);
+}
+
+export function codes(findings: Finding[], severity?: Finding['severity']): unknown[] {
+  return findings.filter((one) => one.severity === (severity ?? one.severity)).map(({ code }) => code);
 }
 
 export function budget(world: World, name: string, status: object, spec: object = { minAvailable: 1 }): void {

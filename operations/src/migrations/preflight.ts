@@ -1,0 +1,45 @@
+import type { Kubernetes } from '../clients/kubernetes.js';
+import type { Api } from '../dataDisk/holder.js';
+import * as admission from '../preflight/admission.js';
+import * as batches from '../preflight/batches.js';
+import * as dataDisks from '../preflight/dataDisks.js';
+import * as problems from '../preflight/findProblems.js';
+import type * as current from '../preflight/request.js';
+import type { KubernetesState, Snapshot } from '../preflight/snapshot.js';
+import type { Finding } from '../runtime/finding.js';
+import type { Processes } from '../runtime/processes.js';
+
+/** A change as the package exports it: each one that drains the node in place is `replace` with `keepsVm`. */
+export interface NodeChange extends current.NodeChange {
+  action: 'replace' | 'finish' | 'add' | 'remove' | 'kubernetes';
+  /** The kept VM is shut down and started again. */
+  restartsVm?: true;
+}
+
+export interface PreflightRequest extends current.PreflightRequest {
+  changes: NodeChange[];
+}
+
+export function findProblems(
+  snapshot: Snapshot,
+  request: PreflightRequest,
+  controlPlanes: string[],
+  gone?: Processes['gone'],
+): problems.Preflight {
+  return problems.findProblems(snapshot, { ...request, changes: request.changes.map(withAction) }, controlPlanes, gone);
+}
+
+function withAction(change: NodeChange): current.NodeChange {
+  if (change.action !== 'replace' || !change.keepsVm) return change;
+  return { ...change, action: change.restartsVm ? 'restart' : 'upgrade' };
+}
+
+// These do not ask whether a VM is restarted, so they need only the exported types.
+type Batching<T> = (snapshot: Snapshot, request: PreflightRequest, limit: number, apart?: readonly string[]) => T;
+type Admission = (kubernetes: Kubernetes, state: KubernetesState, request: PreflightRequest) => Promise<Finding[]>;
+type DataDisks = (api: Api, cluster: string, changes: NodeChange[], backedUp?: boolean) => Promise<Finding[]>;
+
+export const formBatches: Batching<batches.Batch[]> = batches.formBatches;
+export const nextBatch: Batching<batches.Batch> = batches.nextBatch;
+export const admissionFindings: Admission = admission.admissionFindings;
+export const dataDiskFindings: DataDisks = dataDisks.dataDiskFindings;

@@ -1,0 +1,43 @@
+/** The methods for new settings, from the gentlest on. See `SettingsMethod`. */
+export const OF_SETTINGS = ['apply', 'drain', 'reboot', 'restart'] as const;
+export type SettingsAction = (typeof OF_SETTINGS)[number];
+
+/**
+ * What the planner has chosen for a node.
+ * - replace: delete the VM and create a new one. roll back: the same, with its previous release.
+ * - finish: continue an interrupted replacement.
+ * - upgrade: install another Talos in place. kubernetes: update only Kubernetes, without a reboot.
+ * - add, remove: the node joins or leaves the cluster for good.
+ */
+export type Action = 'replace' | 'roll back' | 'finish' | 'upgrade' | 'kubernetes' | 'add' | 'remove' | SettingsAction;
+
+export interface WithAction {
+  action: Action;
+  /** Only for a caller without a plan, such as `inspect`: the node keeps its VM, whatever the action says. */
+  keepsVm?: true;
+}
+
+/** Whether it changes settings, and no release. */
+export function changesSettings({ action }: Partial<WithAction>): boolean {
+  return OF_SETTINGS.some((method) => method === action);
+}
+
+/** Whether the node keeps its VM and its disks. */
+export function keepsVm(change: Partial<WithAction>): boolean {
+  return change.keepsVm ?? (changesSettings(change) || change.action === 'upgrade' || change.action === 'kubernetes');
+}
+
+/** Whether the VM is deleted, and the node gets a new one. */
+export function replacesVm(change: WithAction): boolean {
+  return (change.action === 'replace' || change.action === 'roll back') && !keepsVm(change);
+}
+
+/** Whether the change evicts the node's pods. Otherwise its machine keeps running, with all pods and replicas. */
+export function isDrained({ action }: WithAction): boolean {
+  return action !== 'kubernetes' && action !== 'apply';
+}
+
+/** Whether a node of the cluster is taken out of service. */
+export function leaves(change: WithAction): boolean {
+  return isDrained(change) && change.action !== 'add';
+}

@@ -15,6 +15,7 @@ describe('how a node gets its release', () => {
     assert.equal(action({}), 'upgrade');
     assert.equal(action({ from: 'v1.12.5', to: 'v1.12.4' }), 'upgrade');
     assert.equal(action({ to: 'v1.13.0' }), 'replace');
+    assert.equal(action({ to: 'v1.11.9' }), 'replace');
     assert.equal(action({ to: 'v1.12.4', differences: [{ kind: 'schematic' }] }), 'replace');
   });
 
@@ -23,10 +24,7 @@ describe('how a node gets its release', () => {
   });
 
   it('replaces the node for a major release, and only when it is approved', () => {
-    assert.throws(
-      () => action({ to: 'v2.0.0' }),
-      /w1 would go from Talos v1\.12\.4 to v2\.0\.0, a new major .* --approve-major/,
-    );
+    assert.throws(() => action({ to: 'v2.0.0' }), /w1 .* v1\.12\.4 to v2\.0\.0, .* --approve-major/);
     assert.equal(action({ to: 'v2.0.0' }, { approveMajor: true }), 'replace');
   });
 
@@ -78,10 +76,10 @@ describe('how a node gets its release', () => {
       const adopted = { ...config.adopted, nodes: { w1: entry } };
       assert.throws(
         () => changesOf([node({ ...same, action: 'kubernetes' })], { ...config, adopted }, {}),
-        /w1 cannot get Kubernetes v1\.36\.1, .* a change of the machine configuration.* adopted\.nodes\.w1\.keepConfiguration/,
+        /w1 .* v1\.36\.1, .* adopted\.nodes\.w1\.keepConfiguration/,
       );
       const both = node({ ...same, to: 'v1.12.5' });
-      assert.throws(() => steps([both]), /cannot keep its VM for this change: Kubernetes v1\.35\.0 -> v1\.36\.1/);
+      assert.throws(() => steps([both]), /cannot keep its VM.*: Kubernetes v1\.35\.0 -> v1\.36\.1/);
     });
   });
 

@@ -38,12 +38,12 @@ function edits(live: Live) {
 describe('how a node differs from the stack file', () => {
   it('says why it is down if its VM is off, deleted, or on a host that is offline', () => {
     const texts = [{ ...ROW, status: 'stopped' }, null, ROW].flatMap((row) =>
-      handFindings(byHand({ row })).map(({ code, message, advice }) => `${code}: ${message} ${advice}`),
+      handFindings(byHand({ row })).map(({ code, message, advice }) => `'${code}': ${message} ${advice}`),
     );
     assert.deepEqual(texts, [
-      `vm-down: k8s-work-1 is down, because its VM ${wanted.vmId} is stopped. To start it: npx prox-ops start`,
-      `vm-down: k8s-work-1 is down, because its VM ${wanted.vmId} does not exist. To create it again: npx prox-ops roll --replace k8s-work-1`,
-      `vm-down: k8s-work-1 is down, because its host ${wanted.host} is offline. Switch that host on.`,
+      `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} is stopped. To start it: npx prox-ops start`,
+      `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} does not exist. To create it again: npx prox-ops roll --replace k8s-work-1`,
+      `'vm-down': k8s-work-1 is down, because its host ${wanted.host} is offline. Switch that host on.`,
     ]);
   });
 
@@ -54,10 +54,7 @@ describe('how a node differs from the stack file', () => {
 
   it('only warns of a VM on another host', () => {
     const found = handFindings(byHand({ row: { ...ROW, node: 'elsewhere', status: 'running' } }));
-    assert.deepEqual(
-      found.map(({ severity, code }) => [severity, code]),
-      [['warning', 'vm-moved']],
-    );
+    assert.deepEqual([found.length, found[0]?.severity, found[0]?.code], [1, 'warning', 'vm-moved']);
   });
 
   it('advises a release for a Talos that all nodes got by hand', () => {

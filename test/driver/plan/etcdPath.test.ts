@@ -4,6 +4,7 @@ import { etcdPathFindings } from '../../../driver/plan/etcdPath';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { production } from '../../support/stack-files';
 
+const TOO_OLD = ['blocker', 'etcd-too-old'];
 const [OLD, NEW] = ['v1.13.9', 'v1.14.8'];
 
 /** @param versions of the members k8s-ctrl-1 and on; undefined for one that is down. */
@@ -19,16 +20,16 @@ function found(
     members.filter(({ version }) => version).map(({ id, version }) => [id, { status: { version, storageVersion } }]),
   );
   const nodes = Object.entries(releases).map(([name, to]) => ({ name: `k8s-${name}`, action, to }));
-  return etcdPathFindings({ members, live } as unknown as EtcdView, config, nodes).map(
-    ({ severity, node }) => `${severity} ${node}`,
+  return etcdPathFindings({ members, live } as unknown as EtcdView, config, nodes).flatMap(
+    ({ severity, code, node }) => [severity, code, node],
   );
 }
 
 describe('a rollout across minor versions of etcd', () => {
   it('warns at the last old control plane', () => {
     const all = { 'ctrl-1': NEW, 'ctrl-2': NEW, 'ctrl-3': NEW, 'work-1': NEW };
-    assert.deepEqual(found(['3.6', '3.6', '3.6'], 'replace', all), ['warning k8s-ctrl-3']);
-    assert.deepEqual(found(['3.6'], 'upgrade', { 'ctrl-1': NEW }), ['warning k8s-ctrl-1']);
+    assert.deepEqual(found(['3.6', '3.6', '3.6'], 'replace', all), ['warning', 'etcd-no-way-back', 'k8s-ctrl-3']);
+    assert.deepEqual(found(['3.6'], 'upgrade', { 'ctrl-1': NEW }), ['warning', 'etcd-no-way-back', 'k8s-ctrl-1']);
   });
 
   it('can be rolled back while an old member is left, even one that is down', () => {
@@ -38,13 +39,13 @@ describe('a rollout across minor versions of etcd', () => {
 
   it('can only be rolled back for workers after that', () => {
     for (const versions of [['3.7'], ['3.7', '3.7', '3.7']])
-      assert.deepEqual(found(versions, 'roll back', { 'ctrl-1': OLD, 'work-1': OLD }), ['blocker k8s-ctrl-1']);
+      assert.deepEqual(found(versions, 'roll back', { 'ctrl-1': OLD, 'work-1': OLD }), [...TOO_OLD, 'k8s-ctrl-1']);
   });
 
   it('keeps the last old control plane on its release only as long as it is a member', () => {
     assert.deepEqual(found(['3.7', '3.7', '3.6'], 'finish', { 'ctrl-3': OLD }), []);
-    assert.deepEqual(found(['3.7', '3.7', '3.6'], 'replace', { 'ctrl-3': OLD }), ['blocker k8s-ctrl-3']);
-    assert.deepEqual(found(['3.7', '3.7'], 'finish', { 'ctrl-3': OLD }), ['blocker k8s-ctrl-3']);
+    assert.deepEqual(found(['3.7', '3.7', '3.6'], 'replace', { 'ctrl-3': OLD }), [...TOO_OLD, 'k8s-ctrl-3']);
+    assert.deepEqual(found(['3.7', '3.7'], 'finish', { 'ctrl-3': OLD }), [...TOO_OLD, 'k8s-ctrl-3']);
   });
 
   it('does not take place with a patched etcd image', () => {

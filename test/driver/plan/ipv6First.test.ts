@@ -57,7 +57,7 @@ describe('a cluster with IPv6 first', () => {
   it('does not remove the control plane whose derived IPv6 address is the endpoint', () => {
     const config = dualStack({ 'cluster.endpoint': 'https://[fd00:1::10:0:0:3]:6443' });
     const [finding] = endpointFindings([{ name: 'ctrl-3', role: 'controlplane', vmAddress: '10.0.0.3' }], config);
-    assert.equal(finding?.severity, 'blocker');
+    assert.deepEqual([finding?.severity, finding?.code], ['blocker', 'endpoint-lost']);
   });
 
   it('expects no answer from a control plane of a drained host whose etcd advertises a loopback address', () => {

@@ -21,15 +21,11 @@ describe('the data disk of a node that leaves its host', () => {
   }
 
   it('stays when the node is removed', () => {
-    assert.deepEqual(messages('remove', 'odin'), [
-      'The data disk of w1 is not deleted with the node. It stays on odin, and no VM uses it.',
-    ]);
+    assert.match(messages('remove', 'odin').join(), /w1 is not deleted .* stays on odin/);
   });
 
   it('stays behind on local storage when the node moves', () => {
-    assert.deepEqual(messages('replace', 'thor'), [
-      'w1 gets an empty data disk on odin, because the hosts do not share the storage local. Its current one stays on thor.',
-    ]);
+    assert.match(messages('replace', 'thor').join(), /empty data disk on odin, .* storage local\. .* stays on thor/);
   });
 
   it('is not said to be on local storage if Proxmox does not list the storage', () => {

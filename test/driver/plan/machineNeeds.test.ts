@@ -28,7 +28,7 @@ describe('what the machines of a stack file need', () => {
   it('blocks a replacement while Proxmox lacks a mapping, the pool or the MTU', async () => {
     const node = { name: 'work-1', role: 'worker', vmId: 102, action: 'replace' } as PlannedNode;
     const [change] = preflightRequest({ nodes: [node], prepare: [] }, config).changes;
-    const missing = async (host: string, pool: string, mtu?: string): Promise<string[]> => {
+    const missing = async (host: string, pool: string, mtu?: string): Promise<unknown[]> => {
       const answers: Record<string, object[]> = {
         '/cluster/resources': [
           { type: 'node', node: 'thor', status: 'online' },
@@ -39,14 +39,14 @@ describe('what the machines of a stack file need', () => {
         '/nodes/thor/network?type=any_bridge': [{ iface: 'vmbr0', type: 'bridge', mtu }],
       };
       const site = await readSite({ get: <T>(path: string) => Promise.resolve((answers[path] ?? []) as T) });
-      return missingDevices(site, change!).map(({ object }) => object);
+      return missingDevices(site, change!).map(({ code, object }) => [code, object]);
     };
     assert.deepEqual(await missing('thor', 'k8s', '9000'), []);
     assert.deepEqual(await missing('odin', 'other'), [
-      'USB mapping zigbee',
-      'directory mapping media',
-      'pool k8s',
-      'bridge vmbr0 on thor',
+      ['mapping-missing', 'USB mapping zigbee'],
+      ['mapping-missing', 'directory mapping media'],
+      ['pool-missing', 'pool k8s'],
+      ['bridge-mtu-too-small', 'bridge vmbr0 on thor'],
     ]);
   });
 

@@ -62,6 +62,7 @@ async function findings(change: NicChange, given: Case): Promise<string> {
     kubernetes: () => Promise.resolve({ list: () => Promise.resolve([attachment]) } as unknown as Kubernetes),
   };
   const found = await renamedNics(sources, planCluster(config).first, change);
+  for (const { code } of found) assert.equal(code, 'nic-renamed');
   return found.map(({ severity, message, remedy }) => `${severity}: ${message} ${remedy}`).join('\n');
 }
 
@@ -84,7 +85,7 @@ describe('the names of NICs', () => {
   it('block a new VM without the name that an attachment or a patch uses, until that is accepted', async () => {
     assert.match(
       await findings(REPLACEMENT, {}),
-      /^blocker: The NIC ens19 of c1 .* NetworkAttachmentDefinition home\/iot\. .*add -net\.ifnames to talos\.kernelArgs\.standard.*=c1:ens19[^\n]*$/,
+      /^blocker: .*ens19 of c1 .* NetworkAttachmentDefinition home\/iot\. .*add -net\.ifnames to talos\.kernelArgs\.standard.*=c1:ens19[^\n]*$/,
     );
     assert.match(await findings(REPLACEMENT, { master: 'br0', node: { patches: [patch] } }), /ens20 .* its patches/);
     assert.match(await findings(REPLACEMENT, { accept: ['c1:ens19'] }), /^warning/);

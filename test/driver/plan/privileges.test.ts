@@ -49,10 +49,10 @@ describe('the privileges of the Proxmox token', () => {
       neededPrivileges(await production()),
     );
     assert.deepEqual(
-      found.map(({ object, expected }) => [object.split(' on ')[1], expected]),
+      found.map(({ code, object, expected }) => [code, object.split(' on ')[1], expected]),
       [
-        ['/vms', 'VM.Clone, VM.Config.CDROM'],
-        ['/', 'Mapping.Use'],
+        ['privileges-missing', '/vms', 'VM.Clone, VM.Config.CDROM'],
+        ['privileges-missing', '/', 'Mapping.Use'],
       ],
     );
     assert.equal(
@@ -87,10 +87,8 @@ describe('the privileges of the Proxmox token', () => {
     );
     const memberships = new Map([[8001, { access: entries }]]);
     const found = () => lostAccess({ id: TOKEN, granted: access.all(TOKEN), memberships }, { name: 'w1', vmId: 8001 });
-    assert.deepEqual(
-      found().map(({ severity }) => severity),
-      ['warning', 'blocker'],
-    );
+    const [role, denial] = found();
+    assert.deepEqual([role?.severity, denial?.severity, denial?.code], ['warning', 'blocker', 'vm-role-lost']);
     assert.match(found()[0]?.remedy ?? '', /acl modify \/vms .*--roles ProxOps,ProxOpsAccess$/);
     access.roles.set('ProxOpsAccess', ['Permissions.Modify']);
     for (const roleid of ['ProxOps', 'ProxOpsAccess'])
@@ -101,7 +99,8 @@ describe('the privileges of the Proxmox token', () => {
   it('are not enough to end a replication whose target is offline', () => {
     const found = (online: boolean) =>
       offlineTargets('w1', 8001, { replication: [{ id: '8001-0', target: 'thor' }] }, [{ name: 'thor', online }]);
-    assert.deepEqual([found(true), found(false).map(({ object }) => object)], [[], ['replication job 8001-0']]);
+    const [{ code, object } = {}] = found(false);
+    assert.deepEqual([found(true), code, object], [[], 'replication-target-offline', 'replication job 8001-0']);
   });
 
   it('for PCI mappings are needed only when a node has one', async () => {

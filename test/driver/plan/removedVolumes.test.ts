@@ -8,11 +8,11 @@ const volume = (name: string, kind = 'UserVolumeConfig') => stringify({ kind, na
 const differencesOf = (before: string, after: string) =>
   riskyChanges(before, after).map((one) => ({ kind: 'setting' as const, ...one }));
 
-function blocked(before: string, after: string, path: string): string[] {
+function blocked(before: string, after: string, path: string): unknown[] {
   const copies = (node: string) => (node === 'w1' ? [{ volume: 'photos', bytes: 0, place: { path } }] : []);
   const nodes = ['w1', 'w2'].map((name) => ({ name, differences: differencesOf(before, after) }));
   const found = removedVolumes(nodes, [{ name: 'any', copies, lastCopies: () => [] }]);
-  return found.map(({ severity, code, node }) => `${severity} ${code} ${node}`);
+  return found.flatMap(({ severity, code, node }) => [severity, code, node]);
 }
 
 describe('a volume of Talos that the stack file removes', () => {
@@ -27,7 +27,7 @@ describe('a volume of Talos that the stack file removes', () => {
       [volume('data'), volume('store')],
       [volume('data', 'ExistingVolumeConfig'), ''],
     ] as const)
-      assert.deepEqual(blocked(before, after, '/var/mnt/data/longhorn'), ['blocker volume-in-use w1']);
+      assert.deepEqual(blocked(before, after, '/var/mnt/data/longhorn'), ['blocker', 'volume-in-use', 'w1']);
   });
 
   it('does not block for data in another one', () => {

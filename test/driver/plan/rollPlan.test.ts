@@ -8,6 +8,7 @@ import { whyOf } from '../../../driver/show/reasons';
 import { production } from '../../support/stack-files';
 import { UNKNOWN } from '../../../operations/src/index';
 
+const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
 const CLUSTER = 'urn:pulumi:lab::prox-ops::prox-ops:cluster:Cluster';
 
 function component(node: string): string {
@@ -16,40 +17,28 @@ function component(node: string): string {
 
 function step(op: OpType, type: string, name: string, parent: string, inputs = {}, before?: object): EngineEvent {
   const urn = `${CLUSTER}$prox-ops:node:TalosNode$${type}::${name}`;
-  const state = {
-    urn,
-    type,
-    parent,
-    inputs,
-    id: name,
-    custom: true,
-    delete: false,
-    protect: false,
-    initErrors: [],
-    outputs: {},
-    provider: '',
-  };
+  const state = { urn, type, parent, inputs, id: name, outputs: {} };
   const old = { ...state, inputs: before ?? inputs };
-  const metadata = {
-    op,
-    urn,
-    type,
-    old: op === 'create' ? undefined : old,
-    new: op === 'delete' ? undefined : state,
-    logical: true,
-    provider: '',
-  };
+  const metadata = { op, urn, type, old: op === 'create' ? undefined : old, new: op === 'delete' ? undefined : state };
   return { sequence: 0, timestamp: 0, resourcePreEvent: { metadata } } as unknown as EngineEvent;
 }
 
 function vm(op: OpType, node: string, role: string, vmId: number, before = 'v1.11.3', after = 'v1.12.4'): EngineEvent {
   const inputs = (talos: string) => ({ vmId, tags: ['prox-ops', role], description: `Talos ${talos}, schematic abc` });
-  return step(op, 'proxmoxve:index/vmLegacy:VmLegacy', `${node}-vm`, component(node), inputs(after), inputs(before));
+  return step(op, VM, `${node}-vm`, component(node), inputs(after), inputs(before));
 }
 
 function leaseStep(op: OpType, node: string): EngineEvent {
   return step(op, 'pulumi-nodejs:dynamic/prox-ops:HealthGate', `${node}-turn`, component(node), {});
 }
+
+/** The step that has the release of w1. */
+function gate(op: OpType, from: string, to: string): EngineEvent {
+  const [before, after] = [from, to].map((kubernetes) => ({ release: { kubernetes } }));
+  return step(op, 'pulumi-nodejs:dynamic/prox-ops:NodeReady', 'w1-gate', component('w1'), after, before);
+}
+
+const namesOf = (list: { name: string }[]) => list.map(({ name }) => name);
 
 function planOf(...events: EngineEvent[]) {
   const changes = new ChangeSet();
@@ -70,7 +59,7 @@ describe('driver/plan', () => {
   it('does not name the kind of clone as a reason', () => {
     const linked = { vmId: 8004, bios: 'seabios', clone: { vmId: 9000, full: false } };
     const next = { ...linked, bios: 'ovmf', clone: { vmId: 9000, full: true, datastoreId: 'local-lvm' } };
-    const event = step('replace', 'proxmoxve:index/vmLegacy:VmLegacy', 'w1-vm', component('w1'), next, linked);
+    const event = step('replace', VM, 'w1-vm', component('w1'), next, linked);
     event.resourcePreEvent!.metadata.diffs = ['bios'];
     assert.deepEqual(whyOf(planOf(event).nodes[0]!), ['bios changed']);
   });
@@ -82,10 +71,7 @@ describe('driver/plan', () => {
       vm('replace', 'w0', 'worker', 8003),
       vm('replace', 'c1', 'controlplane', 8001),
     );
-    assert.deepEqual(
-      plan.nodes.map((node) => node.name),
-      ['c1', 'c2', 'w0', 'w1'],
-    );
+    assert.deepEqual(namesOf(plan.nodes), ['c1', 'c2', 'w0', 'w1']);
   });
 
   it('has the old and the new release, and the reason', () => {
@@ -102,7 +88,7 @@ describe('driver/plan', () => {
       const [now, was] = [inputs('scsi0', 'scsi1'), inputs(...before)];
       const ready = 'pulumi-nodejs:dynamic/prox-ops:NodeReady';
       return planOf(
-        step('replace', 'proxmoxve:index/vmLegacy:VmLegacy', 'w1-vm', component('w1'), now, was),
+        step('replace', VM, 'w1-vm', component('w1'), now, was),
         step('replace', ready, 'w1-gate', component('w1'), target(true), target()),
       ).nodes[0]?.keepsDataDisk;
     };
@@ -112,7 +98,7 @@ describe('driver/plan', () => {
   it('names the first patch that needs a reboot', () => {
     const before = { vmId: 8004, tags: ['worker'], description: 'Talos v1.11.3, schematic abc' };
     const after = { ...before, description: `${before.description}, boot configuration 123` };
-    const event = step('replace', 'proxmoxve:index/vmLegacy:VmLegacy', 'w1-vm', component('w1'), after, before);
+    const event = step('replace', VM, 'w1-vm', component('w1'), after, before);
     assert.deepEqual(whyOf(planOf(event).nodes[0]!), ['another boot configuration']);
   });
 
@@ -123,8 +109,7 @@ describe('driver/plan', () => {
       description: `Talos v1.11.3, schematic abc, Kubernetes ${kubernetes}`,
       memory: { dedicated: memory },
     });
-    const type = 'proxmoxve:index/vmLegacy:VmLegacy';
-    const event = step('replace', type, 'w1-vm', component('w1'), inputs('v1.34.2', 2), inputs('v1.34.1', 1));
+    const event = step('replace', VM, 'w1-vm', component('w1'), inputs('v1.34.2', 2), inputs('v1.34.1', 1));
     Object.assign(event.resourcePreEvent?.metadata ?? {}, {
       detailedDiff: { description: {}, 'memory.dedicated': {} },
     });
@@ -132,8 +117,7 @@ describe('driver/plan', () => {
   });
 
   it("does not give the provider's own field as a reason for another VM id", () => {
-    const type = 'proxmoxve:index/vmLegacy:VmLegacy';
-    const event = step('replace', type, 'w1-vm', component('w1'), { vmId: 8040 }, { vmId: 8004 });
+    const event = step('replace', VM, 'w1-vm', component('w1'), { vmId: 8040 }, { vmId: 8004 });
     Object.assign(event.resourcePreEvent?.metadata ?? {}, { detailedDiff: { __meta: {}, vmId: {} } });
     assert.deepEqual(whyOf(planOf(event).nodes[0]!), ['vmId changed']);
   });
@@ -163,8 +147,7 @@ describe('driver/plan', () => {
 
   it('knows the release when the description is unknown because of a new schematic', () => {
     const inputs = { vmId: 8004, tags: ['worker'], description: 'Talos v1.11.3, schematic abc' };
-    const type = 'proxmoxve:index/vmLegacy:VmLegacy';
-    const changed = step('replace', type, 'w1-vm', component('w1'), { ...inputs, description: UNKNOWN }, inputs);
+    const changed = step('replace', VM, 'w1-vm', component('w1'), { ...inputs, description: UNKNOWN }, inputs);
     const gateType = 'pulumi-nodejs:dynamic/prox-ops:NodeReady';
     const wanted = { release: { talos: 'v1.11.3', kubernetes: 'v1.34.1', schematic: UNKNOWN } };
     const [node] = planOf(changed, step('replace', gateType, 'w1-gate', component('w1'), wanted, wanted)).nodes;
@@ -178,22 +161,12 @@ describe('driver/plan', () => {
   });
 
   it('deletes an unused template at the end, not before the first replacement', () => {
-    const plan = planOf(step('delete', 'proxmoxve:index/vmLegacy:VmLegacy', 'template-a-thor', CLUSTER, {}));
+    const plan = planOf(step('delete', VM, 'template-a-thor', CLUSTER, {}));
     assert.deepEqual(plan.prepare, []);
     assert.equal(plan.remaining.length, 1);
   });
 
   it('needs no new VM for Talos, memory or a patch release of Kubernetes', () => {
-    const gate = (from: string, to: string) =>
-      step(
-        'replace',
-        'pulumi-nodejs:dynamic/prox-ops:NodeReady',
-        'w1-gate',
-        component('w1'),
-        release(to),
-        release(from),
-      );
-    const release = (kubernetes: string) => ({ release: { kubernetes } });
     const replaced = (paths: string[]) => {
       const event = vm('replace', 'w1', 'worker', 8004);
       Object.assign(event.resourcePreEvent?.metadata ?? {}, { diffs: paths });
@@ -201,7 +174,7 @@ describe('driver/plan', () => {
     };
     const needs = (paths: string[], to = 'v1.34.1') =>
       needNewVm(
-        planOf(replaced(paths), leaseStep('delete-replaced', 'w1'), gate('v1.34.1', to)).nodes[0]!,
+        planOf(replaced(paths), leaseStep('delete-replaced', 'w1'), gate('replace', 'v1.34.1', to)).nodes[0]!,
         production(),
       ).map(reasonOf);
     assert.deepEqual(needs(['description', 'clone.vmId']), []);
@@ -211,31 +184,24 @@ describe('driver/plan', () => {
   });
 
   it('recognizes a change of only Kubernetes, which an adopted machine gets in place', () => {
-    const gate = (from: string, to: string) => {
-      const inputs = (kubernetes: string) => ({ release: { kubernetes } });
-      return step(
-        'update',
-        'pulumi-nodejs:dynamic/prox-ops:NodeReady',
-        'w1-gate',
-        component('w1'),
-        inputs(to),
-        inputs(from),
-      );
-    };
-    const adopted = planOf(vm('same', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('v1.34.1', 'v1.34.2'));
+    const adopted = planOf(
+      vm('same', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'),
+      gate('update', 'v1.34.1', 'v1.34.2'),
+    );
     assert.deepEqual(
       adopted.nodes.map(({ action, kubernetes }) => [action, kubernetes]),
       [['kubernetes', { from: 'v1.34.1', to: 'v1.34.2' }]],
     );
     assert.deepEqual(adopted.remaining, []);
-    const own = planOf(vm('replace', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('v1.34.1', 'v1.34.2')).nodes[0];
+    const own = planOf(vm('replace', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('update', 'v1.34.1', 'v1.34.2'))
+      .nodes[0];
     assert.deepEqual([own?.action, own?.differences.map(({ kind }) => kind)], ['replace', ['kubernetes']]);
-    const both = planOf(vm('replace', 'w1', 'worker', 8004), gate('v1.34.1', 'v1.34.2')).nodes[0];
+    const both = planOf(vm('replace', 'w1', 'worker', 8004), gate('update', 'v1.34.1', 'v1.34.2')).nodes[0];
     assert.deepEqual(
       both?.differences.map(({ kind }) => kind),
       ['talos', 'kubernetes'],
     );
-    const stored = planOf(vm('same', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('v1.34.1', 'v1.34.1'));
+    const stored = planOf(vm('same', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('update', 'v1.34.1', 'v1.34.1'));
     assert.deepEqual(stored.nodes, []);
   });
 
@@ -256,13 +222,6 @@ describe('driver/plan', () => {
       shared('pulumi:providers:proxmoxve', 'proxmox'),
       shared('proxmoxve:download/file:File', 'image'),
     );
-    assert.deepEqual(
-      plan.prepare.map(({ name }) => name),
-      ['image'],
-    );
-    assert.deepEqual(
-      plan.remaining.map(({ name }) => name),
-      ['proxmox'],
-    );
+    assert.deepEqual([namesOf(plan.prepare), namesOf(plan.remaining)], [['image'], ['proxmox']]);
   });
 });

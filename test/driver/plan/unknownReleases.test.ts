@@ -44,11 +44,11 @@ describe('a Talos release or an extension that the image factory does not have',
     const prepare = [{ name: `image-pve-standard-${b}`, ops: [op] }];
     const nodes = upgrades ? [{ name: 'c1', action: 'upgrade' as const }] : [];
     const findings = await unknownReleases({ prepare, nodes }, config, factoryList);
-    return findings.map(({ severity, code, found, remedy }) => `${severity}: ${code}: ${found}; ${remedy}`).join();
+    return findings.map(({ severity, code, found, remedy }) => `${severity} '${code}': ${found}; ${remedy}`).join();
   }
 
   it('blocks the plan with the slot to delete', async () => {
-    assert.match(await found('v1.14.9'), /^blocker: release-unknown: .*Talos v1\.14\.9\.; .*delete releases\.b$/);
+    assert.match(await found('v1.14.9'), /^blocker 'release-unknown': .*Talos v1\.14\.9\.; .*delete releases\.b$/);
     assert.equal(await found('v1.14.7'), '');
   });
 
@@ -56,7 +56,7 @@ describe('a Talos release or an extension that the image factory does not have',
     const standard = ['siderolabs/zfs', 'siderolabs/zsf', 'siderolabs/i915-ucode'];
     assert.match(
       await found('v1.14.7', { standard }),
-      /^blocker: extension-unknown: [^;]*siderolabs\/zsf for Talos v1\.14\.7\.;[^:]*$/,
+      /^blocker 'extension-unknown': [^;]*siderolabs\/zsf for Talos v1\.14\.7\.;[^:]*$/,
     );
     assert.match(await found('v1.14.7', { standard, op: 'delete', upgrades: true }), /zsf for Talos v1\.14\.8/);
   });

@@ -14,13 +14,14 @@ describe('driver/plan/usedAddresses', () => {
     nodes: object = { c1: {}, w4: {} },
   ) => {
     const accepts = (address: string, port: number) => Promise.resolve(address === at && open.includes(port));
-    return (await usedAddresses([change], { cluster: { vip: VIP }, nodes }, accepts)).map(
-      ({ code, found }) => `${code} ${/port \d+/.exec(found)?.[0]}`,
-    );
+    return (await usedAddresses([change], { cluster: { vip: VIP }, nodes }, accepts)).flatMap(({ code, found }) => [
+      code,
+      /port \d+/.exec(found)?.[0],
+    ]);
   };
 
   it('blocks a new node with the address of another device, for example the NAS', async () => {
-    assert.deepEqual(await found([443]), ['address-in-use port 443']);
+    assert.deepEqual(await found([443]), ['address-in-use', 'port 443']);
     assert.deepEqual(await found([]), []);
   });
 
@@ -32,13 +33,13 @@ describe('driver/plan/usedAddresses', () => {
 
   it('blocks a node that gets the address of another one, for example if two nodes swap them', async () => {
     const moved = { ...added, action: 'replace', vmName: 'w4' } as const;
-    assert.deepEqual(await found([50000], { ...moved, vmAddress: '192.168.1.21' }), ['address-in-use port 50000']);
+    assert.deepEqual(await found([50000], { ...moved, vmAddress: '192.168.1.21' }), ['address-in-use', 'port 50000']);
     assert.deepEqual(await found([50000], { ...moved, vmAddress: added.address }), []);
   });
 
   it('blocks a copied stack file with an address or the VIP of the first cluster', async () => {
-    assert.deepEqual(await found([50000]), ['address-in-use port 50000']);
-    assert.deepEqual(await found([6443], added, VIP, { w4: {} }), ['address-in-use port 6443']);
+    assert.deepEqual(await found([50000]), ['address-in-use', 'port 50000']);
+    assert.deepEqual(await found([6443], added, VIP, { w4: {} }), ['address-in-use', 'port 6443']);
     // The cluster exists: it answers itself.
     assert.deepEqual(await found([6443], added, VIP), []);
     assert.deepEqual(await found([6443], { ...added, vmName: 'w4' }, VIP, { w4: {} }), []);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { admissionFindings, DEFAULT_SETTINGS, KubernetesError, leave } from '../../../operations/src/index';
-import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { valueOf } from '../../../operations/src/preflight/snapshot';
 import { deploy, PODS } from '../support/controllers';
-import { change, cluster, CONTROL_PLANES } from '../support/preflight';
+import { change, cluster, snapshotOf } from '../support/preflight';
 import type { World } from '../support/world';
 
 const DENIED = 'admission webhook "guard" denied the request';
@@ -19,17 +19,12 @@ describe('admission in the plan', () => {
 
   const plan = async (probe: object = { probeImage: 'agnhost' }) => {
     const settings = { ...DEFAULT_SETTINGS, ...probe };
-    const session = await world.run('plan').deps.connect!({} as never, world.clock);
-    const { kubernetes } = await takeSnapshot(session, settings, CONTROL_PLANES, world.clock.now());
-    assert.ok('value' in kubernetes);
+    const state = valueOf((await snapshotOf(world)).kubernetes)!;
     const written = world.kubernetes.writes.length;
-    const found = await admissionFindings(world.kubernetes, kubernetes.value, {
-      changes: [change(world, 'w1')],
-      prepare: [],
-      settings,
-    });
+    const request = { changes: [change(world, 'w1')], prepare: [], settings };
+    const found = await admissionFindings(world.kubernetes, state, request);
     assert.equal(world.kubernetes.writes.length, written);
-    return found.map(({ severity, object }) => `${severity} ${object}`).join();
+    return found.flatMap(({ severity, code, object }) => [severity, code, object]);
   };
   const refuse = (end: string, status: number, text: string) => {
     world.kubernetes.onDryRun = (path) => {
@@ -48,44 +43,44 @@ describe('admission in the plan', () => {
     });
   };
 
-  const cases: [string, string, () => void][] = [
+  const [SHOP, GUARD] = ['Deployment default/shop', 'webhook guard'];
+  const only = (matchLabels: object, selector = 'objectSelector') => ({ [selector]: { matchLabels } });
+  const cases: [string, () => void, ...finding: string[]][] = [
+    ['a workload whose eviction is denied', () => refuse('eviction', 400, DENIED), 'blocker', 'eviction-denied', SHOP],
+    ['a denial that the drain retries', () => refuse('eviction', 500, DENIED), 'warning', 'eviction-delayed', SHOP],
+    ['a webhook that is down', () => refuse('eviction', 500, DOWN), 'blocker', 'eviction-webhook-down', 'evictions'],
+    ['a budget, which has its own check', () => refuse('eviction', 429, 'Cannot evict pod')],
     [
-      'blocks once for a workload whose eviction is denied',
-      'blocker Deployment default/shop',
-      () => refuse('eviction', 400, DENIED),
-    ],
-    [
-      'warns about a denial that the drain retries',
-      'warning Deployment default/shop',
-      () => refuse('eviction', 500, DENIED),
-    ],
-    ['blocks for a webhook that is down', 'blocker evictions', () => refuse('eviction', 500, DOWN)],
-    ['leaves budgets to their own check', '', () => refuse('eviction', 429, 'Cannot evict pod')],
-    [
-      'blocks for a webhook of evictions that cannot move',
-      'blocker webhook guard',
+      'a webhook of evictions that cannot move',
       () => webhook('pods/eviction', ['w1'], ON_W1),
+      'blocker',
+      'webhook-blocks-eviction',
+      GUARD,
     ],
-    ['accepts one that can move', '', () => webhook('pods/eviction', ['w1'])],
-    ['blocks for a webhook that must admit its own successor', 'blocker webhook guard', () => webhook('pods', ['w1'])],
-    ['accepts one with a pod on another node', '', () => webhook('pods', ['w1', 'w2'])],
-    ['accepts one that fails open', '', () => webhook('pods', ['w1'], {}, { failurePolicy: 'Ignore' })],
+    ['one that can move', () => webhook('pods/eviction', ['w1'])],
     [
-      'accepts one for other namespaces',
-      '',
-      () => webhook('pods', ['w1'], {}, { namespaceSelector: { matchLabels: { a: 'b' } } }),
+      'a webhook that must admit its successor',
+      () => webhook('pods', ['w1']),
+      'blocker',
+      'webhook-admits-itself',
+      GUARD,
     ],
-    ['accepts one for other kinds', '', () => webhook('services', ['w1'], ON_W1)],
+    ['one with a pod on another node', () => webhook('pods', ['w1', 'w2'])],
+    ['one that fails open', () => webhook('pods', ['w1'], {}, { failurePolicy: 'Ignore' })],
+    ['one for other namespaces', () => webhook('pods', ['w1'], {}, only({ a: 'b' }, 'namespaceSelector'))],
+    ['one for other kinds', () => webhook('services', ['w1'], ON_W1)],
     [
-      'warns about one that keeps other pods from starting',
-      'warning webhook guard',
-      () => webhook('*', ['w1'], ON_W1, { objectSelector: { matchLabels: { app: 'shop' } } }),
+      'one that keeps other pods from starting',
+      () => webhook('*', ['w1'], ON_W1, only({ app: 'shop' })),
+      'warning',
+      'webhook-blocks-pods',
+      GUARD,
     ],
   ];
-  for (const [title, expected, arrange] of cases)
-    it(title, async () => {
+  for (const [title, arrange, ...finding] of cases)
+    it(`has ${finding[0] ? `one ${finding[0]}` : 'no finding'} for ${title}`, async () => {
       arrange();
-      assert.equal(await plan(), expected);
+      assert.deepEqual(await plan(), finding);
     });
 
   it('works with credentials that may neither write nor list webhooks', async () => {
@@ -93,27 +88,28 @@ describe('admission in the plan', () => {
     const list = world.kubernetes.list.bind(world.kubernetes);
     world.kubernetes.list = (path, query) =>
       path.includes('webhook') ? Promise.reject(new KubernetesError(403, '', 'forbidden', path)) : list(path, query);
-    assert.equal(await plan(), '');
+    assert.deepEqual(await plan(), []);
   });
 
   it('blocks for a refused probe, unless it is off or a node must be finished', async () => {
     refuse('jobs', 422, "ValidatingAdmissionPolicy 'images' with binding 'all' denied request");
-    assert.equal(await plan(), 'blocker the network probe');
-    assert.equal(await plan({}), '');
+    assert.deepEqual(await plan(), ['blocker', 'probe-denied', 'the network probe']);
+    assert.deepEqual(await plan({}), []);
     await world.opened('w1', world.run('run'));
-    assert.equal(await plan(), 'warning the network probe');
+    assert.deepEqual(await plan(), ['warning', 'probe-denied', 'the network probe']);
   });
 
   it('does not block the replacement of a broken node for a webhook that is down', async () => {
     refuse('jobs', 500, DOWN);
+    assert.deepEqual(await plan(), ['blocker', 'probe-webhook-down', 'the network probe']);
     world.ready('w1', false);
-    assert.equal(await plan(), 'warning the network probe');
+    assert.deepEqual(await plan(), ['warning', 'probe-webhook-down', 'the network probe']);
   });
 
   it('accepts a namespace that is being deleted, as the drain does', async () => {
     const text = 'unable to create new content in namespace default because it is being terminated';
     refuse('eviction', 403, text);
-    assert.equal(await plan(), '');
+    assert.deepEqual(await plan(), []);
     world.kubernetes.onEvict = ({ metadata }) => {
       world.clock.after(2000, () => world.kubernetes.remove(`${PODS}/${metadata.name}`));
       throw new KubernetesError(403, 'Forbidden', text, 'POST');

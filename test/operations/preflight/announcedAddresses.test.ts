@@ -52,7 +52,7 @@ describe('an address that Cilium announces, with externalTrafficPolicy: Local', 
 
 describe('the only node that announces an address', () => {
   const METALLB = '/apis/metallb.io/v1beta1/namespaces/default';
-  const SILENT = /^10.0.2.80 \(default\/proxy\) will not answer until w1 is back/;
+  const SILENT = /^address-unannounced: 10.0.2.80 \(default\/proxy\) .* w1 /;
   const dmz = { matchLabels: { zone: 'dmz' } };
   let world: World;
 
@@ -61,7 +61,7 @@ describe('the only node that announces an address', () => {
     metadata.labels = { ...metadata.labels, ...labels };
   };
   const plan = async (): Promise<string> =>
-    (await preflight(world, [change(world, 'w1')])).map(({ message }) => message).join('\n');
+    (await preflight(world, [change(world, 'w1')])).map(({ code, message }) => `${code}: ${message}`).join('\n');
   const speaker = (node: string, args: string[] = []): void =>
     void world.pod(`speaker-${node}`, node, {
       metadata: of('DaemonSet', 'speaker', { component: 'speaker' }),

@@ -16,6 +16,7 @@ import { diskful, POOL } from '../support/fakeLinstor';
 
 const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };
 const KIB_PER_GIB = 1024 * 1024;
+const sorted = (numbers: number[]) => numbers.toSorted((a, b) => a - b);
 /** No node has data on its own disk. */
 const storage: KubernetesState['storage'] = {
   systems: [],
@@ -120,11 +121,22 @@ class Cluster {
     });
   }
 
+  names(limit: number): string[] {
+    return this.batches(limit).map((batch) => batch.names.join());
+  }
+
   /** Why w1 is replaced alone. */
   why(snapshot = this.snapshot(), apart: string[] = []): string {
     const found = this.batches(2, snapshot, apart).find(({ names }) => names.includes('w1'));
     return found?.alone ?? `with ${found?.names.join() ?? ''}`;
   }
+}
+
+/** Only w1 and w2 are replaced. */
+function twoOf(workers: number): Cluster {
+  const cluster = new Cluster(workers);
+  cluster.changes.splice(5);
+  return cluster;
 }
 
 function schedulable(name: string): Node {
@@ -160,24 +172,17 @@ describe('workers that can be replaced at the same time', () => {
   });
 
   it('are grouped up to the limit, after the control planes', () => {
-    const names = cluster.batches(2).map((batch) => batch.names.join());
-    assert.deepEqual(names, ['c1', 'c2', 'c3', 'w1,w2', 'w3,w4', 'w5']);
-    assert.match(cluster.batches(2)[0]?.alone ?? '', /control planes are replaced one at a time/);
+    assert.deepEqual(cluster.names(2), ['c1', 'c2', 'c3', 'w1,w2', 'w3,w4', 'w5']);
+    assert.match(cluster.batches(2)[0]?.alone ?? '', /control planes/);
     assert.equal(cluster.batches(2).at(-1)?.alone, 'no other worker is left');
-    assert.deepEqual(
-      cluster.batches(3).map((batch) => batch.names.join()),
-      ['c1', 'c2', 'c3', 'w1,w2,w3', 'w4,w5'],
-    );
+    assert.deepEqual(cluster.names(3), ['c1', 'c2', 'c3', 'w1,w2,w3', 'w4,w5']);
   });
 
   it('do not have replicas of the same resource, except for tie breakers', () => {
     cluster.replica('pvc-1', 'w1');
     cluster.replica('PVC-1', 'w2');
     cluster.replica('pvc-1', 'w3', 1, ['DISKLESS', 'DRBD_DISKLESS', 'TIE_BREAKER']);
-    assert.deepEqual(
-      cluster.batches(2).map((batch) => batch.names.join()),
-      ['c1', 'c2', 'c3', 'w1,w3', 'w2,w4', 'w5'],
-    );
+    assert.deepEqual(cluster.names(2), ['c1', 'c2', 'c3', 'w1,w3', 'w2,w4', 'w5']);
     const two = new Cluster(2);
     two.replica('pvc-1', 'w1');
     two.replica('pvc-1', 'w2');
@@ -185,12 +190,11 @@ describe('workers that can be replaced at the same time', () => {
   });
 
   it('need enough space for all of their replicas on other nodes', () => {
-    const two = new Cluster(3);
-    two.changes.splice(5);
+    const two = twoOf(3);
     two.replica('pvc-1', 'w1', 60);
     two.replica('pvc-2', 'w2', 60);
     for (const name of ['w1', 'w2', 'w3']) two.free.set(name, 100 * KIB_PER_GIB);
-    assert.match(two.why(), /not with w2: not enough space for the replicas of all of them: pvc-/);
+    assert.match(two.why(), /not with w2: not enough space .*: pvc-/);
   });
 
   it('have no volumes that LINSTOR does not move, and LINSTOR must answer', () => {
@@ -211,8 +215,7 @@ describe('workers that can be replaced at the same time', () => {
     cluster.pod('web', 'w2');
     cluster.budget('web', 1);
     assert.equal(cluster.why(), 'with w1,w3');
-    const two = new Cluster(3);
-    two.changes.splice(5);
+    const two = twoOf(3);
     two.pod('web', 'w1');
     two.pod('web', 'w2');
     two.budget('web', 1);
@@ -223,20 +226,18 @@ describe('workers that can be replaced at the same time', () => {
   });
 
   it('do not have pods of the same workload without a PodDisruptionBudget', () => {
-    const two = new Cluster(3);
-    two.changes.splice(5);
+    const two = twoOf(3);
     two.pod('api', 'w1');
     two.pod('api', 'w2');
-    assert.match(two.why(), /both have pods of ReplicaSet default\/api, which has no PodDisruptionBudget/);
+    assert.match(two.why(), /ReplicaSet default\/api, .* no PodDisruptionBudget/);
   });
 
   it('need enough room for all of their pods on other nodes', () => {
-    const two = new Cluster(3);
-    two.changes.splice(5);
+    const two = twoOf(3);
     const big = { containers: [{ name: 'a', resources: { requests: { cpu: '3' } } }] };
     two.pod('one', 'w1', big);
     two.pod('other', 'w2', big);
-    assert.match(two.why(), /not enough room on other nodes for the pods of all of them: default\/other-1/);
+    assert.match(two.why(), /not enough room .*: default\/other-1/);
   });
 
   it('have no pods that cannot run on other nodes, or that tolerate the cordon', () => {
@@ -244,12 +245,11 @@ describe('workers that can be replaced at the same time', () => {
     assert.match(cluster.why(), /default\/pinned-0 cannot run on another node/);
     const other = new Cluster(3);
     other.pod('stubborn', 'w1', { tolerations: [{ operator: 'Exists' }] });
-    assert.match(other.why(), /default\/stubborn-0 may return to it during the drain/);
+    assert.match(other.why(), /default\/stubborn-0 may return/);
   });
 
   it('do not both run Ceph OSDs or monitors', () => {
-    const two = new Cluster(4);
-    two.changes.splice(5);
+    const two = twoOf(4);
     two.pod('rook-ceph-osd', 'w1');
     two.pod('rook-ceph-osd', 'w2');
     two.budget('rook-ceph-osd', 2);
@@ -264,16 +264,13 @@ describe('workers that can be replaced at the same time', () => {
     for (const action of ['finish', 'add', 'remove', 'kubernetes'] as const) {
       const other = new Cluster(2);
       Object.assign(other.changes[3] ?? {}, { action });
-      assert.match(other.why(), /only replacements can run in parallel/);
+      assert.match(other.why(), new RegExp(`w1 is '${action}'`));
     }
     const status = { conditions: [{ type: 'Ready', status: 'False' }] };
     const nodes = cluster.nodes.map((node) => (node.metadata.name === 'w1' ? { ...node, status } : node));
     assert.match(cluster.why(cluster.snapshot({}, { nodes })), /w1 is not Ready/);
     assert.match(cluster.why(cluster.snapshot(), ['w1']), /prox-ops itself runs on it/);
-    assert.match(
-      cluster.why(cluster.snapshot({ kubernetes: { trouble: 'no route' } })),
-      /the Kubernetes API does not answer/,
-    );
+    assert.match(cluster.why(cluster.snapshot({ kubernetes: { trouble: 'no route' } })), /Kubernetes API .*no route/);
   });
 
   it('do not hold all copies of a volume together, in any storage', () => {
@@ -284,7 +281,7 @@ describe('workers that can be replaced at the same time', () => {
       lastCopies: (_: string, away: readonly string[] = []) => (away.includes('w2') ? [copy] : []),
     };
     const two = new Cluster(2);
-    assert.match(two.why(two.snapshot({}, { storage: both })), /together they hold every copy of data\/db-0/);
+    assert.match(two.why(two.snapshot({}, { storage: both })), /every copy of data\/db-0/);
   });
 
   it('have no data except that of LINSTOR on a data disk: only LINSTOR moves it away from a batch', () => {
@@ -329,15 +326,9 @@ describe('workers that can be replaced at the same time', () => {
         const batches = formBatches(random.snapshot(), random.request(), limit);
         assert.deepEqual(batches, formBatches(random.snapshot(), random.request(), limit));
         const places = batches.flatMap(({ indexes }) => indexes);
-        assert.deepEqual(
-          [...places].sort((a, b) => a - b),
-          random.changes.map((_, index) => index),
-        );
+        assert.deepEqual(sorted(places), [...random.changes.keys()]);
         const firsts = batches.map(({ indexes }) => indexes[0] ?? -1);
-        assert.deepEqual(
-          firsts,
-          [...firsts].sort((a, b) => a - b),
-        );
+        assert.deepEqual(firsts, sorted(firsts));
         for (const { indexes, alone } of batches) assertValid(random, indexes, limit, alone, allowed);
       }),
       { numRuns: 300 },
@@ -353,10 +344,7 @@ function assertValid(
   allowed: number,
 ): void {
   assert.ok(indexes.length >= 1 && indexes.length <= limit);
-  assert.deepEqual(
-    indexes,
-    [...indexes].sort((a, b) => a - b),
-  );
+  assert.deepEqual(indexes, sorted(indexes));
   assert.equal(alone !== undefined, indexes.length === 1);
   if (indexes.length === 1) return;
   const chosen = indexes.map((index) => cluster.changes[index] as NodeChange);

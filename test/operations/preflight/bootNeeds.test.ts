@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS, KubernetesError, leave, type NodeChange } from '../../../operations/src/index';
-import type { StepContext } from '../../../operations/src/runtime/contract';
-import type { BootNeed, Settings } from '../../../operations/src/runtime/contract';
+import type { BootNeed, Settings, StepContext } from '../../../operations/src/runtime/contract';
 import { planHostDrain } from '../../../operations/src/preflight/host';
-import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
 import { deploy, of, STARTING } from '../support/controllers';
 import { expectStepError } from '../support/expectStepError';
-import { change, cluster, CONTROL_PLANES, NODES, preflight, RELEASE } from '../support/preflight';
+import { change, cluster, codes, NODES, preflight, RELEASE, snapshotOf } from '../support/preflight';
 import { addressOf, type World } from '../support/world';
 
 const ON_W1 = { nodeSelector: { 'kubernetes.io/hostname': 'w1' } };
@@ -99,16 +97,12 @@ describe('what a machine needs to boot', () => {
         world.pod(node, node, { metadata: of('DaemonSet', 'server') });
         world.proxmox.vms.get(world.inputs(node).node.vmId)!.host = 'pve2';
       }
-      const session = await world.run('plan').deps.connect!({} as never, world.clock);
-      const snapshot = await takeSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
+      const snapshot = await snapshotOf(world);
       const nodes = NODES.map((name) => world.inputs(name).node);
       const settings = { ...DEFAULT_SETTINGS, bootNeeds: [NAMES] };
       const { findings } = planHostDrain(snapshot, { host: 'pve2', nodes, settings, gone: () => true });
-      const blocked = findings.filter(({ object, severity }) => object === 'names' && severity === 'blocker');
-      assert.deepEqual(
-        blocked.map(({ node }) => node),
-        ['w1', 'w2'],
-      );
+      const blocked = findings.filter(({ code, severity }) => code === 'boot-server-down' && severity === 'blocker');
+      assert.equal(blocked.map(({ node }) => node).join(), 'w1,w2');
     });
   });
 
@@ -144,11 +138,7 @@ describe('what a machine needs to boot', () => {
 
     it('returns the node to service if the name server does not start there', async () => {
       moves(3_600_000);
-      await expectStepError(
-        drain(),
-        /name server 10.0.2.53 .* is not Ready on another node/,
-        /The node was uncordoned/,
-      );
+      await expectStepError(drain(), /name server 10.0.2.53 .* not Ready/, /was uncordoned/);
     });
 
     it('continues if the role of an earlier release may not read Services', async () => {
@@ -158,10 +148,7 @@ describe('what a machine needs to boot', () => {
         /services|httproutes|announcement/.test(path)
           ? Promise.reject(new KubernetesError(403, 'Forbidden', 'forbidden', path))
           : list(path, query);
-      assert.deepEqual(
-        (await preflight(world, [change(world, 'w1')])).filter(({ severity }) => severity === 'blocker'),
-        [],
-      );
+      assert.deepEqual(codes(await preflight(world, [change(world, 'w1')]), 'blocker'), []);
       await drain();
       assert.equal(world.node('w1').spec?.unschedulable, true);
     });

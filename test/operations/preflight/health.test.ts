@@ -20,10 +20,10 @@ describe('preflight: existing problems', () => {
       healthBeforeDrain({ session, settings: DEFAULT_SETTINGS, access, clock: world.clock }),
     );
     assert.deepEqual(
-      healthFindings(health).map(({ severity, topic, object, found }) => [severity, topic, object, found]),
+      healthFindings(health).map(({ severity, code, object, found }) => [severity, code, object, found]),
       [
-        ['blocker', 'health', 'ceph', 'Ceph rook/rook: HEALTH_ERR'],
-        ['warning', 'health', 'pods', 'default/web: CrashLoopBackOff'],
+        ['blocker', 'health-check-fails', 'ceph', 'Ceph rook/rook: HEALTH_ERR'],
+        ['warning', 'health-check-ignored', 'pods', 'default/web: CrashLoopBackOff'],
       ],
     );
     assert.deepEqual(world.kubernetes.writes, []);

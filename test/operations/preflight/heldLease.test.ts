@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { toLease } from '../../../operations/src/lease/leaseRecord';
-import { blockers, change, cluster, preflight } from '../support/preflight';
+import { assertBlocks, blockers, change, cluster, codes, preflight } from '../support/preflight';
 import { LEASE, type World } from '../support/world';
 
 describe('preflight while the rollout lease is held', () => {
@@ -25,10 +25,7 @@ describe('preflight while the rollout lease is held', () => {
       lease({ 'prox-ops.io/run': 'r7', 'prox-ops.io/process': JSON.stringify({ start: 'p7' }) }),
     );
     world.proofs.set('p7', false);
-    assert.match(
-      blockers(await preflight(world, [change(world, 'w1')])).join(),
-      /lock the rollout lease: lease-held: .*ann@here:7 \(run r7/,
-    );
+    assertBlocks(await preflight(world, [change(world, 'w1')]), 'lease-held', 'ann@here:7 (run r7');
     world.proofs.set('p7', true);
     world.kubernetes.put(
       path,
@@ -42,16 +39,12 @@ describe('preflight while the rollout lease is held', () => {
     world.proxmox.vms.delete(change(world, 'w2').vmId);
     const found = await preflight(world, [change(world, 'w1'), change(world, 'w2')]);
     assert.deepEqual(blockers(found), []);
-    assert.ok(
-      found.some(
-        ({ object, code, message }) =>
-          object === 'node w2' && code === 'node-unfinished' && message?.includes("'drain'"),
-      ),
-    );
-    assert.equal(found.filter(({ object }) => object === 'node w2').length, 1);
+    const own = found.filter(({ object }) => object === 'node w2');
+    assert.deepEqual(codes(own), ['node-unfinished']);
+    assert.match(own[0]?.message ?? '', /'drain'/);
   });
 
-  it('warns about every node that a stopped run left out of service', async () => {
+  it('warns about every node that a stopped run left out of service, and blocks if their host is drained', async () => {
     const out = (node: string) => ({ node, vm: '', step: 'drain', evacuated: true, places: {} });
     const record = { holder: '', run: 'r7', renewedAt: 0, acquiredAt: 0, seconds: 30, transitions: 0 };
     const lease = toLease({ ...record, inProgress: [out('w1'), out('w2')], batch: ['w1', 'w2'] }, 'kube-system');
@@ -65,5 +58,10 @@ describe('preflight while the rollout lease is held', () => {
     assert.deepEqual(blockers(found), []);
     const nodes = found.filter(({ topic }) => topic === 'lock').map(({ object }) => object);
     assert.deepEqual(nodes, ['node w1', 'node w2']);
+    world.kubernetes.put(
+      LEASE,
+      toLease({ ...record, inProgress: [out('w1')], batch: ['w1'], host: 'pve1' }, 'kube-system'),
+    );
+    assert.deepEqual(codes(await preflight(world, [change(world, 'w3')]), 'blocker'), ['host-drained']);
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../operations/src/index';
 import { planHostDrain } from '../../../operations/src/preflight/host';
 import { takeSnapshot, withBootProblems } from '../../../operations/src/preflight/snapshot';
-import { blockers, budget, cluster, CONTROL_PLANES, NODES } from '../support/preflight';
+import { assertBlocks, blockers, budget, cluster, CONTROL_PLANES, NODES } from '../support/preflight';
 import type { World } from '../support/world';
 
 describe('the plan for the drain of a host', () => {
@@ -27,11 +27,15 @@ describe('the plan for the drain of a host', () => {
 
   it('has the workers before the control plane', async () => {
     const { nodes, findings } = await plan(['c1', 'w1', 'w2']);
-    assert.deepEqual(
-      nodes.map(({ name }) => name),
-      ['w1', 'w2', 'c1'],
-    );
-    assert.deepEqual(blockers(findings), []);
+    assert.deepEqual([nodes.map(({ name }) => name), blockers(findings)], [['w1', 'w2', 'c1'], []]);
+  });
+
+  it('blocks a host with the majority of etcd', async () =>
+    assertBlocks((await plan(['c1', 'c2'])).findings, 'etcd-majority-on-host', 'prox-ops shutdown'));
+
+  it('blocks a host with two nodes of Rook', async () => {
+    for (const node of ['w1', 'w2']) world.pod(node, node, { metadata: { labels: { app: 'rook-ceph-osd' } } });
+    assertBlocks((await plan(['w1', 'w2'])).findings, 'rook-nodes-share-host', 'w1, w2');
   });
 
   it('blocks a budget that allows the drain of each node, but not of all', async () => {
@@ -39,7 +43,7 @@ describe('the plan for the drain of a host', () => {
     world.pod('web-2', 'w2', web);
     budget(world, 'web', { disruptionsAllowed: 1, currentHealthy: 2, desiredHealthy: 1, expectedPods: 2 });
     assert.deepEqual(blockers((await plan(['w1', 'w2'])).findings), []);
-    assert.match(blockers((await plan(['w1', 'w2', 'w3'])).findings).join(), /default\/web.*would never end/);
+    assertBlocks((await plan(['w1', 'w2', 'w3'])).findings, 'budget-without-room', 'default/web');
   });
 
   it('names a workload that no other host can run', async () => {

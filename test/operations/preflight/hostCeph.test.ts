@@ -12,7 +12,7 @@ describe('Ceph on the Proxmox hosts', () => {
   let proxmox: LabProxmox;
   const ceph = () => lab.cluster.site.ceph;
   const text = (findings: Finding[]): string =>
-    findings.map((one) => `${one.severity}: ${one.message} -> ${one.remedy}`).join('\n');
+    findings.map((one) => `${one.severity} '${one.code}': ${one.message} -> ${one.remedy}`).join('\n');
   const drain = async (host: string, accepted: string[] = []): Promise<string> =>
     text(await cephBeforeHostDrain(proxmox, host, { acceptedCephWarnings: accepted }));
   const remove = async (vmId: number, accepted: string[] = []): Promise<string> =>
@@ -40,26 +40,26 @@ describe('Ceph on the Proxmox hosts', () => {
   });
 
   it('advises noout for a host with OSDs, and takes neither that flag nor a reminder for a problem', async () => {
-    assert.match(await drain('odin'), /^warning: .*ceph osd set noout\n.*ceph osd unset noout$/);
+    assert.match(await drain('odin'), /^warning 'ceph-noout-unset': .*ceph osd set noout\n.*ceph osd unset noout$/);
     ceph().checks.set('OSDMAP_FLAGS', { message: 'noout flag(s) set' }).set('RECENT_CRASH', { message: '1 daemons' });
     assert.deepEqual([await drain('odin'), await remove(ON_CEPH)], ['', '']);
   });
 
   it('lets only the host with the failed OSD go down, and a host without Ceph', async () => {
     ceph().failedOsds.add(1);
-    assert.match(await drain('thor', ['OSD_DOWN', 'PG_DEGRADED']), /^blocker: thor must stay up.*OSD_DOWN/);
-    assert.match(await drain('odin'), /^warning: [^\n]*OSD_DOWN[^\n]*$/);
+    assert.match(await drain('thor', ['OSD_DOWN', 'PG_DEGRADED']), /^blocker 'ceph-weakened': thor .*OSD_DOWN/);
+    assert.match(await drain('odin'), /^warning 'ceph-warns': [^\n]*OSD_DOWN[^\n]*$/);
     assert.equal(await drain('baldar'), '');
   });
 
   it('keeps every host up while it recovers from the reboot of the last one, also if that is muted', async () => {
     ceph().checks.set('PG_DEGRADED', { message: '12 pgs degraded', muted: true });
-    assert.match(await drain('odin'), /^blocker: .*12 pgs degraded/);
+    assert.match(await drain('odin'), /^blocker 'ceph-weakened': .*12 pgs degraded/);
   });
 
   it('keeps a host up that its monitors or pools need', async () => {
     lab.world.inventory.ceph = ['odin', 'thor'];
-    assert.match(await drain('odin'), /^blocker: .*1 of 2 monitors left; osd\.0: unsafe to stop.*prox-ops shutdown/);
+    assert.match(await drain('odin'), /^blocker 'ceph-needs-host': .*1 of 2 monitors.*osd\.0.*prox-ops shutdown/);
   });
 
   for (const [size, rule, blocks] of [
@@ -72,13 +72,14 @@ describe('Ceph on the Proxmox hosts', () => {
   ] as const)
     it(`${blocks ? 'needs' : 'can spare'} a host with three OSDs if ${size} copies follow '${rule}'`, async () => {
       Object.assign(ceph(), { osdsPerHost: 3, pool: { size, steps: ['take default', ...rule.split(', '), 'emit'] } });
-      assert.match(await drain('odin'), blocks ? /^blocker: odin must stay up.*: vms.*ok-to-stop 3 4 5 / : /^warning/);
+      const blocked = /^blocker 'ceph-copies-share-host': odin .*: vms.*ok-to-stop 3 4 5 /;
+      assert.match(await drain('odin'), blocks ? blocked : /^warning/);
       assert.doesNotMatch(await drain('odin', ['COPIES_ON_ONE_HOST']), /blocker/);
     });
 
   it('only warns of missing copies before a VM is deleted', async () => {
     ceph().failedOsds.add(1);
-    assert.match(await remove(ON_CEPH), /^warning: [^\n]*PG_DEGRADED[^\n]*$/);
+    assert.match(await remove(ON_CEPH), /^warning 'ceph-warns': [^\n]*PG_DEGRADED[^\n]*$/);
   });
 
   it('keeps the VMs on it while it cannot write, until that is muted', async () => {
@@ -88,7 +89,7 @@ describe('Ceph on the Proxmox hosts', () => {
       ['OSDMAP_FLAGS', { message: 'pauserd,pausewr flag(s) set' }],
     ] as const) {
       ceph().checks.set(code, check);
-      assert.match(await remove(ON_CEPH), new RegExp(`^blocker: No VM is deleted for w1.*ceph health mute ${code}$`));
+      assert.match(await remove(ON_CEPH), new RegExp(`^blocker 'ceph-unusable': .* w1.*ceph health mute ${code}$`));
       assert.equal(await remove(ON_LVM), '');
       ceph().checks.set(code, { ...check, muted: true });
       assert.equal(await remove(ON_CEPH), '');
@@ -100,7 +101,7 @@ describe('Ceph on the Proxmox hosts', () => {
       if (request.includes('/ceph/')) throw new ProxmoxError('500 got timeout', 500);
     });
     for (const found of [await drain('odin'), await remove(ON_CEPH)])
-      assert.match(found, /^blocker: .*got timeout.*NO_STATUS/);
+      assert.match(found, /^blocker 'ceph-status-missing': .*got timeout.*NO_STATUS/);
     assert.deepEqual([await drain('odin', ['NO_STATUS']), await remove(ON_CEPH, ['NO_STATUS'])], ['', '']);
   });
 
@@ -109,7 +110,7 @@ describe('Ceph on the Proxmox hosts', () => {
       if (request.includes('/ceph/')) throw new ProxmoxError('403 Permission check failed', 403);
     });
     for (const found of [await drain('odin'), await remove(ON_CEPH)])
-      assert.match(found, /^warning: Ceph is not checked/);
+      assert.match(found, /^warning 'ceph-status-denied'/);
   });
 });
 

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { leave } from '../../../operations/src/index';
 import { SettingsChange } from '../../../operations/src/methods/settings/settingsChange';
 import { expectStepError } from '../support/expectStepError';
-import { change, cluster, preflight } from '../support/preflight';
+import { assertBlocks, change, cluster, preflight } from '../support/preflight';
 import type { World } from '../support/world';
 
 const GONE = "usb device '1a86:7523' not found";
+const UNUSABLE = /mapping zigbee .* pve1: usb device/;
 
 describe('a mapped device that its host no longer has', () => {
   let world: World;
@@ -24,26 +25,18 @@ describe('a mapped device that its host no longer has', () => {
   };
 
   it('blocks the plan of a node whose next VM needs it', async () => {
-    const found = async (more: object) =>
-      (await preflight(world, [change(world, 'w1', more)])).map(
-        (one) => `${one.severity} ${one.code}: ${one.found.split(': ').at(-1)}`,
-      );
+    const found = (more: object) => preflight(world, [change(world, 'w1', more)]);
     assert.deepEqual(await found({ usb: ['zigbee'] }), []);
     unplug();
-    assert.deepEqual(await found({ usb: ['zigbee'] }), [`blocker mapped-device-unusable: ${GONE}.`]);
-    assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true }), [`warning mapped-device-unusable: ${GONE}.`]);
-    assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true, restartsVm: true }), [
-      `blocker mapped-device-unusable: ${GONE}.`,
-    ]);
+    assertBlocks(await found({ usb: ['zigbee'] }), 'mapped-device-unusable', GONE);
+    const [kept] = await found({ usb: ['zigbee'], keepsVm: true });
+    assert.deepEqual([kept?.severity, kept?.code], ['warning', 'mapped-device-unusable']);
     assert.deepEqual(await found({}), []);
   });
 
   it('stops a replacement before the drain', async () => {
     unplug();
-    await expectStepError(
-      stepsWith({ usb0: { mapping: 'zigbee' } })('turn'),
-      /USB mapping zigbee is not usable on pve1: usb device/,
-    );
+    await expectStepError(stepsWith({ usb0: { mapping: 'zigbee' } })('turn'), UNUSABLE);
   });
 
   it('stops a restart before the VM is shut down', async () => {
@@ -51,7 +44,7 @@ describe('a mapped device that its host no longer has', () => {
     const nextVm = { usb0: { mapping: 'zigbee' } };
     const settings = { method: 'restart' as const, nextVm, updateVm: () => assert.fail(), timeout: 60 };
     const restart = new SettingsChange(world.inputs('w1'), world.run('run-1'), settings);
-    await expectStepError(world.clock.run(restart.leave()), /USB mapping zigbee is not usable on pve1: usb device/);
+    await expectStepError(world.clock.run(restart.leave()), UNUSABLE);
   });
 
   it('stops the deletion of the VM if it was unplugged during the drain, unless the next VM does without it', async () => {
@@ -59,11 +52,7 @@ describe('a mapped device that its host no longer has', () => {
     await step('turn');
     await step('drain');
     unplug();
-    await expectStepError(
-      step('gate'),
-      /USB mapping zigbee is not usable on pve1: usb device/,
-      /remove zigbee from w1/,
-    );
+    await expectStepError(step('gate'), UNUSABLE, /remove zigbee from w1/);
     await stepsWith({})('gate');
   });
 });

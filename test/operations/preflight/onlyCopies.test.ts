@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../operations/src/index';
-import { blockers, change, cluster, preflight } from '../support/preflight';
+import { assertBlocks, blockers, change, cluster, preflight } from '../support/preflight';
 import type { World } from '../support/world';
 
 describe('preflight of a node that has the only copy of data', () => {
@@ -13,7 +13,7 @@ describe('preflight of a node that has the only copy of data', () => {
   describe('with the only replica of a Longhorn volume', () => {
     const LONGHORN = '/apis/longhorn.io/v1beta2/namespaces/longhorn-system';
     const metadata = { namespace: 'longhorn-system' };
-    const separated = /data\/db-0 .*pod-leaves-volume: data\/db .*w1/;
+    const separated = ['pod-leaves-volume', 'data/db-0 ', ': data/db ', 'w1'] as const;
 
     const policy = (value: string): void =>
       world.kubernetes.put(`${LONGHORN}/settings/node-drain-policy`, { metadata, value });
@@ -56,20 +56,20 @@ describe('preflight of a node that has the only copy of data', () => {
       pod();
       const kept = change(world, 'w1', { keepsDataDisk: true });
       const found = await preflight(world, [kept]);
-      assert.match(blockers(found).join(), separated);
+      assertBlocks(found, ...separated);
       assert.equal(found.length, 1);
       const inPlace = change(world, 'w1', { keepsVm: true });
-      assert.match(blockers(await preflight(world, [inPlace])).join(), separated);
+      assertBlocks(await preflight(world, [inPlace]), ...separated);
       const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
-      assert.match(blockers(await preflight(world, [change(world, 'w1')], { settings })).join(), separated);
+      assertBlocks(await preflight(world, [change(world, 'w1')], { settings }), ...separated);
     });
 
     it('blocks a pod that already uses it from another node, also if its loss is accepted', async () => {
       pod({}, 'w2');
       const inPlace = change(world, 'w1', { keepsVm: true });
-      assert.match(blockers(await preflight(world, [inPlace])).join(), separated);
+      assertBlocks(await preflight(world, [inPlace]), ...separated);
       const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
-      assert.match(blockers(await preflight(world, [change(world, 'w1')], { settings })).join(), separated);
+      assertBlocks(await preflight(world, [change(world, 'w1')], { settings }), ...separated);
     });
 
     it('blocks until a volume that is given up is deleted, unless its node leaves for good', async () => {
@@ -94,9 +94,9 @@ describe('preflight of a node that has the only copy of data', () => {
       pod({ nodeSelector: { 'kubernetes.io/hostname': 'w1' } });
       const found = await preflight(world, [change(world, 'w1', { keepsDataDisk: true })]);
       assert.deepEqual(blockers(found), []);
-      assert.match(
-        found.map(({ message }) => message).join(),
-        /^ReplicaSet data\/web will be down until w1 is back, [^.]*\.$/,
+      assert.deepEqual(
+        found.map(({ code, workload }) => `${code} ${workload}`),
+        ['workload-down ReplicaSet data/web'],
       );
     });
 
@@ -113,10 +113,7 @@ describe('preflight of a node that has the only copy of data', () => {
     const volumes = [{ name: 'media', hostPath: { path: '/var/mnt/media/' } }];
     world.pod('plex', 'w1', { spec: { volumes } });
     const kept = change(world, 'w1', { keepsDataDisk: true });
-    assert.match(
-      blockers(await preflight(world, [kept])).join(),
-      /default:\/var\/mnt\/media .*pod-leaves-volume: default\/plex .*w1/,
-    );
+    assertBlocks(await preflight(world, [kept]), 'pod-leaves-volume', 'default:/var/mnt/media ', 'default/plex', 'w1');
     const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['default:/var/mnt/media'] };
     assert.deepEqual(blockers(await preflight(world, [kept], { settings })), []);
   });

@@ -4,34 +4,42 @@ import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
 import { mismatchText } from '../../../operations/src/runtime/errors';
 import { adviceOf } from '../../../operations/src/runtime/finding';
 import { LivedIn } from '../storage/livedIn';
-import { blockers, change } from '../support/preflight';
+import { assertBlocks, blockers, change } from '../support/preflight';
 import { addressOf, type World } from '../support/world';
 
 const edit = ({ kubernetes }: World, more: object): unknown =>
   kubernetes.put('/api/v1/nodes/w2', { ...kubernetes.at('/api/v1/nodes/w2'), ...more });
 
-const BROKEN: Record<string, (world: World) => unknown> = {
-  'a node that is not Ready': (world) => world.ready('w2', false),
-  'a cordon': (world) => edit(world, { spec: { unschedulable: true } }),
-  'our mark on a node that was uncordoned by hand': (world) =>
-    edit(world, { metadata: { annotations: { 'prox-ops.io/cordoned-by': 'run-0' } } }),
-  'a silent etcd member': (world) => (world.machine('c2').reachable = false),
-  'an etcd learner': (world) => Object.assign(world.machine('c2').member ?? {}, { learner: true }),
-  'a faulty replica': ({ linstor }) => linstor.replica('pvc-1', 'w2', 1, { flags: ['INACTIVE'] }),
-  'an offline satellite': ({ linstor }) => (linstor.find('w2').connection_status = 'OFFLINE'),
-  'a satellite that LINSTOR does not list': ({ linstor, kubernetes }) => {
-    linstor.find('w1').name = 'other';
-    kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {});
-  },
-};
+const OUR_MARK = { metadata: { annotations: { 'prox-ops.io/cordoned-by': 'run-0' } } };
+
+function unlist({ linstor, kubernetes }: World): void {
+  linstor.find('w1').name = 'other';
+  kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {});
+}
+
+const BROKEN: [what: string, code: string, arrange: (world: World) => unknown][] = [
+  ['a node that is not Ready', 'node-unhealthy', (world) => world.ready('w2', false)],
+  ['a cordon', 'cordoned-by-others', (world) => edit(world, { spec: { unschedulable: true } })],
+  ['our mark on a node that was uncordoned by hand', 'cordon-left-over', (world) => edit(world, OUR_MARK)],
+  ['a silent etcd member', 'etcd-member-unhealthy', (world) => (world.machine('c2').reachable = false)],
+  ['an etcd learner', 'etcd-member-unhealthy', (world) => (world.machine('c2').member!.learner = true)],
+  ['an API server that is not ready', 'api-server-down', (world) => (world.machine('c2').apiTrouble = 'etcd failed')],
+  ['a faulty replica', 'linstor-faulty', ({ linstor }) => linstor.replica('pvc-1', 'w2', 1, { flags: ['INACTIVE'] })],
+  [
+    'an offline satellite',
+    'linstor-satellite-unready',
+    ({ linstor }) => (linstor.find('w2').connection_status = 'OFFLINE'),
+  ],
+  ['a satellite that LINSTOR does not list', 'linstor-mismatch', unlist],
+];
 
 describe('the plan and the first step of a node', () => {
-  for (const [what, arrange] of Object.entries(BROKEN))
+  for (const [what, code, arrange] of BROKEN)
     it(`both stop at ${what}, with the same remedy`, async () => {
       const home = new LivedIn();
       arrange(home.world);
       const planned = (await home.findings()).filter(({ severity }) => severity === 'blocker');
-      assert.notDeepEqual(planned, []);
+      assertBlocks(planned, code);
       await assert.rejects(home.firstStep(), ({ message }: Error) =>
         planned.every((one) => message.includes(mismatchText(one)) && message.includes(adviceOf(one))),
       );

@@ -1,7 +1,19 @@
 import assert from 'node:assert/strict';
 import { onlyOn } from '../storage/world';
-import { DEFAULT_SETTINGS } from '../../../operations/src/index';
-import { NODES, cluster, change, preflight, blockers, budget } from '../support/preflight';
+import { DEFAULT_SETTINGS, findProblems } from '../../../operations/src/index';
+import { valueOf } from '../../../operations/src/preflight/snapshot';
+import {
+  NODES,
+  cluster,
+  change,
+  preflight,
+  assertBlocks,
+  blockers,
+  budget,
+  codes,
+  CONTROL_PLANES,
+  snapshotOf,
+} from '../support/preflight';
 import { addressOf, type World } from '../support/world';
 
 describe('preflight of a rollout', () => {
@@ -9,34 +21,28 @@ describe('preflight of a rollout', () => {
 
   const web = { metadata: { labels: { app: 'web' } } };
 
+  const plan = (...names: string[]) =>
+    preflight(
+      world,
+      names.map((name) => change(world, name)),
+    );
+
   beforeEach(() => {
     world = cluster();
   });
 
   it('finds nothing in a healthy cluster', async () => {
     world.pod('web', 'w1', web);
-    assert.deepEqual(
-      await preflight(
-        world,
-        NODES.map((name) => change(world, name)),
-      ),
-      [],
-    );
+    assert.deepEqual(await plan(...NODES), []);
   });
 
   it('blocks only the node with the pods of a budget that never allows an eviction', async () => {
     world.pod('web', 'w1', web);
     budget(world, 'web', { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1 });
-    const found = await preflight(world, [change(world, 'w1'), change(world, 'w2')]);
-    assert.match(
-      blockers(found).join(),
-      /^budget PodDisruptionBudget default\/web: budget-never-allows: [^:]*minAvailable 1,[^:]* 1 pod\.$/,
-    );
-    assert.deepEqual(
-      found.map(({ node }) => node),
-      ['w1'],
-    );
-    assert.deepEqual(await preflight(world, [change(world, 'w2')]), []);
+    const found = await plan('w1', 'w2');
+    assertBlocks(found, 'budget-never-allows', 'default/web', 'minAvailable 1,', ' 1 pod.');
+    assert.deepEqual([found.length, found[0]?.node], [1, 'w1']);
+    assert.deepEqual(await plan('w2'), []);
   });
 
   it('accepts the budgets of Longhorn and Ceph, which change when the node is cordoned', async () => {
@@ -52,45 +58,37 @@ describe('preflight of a rollout', () => {
     const selector = { matchLabels: { app: 'rook-ceph-osd' } };
     const one = { disruptionsAllowed: 1, currentHealthy: 6, desiredHealthy: 5, expectedPods: 6 };
     budget(world, 'rook-ceph-osd', one, { maxUnavailable: 1, selector });
-    assert.deepEqual(blockers(await preflight(world, [change(world, 'w1')])), []);
+    assert.deepEqual(blockers(await plan('w1')), []);
   });
 
   it('warns if a budget allows no eviction now, and blocks if one of its pods is broken', async () => {
     world.pod('web', 'w1', web);
     world.pod('other', 'w2', { ...web, status: { conditions: [] } });
     budget(world, 'web', { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 2 });
-    assert.deepEqual(
-      (await preflight(world, [change(world, 'w1')])).map(({ severity, topic }) => [severity, topic]),
-      [['warning', 'budget']],
-    );
+    const waiting = await plan('w1');
+    assert.deepEqual([codes(waiting), blockers(waiting)], [['budget-waits'], []]);
     const containerStatuses = [{ name: 'main', state: { waiting: { reason: 'CrashLoopBackOff' } } }];
     world.pod('other', 'w2', { ...web, status: { conditions: [], containerStatuses } });
-    assert.match(blockers(await preflight(world, [change(world, 'w1')])).join(), /budget .*CrashLoopBackOff/);
+    assertBlocks(await plan('w1'), 'budget-pods-broken', 'CrashLoopBackOff');
   });
 
   it('blocks a pod with two budgets, because the API never evicts it', async () => {
     world.pod('web', 'w1', web);
     for (const name of ['a', 'b']) budget(world, name, { disruptionsAllowed: 1, desiredHealthy: 0, expectedPods: 1 });
-    assert.match(
-      blockers(await preflight(world, [change(world, 'w1')])).join(),
-      /budget pod default\/web: budgets-overlap: .*default\/a and default\/b/,
-    );
+    assertBlocks(await plan('w1'), 'budgets-overlap', 'pod default/web', 'default/a and default/b');
   });
 
   it('warns about a pod that cannot run on other nodes, and blocks if the drain would never end because of its budget', async () => {
     const pinned = { ...web, spec: { nodeSelector: { 'kubernetes.io/hostname': 'w1' } } };
     world.pod('one', 'w1', pinned);
-    const alone = await preflight(world, [change(world, 'w1')]);
+    const [alone, ...others] = await plan('w1');
     assert.deepEqual(
-      alone.map(({ severity, topic, object }) => [severity, topic, object]),
-      [['warning', 'scheduling', 'pod default/one']],
+      [alone?.severity, alone?.code, alone?.object, others],
+      ['warning', 'workload-down', 'pod default/one', []],
     );
     world.pod('two', 'w1', pinned);
     budget(world, 'web', { disruptionsAllowed: 1, currentHealthy: 2, desiredHealthy: 1, expectedPods: 2 });
-    assert.match(
-      blockers(await preflight(world, [change(world, 'w1')])).join(),
-      /budget-without-room: .*1 of 2 .* 2 new pods/,
-    );
+    assertBlocks(await plan('w1'), 'budget-without-room', '1 of 2', '2 new pods');
   });
 
   it('blocks if the LINSTOR controller cannot run on another node', async () => {
@@ -99,10 +97,8 @@ describe('preflight of a rollout', () => {
       spec: { nodeSelector: { disk: 'none' } },
     });
     const linstorController = { namespace: 'default', selector: 'app=linstor' };
-    assert.match(
-      blockers(await preflight(world, [change(world, 'w1')], { linstorController })).join(),
-      /scheduling pod default\/controller/,
-    );
+    const found = await preflight(world, [change(world, 'w1')], { linstorController });
+    assertBlocks(found, 'linstor-controller-down', 'default/controller');
   });
 
   it('ignores the pod of a network probe', async () => {
@@ -110,29 +106,20 @@ describe('preflight of a rollout', () => {
       metadata: { labels: { 'prox-ops.io/probe': 'network' }, ownerReferences: [] },
       spec: { nodeName: 'w1', tolerations: [{ operator: 'Exists' }], nodeSelector: { nowhere: 'else' } },
     });
-    assert.deepEqual(await preflight(world, [change(world, 'w1')]), []);
+    assert.deepEqual(await plan('w1'), []);
     world.kubernetes.at('/api/v1/namespaces/default/pods/probe').metadata.labels = {};
-    assert.deepEqual(blockers(await preflight(world, [change(world, 'w1')])).length, 1);
+    assert.deepEqual(codes(await plan('w1'), 'blocker'), ['pod-not-evictable']);
   });
 
   it('blocks pods that the settings do not allow to evict', async () => {
     world.pod('bare', 'w1', { metadata: { ownerReferences: [] } });
     world.pod('cache', 'w1', { spec: { volumes: [{ name: 'x', emptyDir: {} }] } });
     const settings = { ...DEFAULT_SETTINGS, deleteEmptyDirData: false };
-    const found = blockers(await preflight(world, [change(world, 'w1')], { settings }));
-    assert.deepEqual(
-      found.map((text) => text.split(':')[0]),
-      ['pod pod default/bare', 'pod pod default/cache'],
-    );
+    const found = await preflight(world, [change(world, 'w1')], { settings });
+    for (const pod of ['default/bare', 'default/cache']) assertBlocks(found, 'pod-not-evictable', pod);
     const allowed = { ...DEFAULT_SETTINGS, evictUnmanagedPods: true };
     const warnings = await preflight(world, [change(world, 'w1')], { settings: allowed });
-    assert.deepEqual(
-      warnings.map(({ severity, object }) => [severity, object]),
-      [
-        ['warning', 'emptyDir volumes'],
-        ['warning', 'unmanaged pods'],
-      ],
-    );
+    assert.deepEqual([codes(warnings), blockers(warnings)], [['empty-dir-files-lost', 'unmanaged-pod-lost'], []]);
   });
 
   it('blocks a node with the last copy of a volume, unless the loss is accepted or the VM is kept', async () => {
@@ -140,16 +127,13 @@ describe('preflight of a rollout', () => {
       spec: { local: { path: '/var/mnt/data' }, claimRef: { namespace: 'data', name: 'db-0' }, ...onlyOn('w1') },
       status: { phase: 'Bound' },
     });
-    const [found, ...others] = await preflight(world, [change(world, 'w1'), change(world, 'w2')]);
-    assert.deepEqual([found?.severity, found?.node, others], ['blocker', 'w1', []]);
+    const [found, ...others] = await plan('w1', 'w2');
+    assert.deepEqual([found?.severity, found?.code, found?.node, others], ['blocker', 'last-copy', 'w1', []]);
     assert.equal(found?.object, 'data/db-0 (PersistentVolume pv-1, no pod uses it now)');
-    assert.match(found.remedy, /add to prox-ops:rollout in the stack file: expendableVolumes: \['data\/db-0'\]/);
+    assert.match(found.remedy, /expendableVolumes: \['data\/db-0'\]/);
     const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
     const accepted = await preflight(world, [change(world, 'w1')], { settings });
-    assert.deepEqual(
-      accepted.map(({ severity, object }) => [severity, object]),
-      [['warning', found.object]],
-    );
+    assert.deepEqual([codes(accepted), blockers(accepted)], [['last-copy-accepted'], []]);
     assert.deepEqual(await preflight(world, [change(world, 'w1', { keepsVm: true })]), []);
   });
 
@@ -159,7 +143,7 @@ describe('preflight of a rollout', () => {
     world.linstor.properties['DrbdOptions/auto-diskful'] = '5';
     const [found, ...others] = await preflight(world, [kept]);
     assert.deepEqual([found?.severity, found?.found, others], ['warning', '5 minutes for the controller', []]);
-    assert.deepEqual(await preflight(world, [change(world, 'w1')]), []);
+    assert.deepEqual(await plan('w1'), []);
   });
 
   it('does not block a dead node for its own replicas, if they return with its data disk', async () => {
@@ -170,57 +154,40 @@ describe('preflight of a rollout', () => {
     const kept = change(world, 'w1', { keepsDataDisk: true });
     assert.deepEqual(blockers(await preflight(world, [kept])), []);
     assert.match(blockers(await preflight(world, [change(world, 'w2'), kept])).join(), /pvc-1 on w1: unknown/);
-    assert.match(blockers(await preflight(world, [change(world, 'w1')])).join(), /pvc-1 on w1: unknown/);
+    assert.match(blockers(await plan('w1')).join(), /pvc-1 on w1: unknown/);
   });
 
   it('warns if there is room for each pod, but not for all of them', async () => {
     const big = { spec: { containers: [{ name: 'main', resources: { requests: { cpu: '3' } } }] } };
     for (const name of ['a', 'b', 'c']) world.pod(name, 'w1', big);
-    const found = await preflight(world, [change(world, 'w1')]);
-    assert.deepEqual(
-      found.map(({ severity, object }) => [severity, object]),
-      [['warning', '3 pods']],
-    );
+    const found = await plan('w1');
+    assert.deepEqual([codes(found), blockers(found), found[0]?.object], [['nodes-crowded'], [], '3 pods']);
   });
 
   it('blocks the other nodes if a node is not Ready, unless it is replaced first', async () => {
     world.ready('w2', false);
-    assert.match(
-      blockers(await preflight(world, [change(world, 'w1'), change(world, 'w2')])).join(),
-      /^node node w2: node-unhealthy: .*not Ready/,
-    );
-    assert.deepEqual(blockers(await preflight(world, [change(world, 'w2'), change(world, 'w1')])), []);
+    assertBlocks(await plan('w1', 'w2'), 'node-unhealthy', 'node w2', 'not Ready');
+    assert.deepEqual(blockers(await plan('w2', 'w1')), []);
   });
 
   it('warns about a node that is not Ready if there is nothing to replace, and names its VM if that is off', async () => {
     world.ready('w2', false);
     const advice = async () => (await preflight(world, [])).map(({ severity, remedy }) => `${severity}: ${remedy}`);
-    assert.deepEqual(await advice(), ['warning: fix it, or replace it first: npx prox-ops roll --replace w2']);
+    assert.match((await advice()).join(), /^warning: fix it.* roll --replace w2$/);
     world.proxmox.off.add(8012);
-    assert.deepEqual(await advice(), [
-      'warning: start its VM 8012 in Proxmox; if that does not help, fix it, or replace it first: npx prox-ops roll --replace w2',
-    ]);
+    assert.match((await advice()).join(), /^warning: start its VM 8012 .* roll --replace w2$/);
   });
 
   it('blocks the other nodes if a node is under pressure', async () => {
     world.fillDisk('w2');
-    assert.match(
-      blockers(await preflight(world, [change(world, 'w1')])).join(),
-      /^node node w2: node-unhealthy: .*DiskPressure/,
-    );
+    assertBlocks(await plan('w1'), 'node-unhealthy', 'node w2', 'DiskPressure');
   });
 
   it('blocks if etcd would have no quorum, or if a member does not answer', async () => {
     world.machine('c2').reachable = false;
-    const found = blockers(await preflight(world, [change(world, 'c1')]));
-    assert.ok(
-      found.some((text) => /etcd-member-needed: .*1 of 2/.test(text)),
-      found.join('\n'),
-    );
-    assert.ok(
-      found.some((text) => /c2 is not healthy/.test(text)),
-      found.join('\n'),
-    );
+    const found = await plan('c1');
+    assertBlocks(found, 'etcd-member-needed', '1 of 2');
+    assertBlocks(found, 'etcd-member-unhealthy', 'c2 is not healthy');
   });
 
   it('warns that the Kubernetes API stops while the only control plane is away, and blocks its removal', async () => {
@@ -243,47 +210,40 @@ describe('preflight of a rollout', () => {
     }
     const added = ['c2', 'c3'].map((name) => change(world, name, { action: 'add' }));
     assert.deepEqual(blockers(await preflight(world, added)), []);
-    const found = blockers(await preflight(world, [change(world, 'w1')]));
-    assert.equal(
-      found.filter((text) => /^etcd etcd: etcd-member-unhealthy: .* at 10\.0\.0\./.test(text)).length,
-      2,
-      found.join('\n'),
-    );
+    const found = await plan('w1');
+    for (const name of ['c2', 'c3']) assertBlocks(found, 'etcd-member-unhealthy', addressOf(name));
   });
 
   it('blocks the other nodes if prox-ops did not cordon a cordoned node', async () => {
     const node = world.kubernetes.at('/api/v1/nodes/w2');
     world.kubernetes.put('/api/v1/nodes/w2', { ...node, spec: { unschedulable: true } });
-    const foreign = /^node node w2: cordoned-by-others: [^:]*$/;
-    assert.match(blockers(await preflight(world, [change(world, 'w1')])).join(), foreign);
-    assert.match(blockers(await preflight(world, [change(world, 'w2'), change(world, 'w1')])).join(), foreign);
-    assert.deepEqual(blockers(await preflight(world, [change(world, 'w2')])), []);
+    for (const names of [['w1'], ['w2', 'w1']])
+      assertBlocks(await plan(...names), 'cordoned-by-others', 'kubectl uncordon w2');
+    assert.deepEqual(blockers(await plan('w2')), []);
   });
 
   it('blocks if the LINSTOR guard would not work: wrong pool, wrong controller or no linstor section', async () => {
     const handle = { csi: { driver: 'linstor.csi.linbit.com', volumeHandle: 'pvc-9' } };
     world.kubernetes.put('/api/v1/persistentvolumes/pvc-9', { spec: handle });
     const settings = { ...DEFAULT_SETTINGS, linstorStoragePool: 'lvm-thik' };
-    const found = blockers(await preflight(world, [change(world, 'w1')], { settings })).join();
-    assert.match(found, /storage LINSTOR: linstor-mismatch: .*PersistentVolume pvc-9/);
-    assert.match(found, /storage LINSTOR: linstor-mismatch: .*storage pool lvm-thik/);
+    const found = await preflight(world, [change(world, 'w1')], { settings });
+    for (const fact of ['PersistentVolume pvc-9', 'storage pool lvm-thik'])
+      assertBlocks(found, 'linstor-mismatch', fact);
     world.withoutLinstor = true;
-    const without = blockers(await preflight(world, [change(world, 'w1')])).join();
-    assert.match(without, /storage LINSTOR: linstor-not-configured: .* 1 PersistentVolume/);
+    assertBlocks(await plan('w1'), 'linstor-not-configured', '1 PersistentVolume');
   });
 
   it('blocks the last copy of a volume in an unguarded pool if LINSTOR cannot move it', async () => {
     const photos = world.linstor.replica('photos', 'w1', 1, { layer_object: { type: 'STORAGE' }, state: {} });
     Object.assign(photos.volumes?.[0] ?? {}, { storage_pool_name: 'second' });
-    const found = blockers(await preflight(world, [change(world, 'w1')])).join();
-    assert.match(found, /storage LINSTOR resource photos: linstor-no-target: .*not replicated by DRBD/);
+    assertBlocks(await plan('w1'), 'linstor-no-target', 'resource photos', 'not replicated by DRBD');
   });
 
   it('reports LINSTOR snapshots that only the replaced node has', async () => {
     world.linstor.snapshotsList = [{ name: 'daily', resource_name: 'db', snapshots: [{ node_name: 'w1' }] }];
     world.linstor.replica('db', 'w1', 1);
     const severity = async (): Promise<string | undefined> =>
-      (await preflight(world, [change(world, 'w1')])).find(({ object }) => object.includes('db/daily'))?.severity;
+      (await plan('w1')).find(({ object }) => object.includes('db/daily'))?.severity;
     assert.equal(await severity(), 'warning');
     world.linstor.rest = '1.26.0';
     assert.equal(await severity(), 'blocker');
@@ -291,22 +251,22 @@ describe('preflight of a rollout', () => {
 
   it('reports LINSTOR problems: single replica, no space, foreign flag, no answer', async () => {
     world.linstor.replica('db', 'w1', 1);
-    const single = await preflight(world, [change(world, 'w1')]);
+    const single = await plan('w1');
     assert.ok(single.some(({ severity, code }) => severity === 'warning' && code === 'linstor-only-replica'));
     world.linstor.replica('big', 'w1', 500);
     world.linstor.replica('big', 'w2', 500);
     world.linstor.find('w1').flags = ['EVACUATE'];
-    const found = blockers(await preflight(world, [change(world, 'w1')])).join('\n');
-    assert.match(found, /storage LINSTOR node w1: linstor-satellite-flagged: .*EVACUATE/);
-    assert.match(found, /storage LINSTOR resource big: linstor-no-target: .*needs 500.0 GiB/);
+    const found = await plan('w1');
+    assertBlocks(found, 'linstor-satellite-flagged', 'node w1', 'EVACUATE');
+    assertBlocks(found, 'linstor-no-target', 'resource big', '500.0 GiB');
     world.linstor.down = true;
-    assert.match(blockers(await preflight(world, [change(world, 'w1')])).join(), /reachability LINSTOR's controller/);
+    assertBlocks(await plan('w1'), 'unreachable', "LINSTOR's controller");
   });
 
   it('accepts an adopted VM with another name', async () => {
     const own = change(world, 'w1');
     world.proxmox.vms.set(own.vmId, { vmid: own.vmId, name: 'Talos-Worker.01', host: 'pve1', uuid: '' });
-    assert.match(blockers(await preflight(world, [own])).join(), /Talos-Worker\.01 on pve1/);
+    assertBlocks(await preflight(world, [own]), 'vm-id-reused', 'Talos-Worker.01 on pve1');
     assert.deepEqual(blockers(await preflight(world, [{ ...own, vmName: 'Talos-Worker.01' }])), []);
   });
 
@@ -314,8 +274,21 @@ describe('preflight of a rollout', () => {
     const own = change(world, 'w1');
     world.proxmox.vms.delete(own.vmId);
     assert.deepEqual(blockers(await preflight(world, [own])), []);
-    const inPlace = blockers(await preflight(world, [{ ...own, keepsVm: true }]));
-    assert.match(inPlace.join(), /VM 8011: vm-missing-in-place/);
+    assertBlocks(await preflight(world, [{ ...own, keepsVm: true }]), 'vm-missing-in-place', 'VM 8011');
+  });
+
+  it('blocks a VM that Proxmox has locked, unless that is for a backup', async () => {
+    const snapshot = await snapshotOf(world);
+    const found = (lock: string) => {
+      Object.assign(
+        valueOf(snapshot.proxmox)!.guests.find(({ name }) => name === 'w1')!,
+        { lock },
+      );
+      const request = { changes: [change(world, 'w1')], prepare: [], settings: DEFAULT_SETTINGS };
+      return findProblems(snapshot, request, CONTROL_PLANES).findings;
+    };
+    assertBlocks(found('clone'), 'vm-locked', 'qm unlock 8011');
+    assert.deepEqual(blockers(found('backup')), []);
   });
 
   it('does not block a VM that was migrated to another host', async () => {
@@ -334,38 +307,27 @@ describe('preflight of a rollout', () => {
       pci: ['gpu0'],
     });
     world.proxmox.vms.set(wrong.vmId, { vmid: wrong.vmId, name: 'other-vm', host: 'pve1', uuid: '' });
-    const found = blockers(await preflight(world, [wrong])).join('\n');
-    for (const object of [
-      `VM ${wrong.vmId}`,
-      'template 9001',
-      'storage missing on pve1',
-      'cores of host pve1: too-few-cores: 64',
-      'memory of host pve1',
-      'bridge vmbr7 on pve1: bridge-missing',
-      'only vmbr0',
-      'PCI mapping gpu0',
-    ])
-      assert.ok(found.includes(object), `${object} in\n${found}`);
-    const prepared = {
-      vmId: 8011,
-      name: 'talos-y',
-      host: 'pve1',
-      disk: { storage: 'ceph', size: 10 },
-      imageStorage: 'ceph',
-    };
-    const taken = blockers(await preflight(world, [], { prepare: [prepared] })).join('\n');
-    assert.match(taken, /template template 8011: template-id-in-use: .*other-vm/);
-    assert.match(taken, /storage ceph on pve1: storage-unusable: .*'import'/);
-    world.proxmox.datacenter = {
-      ...world.proxmox.datacenter,
-      quorate: false,
-      hosts: [{ name: 'pve1', online: false }],
-    };
-    const down = blockers(
-      await preflight(world, [{ ...change(world, 'w2'), template: { vmId: 8011, name: 'talos-x', host: 'pve1' } }]),
-    );
-    assert.match(down.join('\n'), /the Proxmox cluster: proxmox-quorum-lost[^]*host pve1: host-unavailable: .*offline/);
-    assert.equal(down.length, 2, 'expected nothing about the template on a host that is offline');
+    const found = await preflight(world, [wrong]);
+    assertBlocks(found, 'vm-id-reused', `VM ${wrong.vmId}`);
+    assertBlocks(found, 'template-missing', 'template 9001');
+    assertBlocks(found, 'storage-unusable', 'storage missing on pve1');
+    assertBlocks(found, 'too-few-cores', 'pve1: 64');
+    assertBlocks(found, 'memory-too-small', 'pve1');
+    assertBlocks(found, 'bridge-missing', 'vmbr7 on pve1', 'only vmbr0');
+    assertBlocks(found, 'mapping-missing', 'PCI mapping gpu0');
+    const disk = { storage: 'ceph', size: 10 };
+    const taken = await preflight(world, [], {
+      prepare: [{ vmId: 8011, name: 'talos-y', host: 'pve1', disk, imageStorage: 'ceph' }],
+    });
+    assertBlocks(taken, 'template-id-in-use', 'template 8011', 'other-vm');
+    assertBlocks(taken, 'storage-unusable', 'ceph on pve1', "'import'");
+    Object.assign(world.proxmox.datacenter, { quorate: false, hosts: [{ name: 'pve1', online: false }] });
+    // Nothing is known about the template on a host that is offline.
+    const down = await preflight(world, [
+      change(world, 'w2', { template: { vmId: 8011, name: 'talos-x', host: 'pve1' } }),
+    ]);
+    assert.deepEqual(codes(down, 'blocker'), ['proxmox-quorum-lost', 'host-unavailable']);
+    assertBlocks(down, 'host-unavailable', 'pve1', 'offline');
   });
 
   it('warns about a storage for images that several hosts share', async () => {

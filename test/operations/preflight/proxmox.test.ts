@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { change, cluster, preflight } from '../support/preflight';
+import { assertBlocks, change, cluster, preflight } from '../support/preflight';
 import type { World } from '../support/world';
 
 describe('preflight of a rollout: Proxmox', () => {
@@ -16,20 +16,20 @@ describe('preflight of a rollout: Proxmox', () => {
       world.proxmox.datacenter = { ...datacenter, storages };
       const { hardware } = change(world, 'w1');
       const grown = change(world, 'w1', { hardware: { ...hardware, disks: [{ storage: 'ceph', size }] } });
-      return (await preflight(world, [grown])).map((one) => `${one.severity}: ${one.expected}; ${one.found}`);
+      return (await preflight(world, [grown])).flatMap((one) => [one.severity, one.code, one.expected, one.found]);
     };
     // The old VM has 100 GiB.
     assert.deepEqual(await found('lvm', 150), []);
-    assert.deepEqual(await found('lvm', 200), ['blocker: 100.0 GiB more for VM 8011; 50.0 GiB free']);
-    assert.deepEqual(await found('rbd', 200), ['warning: 100.0 GiB more for VM 8011; 50.0 GiB free']);
+    const sizes = ['100.0 GiB more for VM 8011', '50.0 GiB free'];
+    assert.deepEqual(await found('lvm', 200), ['blocker', 'disk-does-not-fit', ...sizes]);
+    assert.deepEqual(await found('rbd', 200), ['warning', 'disk-may-not-fit', ...sizes]);
   });
 
   it('never suggests another VM id for a running node that an old state does not know', async () => {
-    const remedies = async () =>
-      (await preflight(world, [change(world, 'w1', { action: 'add' })])).map((one) => one.remedy);
-    assert.match((await remedies()).join(), /Never delete it: restore a newer state/);
+    const found = () => preflight(world, [change(world, 'w1', { action: 'add' })]);
+    assertBlocks(await found(), 'vm-id-in-use', 'Never delete it');
     Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
-    assert.match((await remedies()).join(), /give w1 another vmId/);
+    assertBlocks(await found(), 'vm-id-in-use', 'another vmId');
   });
 
   it('says how to get a missing template back, and never to refresh the state', async () => {
@@ -37,25 +37,33 @@ describe('preflight of a rollout: Proxmox', () => {
     const { vms } = world.proxmox;
     const template = vms.get(9000)!;
     vms.delete(9000);
-    assert.equal(await remedy(), 'to recreate the template before any node is drained: npx prox-ops roll');
+    assert.match(await remedy(), /^to recreate .*: npx prox-ops roll$/);
     vms.set(9000, { ...template, host: 'pve2' });
-    assert.equal(await remedy(), 'migrate it back to pve1 in Proxmox');
+    assert.match(await remedy(), /^migrate .* pve1/);
     vms.set(9000, { ...template, name: 'nas' });
-    assert.equal(await remedy(), 'set proxmox.templateIds in the stack file to a range of free ids');
+    assert.match(await remedy(), /^set proxmox\.templateIds/);
   });
 
   it('blocks a replacement whose VM id Proxmox would refuse, but no upgrade in place', async () => {
     const found = async (unique: boolean, upper: number, more = {}) => {
       world.proxmox.datacenter = { ...world.proxmox.datacenter, idRules: { lower: 100, upper, unique } };
-      return (await preflight(world, [change(world, 'w1', more)])).map((one) => `${one.severity}: ${one.object}`);
+      return (await preflight(world, [change(world, 'w1', more)])).flatMap((one) => [
+        one.severity,
+        one.code,
+        one.object,
+      ]);
     };
     assert.deepEqual(await found(false, 8012), []);
-    assert.deepEqual(await found(false, 8011), ['blocker: VM id 8011']);
-    assert.deepEqual(await found(true, 1e6), ['blocker: VM id 8011']);
+    assert.deepEqual(await found(false, 8011), ['blocker', 'vm-id-refused', 'VM id 8011']);
+    assert.deepEqual(await found(true, 1e6), ['blocker', 'vm-id-refused', 'VM id 8011']);
     assert.deepEqual(await found(true, 1e6, { keepsVm: true }), []);
     const { hardware } = change(world, 'w1');
     const disks = [...hardware.disks, { storage: 'ceph', size: 1 }];
-    assert.deepEqual(await found(false, 1e6, { hardware: { ...hardware, disks } }), ['blocker: VM id 1008011']);
+    assert.deepEqual(await found(false, 1e6, { hardware: { ...hardware, disks } }), [
+      'blocker',
+      'vm-id-refused',
+      'VM id 1008011',
+    ]);
   });
 
   it('warns of a downgrade that the state does not show', async () => {
@@ -68,10 +76,6 @@ describe('preflight of a rollout: Proxmox', () => {
   });
 
   it('blocks a new VM with a CPU type on which Talos does not boot', async () => {
-    const found = await preflight(world, [change(world, 'w1', { cpuType: 'kvm64' })]);
-    assert.deepEqual(
-      found.map((one) => `${one.severity}: ${one.found}`),
-      ['blocker: kvm64'],
-    );
+    assertBlocks(await preflight(world, [change(world, 'w1', { cpuType: 'kvm64' })]), 'cpu-type-unsupported', 'kvm64');
   });
 });

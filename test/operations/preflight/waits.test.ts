@@ -21,7 +21,7 @@ describe('the plan of an untidy cluster', () => {
     await world.clock.pass(3_600_000);
     const findings = await preflight(world, changes, { settings: { ...DEFAULT_SETTINGS, ...settings } });
     return findings
-      .map(({ severity, object, code, found, remedy }) => `${severity} ${object}: ${code}: ${found} -> ${remedy}`)
+      .map(({ severity, object, code, found, remedy }) => `${severity} ${object}: '${code}': ${found} -> ${remedy}`)
       .join('\n');
   };
   const node = (name: string) => world.kubernetes.at(`/api/v1/nodes/${name}`);
@@ -95,12 +95,12 @@ describe('the plan of an untidy cluster', () => {
   const reported: [string, RegExp, () => void][] = [
     [
       'blocks for the attachment of a volume that no longer exists',
-      /^blocker VolumeAttachment a: .*no longer exists.*kubectl delete volumeattachment a$/,
+      /^blocker VolumeAttachment a: 'attachment-left-over': .*no longer exists.*kubectl delete volumeattachment a$/,
       () => attachment('deleted'),
     ],
     [
       'blocks for an attachment that neither a pod nor the node knows',
-      /^blocker VolumeAttachment a: .*no pod on w1 uses the volume/,
+      /^blocker VolumeAttachment a: 'attachment-left-over': .*no pod on w1/,
       () => {
         claim(world, 'a');
         attachment('pv-a');
@@ -108,13 +108,17 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'warns about a majority of a StatefulSet that cannot move',
-      /^warning StatefulSet default\/a: workload-quorum-lost: .*1 of its 3/,
+      /^warning StatefulSet default\/a: 'workload-quorum-lost': .*1 of its 3/,
       () => deploy(world, 'StatefulSet', 'a', ['w1', 'w1', 'w2'], ON_W1),
     ],
-    ['blocks for a database with one instance', /^blocker .*only instance.*enablePDB: false/, () => database(1)],
+    [
+      'blocks for a database with one instance',
+      /^blocker .*'switchover-impossible'.*enablePDB: false/,
+      () => database(1),
+    ],
     [
       'blocks for a database with a broken replica',
-      /^blocker .*pg-2 on w2: not Ready/,
+      /^blocker .*'switchover-impossible'.*pg-2 on w2: not Ready/,
       () => {
         database(3);
         instance(2, 'replica', { status: NOT_READY });
@@ -122,7 +126,7 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'blocks for a budget whose other pod has long been not Ready',
-      /^blocker .*web-1 on w2: not Ready/,
+      /^blocker .*'budget-pods-broken'.*web-1 on w2: not Ready/,
       () => {
         web(0, {});
         web(1, NOT_READY);
@@ -131,13 +135,17 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'blocks for a pod that a finalizer keeps',
-      /^blocker pod default\/a: .*x\/y.*kubectl patch pod -n default a/,
+      /^blocker pod default\/a: 'pod-held-by-finalizer': .*x\/y.*kubectl patch pod -n default a/,
       () => world.pod('a', 'w1', { metadata: { ...deleted(), finalizers: ['x/y'] } }),
     ],
-    ['blocks for a pod that does not stop', /^blocker .*--force$/, () => world.pod('a', 'w1', { metadata: deleted() })],
+    [
+      'blocks for a pod that does not stop',
+      /^blocker .*'pod-stuck-terminating'.*--force$/,
+      () => world.pod('a', 'w1', { metadata: deleted() }),
+    ],
     [
       'blocks for a volume that does not detach',
-      /^blocker VolumeAttachment a/,
+      /^blocker VolumeAttachment a: 'attachment-stuck'/,
       () =>
         world.kubernetes.put('/apis/storage.k8s.io/v1/volumeattachments/a', {
           metadata: deleted(),
@@ -146,7 +154,7 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'blocks for the only working CoreDNS pod',
-      /^blocker Deployment kube-system\/coredns: last-ready-pod: .*b on w2/,
+      /^blocker Deployment kube-system\/coredns: 'last-ready-pod': .*b on w2/,
       () => {
         dnsPod(world, 'a', 'w1');
         dnsPod(world, 'b', 'w2', NOT_READY);
@@ -159,12 +167,12 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'blocks if such a pod has a volume',
-      /^blocker .*nodeSelector instead/,
+      /^blocker .*'writer-ignores-cordon'/,
       () => deploy(world, 'Deployment', 'a', ['w1'], { nodeName: 'w1', ...claim(world, 'a') }),
     ],
     [
       'warns once about pods that wait for a device of their node',
-      /^warning Deployment default\/a: workload-down.*$/,
+      /^warning Deployment default\/a: 'workload-down'.*$/,
       () =>
         deploy(world, 'Deployment', 'a', ['w1', 'w1'], {
           ...ON_W1,
@@ -173,25 +181,20 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'blocks for a pod whose node label is gone',
-      /^blocker .*workload-cannot-return: .*w1.*acceptMissing=default\/a/,
+      /^blocker .*'workload-cannot-return': .*w1.*acceptMissing=default\/a/,
       () => deploy(world, 'Deployment', 'a', ['w1'], { nodeSelector: { old: 'label' } }),
     ],
     [
       'blocks for a pod whose only node stays cordoned',
-      /^blocker .*workload-cannot-return: .*cordon keeps it off w1/,
+      /^blocker .*'workload-cannot-return': .*cordon keeps it off w1/,
       () => {
         deploy(world, 'Deployment', 'a', ['w1'], ON_W1);
         node('w1').spec.unschedulable = true;
       },
     ],
     [
-      'blocks for another cordoned node',
-      /^blocker .*kubectl uncordon w3$/,
-      () => void (node('w3').spec.unschedulable = true),
-    ],
-    [
       'blocks for a StatefulSet that would not recreate its pod',
-      /^blocker .*web-1 is not recreated/,
+      /^blocker .*'workload-cannot-return': .*web-1 is not recreated/,
       () => {
         deploy(world, 'StatefulSet', 'web', ['w1', 'w1']);
         world.kubernetes.at('/apis/apps/v1/namespaces/default/statefulsets/web').spec.podManagementPolicy =
@@ -201,7 +204,7 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'names data in an emptyDir first, and scratch space not at all',
-      /^warning pod default\/metrics-0: .*\nwarning emptyDir volumes: empty-dir-files-lost: [^/]*default\/b\. ->.*$/,
+      /^warning pod default\/metrics-0: .*\nwarning emptyDir volumes: 'empty-dir-files-lost': [^/]*default\/b\. ->.*$/,
       () => {
         deploy(world, 'Deployment', 'a', Array(6).fill('w1'), { volumes: [{ name: 'tmp', emptyDir: {} }] });
         deploy(world, 'Deployment', 'b', ['w1'], { volumes: [{ name: 'work', emptyDir: {} }] });
@@ -233,7 +236,7 @@ describe('the plan of an untidy cluster', () => {
     web(1, {});
     budget(world, 'web', { ...NEVER, desiredHealthy: 2, expectedPods: 3 });
     const both = [change(world, 'w1'), change(world, 'w2')];
-    assert.match(await plan({}, both), /^blocker node w1: .*stop its VM/);
+    assert.match(await plan({}, both), /^blocker node w1: 'kubelet-silent': .*stop its VM/);
     world.proxmox.off.add(8011);
     assert.doesNotMatch(await plan({}, both), /blocker/);
   });
@@ -246,7 +249,7 @@ describe('the plan of an untidy cluster', () => {
     world.kubernetes.writes.length = 0;
     node('w2').status.nodeInfo.osImage = 'Talos (v1.13.1)';
     web(1, NOT_READY);
-    assert.match(await plan(), /^blocker default\/web: .*1 of 2 pods Ready/);
+    assert.match(await plan(), /^blocker default\/web: 'earlier-service-missing': .*1 of 2 pods Ready/);
     assert.equal(await plan({ acceptMissing: ['default/web'] }), '');
   });
 

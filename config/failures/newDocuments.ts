@@ -5,36 +5,38 @@ import type { Mapping } from '../reading/values';
 import { minorOf, TESTED_TALOS } from '../releases/versions';
 import type { Failure, Machine } from './machine';
 
-/** Without these, a node lacks its data, or cannot read the Secrets in etcd. */
+/** Without these whole documents, a node lacks its data, or cannot read the Secrets in etcd. No new field is essential. */
 const ESSENTIAL = /^(KubeEtcdEncryptionConfig|VolumeConfig|LVM|RAIDArray)/;
 
 /** What only Talos 1.14 knows, on a node with an older release. And fields that it does not know: talosctl cannot check them. */
-export function unreadableDocuments({ node, documents, placeOf }: Machine): Failure[] {
+export function* unreadableDocuments({ node, documents, placeOf }: Machine): Generator<Failure> {
   const { talos } = node.release;
-  return documents.flatMap((document): Failure[] => {
+  for (const document of documents) {
     const at = placeOf(`"${String(document['kind'])}"`);
-    const unknown = unknownFields(document).map((field) => ({
-      certain: 'never' as const,
-      at,
-      expected: `a field of ${nameOf(document)}`,
-      found: field,
-      message: (nodes: string) =>
-        `Talos may refuse the configuration of ${nodes}, because prox-ops knows of no field ${field} in ${nameOf(document)}.`,
-      remedy: 'Check its spelling.',
-    }));
-    if (unknown.length > 0 || readsNewForm(talos)) return unknown;
-    return newParts(document).map((found) => ({
-      certain: ESSENTIAL.test(found) ? 'always' : 'never',
-      at,
-      expected: `a setting that Talos ${talos} reads`,
-      found,
-      message: (nodes) =>
-        ESSENTIAL.test(found)
-          ? `${nodes} would lack the data that ${found} describes, because Talos ${talos} cannot read it.`
-          : `${found} has no effect on ${nodes} before Talos v1.14, because ${talos} cannot read it.`,
-      remedy: 'Use Talos v1.14 or newer, or remove it.',
-    }));
-  });
+    for (const field of unknownFields(document))
+      yield {
+        certain: 'never',
+        at,
+        expected: `a field of ${nameOf(document)}`,
+        found: field,
+        message: (nodes) =>
+          `Talos may refuse the configuration of ${nodes}, because prox-ops knows of no field ${field} in ${nameOf(document)}.`,
+        remedy: 'Check its spelling.',
+      };
+    if (readsNewForm(talos)) continue;
+    for (const found of newParts(document))
+      yield {
+        certain: ESSENTIAL.test(found) ? 'always' : 'never',
+        at,
+        expected: `a setting that Talos ${talos} reads`,
+        found,
+        message: (nodes) =>
+          ESSENTIAL.test(found)
+            ? `${nodes} would lack the data that ${found} describes, because Talos ${talos} cannot read it.`
+            : `${found} has no effect on ${nodes} before Talos v1.14, because ${talos} cannot read it.`,
+        remedy: 'Use Talos v1.14 or newer, or remove it.',
+      };
+  }
 }
 
 export function untestedTalos({ node: { release } }: Machine): Failure[] {

@@ -162,6 +162,18 @@ describe('patches with the documents of Talos 1.14', () => {
     assert.deepEqual(failures(own, 'v1.13.9'), ['always: KubeEtcdEncryptionConfig']);
   });
 
+  it('are refused for Talos 1.13 with a new volume, but not with a new option of an older volume', () => {
+    const own = patches(`
+Volume etcd: { name: ETCD, provisioning: { maxSize: 1GiB } }
+Volume ephemeral: { name: EPHEMERAL, trim: { enabled: false } }`);
+    assert.deepEqual(failures(own, 'v1.13.9'), ['always: VolumeConfig ETCD', 'never: trim of VolumeConfig EPHEMERAL']);
+  });
+
+  it('are still refused for Talos 1.13 if they also have an unknown field', () => {
+    const own = patches('KubeEtcdEncryption: { config: { resources: [] }, note: a }');
+    assert.deepEqual(failures(own, 'v1.13.9'), ['never: note', 'always: KubeEtcdEncryptionConfig']);
+  });
+
   it('get a warning for a field that Talos 1.14 does not have', () => {
     assert.deepEqual(failures(patches('Sysctl: { param: { a: b } }\nFilesystemTrim: { intervall: 1h }')), [
       'never: param',

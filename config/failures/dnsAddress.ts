@@ -3,12 +3,12 @@ import { contains, parseNetwork } from '../values/ip';
 import { withoutDecrypted } from '../reading/sops';
 import { textsIn, type Failure, type Machine } from './machine';
 
-/** A cache on each node listens there. */
+/** A DNS cache that runs on each node listens on such an address. */
 const LINK_LOCAL = ['169.254.0.0/16', 'fe80::/10'];
-/** Of CoreDNS, with the default subnets of Talos and of prox-ops. Any other address can be a server of the user. */
+/** The address of CoreDNS in the default subnets of Talos and of prox-ops. Any other one may be the user's own server. */
 const OF_DEFAULTS = ['10.96.0.10', '10.43.0.10'];
 
-/** A name server for pods that no Service can have. */
+/** The kubelet gives pods a DNS address outside the service subnet, so it cannot be that of CoreDNS. */
 export function foreignDnsAddress({ config, setting, placeOf }: Machine): Failure[] {
   const given = [
     textsIn([setting('machine.kubelet.extraArgs.cluster-dns')].flat()).flatMap((list) => list.split(',')),
@@ -32,12 +32,12 @@ export function foreignDnsAddress({ config, setting, placeOf }: Machine): Failur
       message: (nodes) =>
         `Pods on ${nodes} ${isCertain ? 'would resolve no names' : 'may not resolve the names of Services'}, because their DNS address ${found} is outside the service subnet ${services}.`,
       remedy:
-        'Remove the address, so that Talos uses that of CoreDNS, or set cluster.serviceSubnets before the first build.',
+        'Remove the address, and pods will use CoreDNS. Before the first build, you can change cluster.serviceSubnets instead.',
     },
   ];
 }
 
-/** Talos skips such an entry without a word. */
+/** Talos silently skips a name server that is not an IP address. */
 export function wrongNameServers({ setting, placeOf }: Machine): Failure[] {
   const wrong = textsIn(setting('machine.network.nameservers')).filter((address) => isIP(address) === 0);
   return wrong.map((address) => ({
@@ -46,7 +46,7 @@ export function wrongNameServers({ setting, placeOf }: Machine): Failure[] {
     expected: 'an IP address',
     found: withoutDecrypted(address),
     message: (nodes) =>
-      `Talos ignores the name server ${withoutDecrypted(address)} on ${nodes}, because it is no IP address.`,
+      `Talos ignores the name server ${withoutDecrypted(address)} on ${nodes}, because it is not an IP address.`,
     remedy: 'Correct it.',
   }));
 }

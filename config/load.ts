@@ -4,8 +4,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ciliumRelease, type CiliumRelease } from './addOns/ciliumRelease';
 import { savedAccess } from './run/savedAccess';
-import type { StackConfig } from './schema';
-import { STACK_KEYS } from './schema';
+import { STACK_KEYS, type StackConfig } from './schema';
 import { pastedToken, PROXMOX_TOKEN } from './values/secretKeys';
 import { forThisRun, inRun } from './run/overrides';
 import { ConfigError, Problem } from './problem';
@@ -76,15 +75,10 @@ function gitopsKey(source: pulumi.Config, { gitops }: StackConfig): pulumi.Outpu
   const key = source.getSecret('gitopsKey');
   if (key || gitops?.repository.startsWith('ssh:') !== true) return key;
   const expected = 'the private deploy key of the repository, set with `npx prox-ops secrets set gitopsKey FILE`';
-  throw new ConfigError([
-    new Problem(
-      ['gitopsKey'],
-      expected,
-      'none',
-      'The cluster could not read the Git repository, because it uses ssh and there is no deploy key. ' +
-        `Store the private key: ${proxOps('secrets set gitopsKey FILE')}`,
-    ),
-  ]);
+  const sentence =
+    'The cluster could not read the Git repository, because it uses ssh and there is no deploy key. ' +
+    `Store the private key: ${proxOps('secrets set gitopsKey FILE')}`;
+  throw new ConfigError([new Problem(['gitopsKey'], expected, 'none', sentence)]);
 }
 
 /** From the stack's secrets, from the variable that the Proxmox provider reads too, or else as `init` has saved it. */

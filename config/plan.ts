@@ -28,8 +28,6 @@ export interface TemplatePlan {
   /** VM name, with the release. */
   name: string;
   release: Release;
-  /** Kernel arguments of the variant's schematic. */
-  kernelArgs: string[];
   /** For an adopted template, which stays unchanged. */
   found?: FoundTemplate;
 }
@@ -149,18 +147,8 @@ export function targetOf(node: NodePlan): NodeTarget {
 
 /** Whether there are any add-ons. Without them there is no Kubernetes provider either, which connects to the API at once. */
 export function wantsAddOns({ addons }: Pick<ClusterPlan, 'addons'>): boolean {
-  const {
-    driverAccess,
-    nvidiaRuntimeClass,
-    linstorHostDevices,
-    automation,
-    cilium,
-    gitops,
-    bootstrap = false,
-  } = addons;
-  return (
-    driverAccess || nvidiaRuntimeClass || automation || cilium || gitops || bootstrap || linstorHostDevices.length > 0
-  );
+  const { linstorHostDevices, ...switches } = addons;
+  return linstorHostDevices.length > 0 || Object.values(switches).includes(true);
 }
 
 export interface ClusterPlan {
@@ -269,15 +257,12 @@ function planStartup({ role, startup }: NodeConfig, getsTimeToDrain: boolean): S
 
 function planAddons(config: StackConfig): AddonsPlan {
   const { addons, automation, bootstrap = [], cluster, gitops, nodes } = config;
-  const nvidiaRuntimeClass =
-    addons.nvidiaRuntimeClass ?? Object.values(nodes).some((node) => hasNvidiaGpu(config, node));
-  const automated = Object.keys(installedAutomation(automation)).length > 0;
-  const first = { cilium: cluster.cni === 'cilium', gitops: gitops !== undefined };
   return {
     ...addons,
-    nvidiaRuntimeClass,
-    automation: automated,
-    ...first,
+    nvidiaRuntimeClass: addons.nvidiaRuntimeClass ?? Object.values(nodes).some((node) => hasNvidiaGpu(config, node)),
+    automation: Object.keys(installedAutomation(automation)).length > 0,
+    cilium: cluster.cni === 'cilium',
+    gitops: gitops !== undefined,
     ...(bootstrap.length > 0 && { bootstrap: true }),
   };
 }
@@ -362,10 +347,9 @@ function planTemplates(config: StackConfig): TemplatePlan[] {
 function planTemplate(config: StackConfig, slot: Slot, release: Release, host: string, variant: Variant): TemplatePlan {
   const key = templateKey(slot, host, variant);
   const name = templateName(release.talos, variant, host);
-  const kernelArgs = config.talos.kernelArgs[variant] ?? [];
   const found = foundTemplate(config, key, slot, variant);
   const vmId = templateVmId(config, slot, host, variant);
-  return { key, slot, host, variant, vmId, name, release, kernelArgs, ...(found && { found }) };
+  return { key, slot, host, variant, vmId, name, release, ...(found && { found }) };
 }
 
 /** VM name of a template that prox-ops creates. */

@@ -129,8 +129,7 @@ function lenient(schema: z.ZodType, value: unknown): z.ZodSafeParseResult<unknow
   const copy = structuredClone(value);
   for (const issue of first.error.issues) {
     if (issue.code !== 'unrecognized_keys') return first;
-    const owner = issue.path.reduce<unknown>((inner, key) => (inner as Record<PropertyKey, unknown>)[key], copy);
-    for (const key of issue.keys) delete (owner as Raw)[key];
+    for (const key of issue.keys) delete mapping(valueAt(copy, issue.path))[key];
   }
   return schema.safeParse(copy);
 }

@@ -1,20 +1,18 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
-import { parseNetwork } from '../values/ip';
+import { familyOf } from '../values/ip';
 import { ConfigError, Problem } from '../problem';
 import type { StackConfig } from '../schema';
-import { isMapping, valueAt } from '../reading/values';
+import { isMapping, valueAt, type Mapping } from '../reading/values';
 import { readOldBooleans, yamlErrorText } from '../reading/yaml';
-
-type Values = Record<string, unknown>;
 
 /** Chart and values of the first Cilium. */
 export interface CiliumRelease {
   /** For a local chart, the path from the working directory. */
   chart: string;
   version?: string;
-  values: Values;
+  values: Mapping;
 }
 
 /** A value without which Cilium does not start on Talos. */
@@ -46,12 +44,12 @@ const NEEDED: Needed[] = [
 
 /** Whether the pods of a cluster have each address family, by its key in Cilium's values. */
 export function podFamilies({ subnet, ipv6 }: StackConfig['cluster']): Record<'ipv4' | 'ipv6', boolean> {
-  const { family } = parseNetwork(subnet);
+  const family = familyOf(subnet);
   return { ipv4: family === 4, ipv6: family === 6 || ipv6 !== undefined };
 }
 
 /** If Kubernetes assigns the pod networks, Cilium waits until its node has one of each family that is enabled. */
-function neededFamilies(cluster: StackConfig['cluster'], values: Values): Needed[] {
+function neededFamilies(cluster: StackConfig['cluster'], values: Mapping): Needed[] {
   if (valueAt(values, ['ipam', 'mode']) !== 'kubernetes') return [];
   const absent = Object.entries(podFamilies(cluster)).filter(([, has]) => !has);
   return absent.map(([key]) => ({
@@ -75,7 +73,7 @@ export function ciliumRelease(config: StackConfig, directory: string): CiliumRel
 }
 
 /** The chart runs two operators on different nodes. With one node, the second would be Pending forever. */
-function withOperators(values: Values, { nodes }: StackConfig): Values {
+function withOperators(values: Mapping, { nodes }: StackConfig): Mapping {
   if (Object.keys(nodes).length > 1) return values;
   return { ...values, operator: { replicas: 1, ...(isMapping(values.operator) && values.operator) } };
 }
@@ -86,30 +84,26 @@ export function ciliumFileProblems(config: StackConfig, directory: string): Prob
 }
 
 /** Undefined if prox-ops does not install Cilium, or cannot read its values. */
-export function ciliumValues(config: StackConfig, directory: string): Values | undefined {
+export function ciliumValues(config: StackConfig, directory: string): Mapping | undefined {
   return inspectFiles(config, directory).values;
 }
 
-function inspectFiles({ cluster, cilium }: StackConfig, directory: string): { values?: Values; problems: Problem[] } {
+function inspectFiles({ cluster, cilium }: StackConfig, directory: string): { values?: Mapping; problems: Problem[] } {
   if (cluster.cni !== 'cilium' || !cilium) return { problems: [] };
   const missing = isPath(cilium.chart) && !existsSync(resolve(directory, cilium.chart));
   const problems = missing ? [new Problem(['cilium', 'chart'], 'a chart at this path', `no ${cilium.chart}`)] : [];
-  const { values, problems: inValues } = inspectValues(cilium.values, directory, cluster);
-  return { ...(values && { values }), problems: [...problems, ...inValues] };
+  const values = readValues(cilium.values, directory);
+  if (values instanceof Problem) return { problems: [...problems, values] };
+  const needed = [...NEEDED, ...neededFamilies(cluster, values)];
+  return { values, problems: [...problems, ...missingValues(needed, values, cilium.values)] };
 }
 
 export function isPath(chart: string): boolean {
   return !/^(oci|https?):/.test(chart);
 }
 
-function inspectValues(
-  file: string,
-  directory: string,
-  cluster: StackConfig['cluster'],
-): { values?: Values; problems: Problem[] } {
-  const wrong = (expected: string, found: string) => ({
-    problems: [new Problem(['cilium', 'values'], expected, found)],
-  });
+function readValues(file: string, directory: string): Mapping | Problem {
+  const wrong = (expected: string, found: string): Problem => new Problem(['cilium', 'values'], expected, found);
   let text: string;
   try {
     text = readFileSync(resolve(directory, file), 'utf8');
@@ -122,22 +116,16 @@ function inspectValues(
   if (error) return wrong('YAML', `${file}: ${yamlErrorText(error).replace(/:?\n[^]*/, '')}`);
   readOldBooleans(document);
   const values: unknown = document.toJS();
-  if (!isMapping(values)) return wrong('Helm values', `${file} without any`);
-  const needed = [...NEEDED, ...neededFamilies(cluster, values)];
-  return { values, problems: needed.flatMap((one) => missingValue(one, values, file)) };
+  return isMapping(values) ? values : wrong('Helm values', `${file} without any`);
 }
 
-function missingValue({ path, expected, isRight }: Needed, values: Values, file: string): Problem[] {
-  const value = path.split('.').reduce<unknown>((inner, key) => (isMapping(inner) ? inner[key] : undefined), values);
-  if (isRight(value)) return [];
-  const found = value === undefined ? 'none' : JSON.stringify(value);
-  return [
-    new Problem(
-      ['cilium', 'values'],
-      `${path} in ${file} to be ${expected}`,
-      found,
-      `Cilium would not work, because ${file} ` +
-        `${value === undefined ? `does not set ${path}` : `sets ${path} to ${found}`}. Set it to ${expected}.`,
-    ),
-  ];
+function* missingValues(needed: Needed[], values: Mapping, file: string): Generator<Problem> {
+  for (const { path, expected, isRight } of needed) {
+    const value = valueAt(values, path.split('.'));
+    if (isRight(value)) continue;
+    const found = value === undefined ? 'none' : JSON.stringify(value);
+    const cause = value === undefined ? `does not set ${path}` : `sets ${path} to ${found}`;
+    const sentence = `Cilium would not work, because ${file} ${cause}. Set it to ${expected}.`;
+    yield new Problem(['cilium', 'values'], `${path} in ${file} to be ${expected}`, found, sentence);
+  }
 }

@@ -5,3 +5,8 @@ export function installedAutomation(automation: StackConfig['automation']): Stac
   const { trigger, ...others } = automation;
   return trigger?.managementCluster === true ? others : automation;
 }
+
+/** The installed parts that run rollouts in pods. */
+export function rolloutFeatures(automation: StackConfig['automation']): ('runners' | 'trigger')[] {
+  return (['runners', 'trigger'] as const).filter((name) => installedAutomation(automation)[name] !== undefined);
+}

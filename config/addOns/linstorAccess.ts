@@ -1,17 +1,9 @@
+import type { LinstorAccess } from '@prox-ops/operations/runtime/contract';
 import type { StackConfig } from '../schema';
 
 /** How to find the LINSTOR controller: by its URL if set, else by namespace and selector. */
-export function linstorAccess({
-  url,
-  namespace,
-  controllerSelector: selector,
-  clientSecret,
-}: NonNullable<StackConfig['linstor']>): {
-  namespace: string;
-  selector: string;
-  url?: string;
-  clientSecret?: string;
-} {
+export function linstorAccess(linstor: NonNullable<StackConfig['linstor']>): LinstorAccess {
+  const { url, namespace, controllerSelector: selector, clientSecret } = linstor;
   return {
     namespace,
     selector,

@@ -1,6 +1,6 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { installedAutomation } from '../addOns/installed';
+import { rolloutFeatures } from '../addOns/installed';
 import { driverHosts, HOSTS_FOR_HANDOVER } from '../machines/driverHosts';
 import { appendedLists } from '../patches/appended';
 import { missingDns } from '../patches/clusterDns';
@@ -8,7 +8,6 @@ import { repeatedInterfaces } from '../patches/interfaces';
 import { loadBalancerLabel } from '../patches/loadBalancerLabel';
 import { overwrittenSettings } from '../patches/overwritten';
 import { missingKernelArguments } from '../patches/kernelArguments';
-import { installersWithoutDigest } from './imageAdvice';
 import { Problem } from '../problem';
 import { volumesWithoutDisk } from '../rules/dataDisks';
 import { nodesOf } from '../rules/rule';
@@ -16,6 +15,7 @@ import type { StackConfig } from '../schema';
 import { duplicates, hasGpuDrivers, hasNvidia } from '../nodes/conditions';
 import { extensionsOf, hasNvidiaGpu } from '../nodes/variants';
 import { onlyVms } from '../nodes/metal';
+import { controlPlanesPerHost } from '../values/capacity';
 
 /** Warnings about a valid configuration. */
 export function adviceFor(config: StackConfig): Problem[] {
@@ -48,45 +48,49 @@ function tooFewDriverHosts(config: StackConfig): Problem[] {
       ? `A rollout cannot run inside the cluster, because no node takes its pod. It needs ${expected}.`
       : `A rollout inside the cluster cannot change ${names.join()}, because no other node takes its pod. ` +
         `It needs ${expected}. Until then, run this outside the cluster: ${proxOps('roll')}`;
-  const installed = installedAutomation(config.automation);
-  const features = (['runners', 'trigger'] as const).filter((name) => installed[name] !== undefined);
-  return features.map((name) => new Problem(['automation', name], expected, found, sentence));
+  return rolloutFeatures(config.automation).map((name) => new Problem(['automation', name], expected, found, sentence));
 }
 
 /** Control planes on one host fail together: with more than their share on it, etcd can lose its majority. */
-function controlPlaneSpread(config: StackConfig): Problem[] {
+function* controlPlaneSpread(config: StackConfig): Generator<Problem> {
   const controlPlanes = nodesOf(config).filter(([, { role }]) => role === 'controlplane');
-  const share = Math.ceil(controlPlanes.length / config.proxmox.hosts.length);
-  return controlPlanes.flatMap(([name, { host }], index) => {
+  const share = controlPlanesPerHost(controlPlanes.length, config.proxmox.hosts.length);
+  for (const [index, [name, { host }]] of controlPlanes.entries()) {
     const before = controlPlanes.slice(0, index).filter(([, other]) => other.host === host);
-    if (before.length < share) return [];
     const others = before.map(([other]) => other).join(', ');
-    return [
-      new Problem(
+    if (before.length >= share)
+      yield new Problem(
         ['nodes', name, 'host'],
         'a host with fewer control planes',
         `${host}, which has ${others}`,
         `${name} and ${others} would fail together, because they share the host ${host}. The policy ` +
           `control-planes-on-different-hosts refuses that, so move ${name} to a host with fewer control planes.`,
-      ),
-    ];
-  });
+      );
+  }
 }
 
 /** The name of a mapping does not show the maker of its card. */
-function mixedGpus(config: StackConfig): Problem[] {
+function* mixedGpus(config: StackConfig): Generator<Problem> {
   const nodes = nodesOf(config).filter(([, node]) => hasNvidiaGpu(config, node));
-  return [...duplicates(nodes, ([, { variant }]) => variant)].flatMap(([variant, sharing]) => {
-    if (!hasGpuDrivers(extensionsOf(config, variant).filter((name) => !hasNvidia([name])))) return [];
-    const found = `drivers of several, so ${sharing.map(([name]) => name).join(', ')} all load NVIDIA's modules`;
-    return [
-      new Problem(
+  for (const [variant, sharing] of duplicates(nodes, ([, node]) => node.variant)) {
+    const names = sharing.map(([name]) => name);
+    if (hasGpuDrivers(extensionsOf(config, variant).filter((name) => !hasNvidia([name]))))
+      yield new Problem(
         ['talos', 'extensions', variant],
         'a separate variant for each maker of GPUs',
-        found,
-        `Every node of the variant ${variant} (${named(sharing.map(([name]) => name))}) loads NVIDIA's ` +
-          'modules, even if its GPU is of another maker. Use a separate variant for each maker.',
-      ),
-    ];
-  });
+        `drivers of several, so ${names.join(', ')} all load NVIDIA's modules`,
+        `Every node of the variant ${variant} (${named(names)}) loads NVIDIA's modules, even if its GPU is of ` +
+          'another maker. Use a separate variant for each maker.',
+      );
+  }
+}
+
+/** A node does not pull a tag again that it has already. */
+function* installersWithoutDigest({ releases }: StackConfig): Generator<Problem> {
+  const { active } = releases;
+  for (const [variant, { installer }] of Object.entries(releases[active]?.images ?? {})) {
+    if (installer.includes('@')) continue;
+    const text = `A new build with the tag of ${installer} changes no node, and a rollback may not find the old one. Add its digest: @sha256:...`;
+    yield new Problem(['releases', active, 'images', variant, 'installer'], 'a digest', installer, text);
+  }
 }

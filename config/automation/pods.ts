@@ -21,6 +21,22 @@ export const CONTAINER_SECURITY = {
   capabilities: { drop: ['ALL'] },
 };
 
+export interface Account {
+  name: string;
+  namespace: string;
+}
+
+export interface Binding {
+  roleRef: { apiGroup: string; kind: string; name: string };
+  subjects: (Account & { kind: string })[];
+}
+
+/** Gives a role to service accounts. */
+export function roleBinding(kind: 'Role' | 'ClusterRole', name: string, accounts: Account[]): Binding {
+  const subjects = accounts.map((account) => ({ kind: 'ServiceAccount', ...account }));
+  return { roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind, name }, subjects };
+}
+
 /** An emptyDir volume. */
 export function scratch(name: string, sizeLimit: string) {
   return { name, emptyDir: { sizeLimit } };

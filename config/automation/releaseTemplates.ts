@@ -3,6 +3,7 @@ import type { ClusterPlan, NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
 import { optionalDevices } from '../nodes/adopted';
 import { extensionsOf } from '../nodes/variants';
+import { sortedEntries } from '../reading/values';
 import { machineDigest } from './wantedMachine';
 
 /** Label of the ConfigMaps with the desired machines. */
@@ -75,11 +76,7 @@ function machines(config: StackConfig, plan: ClusterPlan, role: NodePlan['role']
       // Without windows, a run applies everything at once. No further change may start one.
       ...(config.rollout.windows.length > 0 && { digest: machineDigest(config, node) }),
     };
-    return [node.name, JSON.stringify(sorted(machine))];
+    return [node.name, JSON.stringify(Object.fromEntries(sortedEntries(machine)))];
   });
   return Object.fromEntries([...extensions, ...described]) as Record<string, string>;
-}
-
-function sorted<T extends object>(value: T): object {
-  return Object.fromEntries(Object.entries(value).sort(([left], [right]) => (left < right ? -1 : 1)));
 }

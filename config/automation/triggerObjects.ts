@@ -3,7 +3,7 @@ import { SYNC_WAVE, TEMPLATE_LABEL } from './releaseTemplates';
 import type { StackConfig } from '../schema';
 import type { MaintenanceWindow } from '../releases/windows';
 import { EXTERNAL_SECRET, externalSecretSpec } from './externalSecret';
-import { CONTAINER_SECURITY, POD_SECURITY, resources } from './pods';
+import { type Binding, CONTAINER_SECURITY, POD_SECURITY, resources, roleBinding } from './pods';
 import { DRIVER_SECRET, rolloutWorkflow, SCHEDULED, type Trigger, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
 
 /** Service account of the workflow's pods, with the driver's roles and the permissions of Argo's executor. */
@@ -26,12 +26,7 @@ type Content =
   | { apiVersion: string; kind: string; spec: object }
   | { apiVersion: 'v1'; kind: 'ServiceAccount'; automountServiceAccountToken: boolean }
   | { apiVersion: typeof RBAC; kind: 'Role'; rules: RoleRule[] }
-  | {
-      apiVersion: typeof RBAC;
-      kind: 'RoleBinding';
-      roleRef: { apiGroup: string; kind: string; name: string };
-      subjects: { kind: string; name: string; namespace: string }[];
-    };
+  | ({ apiVersion: typeof RBAC; kind: 'RoleBinding' } & Binding);
 
 export interface TriggerObject {
   /** The end of its name in the stack. Another one would make Pulumi delete the object. */
@@ -73,15 +68,13 @@ export function triggerManifests(config: StackConfig, trigger: Trigger): object[
 
 /** A service account with a role of its name. Argo's controllers cannot request the token for a pod, so the account mounts it. */
 function identity(name: string, namespace: string, rules: RoleRule[]): TriggerObject[] {
-  const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name };
-  const subjects = [{ kind: 'ServiceAccount', name, namespace }];
   return [
     { id: name, name, content: { apiVersion: 'v1', kind: 'ServiceAccount', automountServiceAccountToken: true } },
     { id: `${name}-role`, name, content: { apiVersion: RBAC, kind: 'Role', rules } },
     {
       id: `${name}-binding`,
       name,
-      content: { apiVersion: RBAC, kind: 'RoleBinding', roleRef, subjects },
+      content: { apiVersion: RBAC, kind: 'RoleBinding', ...roleBinding('Role', name, [{ name, namespace }]) },
       after: [`${name}-role`, name],
     },
   ];

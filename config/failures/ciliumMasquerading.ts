@@ -1,6 +1,5 @@
 import { readEntry } from '../addOns/bootstrap';
-import { ciliumValues } from '../addOns/ciliumRelease';
-import { listOf, valueAt } from '../reading/values';
+import { listOf, valueAt, type Mapping } from '../reading/values';
 import { textsIn, type Failure, type Machine } from './machine';
 
 /**
@@ -10,10 +9,11 @@ import { textsIn, type Failure, type Machine } from './machine';
 export function masqueradingRule(
   machines: Machine[],
   directory: string,
+  values: Mapping | undefined,
   running?: object,
 ): (machine: Machine) => Failure[] {
   const controlPlane = machines.find(({ node }) => node.role === 'controlplane');
-  const at = controlPlane && placeOfBpfRouting(controlPlane, directory, running);
+  const at = inValues(values) ? ['cilium', 'values'] : controlPlane && otherPlace(controlPlane, directory, running);
   if (!at) return () => [];
   const failure: Failure = {
     // Talos' guide reports it for Cilium 1.16. Clusters with later releases and socketLB are known to work.
@@ -29,13 +29,13 @@ export function masqueradingRule(
   return ({ setting }) => (setting('machine.features.hostDNS.forwardKubeDNSToHost') === true ? [failure] : []);
 }
 
-function placeOfBpfRouting(
+/** Where BPF host routing is turned on, other than in the values of `prox-ops:cilium`. */
+function otherPlace(
   { config, setting, placeOf }: Machine,
   directory: string,
   running?: object,
 ): PropertyKey[] | undefined {
   if (running) return inManifest(JSON.stringify(running)) ? placeOf('forwardKubeDNSToHost') : undefined;
-  if (inValues(ciliumValues(config, directory))) return ['cilium', 'values'];
   const index = (config.bootstrap ?? []).findIndex((entry, position) => {
     if (entry.chart?.includes('cilium') === false) return false;
     const { values, objects } = readEntry(entry, position, directory);

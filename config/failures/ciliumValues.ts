@@ -1,6 +1,7 @@
-import { ciliumValues, podFamilies } from '../addOns/ciliumRelease';
-import { valueAt } from '../reading/values';
-import type { Failure, Machine } from './machine';
+import { podFamilies } from '../addOns/ciliumRelease';
+import { valueAt, type Mapping } from '../reading/values';
+import type { StackConfig } from '../schema';
+import type { Failure } from './machine';
 
 type Advised = [path: string, value: string, harm: string];
 
@@ -12,19 +13,15 @@ const ADVISED: Advised[] = [
   ['cgroup.hostRoot', '/sys/fs/cgroup', "Cilium may not find Talos' control groups"],
 ];
 
-/** The file only describes the first Cilium. @returns the rule, after reading the file once. */
-export function advisedCiliumValues([first]: Machine[], directory: string, running?: object): () => Failure[] {
-  const values = first && !running ? ciliumValues(first.config, directory) : undefined;
-  const ofIpv6 = first && podFamilies(first.config.cluster).ipv6 ? [IPV6] : [];
-  const failures = [...ADVISED, ...ofIpv6]
-    .filter(([path, value]) => values && String(valueAt(values, path.split('.'))) !== value)
-    .map(([path, value, harm]): Failure => ({
-      certain: 'never',
-      at: ['cilium', 'values'],
-      expected: `${path}: ${value}`,
-      found: 'another value, or none',
-      message: () => `${harm}, because ${path} in its values is not ${value}.`,
-      remedy: `Set it to ${value}.`,
-    }));
-  return () => failures;
+export function* advisedCiliumValues({ cluster }: StackConfig, values: Mapping): Generator<Failure> {
+  for (const [path, value, harm] of podFamilies(cluster).ipv6 ? [...ADVISED, IPV6] : ADVISED)
+    if (String(valueAt(values, path.split('.'))) !== value)
+      yield {
+        certain: 'never',
+        at: ['cilium', 'values'],
+        expected: `${path}: ${value}`,
+        found: 'another value, or none',
+        message: () => `${harm}, because ${path} in its values is not ${value}.`,
+        remedy: `Set it to ${value}.`,
+      };
 }

@@ -1,11 +1,11 @@
 import { posix } from 'node:path';
+import { CONTAINERD_FILE } from '@prox-ops/operations/talosForm/places';
 import semver from 'semver';
 import { withoutDecrypted } from '../reading/sops';
 import { listOf, mapping } from '../reading/values';
 import type { Failure, Machine } from './machine';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
-const CONTAINERD = '/etc/cri/conf.d/20-customization.part';
 const DIRECTORIES = ['/var/lib', '/var/log', '/etc/ssl/certs', '/etc/cri/conf.d', MANIFESTS];
 /** Below these, a new machine can have files from a kept disk or from Talos. */
 const NOT_EMPTY = /^\/var\/(mnt|run|log|system)\//;
@@ -22,24 +22,22 @@ type Refusal = [certain: Failure['certain'], why: string, remedy: string];
 const TWICE: Refusal = ['always', 'and Talos accepts only one entry for it', 'Join the contents in one entry.'];
 
 /** The entries of `machine.files` at which Talos' boot task `writeUserFiles` fails. */
-export function refusedFiles(machine: Machine): Failure[] {
+export function* refusedFiles(machine: Machine): Generator<Failure> {
   const files = listOf(machine.setting('machine.files'))
     .map(mapping)
-    .flatMap(({ op, path }) => {
-      const file = { op: op ?? '', path: path ?? '' };
-      return Object.values(file).every((value) => typeof value === 'string') ? [file as File] : [];
-    });
-  return files.flatMap((file, index): Failure[] => {
+    .map(({ op, path }) => ({ op: op ?? '', path: path ?? '' }))
+    .filter((file): file is File => typeof file.op === 'string' && typeof file.path === 'string');
+  for (const [index, file] of files.entries()) {
     const earlier = files.slice(0, index).map(({ path }) => posix.join('/', path));
     const refusal = refusalOf(file, earlier, machine);
-    if (!refusal) return [];
+    if (!refusal) continue;
     const [certain, why, remedy] = refusal;
     const found = withoutDecrypted(file.path) || 'a file without a path';
     const message = (nodes: string): string =>
       `Talos ${certain === 'never' ? 'may' : 'would'} not boot on ${nodes}, because machine.files has ${found}, ${why}.`;
     const at = machine.placeOf(file.path, 'machine.files');
-    return [{ certain, at, expected: 'a file that Talos can write', found, message, remedy }];
-  });
+    yield { certain, at, expected: 'a file that Talos can write', found, message, remedy };
+  }
 }
 
 function refusalOf({ op, path: typed }: File, earlier: string[], machine: Machine): Refusal | undefined {
@@ -51,9 +49,9 @@ function refusalOf({ op, path: typed }: File, earlier: string[], machine: Machin
   if (earlier.some((one) => isBelow(path, one)))
     return ['always', 'and an earlier entry writes a file in place of its directory', 'Remove one of the two.'];
   // Talos 1.14 uses the first of these entries, and its image no longer has the file.
-  if (typed === CONTAINERD && semver.minor(machine.node.release.talos) < 14)
+  if (typed === CONTAINERD_FILE && semver.minor(machine.node.release.talos) < 14)
     return earlier.includes(path) ? TWICE : undefined;
-  if (op === 'create') return isWritable(typed) || typed === CONTAINERD ? undefined : outsideVar(path);
+  if (op === 'create') return isWritable(typed) || typed === CONTAINERD_FILE ? undefined : outsideVar(path);
   return earlier.includes(path) ? undefined : missingFile({ op, path }, machine);
 }
 
@@ -61,7 +59,7 @@ function outsideVar(path: string): Refusal {
   const remedy = /^\/(etc\/(ssl|pki)|.*ca-certificates)\//.test(path)
     ? 'To trust a certificate, use a TrustedRootsConfig.'
     : path.startsWith('/etc/cri/')
-      ? `For settings of containerd, use ${CONTAINERD}.`
+      ? `For settings of containerd, use ${CONTAINERD_FILE}.`
       : 'Move the file below /var, or use op: overwrite if Talos already has it.';
   return ['always', 'and Talos creates no file outside /var', remedy];
 }

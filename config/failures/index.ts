@@ -1,4 +1,5 @@
 import { named } from '@prox-ops/operations/runtime/words';
+import { ciliumValues } from '../addOns/ciliumRelease';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { masqueradingRule } from './ciliumMasquerading';
@@ -22,22 +23,23 @@ export interface NodesFailure extends Failure {
  */
 export function failuresOf(config: StackConfig, directory: string, cilium?: object): NodesFailure[] {
   const machines = machinesOf(config);
-  const masquerading = masqueradingRule(machines, directory, cilium);
+  // The file only describes the first Cilium.
+  const values = cilium ? undefined : ciliumValues(config, directory);
   const rules = [
     refusedFiles,
     waitingExtensions,
     missingOptions,
     foreignDnsAddress,
-    masquerading,
+    masqueradingRule(machines, directory, values, cilium),
     disksByName,
     unreadableDocuments,
     untestedTalos,
     wrongNameServers,
-    advisedCiliumValues(machines, directory, cilium),
+    () => (values ? advisedCiliumValues(config, values) : []),
   ];
   const all = new Map<string, NodesFailure>();
   for (const machine of machines)
-    for (const failure of rules.flatMap((rule) => rule(machine))) {
+    for (const failure of rules.flatMap((rule) => [...rule(machine)])) {
       const key = JSON.stringify(failure);
       all.set(key, { ...failure, nodes: [...new Set([...(all.get(key)?.nodes ?? []), machine.node.name])] });
     }

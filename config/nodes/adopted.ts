@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { bootConfiguration } from './bootConfiguration';
 import { hasSecureBoot, noDiskFor, ownImageOf } from './images';
+import { sortedEntries } from '../reading/values';
 import type { AdoptedNode, AdoptedTemplate, NodeConfig, Slot, StackConfig, Variant } from '../schema';
 import { dataDiskSlots, dataDisksOf, placeOf } from './placement';
 import { extensionsOf } from './variants';
@@ -25,7 +26,7 @@ function bootImage(config: StackConfig, slot: Slot, variant: Variant): string {
   const further = [
     ownImageOf(config, { slot, variant })?.installer ?? [],
     hasSecureBoot(config, variant) ? 'Secure Boot' : [],
-    Object.entries(config.talos.customization?.[variant] ?? {}).sort(([one], [other]) => (one < other ? -1 : 1)),
+    sortedEntries(config.talos.customization?.[variant]),
   ].flat();
   const content = [[...extensionsOf(config, variant)].sort(), config.talos.kernelArgs[variant] ?? [], ...further];
   return `${config.releases[slot]?.talos ?? 'none'}-${digestOf(content)}`;

@@ -1,10 +1,8 @@
 import { createHash } from 'node:crypto';
 import { isStaged } from '@prox-ops/operations/methods/settings/table';
-import { mapping } from '@prox-ops/operations/runtime/values';
+import { mapping, type Mapping } from '@prox-ops/operations/runtime/values';
 import { patchJson } from '../reading/patchText';
 import type { NodeConfig, StackConfig } from '../schema';
-
-type Patch = Record<string, unknown>;
 
 /**
  * Digest of the settings in the stack file's patches that a running Talos refuses; undefined if there are none. The
@@ -25,11 +23,11 @@ export function bootConfiguration(
 export function patchesOf(
   { talos: { patches } }: Pick<StackConfig, 'talos'>,
   node: Pick<NodeConfig, 'role' | 'variant' | 'patches'>,
-): Patch[] {
+): Mapping[] {
   return [...patches.cluster, ...patches[node.role], ...(patches[node.variant] ?? []), ...node.patches];
 }
 
-function readAtBoot(part: Patch, path: string[] = []): Patch {
+function readAtBoot(part: Mapping, path: string[] = []): Mapping {
   const staged = Object.fromEntries(Object.entries(part).filter(([key]) => isStaged([...path, key])));
   const section = ['machine', 'features'][path.length];
   if (section === undefined) return staged;

@@ -58,6 +58,7 @@ export function reservedAddresses({ cluster, proxmox }: Pick<StackConfig, 'clust
 
 export const DRBD = 'siderolabs/drbd';
 
+const NVIDIA_MODULES = /^siderolabs\/(?:nonfree-kmod-nvidia|nvidia-open-gpu-kernel-modules)-(\w+)$/;
 /** Extensions with the drivers of Intel and AMD GPUs. Their firmware is all that a pod needs. */
 const OTHER_GPUS = /^siderolabs\/(i915|xe|amdgpu)/;
 
@@ -71,18 +72,11 @@ export function hasGpuDrivers(extensions: string[]): boolean {
 
 /** What the image of a GPU node lacks: drivers of Intel, AMD or NVIDIA. */
 export function gpuProblem(extensions: string[]): Mismatch | undefined {
-  const problem = nvidiaProblem(extensions);
-  if (!problem || hasNvidia(extensions) || !extensions.some((name) => OTHER_GPUS.test(name))) return problem;
-  return undefined;
-}
-
-const NVIDIA_MODULES = /^siderolabs\/(?:nonfree-kmod-nvidia|nvidia-open-gpu-kernel-modules)-(\w+)$/;
-
-/** NVIDIA kernel modules need the container toolkit of the same branch (production, lts). */
-function nvidiaProblem(extensions: string[]): Mismatch | undefined {
+  if (!hasGpuDrivers(extensions)) return { expected: 'drivers of a GPU (NVIDIA, i915, xe or amdgpu)', found: 'none' };
   const find = (pattern: RegExp) => extensions.flatMap((name) => pattern.exec(name)?.[1] ?? [])[0];
   const modules = find(NVIDIA_MODULES);
-  if (modules === undefined) return { expected: 'drivers of a GPU (NVIDIA, i915, xe or amdgpu)', found: 'none' };
+  if (modules === undefined) return undefined;
+  // NVIDIA kernel modules need the container toolkit of the same branch (production, lts).
   const toolkit = find(/^siderolabs\/nvidia-container-toolkit-(\w+)$/);
   if (toolkit === modules) return undefined;
   const name = 'siderolabs/nvidia-container-toolkit';

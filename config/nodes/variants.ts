@@ -1,6 +1,7 @@
 import { stringify } from 'yaml';
 import { hasGpuDrivers, hasNvidia } from './conditions';
 import { isPrivateExtension } from './images';
+import { sortedEntries } from '../reading/values';
 import type { NodeConfig, Slot, StackConfig, Variant } from '../schema';
 
 type Talos = Pick<StackConfig, 'talos'>;
@@ -24,14 +25,11 @@ export function schematicText(config: Talos, variant: Variant): string {
     .sort();
   // Not sorted: of two kernel arguments for the same setting, the later one wins.
   const extraKernelArgs = config.talos.kernelArgs[variant] ?? [];
-  const further = Object.entries(config.talos.customization?.[variant] ?? {}).sort(([one], [other]) =>
-    one < other ? -1 : 1,
-  );
   return stringify({
     customization: {
       ...(extraKernelArgs.length > 0 && { extraKernelArgs }),
       systemExtensions: { officialExtensions },
-      ...Object.fromEntries(further),
+      ...Object.fromEntries(sortedEntries(config.talos.customization?.[variant])),
     },
   });
 }

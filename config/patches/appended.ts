@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { areSameSubnets } from '@prox-ops/operations/methods/settings/subnets';
 import { Problem } from '../problem';
-import { isDeletion, isMapping, listOf, mapping, valueAt } from '../reading/values';
+import { isDeletion, listOf, mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { inLayers, isDeletedAfter, type Layer } from './layers';
+import { inLayers, isDeletedAfter, settingsOf, type Layer } from './layers';
 
 /** The keys of the stack file from which prox-ops writes its lists. */
 const KEYS: [setting: RegExp, key: string][] = [
@@ -23,21 +23,21 @@ export function appendedLists(config: StackConfig): Problem[] {
   return inLayers(config, appendedIn);
 }
 
-function appendedIn(layers: Layer[]): Problem[] {
+function* appendedIn(layers: Layer[]): Generator<Problem> {
   const own = layers.flatMap(({ patch, at }, index) =>
-    at ? [] : listsOf(patch).filter(([setting]) => !isDeletedAfter(layers, index, setting)),
+    at ? [] : settingsOf(patch).filter(([setting]) => !isDeletedAfter(layers, index, setting)),
   );
-  return own.flatMap(([setting, ours]) => {
+  for (const [setting, ours] of own) {
     const name = setting.join('.');
-    if (NOT_EXAMINED.test(name)) return [];
-    return layers.flatMap(({ patch, at }, index) => {
+    if (!Array.isArray(ours) || NOT_EXAMINED.test(name)) continue;
+    const deleted = layers.flatMap(({ patch }) => listOf(valueAt(patch, setting))).filter(isDeletion);
+    for (const [index, { patch, at }] of layers.entries()) {
+      if (!at || isDeletedAfter(layers, index, setting)) continue;
       const theirs = listOf(valueAt(patch, setting));
-      if (!at || isDeletedAfter(layers, index, setting)) return [];
-      if (name !== 'machine.kernel.modules') return joinedList([...at, ...setting], name, ours, theirs);
-      const all = layers.flatMap((layer) => listOf(valueAt(layer.patch, setting)));
-      return repeatedModules([...at, ...setting], ours, theirs, all.filter(isDeletion));
-    });
-  });
+      if (name === 'machine.kernel.modules') yield* repeatedModules([...at, ...setting], ours, theirs, deleted);
+      else yield* joinedList([...at, ...setting], name, ours, theirs);
+    }
+  }
 }
 
 function joinedList(at: PropertyKey[], name: string, ours: unknown[], theirs: unknown[]): Problem[] {
@@ -67,11 +67,4 @@ function repeatedModules(at: PropertyKey[], ours: unknown[], theirs: unknown[], 
     `prox-ops loads ${names} too, with other parameters, and only one of the two entries takes effect. ` +
     'Remove it from this patch, and set the parameters in talos.kernelModules or talos.kernelArgs.';
   return [new Problem(at, 'modules that prox-ops does not load', names, text)];
-}
-
-function listsOf(patch: object): [setting: string[], entries: unknown[]][] {
-  return Object.entries(patch).flatMap(([key, value]): [string[], unknown[]][] => {
-    if (isMapping(value)) return listsOf(value).map(([path, entries]) => [[key, ...path], entries]);
-    return Array.isArray(value) ? [[[key], value]] : [];
-  });
 }

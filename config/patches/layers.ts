@@ -1,7 +1,7 @@
 import { patchLayers } from '../machines/machinePatches';
 import { installerImage, planCluster, type NodePlan } from '../plan';
 import type { Problem } from '../problem';
-import { isDeletion, valueAt } from '../reading/values';
+import { isDeletion, isMapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { patchPaths } from '../reading/expand';
 
@@ -12,17 +12,24 @@ export interface Layer {
   at: PropertyKey[] | undefined;
 }
 
+type Examination = (layers: Layer[], node: NodePlan) => Iterable<Problem>;
+
 /** Examines the patches of each node, in the order in which Talos applies them. @returns one problem for each place. */
-export function inLayers(config: StackConfig, examine: (layers: Layer[], node: NodePlan) => Problem[]): Problem[] {
+export function inLayers(config: StackConfig, examine: Examination): Problem[] {
   const paths = patchPaths(config);
   const found = planCluster(config).nodes.flatMap((node) => {
     const patches = patchLayers(config, node, installerImage(config, 'SCHEMATIC', node.release.talos, node));
-    return examine(
-      patches.map((patch) => ({ patch, at: paths.get(patch) })),
-      node,
-    );
+    const layers = patches.map((patch) => ({ patch, at: paths.get(patch) }));
+    return [...examine(layers, node)];
   });
   return [...new Map(found.map((problem) => [problem.path, problem])).values()];
+}
+
+/** The single values and the lists of a patch, with their paths. */
+export function settingsOf(patch: object, path: string[] = []): [setting: string[], value: unknown][] {
+  return Object.entries(patch).flatMap(([key, value]): [string[], unknown][] =>
+    isMapping(value) ? settingsOf(value, [...path, key]) : [[[...path, key], value]],
+  );
 }
 
 /** Whether a patch after the one at `index` removes a setting, or a mapping that contains it. */

@@ -11,12 +11,8 @@ export function loadBalancerLabel(config: StackConfig): Problem[] {
   const text =
     `The control planes run pods, but MetalLB announces no address from them, because Talos gives them the label ${LABEL}. ` +
     `If you use MetalLB, add this patch: { machine: { nodeLabels: { ${LABEL}: { $patch: delete } } } }`;
-  const advice = new Problem(
-    ['talos', 'patches', 'controlplane'],
-    `a patch that deletes the label ${LABEL}`,
-    'none',
-    text,
-  );
+  const at = ['talos', 'patches', 'controlplane'];
+  const advice = new Problem(at, `a patch that deletes the label ${LABEL}`, 'none', text);
   return inLayers(config, (layers, { role }) =>
     role === 'worker' || isDeletedAfter(layers, -1, ['machine', 'nodeLabels', LABEL]) ? [] : [advice],
   );

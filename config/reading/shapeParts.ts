@@ -12,8 +12,6 @@ export function unwrap(shape: unknown): unknown {
 export function partOf(outer: unknown, key: PropertyKey): unknown {
   const shape = unwrap(outer);
   if (shape instanceof z.ZodObject) return (shape.shape as Record<PropertyKey, unknown>)[key] ?? shape.def.catchall;
-  if (shape instanceof z.ZodUnion)
-    return shape.options.map((option) => partOf(option, key)).find((part) => part !== undefined);
   if (shape instanceof z.ZodUnion) return shape.options.map((option) => partOf(option, key)).find(Boolean);
   if (shape instanceof z.ZodRecord) return shape.valueType;
   return shape instanceof z.ZodArray ? shape.element : undefined;

@@ -11,3 +11,8 @@ export {
 export function listOf(value: unknown): unknown[] {
   return Array.isArray(value) ? value : [];
 }
+
+/** In the order of their keys, so that a digest does not depend on the order in the stack file. */
+export function sortedEntries(value: object = {}): [key: string, value: unknown][] {
+  return Object.entries(value).sort(([left], [right]) => (left < right ? -1 : 1));
+}

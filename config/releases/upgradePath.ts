@@ -1,4 +1,5 @@
 import semver from 'semver';
+import type { Release } from '../schema';
 import { isSupportedKubernetes } from './versions';
 
 export type VersionStep = 'none' | 'patch' | 'minor' | 'major' | 'older';
@@ -9,11 +10,6 @@ export function differenceBetween(from: string, to: string): VersionStep {
   if (semver.lt(to, from)) return 'older';
   if (semver.major(from) !== semver.major(to)) return 'major';
   return semver.minor(from) === semver.minor(to) ? 'patch' : 'minor';
-}
-
-interface Installed {
-  talos: string;
-  kubernetes: string;
 }
 
 /** An upgrade that is possible now, or after another one. */
@@ -29,7 +25,7 @@ export interface NextStep {
 }
 
 /** Possible upgrades of Talos: patch releases, and the next minor release. */
-export function nextTalos({ talos, kubernetes }: Installed): NextStep[] {
+export function nextTalos({ talos, kubernetes }: Release): NextStep[] {
   const here = minorOf(talos);
   const next = minorOf(talos, 1);
   const verdict = isSupportedKubernetes(`${next}.0`, kubernetes);
@@ -41,7 +37,7 @@ export function nextTalos({ talos, kubernetes }: Installed): NextStep[] {
 }
 
 /** Possible upgrades of Kubernetes: patch releases, and the next minor release if Talos supports it. */
-export function nextKubernetes({ talos, kubernetes }: Installed): NextStep[] {
+export function nextKubernetes({ talos, kubernetes }: Release): NextStep[] {
   const next = minorOf(kubernetes, 1);
   const steps: NextStep[] = [{ releases: `${minorOf(kubernetes)}.x`, how: 'in place' }];
   if (isSupportedKubernetes(talos, `${next}.0`).ok) return [...steps, { releases: `${next}.x`, how: 'replaces nodes' }];

@@ -1,52 +1,39 @@
-import { installedAutomation } from '../addOns/installed';
+import { rolloutFeatures } from '../addOns/installed';
 import { Problem } from '../problem';
 import { rule, type Rule } from './rule';
 
 /** Rollouts that start automatically. */
 export const AUTOMATION_RULES: Rule[] = [
-  rule(['automation'], ({ automation: { runners } }) => {
-    if (!runners || runners.minimum <= runners.maximum) return [];
-    const expected = `at least minimum = ${runners.minimum}`;
-    return [
-      new Problem(
+  rule(['automation'], function* ({ automation: { runners } }) {
+    if (runners && runners.minimum > runners.maximum)
+      yield new Problem(
         ['automation', 'runners', 'maximum'],
-        expected,
+        `at least minimum = ${runners.minimum}`,
         `${runners.maximum}`,
         `The maximum of ${runners.maximum} runners is below their minimum of ${runners.minimum}. ` +
           'Raise maximum, or lower minimum.',
-      ),
-    ];
+      );
   }),
 
-  rule(['automation'], ({ automation }) =>
-    (['runners', 'trigger'] as const).flatMap((feature) => {
+  rule(['automation'], function* ({ automation }) {
+    for (const feature of ['runners', 'trigger'] as const) {
       const { secretStore, secretKey } = automation[feature] ?? {};
-      if ((secretStore === undefined) === (secretKey === undefined)) return [];
+      if ((secretStore === undefined) === (secretKey === undefined)) continue;
       const [given, missing] = secretStore ? ['secretStore', 'secretKey'] : ['secretKey', 'secretStore'];
-      return [
-        new Problem(
-          ['automation', feature, given],
-          `${missing} with it, or neither`,
-          `no ${missing}`,
-          `${given} works only together with ${missing}. Set both, or neither.`,
-        ),
-      ];
-    }),
-  ),
+      const sentence = `${given} works only together with ${missing}. Set both, or neither.`;
+      yield new Problem(['automation', feature, given], `${missing} with it, or neither`, `no ${missing}`, sentence);
+    }
+  }),
 
   // This add-on creates the roles of Argo's pods, and the namespace that shows a rollout and its handover.
-  rule(['automation', 'addons'], ({ automation, addons }) => {
-    const feature = (['runners', 'trigger'] as const).find(
-      (name) => installedAutomation(automation)[name] !== undefined,
-    );
-    if (feature === undefined || addons.driverAccess) return [];
-    return [
-      new Problem(
+  rule(['automation', 'addons'], function* ({ automation, addons }) {
+    const [feature] = rolloutFeatures(automation);
+    if (feature !== undefined && !addons.driverAccess)
+      yield new Problem(
         ['addons', 'driverAccess'],
         `true, because automation.${feature} is set`,
         'false',
         `The pods of automation.${feature} would have no access to the cluster. Set addons.driverAccess to true.`,
-      ),
-    ];
+      );
   }),
 ];

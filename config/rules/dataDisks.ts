@@ -1,10 +1,10 @@
 import { bytesOf } from '@prox-ops/operations/runtime/values';
 import { named } from '@prox-ops/operations/runtime/words';
 import { hasSecureBoot } from '../nodes/images';
-import { receivedPatches, type Patch, type Received } from '../patches/receivers';
+import { receivedPatches, type Patch } from '../patches/receivers';
 import { dataDisksOf } from '../nodes/placement';
 import { Problem } from '../problem';
-import { mapping, valueAt } from '../reading/values';
+import { listOf, mapping, valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
 import { scratchDisksOf } from '../nodes/scratchDisks';
 import { vmArgumentsOf } from '../nodes/vmArguments';
@@ -35,26 +35,20 @@ export const DATA_DISK_RULES: Rule[] = [
 ];
 
 /** Only a warning: a patch for a whole role may be meant for some of its nodes. */
-export function volumesWithoutDisk(config: Part): Problem[] {
-  return receivedPatches(config).flatMap(({ at, patch, nodes }: Received) => {
-    const names = nodes
-      .filter(
-        ([, node]) =>
-          needsDataDisk(node, patch) && dataDisksOf(config, node).length + scratchSizes(config, node).length === 0,
-      )
-      .map(([name]) => name);
-    if (names.length === 0) return [];
-    const found = `none on ${names.join(', ')}: Talos cannot create the volume there, and pods would use the system disk`;
-    return [
-      new Problem(
+export function* volumesWithoutDisk(config: Part): Generator<Problem> {
+  const hasDisk = (node: NodeConfig): boolean =>
+    dataDisksOf(config, node).length + scratchSizes(config, node).length > 0;
+  for (const { at, patch, nodes } of receivedPatches(config)) {
+    const names = nodes.filter(([, node]) => needsDataDisk(node, patch) && !hasDisk(node)).map(([name]) => name);
+    if (names.length > 0)
+      yield new Problem(
         at,
         `a dataDisk for the volume ${String(patch['name'])}`,
-        found,
+        `none on ${names.join(', ')}: Talos cannot create the volume there, and pods would use the system disk`,
         `Pods would write to the system disk of ${named(names)}, because there is no data disk for the ` +
           `volume ${String(patch['name'])}. Set dataDisk, or apply the patch only to nodes that have one.`,
-      ),
-    ];
-  });
+      );
+  }
 }
 
 function scratchSizes(config: Part, node: NodeConfig): number[] {
@@ -137,8 +131,7 @@ function selectorOf(patch: Patch): string | undefined {
 }
 
 function keysAt(patch: Patch, at: string[]): Patch[] {
-  const keys = valueAt(patch, [...at, 'keys']);
-  return Array.isArray(keys) ? keys.map(mapping) : [];
+  return listOf(valueAt(patch, [...at, 'keys'])).map(mapping);
 }
 
 function isInTpm(key: Patch): boolean {

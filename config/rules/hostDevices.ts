@@ -8,29 +8,25 @@ type Part = Pick<StackConfig, 'proxmox' | 'roles'>;
 
 /** Piraeus makes a storage pool of these devices on every node with a satellite. */
 export const HOST_DEVICE_RULES: Rule[] = [
-  rule(['addons', 'linstor', 'proxmox', 'roles', 'nodes'], (config) =>
-    config.addons.linstorHostDevices.flatMap((device, index) => {
-      const satellites = nodesOf(config).filter(([, node]) => isSatellite(config, node));
+  rule(['addons', 'linstor', 'proxmox', 'roles', 'nodes'], function* (config) {
+    const satellites = nodesOf(config).filter(([, node]) => isSatellite(config, node));
+    for (const [index, device] of config.addons.linstorHostDevices.entries()) {
       const namesWith = (kind: Kind): string =>
         satellites.flatMap(([name, node]) => (kindOf(config, node, device) === kind ? name : [])).join(', ');
       const [system, absent] = [namesWith('system'), namesWith('absent')];
-      if (system === '' && absent === '') return [];
-      const found = system === '' ? `which is no data disk of ${absent}` : `the system disk of ${system}`;
-      const expected = 'a data disk that every LINSTOR node has';
+      if (system === '' && absent === '') continue;
       const sentence =
         system === ''
           ? `LINSTOR could not create its storage pool on ${absent}, because ${device} is not a data disk there.`
           : `LINSTOR would make its storage pool of ${device}, which is the system disk of ${system}.`;
-      return [
-        new Problem(
-          ['addons', 'linstorHostDevices', index],
-          expected,
-          `${device}, ${found}`,
-          `${sentence} Name a data disk that every LINSTOR node has.`,
-        ),
-      ];
-    }),
-  ),
+      yield new Problem(
+        ['addons', 'linstorHostDevices', index],
+        'a data disk that every LINSTOR node has',
+        system === '' ? `${device}, which is no data disk of ${absent}` : `${device}, the system disk of ${system}`,
+        `${sentence} Name a data disk that every LINSTOR node has.`,
+      );
+    }
+  }),
 ];
 
 type Kind = 'system' | 'data' | 'absent';

@@ -6,6 +6,7 @@ import { claimedTwice, nodesOf, rule, type Rule } from './rule';
 import { vmArgumentsOf } from '../nodes/vmArguments';
 
 type Placed = [name: string, node: NodeConfig, host: HostConfig];
+type Part = Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>;
 
 /** Each Proxmox host has what its nodes need. */
 export const HOST_RULES: Rule[] = [
@@ -18,11 +19,10 @@ export const HOST_RULES: Rule[] = [
     return claimedTwice('name', claims);
   }),
 
-  rule(['proxmox', 'nodes'], (config) => {
+  rule(['proxmox', 'nodes'], function* (config) {
     const names = config.proxmox.hosts.map(({ name }) => name);
-    return nodesOf(config)
-      .filter(([, { host }]) => !names.includes(host))
-      .map(([name, { host }]) => new Problem(['nodes', name, 'host'], `one of ${names.join(', ')}`, host));
+    for (const [name, { host }] of nodesOf(config))
+      if (!names.includes(host)) yield new Problem(['nodes', name, 'host'], `one of ${names.join(', ')}`, host);
   }),
 
   rule(['proxmox', 'networks', 'nodes'], (config) => [
@@ -47,26 +47,23 @@ export const HOST_RULES: Rule[] = [
   ]),
 
   // Proxmox refuses to start such a VM.
-  rule(['proxmox', 'roles', 'nodes'], (config) =>
-    placed(config).flatMap(([name, node, host]) => {
+  rule(['proxmox', 'roles', 'nodes'], function* (config) {
+    for (const [name, node, host] of placed(config)) {
       const { cores, sockets } = hardwareOf(config, node);
-      if (cores * sockets <= host.cores) return [];
-      const expected = `at most the ${host.cores} cores of ${host.name}`;
-      return [
-        new Problem(
+      if (cores * sockets > host.cores)
+        yield new Problem(
           ['nodes', name, 'hardware', 'cores'],
-          expected,
+          `at most the ${host.cores} cores of ${host.name}`,
           String(cores * sockets),
           `${name} would not start, because it has ${cores * sockets} cores${origin(node, 'cores')} and ` +
             `${host.name} has only ${host.cores}. Set a lower nodes.${name}.hardware.cores.`,
-        ),
-      ];
-    }),
-  ),
+        );
+    }
+  }),
 
-  rule(['proxmox', 'roles', 'nodes'], (config) =>
-    config.proxmox.hosts.flatMap((host, index) => memoryOf(config, host, index)),
-  ),
+  rule(['proxmox', 'roles', 'nodes'], function* (config) {
+    for (const [index, host] of config.proxmox.hosts.entries()) yield* memoryOf(config, host, index);
+  }),
 
   rule(['proxmox', 'roles', 'nodes'], (config) => [...mappings(config, 'pci'), ...mappings(config, 'usb')]),
 ];
@@ -79,41 +76,37 @@ function origin({ hardware, role }: NodeConfig, key: 'cores' | 'memory'): string
 const PCI_ADDRESS = /^([\da-f]{4}:)?[\da-f]{2}:[\da-f]{2}/i;
 
 /** A mapping has devices on each of its hosts. Each serves one VM, unless it is split into mediated devices. */
-function mappings(config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>, kind: 'pci' | 'usb'): Problem[] {
+function* mappings(config: Part, kind: 'pci' | 'usb'): Generator<Problem> {
   const what = `${kind.toUpperCase()} mapping`;
   const users = new Map<string, string[]>();
-  return placed(config).flatMap(([name, node, host]) =>
-    node[kind].flatMap((mapping, index) => {
+  for (const [name, node, host] of placed(config))
+    for (const [index, mapping] of node[kind].entries()) {
       const at = ['nodes', name, kind, index];
       // A host need not list its USB mappings: the preflight asks Proxmox.
       const devices = kind === 'usb' && host.usb.length === 0 ? 1 : host[kind].filter((one) => one === mapping).length;
       if (kind === 'pci' && PCI_ADDRESS.test(mapping))
-        return [
-          new Problem(
-            at,
-            'the name of a PCI mapping, because Proxmox lets no API token attach a device by its address',
-            mapping,
-            'Proxmox lets no API token attach a device by its address. ' +
-              `Create a resource mapping for ${mapping} in Proxmox, and use its name here.`,
-          ),
-        ];
-      if (devices === 0)
-        return [new Problem(at, `a ${what} of ${host.name} (${host[kind].join(', ') || 'it has none'})`, mapping)];
-      if (kind === 'pci' && vmArgumentsOf(config, node).hostpcis?.[`hostpci${index}`]?.mdev !== undefined) return [];
-      const earlier = users.get(`${host.name} ${mapping}`) ?? [];
-      users.set(`${host.name} ${mapping}`, [...earlier, name]);
-      if (earlier.length < devices) return [];
-      return [
-        new Problem(
+        yield new Problem(
           at,
-          `a ${what} with a free device on ${host.name}`,
-          `${mapping}, already used by ${earlier.join(', ')}`,
-          `${name} would not start, because ${mapping} on ${host.name} is already used by ${named(earlier)}. ` +
-            'Give each node its own device.',
-        ),
-      ];
-    }),
-  );
+          'the name of a PCI mapping, because Proxmox lets no API token attach a device by its address',
+          mapping,
+          'Proxmox lets no API token attach a device by its address. ' +
+            `Create a resource mapping for ${mapping} in Proxmox, and use its name here.`,
+        );
+      else if (devices === 0)
+        yield new Problem(at, `a ${what} of ${host.name} (${host[kind].join(', ') || 'it has none'})`, mapping);
+      else if (kind === 'usb' || vmArgumentsOf(config, node).hostpcis?.[`hostpci${index}`]?.mdev === undefined) {
+        const earlier = users.get(`${host.name} ${mapping}`) ?? [];
+        users.set(`${host.name} ${mapping}`, [...earlier, name]);
+        if (earlier.length >= devices)
+          yield new Problem(
+            at,
+            `a ${what} with a free device on ${host.name}`,
+            `${mapping}, already used by ${earlier.join(', ')}`,
+            `${name} would not start, because ${mapping} on ${host.name} is already used by ${named(earlier)}. ` +
+              'Give each node its own device.',
+          );
+      }
+    }
 }
 
 /** Nodes on hosts that exist. */
@@ -158,56 +151,44 @@ function missing(
 }
 
 /** One problem for a bridge or storage that no host has; else one for each node whose host lacks it. */
-function missingDefault(proxmox: StackConfig['proxmox'], kind: Kind, key: Place, nodes: Placed[]): Problem[] {
+function* missingDefault(proxmox: Part['proxmox'], kind: Kind, key: Place, nodes: Placed[]): Generator<Problem> {
   const wanted = proxmox[key];
-  if (wanted === undefined) return [];
+  if (wanted === undefined) return;
   const what = kind === 'bridges' ? 'bridge' : 'storage';
   const known = [...new Set(proxmox.hosts.flatMap((host) => host[kind]))];
   if (!known.includes(wanted))
-    return [new Problem(['proxmox', key], `a ${what} that a host has (${known.join(', ')})`, wanted)];
-  return nodes
-    .filter(([, , host]) => !host[kind].includes(wanted))
-    .map(([name, , host]) => {
-      const expected = `a host with the ${what} ${wanted} (proxmox.${key}), or with another one in proxmox.hosts[].${key}`;
-      return new Problem(
+    yield new Problem(['proxmox', key], `a ${what} that a host has (${known.join(', ')})`, wanted);
+  else
+    for (const [name, , host] of nodes.filter(([, , host]) => !host[kind].includes(wanted)))
+      yield new Problem(
         ['nodes', name, 'host'],
-        expected,
+        `a host with the ${what} ${wanted} (proxmox.${key}), or with another one in proxmox.hosts[].${key}`,
         `${host.name}, which has ${host[kind].join(', ')}`,
         `${name} cannot be created, because ${host.name} has no ${what} ${wanted} (proxmox.${key}). ` +
           `Set ${key} of this host in proxmox.hosts to one that it has: ${host[kind].join(', ')}.`,
       );
-    });
 }
 
-function memoryOf(
-  config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>,
-  host: HostConfig,
-  index: number,
-): Problem[] {
+function* memoryOf(config: Part, host: HostConfig, index: number): Generator<Problem> {
   const nodes = placed(config).filter(([, , { name }]) => name === host.name);
   const sizes = nodes.map(([name, node]) => ({ name, node, memory: hardwareOf(config, node).memory }));
   const tooLarge = sizes.filter(({ memory }) => memory > host.memory);
-  if (tooLarge.length > 0)
-    return tooLarge.map(({ name, node, memory }) => {
-      const expected = `at most the ${host.memory} MiB of ${host.name}`;
-      return new Problem(
-        ['nodes', name, 'hardware', 'memory'],
-        expected,
-        `${memory} MiB`,
-        `${name} does not fit, because it has ${memory} MiB of memory${origin(node, 'memory')} and ` +
-          `${host.name} has only ${host.memory} MiB. Set a lower nodes.${name}.hardware.memory.`,
-      );
-    });
+  for (const { name, node, memory } of tooLarge)
+    yield new Problem(
+      ['nodes', name, 'hardware', 'memory'],
+      `at most the ${host.memory} MiB of ${host.name}`,
+      `${memory} MiB`,
+      `${name} does not fit, because it has ${memory} MiB of memory${origin(node, 'memory')} and ` +
+        `${host.name} has only ${host.memory} MiB. Set a lower nodes.${name}.hardware.memory.`,
+    );
+  const names = sizes.map(({ name }) => name);
   const sum = sizes.reduce((total, { memory }) => total + memory, 0);
-  if (sum <= host.memory) return [];
-  const expected = `at least the ${sum} MiB of its nodes (${sizes.map(({ name }) => name).join(', ')})`;
-  return [
-    new Problem(
+  if (tooLarge.length === 0 && sum > host.memory)
+    yield new Problem(
       ['proxmox', 'hosts', index, 'memory'],
-      expected,
+      `at least the ${sum} MiB of its nodes (${names.join(', ')})`,
       `${host.memory} MiB`,
-      `${host.name} has ${host.memory} MiB of memory, but ${named(sizes.map(({ name }) => name))} need ` +
-        `${sum} MiB together. Give them less memory, or move a node to another host.`,
-    ),
-  ];
+      `${host.name} has ${host.memory} MiB of memory, but ${named(names)} need ${sum} MiB together. ` +
+        'Give them less memory, or move a node to another host.',
+    );
 }

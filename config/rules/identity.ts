@@ -1,18 +1,11 @@
 import { isInSlot, templateSlots } from '../nodes/conditions';
 import { reservedTags, planNics } from '../plan';
 import { Problem } from '../problem';
-import { claimedTwice, nodesOf, rule, type Rule } from './rule';
+import { claimedTwice, nodeClaims, nodesOf, rule, type Rule } from './rule';
 
 /** Ids, MAC addresses, tags and names of VMs. Proxmox does not report duplicates of any of them. */
 export const IDENTITY_RULES: Rule[] = [
-  rule(['nodes'], (config) => {
-    const claims = nodesOf(config).map(([name, { vmId }]) => ({
-      at: ['nodes', name, 'vmId'],
-      value: vmId,
-      owner: name,
-    }));
-    return claimedTwice('VM id', claims);
-  }),
+  rule(['nodes'], (config) => claimedTwice('VM id', nodeClaims(config, 'vmId'))),
 
   // A generated MAC has 24 bits of a hash: with a few hundred NICs, two can be equal.
   rule(['cluster', 'proxmox', 'networks', 'nodes'], (config) => {
@@ -26,65 +19,51 @@ export const IDENTITY_RULES: Rule[] = [
     return claimedTwice('MAC address', claims);
   }),
 
-  rule(['proxmox', 'nodes'], (config) =>
-    nodesOf(config).flatMap(([name, { vmId }]) =>
-      templateSlots(config.proxmox)
-        .filter((slot) => isInSlot(slot, vmId))
-        .map(({ first, last }) => {
-          const expected = `an id outside the template slot ${first}-${last}`;
-          return new Problem(
-            ['nodes', name, 'vmId'],
-            expected,
-            String(vmId),
-            `The VM id ${vmId} is reserved for templates (${first}-${last}, from proxmox.templateIds). ` +
-              'Choose an id outside this range.',
-          );
-        }),
-    ),
-  ),
-
-  rule(['proxmox'], ({ proxmox: { templateIds, hosts } }) => {
-    const width = hosts.length * 2;
-    const expected = `slots at least ${width} ids apart (two per host)`;
-    return Object.values(templateIds).flatMap((first, index, all) =>
-      all
-        .slice(0, index)
-        .filter((earlier) => Math.abs(earlier - first) < width)
-        .map(
-          (earlier) =>
-            new Problem(
-              ['proxmox', 'templateIds'],
-              expected,
-              `${earlier} and ${first}`,
-              `The templates that start at ${earlier} and at ${first} would get the same VM ids. ` +
-                `Choose numbers at least ${width} apart: each host needs two.`,
-            ),
-        ),
-    );
+  rule(['proxmox', 'nodes'], function* (config) {
+    for (const [name, { vmId }] of nodesOf(config))
+      for (const { first, last } of templateSlots(config.proxmox).filter((slot) => isInSlot(slot, vmId)))
+        yield new Problem(
+          ['nodes', name, 'vmId'],
+          `an id outside the template slot ${first}-${last}`,
+          String(vmId),
+          `The VM id ${vmId} is reserved for templates (${first}-${last}, from proxmox.templateIds). ` +
+            'Choose an id outside this range.',
+        );
   }),
 
-  rule(['nodes'], (config) =>
-    nodesOf(config)
-      .filter(([name]) => /^talos-v\d+-\d+-\d+/.test(name))
-      .map(
-        ([name]) =>
-          new Problem(
-            ['nodes', name],
-            'a name that does not begin like that of a template',
-            name,
-            'prox-ops would mistake this node for a template, because their names begin alike. Choose another name.',
-          ),
-      ),
-  ),
+  rule(['proxmox'], function* ({ proxmox: { templateIds, hosts } }) {
+    const width = hosts.length * 2;
+    const firstIds = Object.values(templateIds);
+    for (const [index, first] of firstIds.entries())
+      for (const earlier of firstIds.slice(0, index))
+        if (Math.abs(earlier - first) < width)
+          yield new Problem(
+            ['proxmox', 'templateIds'],
+            `slots at least ${width} ids apart (two per host)`,
+            `${earlier} and ${first}`,
+            `The templates that start at ${earlier} and at ${first} would get the same VM ids. ` +
+              `Choose numbers at least ${width} apart: each host needs two.`,
+          );
+  }),
 
-  rule(['cluster', 'nodes'], (config) =>
-    nodesOf(config).flatMap(([name, node]) => {
-      const own = reservedTags(config, node);
-      return node.tags.flatMap((tag, index) => {
-        if (!own.includes(tag) && node.tags.indexOf(tag) === index) return [];
-        const expected = own.includes(tag) ? 'a tag that prox-ops does not set itself' : 'each tag once';
-        return [new Problem(['nodes', name, 'tags', index], expected, tag)];
-      });
-    }),
-  ),
+  rule(['nodes'], function* ({ nodes }) {
+    for (const name of Object.keys(nodes))
+      if (/^talos-v\d+-\d+-\d+/.test(name))
+        yield new Problem(
+          ['nodes', name],
+          'a name that does not begin like that of a template',
+          name,
+          'prox-ops would mistake this node for a template, because their names begin alike. Choose another name.',
+        );
+  }),
+
+  rule(['cluster', 'nodes'], function* (config) {
+    for (const [name, node] of nodesOf(config))
+      for (const [index, tag] of node.tags.entries()) {
+        const at = ['nodes', name, 'tags', index];
+        if (reservedTags(config, node).includes(tag))
+          yield new Problem(at, 'a tag that prox-ops does not set itself', tag);
+        else if (node.tags.indexOf(tag) < index) yield new Problem(at, 'each tag once', tag);
+      }
+  }),
 ];

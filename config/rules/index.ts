@@ -8,7 +8,6 @@ import { IMAGE_RULES } from './images';
 import { LABEL_RULES } from './kubernetesNames';
 import { MACHINE_RULES } from './machines';
 import { NETWORK_RULES } from './networks';
-import { NIC_ORDER_RULES } from './nicOrder';
 import { RELEASE_RULES } from './releases';
 import type { Rule } from './rule';
 import { ENDPOINT_RULES } from './endpoint';
@@ -23,7 +22,6 @@ export const RULES: Rule[] = [
   ...METAL_RULES,
   ...forVms(IDENTITY_RULES),
   ...NETWORK_RULES,
-  ...NIC_ORDER_RULES,
   ...DUAL_STACK_RULES,
   ...forVms(HOST_RULES),
   ...ENDPOINT_RULES,

@@ -17,7 +17,8 @@ const TYPES: Record<string, string> = {
 export function problemsOf(issue: z.core.$ZodIssue, raw: unknown): Problem[] {
   const at = issue.path;
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKeyAt(at, key, keysAt(at)));
-  if (issue.code === 'invalid_key') return issue.issues.map((inner) => keyProblem(at, inner));
+  if (issue.code === 'invalid_key')
+    return issue.issues.map((inner) => new Problem(at, `a key that is ${expectedBy(inner)}`, describe(at.at(-1))));
   const [expected, found] = [withUnit(expectedBy(issue), at), describe(valueAt(raw, at))];
   if (expected === NO_VM) return [withoutVm(at, found)];
   const missing =
@@ -50,10 +51,6 @@ function expectedBy(issue: z.core.$ZodIssue): string {
   return issue.message;
 }
 
-function keyProblem(at: PropertyKey[], issue: z.core.$ZodIssue): Problem {
-  return new Problem(at, `a key that is ${expectedBy(issue)}`, describe(at.at(-1)));
-}
-
 function keysAt(at: PropertyKey[]): string[] {
   return keysOf(at.reduce<unknown>(partOf, stackShape));
 }
@@ -79,6 +76,12 @@ export function unknownKeyAt(at: PropertyKey[], key: string, known: string[]): P
   if (meant === undefined) return new Problem([...at, key], `one of the keys ${known.join(', ')}`, `'${key}'`);
   const sentence = `There is no key '${key}'. Did you mean '${meant}'?`;
   return new Problem([...at, key], `a known key (did you mean '${meant}'?)`, `'${key}'`, sentence);
+}
+
+/** A problem for each key of a mapping that is not known. */
+export function unknownKeys(at: string[], found: object | undefined, known: string[]): Problem[] {
+  const unknown = Object.keys(found ?? {}).filter((key) => !known.includes(key));
+  return unknown.map((key) => unknownKeyAt(at, key, known));
 }
 
 /** A value for a message. */

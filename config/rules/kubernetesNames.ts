@@ -19,47 +19,38 @@ const RESERVED_PREFIX = /^([a-z0-9.-]+\.)?(kubernetes|k8s)\.io\//;
 
 /** Valid labels and taints. Kubernetes refuses others only when the node joins. */
 export const LABEL_RULES: Rule[] = [
-  rule(['nodes'], (config) =>
-    nodesOf(config).flatMap(([name, node]) =>
-      Object.entries(node.labels).flatMap(([key, value]) => {
+  rule(['nodes'], function* (config) {
+    for (const [name, { labels }] of nodesOf(config))
+      for (const [key, value] of Object.entries(labels)) {
         const at = ['nodes', name, 'labels', key];
-        if (!isQualifiedName(key)) return [new Problem(at, KEY, key)];
-        if (value !== '' && !NAME.test(value)) return [new Problem(at, VALUE, `"${value}"`)];
-        return [];
-      }),
-    ),
-  ),
+        if (!isQualifiedName(key)) yield new Problem(at, KEY, key);
+        else if (value !== '' && !NAME.test(value)) yield new Problem(at, VALUE, `"${value}"`);
+      }
+  }),
 
-  rule(['nodes'], (config) =>
-    nodesOf(config)
-      .filter(([, { role }]) => role === 'worker')
-      .flatMap(([name, { labels }]) =>
-        Object.keys(labels)
-          .filter((key) => RESERVED_PREFIX.test(key) && !ALLOWED.includes(key) && !ALLOWED_PREFIX.test(key))
-          .map((key) => {
-            const expected = 'a label that a worker may set on itself (NodeRestriction)';
-            return new Problem(
-              ['nodes', name, 'labels', key],
-              expected,
-              key,
-              `Kubernetes lets no worker give itself the label ${key} (NodeRestriction). ` +
-                'Use a label with another prefix, like example.org/.',
-            );
-          }),
-      ),
-  ),
+  rule(['nodes'], function* (config) {
+    for (const [name, { role, labels }] of nodesOf(config))
+      for (const key of Object.keys(labels))
+        if (role === 'worker' && RESERVED_PREFIX.test(key) && !ALLOWED.includes(key) && !ALLOWED_PREFIX.test(key))
+          yield new Problem(
+            ['nodes', name, 'labels', key],
+            'a label that a worker may set on itself (NodeRestriction)',
+            key,
+            `Kubernetes lets no worker give itself the label ${key} (NodeRestriction). ` +
+              'Use a label with another prefix, like example.org/.',
+          );
+  }),
 
-  rule(['nodes'], (config) =>
-    nodesOf(config).flatMap(([name, node]) =>
-      taintsOf(node.taints).flatMap(({ key, value = '', effect }) => {
+  rule(['nodes'], function* (config) {
+    for (const [name, { taints }] of nodesOf(config))
+      for (const { key, value, effect } of taintsOf(taints)) {
         const at = ['nodes', name, 'taints', key];
-        if (!isQualifiedName(key)) return [new Problem(at, KEY, key)];
-        if (!EFFECTS.includes(effect))
-          return [new Problem(at, `value:Effect with one of ${EFFECTS.join(', ')}`, node.taints[key] ?? '')];
-        return value === '' || NAME.test(value) ? [] : [new Problem(at, VALUE, `"${value}"`)];
-      }),
-    ),
-  ),
+        if (!isQualifiedName(key)) yield new Problem(at, KEY, key);
+        else if (!EFFECTS.includes(effect))
+          yield new Problem(at, `value:Effect with one of ${EFFECTS.join(', ')}`, taints[key] ?? '');
+        else if (value !== undefined && !NAME.test(value)) yield new Problem(at, VALUE, `"${value}"`);
+      }
+  }),
 ];
 
 const KEY = 'a Kubernetes name (letters, digits, -_. up to 63, after an optional domain and /)';

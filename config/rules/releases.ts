@@ -1,93 +1,77 @@
 import semver from 'semver';
 import { hasHostnameDocument } from '../releases/contract';
 import { Problem } from '../problem';
-import type { StackConfig } from '../schema';
+import type { Release, Slot, StackConfig } from '../schema';
 import { isSupportedKubernetes, OLDEST_TALOS } from '../releases/versions';
 import { nodesOf, rule, type Rule } from './rule';
 
 /** Talos and Kubernetes releases. */
 export const RELEASE_RULES: Rule[] = [
-  rule(['releases'], ({ releases }) => {
+  rule(['releases'], function* ({ releases }) {
     const { active } = releases;
-    if (releases[active]) return [];
-    return [
-      new Problem(
+    if (!releases[active])
+      yield new Problem(
         ['releases', 'active'],
         'a slot with a release',
         `${active}, which is empty`,
         `The active slot ${active} has no release. Add releases.${active}, or make the other slot active.`,
-      ),
-    ];
+      );
   }),
 
-  rule(['releases', 'nodes'], ({ releases, nodes }) =>
-    nodesOf({ nodes }).flatMap(([name, { release }]) => {
-      if (release === undefined || releases[release]) return [];
-      return [
-        new Problem(
+  rule(['releases', 'nodes'], function* (config) {
+    for (const [name, { release }] of nodesOf(config))
+      if (release !== undefined && !config.releases[release])
+        yield new Problem(
           ['nodes', name, 'release'],
           'a slot with a release',
           `${release}, which is empty`,
-          `${name} is held on the slot ${release}, which has no release. ` +
-            `Add releases.${release}, or remove this key.`,
-        ),
-      ];
-    }),
-  ),
+          `${name} is held on the slot ${release}, which has no release. Add releases.${release}, or remove this key.`,
+        );
+  }),
 
-  rule(['releases'], (config) =>
-    filled(config)
-      .filter(([, { talos }]) => semver.lt(talos, OLDEST_TALOS))
-      .map(([slot, { talos }]) => {
-        const expected = `Talos ${OLDEST_TALOS} or newer, which has installer images for Proxmox`;
-        return new Problem(['releases', slot, 'talos'], expected, talos);
-      }),
-  ),
+  rule(['releases'], function* (config) {
+    const expected = `Talos ${OLDEST_TALOS} or newer, which has installer images for Proxmox`;
+    for (const [slot, { talos }] of filled(config))
+      if (semver.lt(talos, OLDEST_TALOS)) yield new Problem(['releases', slot, 'talos'], expected, talos);
+  }),
 
-  rule(['releases'], (config) =>
-    filled(config).flatMap(([slot, { talos, kubernetes }]) => {
-      if (semver.lt(talos, OLDEST_TALOS)) return [];
+  rule(['releases'], function* (config) {
+    for (const [slot, { talos, kubernetes }] of filled(config)) {
+      if (semver.lt(talos, OLDEST_TALOS)) continue;
       const verdict = isSupportedKubernetes(talos, kubernetes);
-      if (verdict.ok) return [];
-      return [new Problem(['releases', slot, verdict.wrong], verdict.expected, verdict.found)];
-    }),
-  ),
+      if (!verdict.ok) yield new Problem(['releases', slot, verdict.wrong], verdict.expected, verdict.found);
+    }
+  }),
 
-  rule(['talos', 'releases'], ({ talos: { contract }, releases }) => {
-    if (contract === undefined || !hasHostnameDocument(contract)) return [];
-    return filled({ releases })
-      .filter(([, { talos }]) => semver.lt(talos, '1.12.0-alpha.0'))
-      .map(([slot, { talos }]) => {
-        const expected = `Talos v1.12 or newer, because talos.contract is ${contract}`;
-        return new Problem(
+  rule(['talos', 'releases'], function* ({ talos: { contract }, releases }) {
+    if (contract === undefined || !hasHostnameDocument(contract)) return;
+    for (const [slot, { talos }] of filled({ releases }))
+      if (semver.lt(talos, '1.12.0-alpha.0'))
+        yield new Problem(
           ['releases', slot, 'talos'],
-          expected,
+          `Talos v1.12 or newer, because talos.contract is ${contract}`,
           talos,
           `Talos ${talos} cannot read the machine configuration, because talos.contract is ${contract}. ` +
             'Use Talos v1.12 or newer.',
         );
-      });
   }),
 
   // Both releases run while control planes are replaced, and API servers may be only one minor version apart.
-  rule(['releases'], ({ releases: { a, b } }) => {
-    if (!a || !b) return [];
-    const [left, right] = [semver.minor(a.kubernetes), semver.minor(b.kubernetes)];
-    if (semver.major(a.kubernetes) === semver.major(b.kubernetes) && Math.abs(left - right) <= 1) return [];
-    const expected = `a Kubernetes release at most one minor version from ${a.kubernetes} in slot a`;
-    return [
-      new Problem(
+  rule(['releases'], function* ({ releases: { a, b } }) {
+    if (!a || !b) return;
+    const minors = Math.abs(semver.minor(a.kubernetes) - semver.minor(b.kubernetes));
+    if (semver.major(a.kubernetes) !== semver.major(b.kubernetes) || minors > 1)
+      yield new Problem(
         ['releases', 'b', 'kubernetes'],
-        expected,
+        `a Kubernetes release at most one minor version from ${a.kubernetes} in slot a`,
         b.kubernetes,
         `Kubernetes ${a.kubernetes} (slot a) and ${b.kubernetes} (slot b) cannot run together during a rollout. ` +
           'Upgrade by one minor version at a time.',
-      ),
-    ];
+      );
   }),
 ];
 
-function filled({ releases }: Pick<StackConfig, 'releases'>): ['a' | 'b', { talos: string; kubernetes: string }][] {
+function filled({ releases }: Pick<StackConfig, 'releases'>): [Slot, Release][] {
   return (['a', 'b'] as const).flatMap((slot) => {
     const release = releases[slot];
     return release ? [[slot, release]] : [];

@@ -13,13 +13,16 @@ export interface Rule {
   check: (config: StackConfig) => Problem[];
 }
 
+type Check<K extends Section> = (config: Pick<StackConfig, K>) => Iterable<Problem>;
+
 /** A rule that can read only the sections it names. */
-export function rule<K extends Section>(
-  needs: K[],
-  check: (config: Pick<StackConfig, K>) => Problem[],
-  options: { everyNode?: boolean } = {},
-): Rule {
-  return { needs, everyNode: options.everyNode ?? false, check };
+export function rule<K extends Section>(needs: K[], check: Check<K>): Rule {
+  return { needs, everyNode: false, check: (config) => [...check(config)] };
+}
+
+/** The same for a rule that would be wrong without one of the nodes. */
+export function ruleOnAllNodes<K extends Section>(needs: K[], check: Check<K>): Rule {
+  return { ...rule(needs, check), everyNode: true };
 }
 
 export function nodesOf({ nodes }: Pick<StackConfig, 'nodes'>): [string, NodeConfig][] {
@@ -34,17 +37,21 @@ export interface Claim {
   owner: string;
 }
 
-/** A problem for each value that an earlier claim has too. @param what kind of value: 'VM id'. */
-export function claimedTwice(what: string, claims: Claim[]): Problem[] {
-  return [...duplicates(claims, ({ value }) => value).values()].flatMap(([first, ...others]) =>
-    others.map(
-      ({ at, value }) =>
-        new Problem(
-          at,
-          `a unique ${what}`,
-          `${value}, already used by ${first.owner}`,
-          `${value} is already used by ${first.owner}. Each ${what} may be used only once.`,
-        ),
-    ),
+/** The value of this key, for each node that has it. */
+export function nodeClaims(config: Pick<StackConfig, 'nodes'>, key: 'vmId' | 'address' | 'mac' | 'ipv6'): Claim[] {
+  return nodesOf(config).flatMap(([name, { [key]: value }]) =>
+    value === undefined ? [] : { at: ['nodes', name, key], value, owner: name },
   );
+}
+
+/** A problem for each value that an earlier claim has too. @param what kind of value: 'VM id'. */
+export function* claimedTwice(what: string, claims: Claim[]): Generator<Problem> {
+  for (const [first, ...others] of duplicates(claims, ({ value }) => value).values())
+    for (const { at, value } of others)
+      yield new Problem(
+        at,
+        `a unique ${what}`,
+        `${value}, already used by ${first.owner}`,
+        `${value} is already used by ${first.owner}. Each ${what} may be used only once.`,
+      );
 }

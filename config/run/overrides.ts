@@ -38,21 +38,15 @@ const forRuns = new WeakMap<StackConfig, StackConfig>();
 export function withSettings(config: StackConfig, settings: Settings | undefined): StackConfig {
   if (settings === undefined) return config;
   const given = SETTABLE.filter((section) => settings[section] !== undefined);
-  const absent = given.filter((section) => config[section] === undefined);
-  if (absent.length > 0)
-    throw new ConfigError(
-      absent.map(
-        (section) =>
-          new Problem(
-            [section],
-            'this section, because it is set',
-            'none',
-            `The stack file has no section ${section}, so there is no setting to change.`,
-          ),
-      ),
-    );
+  const problems = given.filter((section) => config[section] === undefined).map(absentSection);
+  if (problems.length > 0) throw new ConfigError(problems);
   const changed = given.map((section) => [section, overridden({ ...config[section] }, { ...settings[section] })]);
   return validate({ ...config, ...(Object.fromEntries(changed) as object) }, undefined, { decrypted: true });
+}
+
+function absentSection(section: string): Problem {
+  const sentence = `The stack file has no section ${section}, so there is no setting to change.`;
+  return new Problem([section], 'this section, because it is set', 'none', sentence);
 }
 
 /** Text for a list adds its entries, which commas separate. */
@@ -78,15 +72,9 @@ export function withSlots(
   const nodes = { ...config.nodes };
   for (const [name, release] of Object.entries(slots)) {
     const node = nodes[name];
+    const sentence = `This run changes ${name}, but the stack file has no such node. Add it again.`;
     if (!node)
-      throw new ConfigError([
-        new Problem(
-          ['nodes', name],
-          'a node, because this run changes it',
-          'none',
-          `This run changes ${name}, but the stack file has no such node. Add it again.`,
-        ),
-      ]);
+      throw new ConfigError([new Problem(['nodes', name], 'a node, because this run changes it', 'none', sentence)]);
     nodes[name] = { ...node, release };
   }
   return validate({ ...config, nodes, releases: { ...config.releases, ...releases } }, undefined, { decrypted: true });

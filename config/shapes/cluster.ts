@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { bridge, cidr, dnsLabel, flag, form, ip, mtu, oneOf, text, vlanId } from './scalars';
+import { bridge, cidr, device, dnsLabel, flag, form, ip, mtu, oneOf, text, vlanId } from './scalars';
 
 /** Kubernetes allows a second subnet only for IPv6, which is in `ipv6`. */
 const oneSubnet = z.array(cidr).length(1, { error: 'expected one network' });
@@ -94,7 +94,7 @@ export const addons = z
       .optional()
       .describe('RuntimeClass `nvidia` for pods with a GPU. Default: when a node has an NVIDIA GPU.'),
     linstorHostDevices: z
-      .array(form(/^\/dev\/\S+$/, 'a device path like /dev/sdb'))
+      .array(device)
       .default([])
       .describe('Host devices that Piraeus satellites keep (`source.hostDevices`).'),
   })

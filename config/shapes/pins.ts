@@ -83,18 +83,13 @@ export function pinnedChart(chart: string): { chart: string; version: string } {
 /** @throws PinsError with all problems of the text. */
 export function parsePins(text: string, file: string): Pins {
   const document = parseDocument(text);
-  if (document.errors.length > 0)
-    throw new PinsError(
-      file,
-      document.errors.map(({ message }) => message),
-    );
+  const syntax = document.errors.map(({ message }) => message);
+  if (syntax.length > 0) throw new PinsError(file, syntax);
   const raw: unknown = document.toJS();
   const { success, data, error } = shape.safeParse(raw);
   if (success) return data;
-  throw new PinsError(
-    file,
-    error.issues.flatMap((issue) => problems(issue, raw)),
-  );
+  const wrong = error.issues.flatMap((issue) => problems(issue, raw));
+  throw new PinsError(file, wrong);
 }
 
 function problems(issue: z.core.$ZodIssue, raw: unknown): string[] {
@@ -105,10 +100,8 @@ function problems(issue: z.core.$ZodIssue, raw: unknown): string[] {
       return issue.keys.map((key) => at(`There is no key '${key}'.`));
     case 'invalid_key':
       return issue.issues.map(({ message }) => at(`${message}, found '${String(issue.path.at(-1))}'`));
-    case 'invalid_type':
-      return [at(`${issue.message}, found ${JSON.stringify(valueAt(raw, issue.path)) ?? 'nothing'}`)];
     default:
-      return [at(`${issue.message}, found ${JSON.stringify(valueAt(raw, issue.path))}`)];
+      return [at(`${issue.message}, found ${JSON.stringify(valueAt(raw, issue.path)) ?? 'nothing'}`)];
   }
 }
 

@@ -5,6 +5,7 @@ import type { CiliumRelease } from '../config/addOns/ciliumRelease';
 import type { ClusterPlan } from '../config/plan';
 import { forThisRun } from '../config/run/overrides';
 import type { StackConfig } from '../config/schema';
+import { taintsOf } from '../config/values/taints';
 import { Component } from './component';
 import { Automation, driverAccounts } from './automation';
 import { Bootstrap } from './bootstrap';
@@ -44,7 +45,9 @@ export class AddOns extends Component<AddOnsArgs> {
     const { config, plan, cluster, kubeconfig, cilium } = args;
     const { driverAccess, nvidiaRuntimeClass, linstorHostDevices, automation } = plan.addons;
     this.guards = kubernetesGuards(kubeconfig, forThisRun(config).rollout.nodeReadyTimeout);
-    this.object = { provider: this.createProvider(name), deletedWith: cluster };
+    const guarded = { parent: this, hooks: this.guards.provider };
+    const provider = kubernetesProvider(`${name}-kubernetes`, config.cluster.name, kubeconfig, guarded);
+    this.object = { provider, deletedWith: cluster };
     if (plan.addons.cilium && cilium) {
       const options = { ...this.object, parent: this, hooks: this.guards.cni };
       this.cni = installOnce(`${name}-cilium`, FIRST_CNI, cilium, options);
@@ -73,22 +76,10 @@ export class AddOns extends Component<AddOnsArgs> {
   }
 
   private createBootstrap(nodes: pulumi.Resource[], firstBuild: FirstBuild): Bootstrap {
+    const { guards, object } = this;
     const { bootstrap: entries = [], rollout } = forThisRun(this.args.config);
-    const args = {
-      entries,
-      firstBuild,
-      nodes,
-      guards: this.guards,
-      object: this.object,
-      timeout: rollout.nodeReadyTimeout,
-    };
+    const args = { entries, firstBuild, nodes, guards, object, timeout: rollout.nodeReadyTimeout };
     return new Bootstrap(`${this.prefix}-bootstrap`, args, { parent: this });
-  }
-
-  private createProvider(name: string): k8s.Provider {
-    const { config, kubeconfig } = this.args;
-    const options = { parent: this, hooks: this.guards.provider };
-    return kubernetesProvider(`${name}-kubernetes`, config.cluster.name, kubeconfig, options);
   }
 
   /** Gives containers access to the GPU. `nvidia` is the handler that the Talos toolkit extension adds to containerd. */
@@ -157,12 +148,6 @@ export function kubernetesProvider(
 /** Set by NVIDIA's feature discovery, or in the stack file. */
 const GPU_LABEL = 'nvidia.com/gpu.present';
 
-interface Toleration {
-  key: string;
-  operator: 'Exists';
-  effect: string;
-}
-
 /**
  * Pods of the class tolerate the taints of GPU nodes. They are restricted to nodes with the GPU label only if all GPU nodes
  * have it in the stack file; otherwise some GPU nodes would get no pods.
@@ -170,20 +155,12 @@ interface Toleration {
 export function runtimeClassScheduling({ nodes, talos }: Pick<StackConfig, 'nodes' | 'talos'>) {
   const withGpu = Object.values(nodes).filter((node) => node.variant === 'gpu' || hasNvidiaGpu({ talos }, node));
   const labelled = withGpu.length > 0 && withGpu.every(({ labels }) => labels[GPU_LABEL] === 'true');
-  const tolerations = unique(withGpu.flatMap(({ taints }) => Object.entries(taints).map(toleration)));
+  const taints = withGpu.flatMap((node) => taintsOf(node.taints));
+  const byText = new Map(taints.map(({ key, effect }) => [`${key} ${effect}`, { key, operator: 'Exists', effect }]));
+  const tolerations = [...byText.keys()].sort().flatMap((text) => byText.get(text) ?? []);
   const scheduling = {
     ...(labelled && { nodeSelector: { [GPU_LABEL]: 'true' } }),
     ...(tolerations.length > 0 && { tolerations }),
   };
   return Object.keys(scheduling).length > 0 ? { scheduling } : {};
-}
-
-/** A taint in the stack file is `KEY: VALUE:EFFECT`, as in Talos. */
-function toleration([key, taint]: [string, string]): Toleration {
-  return { key, operator: 'Exists', effect: taint.slice(taint.lastIndexOf(':') + 1) };
-}
-
-function unique(tolerations: Toleration[]): Toleration[] {
-  const byText = new Map(tolerations.map((one) => [`${one.key} ${one.effect}`, one]));
-  return [...byText.keys()].sort().flatMap((text) => byText.get(text) ?? []);
 }

@@ -1,15 +1,13 @@
 import * as k8s from '@pulumi/kubernetes';
 import * as pulumi from '@pulumi/pulumi';
 import { installedAutomation } from '../config/addOns/installed';
-import { driverAffinity } from '../config/automation/pods';
+import type { Account } from '../config/automation/pods';
 import { ROLLOUT_ACCOUNT } from '../config/automation/triggerObjects';
 import { clusterFacts } from '../config/machines/clusterFacts';
-import { pinnedImage } from '../config/shapes/pins';
 import type { ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { type OwnedArgs, ownedBy } from './ownedObjects';
 import { RolloutTrigger } from './rolloutTrigger';
-import { runnerPorts } from './runnerNetwork';
 import { Runners } from './runners';
 
 export interface AutomationArgs extends OwnedArgs {
@@ -23,18 +21,7 @@ export class Automation extends pulumi.ComponentResource {
     super('prox-ops:automation:Automation', name, {}, opts);
     const { runners, trigger, flux } = installedAutomation(config.automation);
     const below = { parent: this };
-    if (runners)
-      new Runners(
-        `${name}-runners`,
-        {
-          config: runners,
-          controllerImage: pinnedImage('arc-controller'),
-          affinity: driverAffinity(config),
-          ports: runnerPorts(config),
-          object,
-        },
-        below,
-      );
+    if (runners) new Runners(`${name}-runners`, { config, runners, object }, below);
     if (trigger) new RolloutTrigger(`${name}-trigger`, { config, trigger, object }, below);
     if (flux?.facts === true) new FluxFacts(`${name}-flux`, { config, plan, namespace: flux.namespace, object }, below);
     this.registerOutputs({});
@@ -42,7 +29,7 @@ export class Automation extends pulumi.ComponentResource {
 }
 
 /** Service accounts that get the driver's roles. Not that of the runners, which also run jobs of pull requests. */
-export function driverAccounts(automation: StackConfig['automation']): { name: string; namespace: string }[] {
+export function driverAccounts(automation: StackConfig['automation']): Account[] {
   const { trigger } = installedAutomation(automation);
   return trigger ? [{ name: ROLLOUT_ACCOUNT, namespace: trigger.namespace }] : [];
 }
@@ -50,9 +37,7 @@ export function driverAccounts(automation: StackConfig['automation']): { name: s
 /** Name of the ConfigMap, for `postBuild.substituteFrom` of a Kustomization. */
 const FACTS = 'prox-ops-cluster';
 
-interface FluxFactsArgs extends OwnedArgs {
-  config: StackConfig;
-  plan: ClusterPlan;
+interface FluxFactsArgs extends AutomationArgs {
   namespace: string;
 }
 
@@ -61,18 +46,11 @@ interface FluxFactsArgs extends OwnedArgs {
  * release only after every node runs it.
  */
 class FluxFacts extends pulumi.ComponentResource {
-  constructor(
-    name: string,
-    { config, plan, namespace, object }: FluxFactsArgs,
-    opts?: pulumi.ComponentResourceOptions,
-  ) {
+  constructor(name: string, args: FluxFactsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:automation:FluxFacts', name, {}, opts);
-    const metadata = { ...ownedBy(), name: FACTS, namespace };
-    new k8s.core.v1.ConfigMap(
-      `${name}-facts`,
-      { metadata, data: clusterFacts(config, plan) },
-      { ...object, parent: this },
-    );
+    const metadata = { ...ownedBy(), name: FACTS, namespace: args.namespace };
+    const data = clusterFacts(args.config, args.plan);
+    new k8s.core.v1.ConfigMap(`${name}-facts`, { metadata, data }, { ...args.object, parent: this });
     this.registerOutputs({});
   }
 }

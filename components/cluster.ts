@@ -45,22 +45,16 @@ export class PlannedCluster extends Component<ClusterArgs> {
   constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:cluster:Cluster', name, args, opts);
     this.proxmox = this.createProxmoxProvider();
-    this.talos = new talos.Provider('talos', { imageFactoryUrl: args.config.talos.imageFactory }, { parent: this });
-    this.guards = vmGuards(
-      args.config.proxmox.endpoint,
-      args.proxmoxToken,
-      args.config.releases,
-      async (access, inputs) =>
-        (await import('./replacementWarning.js')).replacementWarning(forThisRun(args.config), access, inputs),
+    const { config, plan, proxmoxToken } = args;
+    const below = { parent: this };
+    this.talos = new talos.Provider('talos', { imageFactoryUrl: config.talos.imageFactory }, below);
+    this.guards = vmGuards(config.proxmox.endpoint, proxmoxToken, config.releases, async (access, inputs) =>
+      (await import('./replacementWarning.js')).replacementWarning(forThisRun(config), access, inputs),
     );
     const templates = this.createTemplates(name);
-    this.secrets = this.createSecrets(name);
+    this.secrets = new TalosSecrets(name, { config, plan, provider: this.talos }, below);
     const nodes = this.createNodes(templates);
-    const controlPlane = new ControlPlane(
-      name,
-      { plan: args.plan, secrets: this.secrets, provider: this.talos },
-      { parent: this },
-    );
+    const controlPlane = new ControlPlane(name, { plan, secrets: this.secrets, provider: this.talos }, below);
     this.kubeconfig = args.beforeKubernetes === true ? undefined : this.bootstrap(name, controlPlane, nodes);
     this.registerOutputs({});
   }
@@ -81,21 +75,6 @@ export class PlannedCluster extends Component<ClusterArgs> {
     const { guards, proxmox, talos } = this;
     const args = { config, templates: plan.templates, guards, proxmox, talos };
     return new NodeTemplates(`${name}-templates`, args, { parent: this });
-  }
-
-  private createSecrets(name: string): TalosSecrets {
-    const { config, plan } = this.args;
-    const talosVersion = plan.first.release.talos;
-    const { importSecrets } = config.talos;
-    const args = {
-      clusterName: config.cluster.name,
-      plan,
-      talosVersion,
-      provider: this.talos,
-      // Not resolved, because the engine treats another path as another import.
-      ...(importSecrets !== undefined && { importFrom: importSecrets }),
-    };
-    return new TalosSecrets(name, args, { parent: this });
   }
 
   private createNodes(templates: NodeTemplates): Map<string, TalosNode> {

@@ -3,40 +3,35 @@ import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
 import { kustomizations } from '../config/values/kustomizations';
 import type { StackConfig } from '../config/schema';
-import { Component } from './component';
-import { type OwnedArgs, ownedBy } from './ownedObjects';
+import { type Account, roleBinding } from '../config/automation/pods';
+import { type OwnedArgs, ownedBy, ownedNamespace, OwnedObjects } from './ownedObjects';
 
 /** Name of the driver's namespace, service account and roles. */
-export const DRIVER = 'prox-ops';
+const DRIVER = 'prox-ops';
 
 export interface DriverAccessArgs extends OwnedArgs {
   config: Pick<StackConfig, 'rollout' | 'linstor'>;
   /** Further service accounts that the driver runs under. */
-  accounts?: { name: string; namespace: string }[];
+  accounts: Account[];
 }
 
 /**
  * Service account and roles for the driver inside the cluster. They allow only what the lifecycle steps call, as listed in
  * operations/src/clients/permissions.ts.
  */
-export class DriverAccess extends Component<DriverAccessArgs> {
+export class DriverAccess extends OwnedObjects<DriverAccessArgs> {
+  protected readonly namespace = DRIVER;
+  private readonly accounts = [{ name: DRIVER, namespace: DRIVER }, ...this.args.accounts];
+
   constructor(name: string, args: DriverAccessArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:addons:DriverAccess', name, args, opts);
-    const home = this.createHome(name);
-    const account = this.createAccount(name, home);
+    const home = ownedNamespace(`${name}-namespace`, DRIVER, 'restricted', this.options());
+    const account = this.account(DRIVER, [home]);
     for (const role of this.roles()) {
-      if (role.namespace === undefined) this.createClusterRole(name, role.rules, account);
-      else this.createRole(name, role.namespace, role.rules, account);
+      if (role.namespace === undefined) this.createClusterRole(role.rules, account);
+      else this.createRole(role.namespace, role.rules, account);
     }
     this.registerOutputs({});
-  }
-
-  private get subjects() {
-    const { accounts = [] } = this.args;
-    return [{ name: DRIVER, namespace: DRIVER }, ...accounts].map((account) => ({
-      kind: 'ServiceAccount',
-      ...account,
-    }));
   }
 
   private roles(): DriverRole[] {
@@ -55,62 +50,30 @@ export class DriverAccess extends Component<DriverAccessArgs> {
     });
   }
 
-  private createHome(name: string): k8s.core.v1.Namespace {
-    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-    const metadata = { ...ownedBy(labels), name: DRIVER };
-    // Flux may change its labels.
-    const options = { ...this.args.object, parent: this, ignoreChanges: ['metadata.labels'] };
-    return new k8s.core.v1.Namespace(`${name}-namespace`, { metadata }, options);
-  }
-
-  private createAccount(name: string, home: pulumi.Resource): k8s.core.v1.ServiceAccount {
-    const metadata = { ...ownedBy(), name: DRIVER, namespace: DRIVER };
-    const options = { ...this.args.object, parent: this, dependsOn: [home] };
-    // Pods that need the token request it.
-    return new k8s.core.v1.ServiceAccount(
-      `${name}-account`,
-      { metadata, automountServiceAccountToken: false },
-      options,
-    );
-  }
-
-  private createClusterRole(name: string, rules: RoleRule[], account: pulumi.Resource): void {
+  private createClusterRole(rules: RoleRule[], account: pulumi.Resource): void {
     const metadata = { ...ownedBy(), name: DRIVER };
-    const options = { ...this.args.object, parent: this };
-    const role = new k8s.rbac.v1.ClusterRole(`${name}-cluster-role`, { metadata, rules }, options);
-    new k8s.rbac.v1.ClusterRoleBinding(
-      `${name}-cluster-binding`,
-      { metadata, roleRef: roleRef('ClusterRole'), subjects: this.subjects },
-      { ...options, dependsOn: [role, account] },
-    );
+    const role = new k8s.rbac.v1.ClusterRole(`${this.prefix}-cluster-role`, { metadata, rules }, this.options());
+    const binding = { metadata, ...roleBinding('ClusterRole', DRIVER, this.accounts) };
+    new k8s.rbac.v1.ClusterRoleBinding(`${this.prefix}-cluster-binding`, binding, this.options([role, account]));
   }
 
-  private createRole(name: string, namespace: string, rules: RoleRule[], account: pulumi.Resource): void {
+  private createRole(namespace: string, rules: RoleRule[], account: pulumi.Resource): void {
     const metadata = { ...ownedBy(), name: DRIVER, namespace };
-    const options = { ...this.args.object, parent: this, dependsOn: this.createNamespace(name, namespace) };
-    const role = new k8s.rbac.v1.Role(`${name}-role-${namespace}`, { metadata, rules }, options);
-    new k8s.rbac.v1.RoleBinding(
-      `${name}-binding-${namespace}`,
-      { metadata, roleRef: roleRef('Role'), subjects: this.subjects },
-      { ...options, dependsOn: [role, account] },
-    );
+    const options = this.options(this.createNamespace(namespace));
+    const role = new k8s.rbac.v1.Role(`${this.prefix}-role-${namespace}`, { metadata, rules }, options);
+    const binding = { metadata, ...roleBinding('Role', DRIVER, this.accounts) };
+    new k8s.rbac.v1.RoleBinding(`${this.prefix}-binding-${namespace}`, binding, this.options([role, account]));
   }
 
   /**
    * The role needs its namespace, which does not exist before Flux has installed LINSTOR. It is never deleted with the role,
    * because it holds the storage controller and its data.
    */
-  private createNamespace(name: string, namespace: string): pulumi.Resource[] {
+  private createNamespace(namespace: string): pulumi.Resource[] {
     if (namespace === 'kube-system' || namespace === DRIVER) return [];
-    const privileged = namespace === this.args.config.linstor?.namespace;
     // DRBD's satellites load modules and use host devices.
-    const labels = privileged ? { 'pod-security.kubernetes.io/enforce': 'privileged' } : {};
-    const metadata = { ...ownedBy(labels), name: namespace };
-    const options = { ...this.args.object, parent: this, ignoreChanges: ['metadata.labels'], retainOnDelete: true };
-    return [new k8s.core.v1.Namespace(`${name}-namespace-${namespace}`, { metadata }, options)];
+    const level = namespace === this.args.config.linstor?.namespace ? 'privileged' : undefined;
+    const options = { ...this.options(), retainOnDelete: true };
+    return [ownedNamespace(`${this.prefix}-namespace-${namespace}`, namespace, level, options)];
   }
-}
-
-function roleRef(kind: 'Role' | 'ClusterRole'): { apiGroup: string; kind: string; name: string } {
-  return { apiGroup: 'rbac.authorization.k8s.io', kind, name: DRIVER };
 }

@@ -1,13 +1,11 @@
 import * as k8s from '@pulumi/kubernetes';
-import type { FirstRelease } from '@prox-ops/operations/addOns/firstRelease';
 import { FIRST_GITOPS } from '@prox-ops/operations/addOns/firstGitOps';
 import type * as pulumi from '@pulumi/pulumi';
 import { pinnedChart } from '../config/shapes/pins';
 import type { StackConfig } from '../config/schema';
-import { Component } from './component';
 import { after, resolved } from './after';
 import { installOnce, type Chart } from './firstRelease';
-import { type OwnedArgs, ownedBy } from './ownedObjects';
+import { type OwnedArgs, ownedBy, OwnedObjects } from './ownedObjects';
 
 type GitOpsConfig = NonNullable<StackConfig['gitops']>;
 
@@ -35,59 +33,46 @@ interface Installation {
  * Installs Flux or Argo CD once, and your repository with it. From then on they belong to you: the repository can contain
  * them, too. So later changes here have no effect in the cluster, and nothing is deleted.
  */
-export class GitOps extends Component<GitOpsArgs> {
-  private readonly first: FirstRelease;
+export class GitOps extends OwnedObjects<GitOpsArgs> {
+  protected readonly namespace = FIRST_GITOPS[this.args.config.tool].namespace;
 
   constructor(name: string, args: GitOpsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:addons:GitOps', name, args, opts);
     const { config, key, object, hooks, nodes, prepared } = args;
-    this.first = FIRST_GITOPS[config.tool];
     // Facts about the cluster (automation.flux) may be in the same namespace, so it does not wait for the nodes.
-    const home = new k8s.core.v1.Namespace(
-      `${name}-namespace`,
-      { metadata: { ...ownedBy(), name: this.first.namespace } },
-      this.options([]),
-    );
-    const options = {
-      ...object,
-      parent: this,
-      hooks,
-      dependsOn: after(nodes, prepared ? [home, resolved(prepared)] : [home]),
-    };
+    const metadata = { ...ownedBy(), name: this.namespace };
+    const home = new k8s.core.v1.Namespace(`${name}-namespace`, { metadata }, this.options());
+    const dependsOn = after(nodes, prepared ? [home, resolved(prepared)] : [home]);
     const { chart, credentials, source } = INSTALLATIONS[config.tool](config, key !== undefined);
-    const tool = installOnce(`${name}-tool`, this.first, chart, options);
-    const secret = key && this.createSecret(name, credentials, key, tool);
-    this.createSource(name, source, secret ? [tool, secret] : [tool]);
+    const options = { ...object, parent: this, hooks, dependsOn };
+    const tool = installOnce(`${name}-tool`, FIRST_GITOPS[config.tool], chart, options);
+    const secret = key && this.createSecret(credentials, key, tool);
+    this.createSource(source, secret ? [tool, secret] : [tool]);
     this.registerOutputs({});
   }
 
   private createSecret(
-    name: string,
-    { name: secret, labels, values }: Installation['credentials'],
+    { name, labels, values }: Installation['credentials'],
     key: pulumi.Output<string>,
     tool: pulumi.Resource,
   ): pulumi.Resource {
-    const encoded = ([field, value]: [string, string]): [string, string] => [
+    const encoded = ([field, text]: [string, string]): [string, string] => [
       field,
-      Buffer.from(value).toString('base64'),
+      Buffer.from(text).toString('base64'),
     ];
     const data = key.apply((text) => Object.fromEntries<string>(Object.entries(values(text)).map(encoded)));
-    const metadata = { ...ownedBy(labels), name: secret, namespace: this.first.namespace };
-    return new k8s.core.v1.Secret(`${name}-key`, { metadata, data }, this.options([tool]));
+    const metadata = this.metadata(name, labels);
+    return new k8s.core.v1.Secret(`${this.prefix}-key`, { metadata, data }, this.options([tool]));
   }
 
-  private createSource(
-    name: string,
-    { name: object, ...manifest }: Installation['source'],
-    dependsOn: pulumi.Resource[],
-  ): void {
-    const metadata = { ...ownedBy(), name: object, namespace: this.first.namespace };
-    new k8s.apiextensions.CustomResource(`${name}-source`, { ...manifest, metadata }, this.options(dependsOn));
+  private createSource({ name, ...content }: Installation['source'], dependsOn: pulumi.Resource[]): void {
+    const source = { ...content, metadata: this.metadata(name) };
+    new k8s.apiextensions.CustomResource(`${this.prefix}-source`, source, this.options(dependsOn));
   }
 
-  private options(dependsOn: pulumi.Resource[]): pulumi.CustomResourceOptions {
+  protected override options(dependsOn?: pulumi.Resource[]): pulumi.CustomResourceOptions {
     const ignoreChanges = ['data', 'spec', 'metadata.labels', 'metadata.annotations'];
-    return { ...this.args.object, parent: this, dependsOn, retainOnDelete: true, ignoreChanges };
+    return { ...super.options(dependsOn), retainOnDelete: true, ignoreChanges };
   }
 }
 

@@ -1,21 +1,27 @@
-import type { RoleRule } from '@prox-ops/operations/clients/roles';
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
-import { EXTERNAL_SECRET, externalSecretSpec, type StoredSecret } from '../config/automation/externalSecret';
 import { Component } from './component';
 
 /** Field manager of server-side apply. Fields that other managers such as Flux own stay unchanged. */
-export const FIELD_MANAGER = 'prox-ops';
+const FIELD_MANAGER = 'prox-ops';
 
 /** Metadata of objects that prox-ops applies. */
-export function ownedBy(labels: Record<string, string> = {}): {
-  labels: Record<string, string>;
-  annotations: Record<string, string>;
-} {
+export function ownedBy(labels: Record<string, string> = {}): Record<'labels' | 'annotations', Record<string, string>> {
   return {
     labels: { 'app.kubernetes.io/managed-by': FIELD_MANAGER, ...labels },
     annotations: { 'pulumi.com/patchFieldManager': FIELD_MANAGER },
   };
+}
+
+/** A namespace whose labels Flux may change. @param level of the Pod Security Standards. */
+export function ownedNamespace(
+  resource: string,
+  name: string,
+  level: 'restricted' | 'privileged' | undefined,
+  options: pulumi.CustomResourceOptions,
+): k8s.core.v1.Namespace {
+  const metadata = { ...ownedBy(level && { 'pod-security.kubernetes.io/enforce': level }), name };
+  return new k8s.core.v1.Namespace(resource, { metadata }, { ...options, ignoreChanges: ['metadata.labels'] });
 }
 
 export interface OwnedArgs {
@@ -23,7 +29,7 @@ export interface OwnedArgs {
   object: pulumi.CustomResourceOptions;
 }
 
-/** A component with objects in one namespace. `resource` is the end of the name in the stack, `name` the one in Kubernetes. */
+/** A component with objects in one namespace. Each `name` is the one in Kubernetes. */
 export abstract class OwnedObjects<Args extends OwnedArgs> extends Component<Args> {
   protected abstract readonly namespace: string;
 
@@ -35,42 +41,10 @@ export abstract class OwnedObjects<Args extends OwnedArgs> extends Component<Arg
     return { ...this.args.object, parent: this, dependsOn };
   }
 
-  protected custom(
-    resource: string,
-    type: { apiVersion: string; kind: string },
-    metadata: { name: string },
-    spec: object,
-    after?: pulumi.Resource[],
-  ): pulumi.Resource {
-    const args = { ...type, metadata, spec };
-    return new k8s.apiextensions.CustomResource(`${this.prefix}-${resource}`, args, this.options(after));
-  }
-
-  /** Nothing without a store. */
-  protected credentials(name: string, stored: StoredSecret, after?: pulumi.Resource[]): pulumi.Resource[] {
-    const spec = externalSecretSpec(name, stored);
-    return spec ? [this.custom('credentials', EXTERNAL_SECRET, this.metadata(name), spec, after)] : [];
-  }
-
   /** Pods that need the token request it. */
-  protected account(resource: string, name: string, after?: pulumi.Resource[]): pulumi.Resource {
+  protected account(name: string, after?: pulumi.Resource[]): pulumi.Resource {
     const args = { metadata: this.metadata(name), automountServiceAccountToken: false };
-    return new k8s.core.v1.ServiceAccount(`${this.prefix}-${resource}`, args, this.options(after));
-  }
-
-  /** Gives a service account a role of its name. */
-  protected allow(resource: string, account: pulumi.Resource, name: string, rules: RoleRule[]): void {
-    const metadata = this.metadata(name);
-    const role = new k8s.rbac.v1.Role(`${this.prefix}-${resource}role`, { metadata, rules }, this.options());
-    new k8s.rbac.v1.RoleBinding(
-      `${this.prefix}-${resource}binding`,
-      {
-        metadata,
-        roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name },
-        subjects: [{ kind: 'ServiceAccount', name, namespace: this.namespace }],
-      },
-      this.options([role, account]),
-    );
+    return new k8s.core.v1.ServiceAccount(`${this.prefix}-account`, args, this.options(after));
   }
 
   /** Unhealthy pods can always be evicted. */

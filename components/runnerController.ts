@@ -1,7 +1,7 @@
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
 import { type OwnedArgs, OwnedObjects } from './ownedObjects';
-import { CONTAINER_SECURITY, POD_SECURITY, resources, scratch } from '../config/automation/pods';
+import { CONTAINER_SECURITY, POD_SECURITY, resources, roleBinding, scratch } from '../config/automation/pods';
 
 export interface RunnerControllerArgs extends OwnedArgs {
   namespace: string;
@@ -21,8 +21,8 @@ export class RunnerController extends OwnedObjects<RunnerControllerArgs> {
 
   constructor(name: string, args: RunnerControllerArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:automation:RunnerController', name, args, opts);
-    const account = this.account('account', NAME);
-    this.allow('', account, NAME, RULES);
+    const account = this.account(NAME);
+    this.createRole(account);
     this.createDeployment(account);
     // One of the two pods can always be evicted.
     this.budget(NAME, SELECTOR, { maxUnavailable: 1 });
@@ -31,6 +31,13 @@ export class RunnerController extends OwnedObjects<RunnerControllerArgs> {
 
   protected override metadata(name: string) {
     return super.metadata(name, SELECTOR);
+  }
+
+  private createRole(account: pulumi.Resource): void {
+    const metadata = this.metadata(NAME);
+    const role = new k8s.rbac.v1.Role(`${this.prefix}-role`, { metadata, rules: RULES }, this.options());
+    const binding = { metadata, ...roleBinding('Role', NAME, [{ name: NAME, namespace: this.namespace }]) };
+    new k8s.rbac.v1.RoleBinding(`${this.prefix}-binding`, binding, this.options([role, account]));
   }
 
   private createDeployment(account: pulumi.Resource): void {

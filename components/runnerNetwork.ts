@@ -53,26 +53,14 @@ function portOf(url: string): number {
   return protocol === 'http:' ? HTTP : HTTPS;
 }
 
-/** No ingress. Egress to DNS, GitHub and the API server; for runners also to `ports`. */
-export function runnerPolicies(
-  ports: number[],
-): { name: string; spec: k8s.types.input.networking.v1.NetworkPolicySpec }[] {
-  return [
-    {
-      name: 'default',
-      spec: {
-        podSelector: {},
-        policyTypes: ['Ingress', 'Egress'],
-        egress: [DNS, toPorts(HTTPS, KUBERNETES)],
-      },
+/** No ingress. Egress to DNS, GitHub and the API server; for runners also to `ports`. The keys are the names. */
+export function runnerPolicies(ports: number[]): Record<string, k8s.types.input.networking.v1.NetworkPolicySpec> {
+  return {
+    default: { podSelector: {}, policyTypes: ['Ingress', 'Egress'], egress: [DNS, toPorts(HTTPS, KUBERNETES)] },
+    runners: {
+      podSelector: { matchLabels: { 'app.kubernetes.io/component': 'runner' } },
+      policyTypes: ['Egress'],
+      egress: [toPorts(...ports)],
     },
-    {
-      name: 'runners',
-      spec: {
-        podSelector: { matchLabels: { 'app.kubernetes.io/component': 'runner' } },
-        policyTypes: ['Egress'],
-        egress: [toPorts(...ports)],
-      },
-    },
-  ];
+  };
 }

@@ -1,39 +1,44 @@
 import type { StackConfig } from '../config/schema';
-import { CONTAINER_SECURITY, NODE_NAME, POD_SECURITY, resources, scratch } from '../config/automation/pods';
+import {
+  CONTAINER_SECURITY,
+  driverAffinity,
+  NODE_NAME,
+  POD_SECURITY,
+  resources,
+  scratch,
+} from '../config/automation/pods';
 
-interface RunnerSetContext {
-  namespace: string;
-  account: string;
-  secret: string;
-  controllerImage: string;
-  affinity: object;
-}
+export type RunnersConfig = NonNullable<StackConfig['automation']['runners']>;
 
+export const RUNNER_NAMESPACE = 'github-actions';
+/** Service account of the runners, without any role. */
+export const RUNNER_ACCOUNT = 'prox-ops-runner';
+/** Secret with the GitHub App's credentials. ARC defines its keys. */
+export const APP_SECRET = 'prox-ops-github-app';
 /** GitHub's runner writes into the folder of its programs. */
 const RUNNER_HOME = '/home/runner';
 
-/** Labels and spec of an AutoscalingRunnerSet. Each pod runs one job. */
-export function runnerSet(
-  config: NonNullable<StackConfig['automation']['runners']>,
-  { namespace, account, secret, controllerImage, affinity }: RunnerSetContext,
-) {
+/** An AutoscalingRunnerSet, with the labels for its metadata. Each pod runs one job. */
+export function runnerSet(config: StackConfig, runners: RunnersConfig, controllerImage: string) {
   return {
+    apiVersion: 'actions.github.com/v1alpha1',
+    kind: 'AutoscalingRunnerSet',
     labels: {
       // The controller deletes a set whose version is not its own.
       'app.kubernetes.io/version': tagOf(controllerImage),
       'app.kubernetes.io/part-of': 'gha-rs',
       'app.kubernetes.io/component': 'autoscaling-runner-set',
-      'actions.github.com/scale-set-name': config.scaleSet,
-      'actions.github.com/scale-set-namespace': namespace,
+      'actions.github.com/scale-set-name': runners.scaleSet,
+      'actions.github.com/scale-set-namespace': RUNNER_NAMESPACE,
     },
     spec: {
-      githubConfigUrl: config.configUrl,
-      githubConfigSecret: secret,
-      runnerScaleSetName: config.scaleSet,
-      minRunners: config.minimum,
-      maxRunners: config.maximum,
+      githubConfigUrl: runners.configUrl,
+      githubConfigSecret: APP_SECRET,
+      runnerScaleSetName: runners.scaleSet,
+      minRunners: runners.minimum,
+      maxRunners: runners.maximum,
       listenerTemplate: { spec: listenerPod() },
-      template: { spec: runnerPod(config.image, account, affinity) },
+      template: { spec: runnerPod(runners.image, driverAffinity(config)) },
     },
   };
 }
@@ -44,12 +49,12 @@ function tagOf(image: string): string {
   return tag;
 }
 
-function runnerPod(image: string, account: string, affinity: object) {
+function runnerPod(image: string, affinity: object) {
   const home = { name: 'home', mountPath: RUNNER_HOME };
   const tmp = { name: 'tmp', mountPath: '/tmp' };
   return {
     restartPolicy: 'Never',
-    serviceAccountName: account,
+    serviceAccountName: RUNNER_ACCOUNT,
     // Any workflow can run code here, also that of a fork. A rollout gets its access from the state, with the job's secrets.
     automountServiceAccountToken: false,
     securityContext: POD_SECURITY,

@@ -1,26 +1,16 @@
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
+import { EXTERNAL_SECRET, externalSecretSpec } from '../config/automation/externalSecret';
 import type { StackConfig } from '../config/schema';
-import { ownedBy, type OwnedArgs, OwnedObjects } from './ownedObjects';
+import { pinnedImage } from '../config/shapes/pins';
+import { type OwnedArgs, ownedNamespace, OwnedObjects } from './ownedObjects';
 import { RunnerController } from './runnerController';
-import { runnerPolicies } from './runnerNetwork';
-import { runnerSet } from './runnerSet';
-
-/** Namespace of the runners. */
-const RUNNER_NAMESPACE = 'github-actions';
-/** Service account of the runners, without any role. */
-const RUNNER_ACCOUNT = 'prox-ops-runner';
-/** Secret with the GitHub App's credentials. ARC defines its keys. */
-const APP_SECRET = 'prox-ops-github-app';
+import { runnerPolicies, runnerPorts } from './runnerNetwork';
+import { APP_SECRET, RUNNER_ACCOUNT, RUNNER_NAMESPACE, runnerSet, type RunnersConfig } from './runnerSet';
 
 export interface RunnersArgs extends OwnedArgs {
-  config: NonNullable<StackConfig['automation']['runners']>;
-  /** Image of ARC's controller. */
-  controllerImage: string;
-  /** Of the runners' pods. */
-  affinity: object;
-  /** TCP ports that runners may connect to, besides those of GitHub and the API server. */
-  ports: number[];
+  config: StackConfig;
+  runners: RunnersConfig;
 }
 
 /** Self-hosted runners of GitHub Actions in the cluster, ephemeral and unprivileged. Rollouts can run on them. */
@@ -29,51 +19,35 @@ export class Runners extends OwnedObjects<RunnersArgs> {
 
   constructor(name: string, args: RunnersArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:automation:Runners', name, args, opts);
-    const home = this.createHome();
-    const credentials = this.credentials(APP_SECRET, args.config, [home]);
-    const account = this.account('account', RUNNER_ACCOUNT, [home]);
+    const { config, runners, object } = args;
+    const { namespace } = this;
+    const home = ownedNamespace(`${name}-namespace`, namespace, 'restricted', this.options());
+    const credentials = this.createCredentials(home);
+    const account = this.account(RUNNER_ACCOUNT, [home]);
     this.createNetworkPolicies(home);
-    const controller = this.createController(home);
-    this.createSet([...credentials, account, controller]);
+    const image = pinnedImage('arc-controller');
+    const below = { parent: this, dependsOn: [home] };
+    const controller = new RunnerController(`${name}-controller`, { namespace, image, object }, below);
+    const { labels, ...content } = runnerSet(config, runners, image);
+    const set = { ...content, metadata: this.metadata(runners.scaleSet, labels) };
+    new k8s.apiextensions.CustomResource(`${name}-set`, set, this.options([...credentials, account, controller]));
     this.createBudget(home);
     this.registerOutputs({});
   }
 
-  private createHome(): pulumi.Resource {
-    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-    const metadata = { ...ownedBy(labels), name: RUNNER_NAMESPACE };
-    // Flux may change its labels.
-    const options = { ...this.options(), ignoreChanges: ['metadata.labels'] };
-    return new k8s.core.v1.Namespace(`${this.prefix}-namespace`, { metadata }, options);
+  /** Nothing without a store. */
+  private createCredentials(home: pulumi.Resource): pulumi.Resource[] {
+    const spec = externalSecretSpec(APP_SECRET, this.args.runners);
+    if (!spec) return [];
+    const secret = { ...EXTERNAL_SECRET, metadata: this.metadata(APP_SECRET), spec };
+    return [new k8s.apiextensions.CustomResource(`${this.prefix}-credentials`, secret, this.options([home]))];
   }
 
   private createNetworkPolicies(home: pulumi.Resource): void {
-    for (const { name: policy, spec } of runnerPolicies(this.args.ports))
-      new k8s.networking.v1.NetworkPolicy(
-        `${this.prefix}-${policy}`,
-        { metadata: this.metadata(policy), spec },
-        this.options([home]),
-      );
-  }
-
-  private createController(home: pulumi.Resource): pulumi.Resource {
-    const { controllerImage: image, object } = this.args;
-    const args = { namespace: RUNNER_NAMESPACE, image, object };
-    return new RunnerController(`${this.prefix}-controller`, args, { parent: this, dependsOn: [home] });
-  }
-
-  private createSet(dependsOn: pulumi.Resource[]): void {
-    const { config, controllerImage, affinity } = this.args;
-    const { scaleSet } = config;
-    const { labels, spec } = runnerSet(config, {
-      namespace: RUNNER_NAMESPACE,
-      account: RUNNER_ACCOUNT,
-      secret: APP_SECRET,
-      controllerImage,
-      affinity,
-    });
-    const type = { apiVersion: 'actions.github.com/v1alpha1', kind: 'AutoscalingRunnerSet' };
-    this.custom('set', type, this.metadata(scaleSet, labels), spec, dependsOn);
+    for (const [name, spec] of Object.entries(runnerPolicies(runnerPorts(this.args.config)))) {
+      const policy = { metadata: this.metadata(name), spec };
+      new k8s.networking.v1.NetworkPolicy(`${this.prefix}-${name}`, policy, this.options([home]));
+    }
   }
 
   /**
@@ -82,7 +56,7 @@ export class Runners extends OwnedObjects<RunnersArgs> {
    */
   private createBudget(home: pulumi.Resource): void {
     const matchLabels = {
-      'actions.github.com/scale-set-name': this.args.config.scaleSet,
+      'actions.github.com/scale-set-name': this.args.runners.scaleSet,
       'app.kubernetes.io/component': 'runner',
     };
     this.budget('prox-ops-runners', matchLabels, { minAvailable: 1 }, [home]);

@@ -1,4 +1,5 @@
 import { runContext } from '@prox-ops/operations/runtime/runContext';
+import { teardownLeftBehind } from '@prox-ops/operations/runtime/teardown';
 import * as pulumi from '@pulumi/pulumi';
 import { named } from '@prox-ops/operations/runtime/words';
 import { load } from '../config/load';
@@ -8,7 +9,6 @@ import { planCluster, type ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { after } from './after';
 import { PlannedCluster } from './cluster';
-import { refuseTeardown } from './teardown';
 
 /** A node as the stack file describes it. */
 export interface ClusterNode {
@@ -68,7 +68,9 @@ export class Cluster extends PlannedCluster {
    * @throws RunError with all problems of the stack file.
    */
   constructor(name?: string, args: Record<string, never> = {}, opts?: ClusterOptions) {
-    refuseTeardown();
+    // With PROX_OPS_TEARDOWN, an update would skip the lifecycle steps, and delete nodes without draining them.
+    const teardown = teardownLeftBehind();
+    if (teardown !== undefined) throw new pulumi.RunError(teardown);
     const loaded = load();
     const { config } = loaded;
     checkArguments(config.cluster.name, name, args, opts);

@@ -4,14 +4,11 @@ import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import type { ClusterPlan } from '../config/plan';
 import { isSopsFile } from '../config/reading/sops';
+import type { StackConfig } from '../config/schema';
 
 export interface TalosSecretsArgs {
-  clusterName: string;
+  config: StackConfig;
   plan: ClusterPlan;
-  /** Talos version the cluster was first built with. */
-  talosVersion: string;
-  /** Path of an existing secrets.yaml to import. It is read only once. */
-  importFrom?: string;
   provider: talos.Provider;
 }
 
@@ -22,43 +19,41 @@ export class TalosSecrets extends pulumi.ComponentResource {
   /** Secret. It depends only on the Talos secrets, so it exists before the first node. */
   readonly talosconfig: pulumi.Output<string>;
 
-  constructor(name: string, args: TalosSecretsArgs, opts?: pulumi.ComponentResourceOptions) {
+  constructor(name: string, { config, plan, provider }: TalosSecretsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:talos:TalosSecrets', name, {}, opts);
+    const { importSecrets } = config.talos;
     const secrets = new talos.machine.Secrets(
       `${name}-secrets`,
-      { talosVersion: args.talosVersion },
+      { talosVersion: plan.first.release.talos },
       // Keeps the version of the first build: with a lower one, the provider would regenerate every CA.
       {
         parent: this,
-        provider: args.provider,
+        provider,
         protect: true,
         retainOnDelete: true,
         ignoreChanges: ['talosVersion'],
-        ...(args.importFrom !== undefined && importOptions(args.importFrom)),
+        ...(importSecrets !== undefined && importOptions(importSecrets)),
       },
     );
     this.machineSecrets = pulumi.secret(secrets.machineSecrets);
     this.clientConfiguration = pulumi.secret(secrets.clientConfiguration);
-    this.talosconfig = this.createTalosconfig(args);
-    this.registerOutputs({});
-  }
-
-  private createTalosconfig(args: TalosSecretsArgs): pulumi.Output<string> {
     const rendered = talos.client.getConfigurationOutput(
       {
-        clusterName: args.clusterName,
+        clusterName: config.cluster.name,
         clientConfiguration: this.clientConfiguration,
-        endpoints: args.plan.controlPlanes.map((node) => node.address),
-        nodes: [args.plan.first.address],
+        endpoints: plan.controlPlanes.map((node) => node.address),
+        nodes: [plan.first.address],
       },
-      { parent: this, provider: args.provider },
+      { parent: this, provider },
     );
-    return pulumi.secret(rendered.talosConfig);
+    this.talosconfig = pulumi.secret(rendered.talosConfig);
+    this.registerOutputs({});
   }
 }
 
 /** The provider cannot read a file of sops, so `prox-ops` imports it. New secrets must never take its place. */
 function importOptions(file: string): pulumi.CustomResourceOptions {
+  // The path to import is not resolved, because the engine treats another path as another import.
   if (!isSopsFile(resolve(pulumi.getRootDirectory(), file))) return { import: file };
   const refuse = new pulumi.ResourceHook('secrets-are-imported', () => {
     throw new Error(

@@ -1,6 +1,7 @@
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import type { NewFirewall } from '@prox-ops/operations/vm/newFirewall';
 import * as pulumi from '@pulumi/pulumi';
+import { valueOf } from './settingsGuards';
 
 export type FirewallHooks = Record<'beforeVm' | 'beforeConfiguration', pulumi.ResourceHook[]>;
 
@@ -14,8 +15,7 @@ export function firewallHooks(
   const open = async (): Promise<NewFirewall> => {
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded only when a hook has work
     const operations = require('@prox-ops/operations/vm/newFirewall') as { NewFirewall: typeof NewFirewall };
-    const known = await new Promise<ClusterAccess>((resolve) => access.apply(resolve));
-    return operations.NewFirewall.fromLease(node, known, leaseNamespace);
+    return operations.NewFirewall.fromLease(node, await valueOf(access), leaseNamespace);
   };
   const hook = (name: string, act: 'begin' | 'finish'): pulumi.ResourceHook[] => [
     new pulumi.ResourceHook(`${node.name}-${name}`, async () => (await (opened ??= open()))[act]()),

@@ -1,9 +1,18 @@
-import { awaitReadyNode, type GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
+import * as gitOps from '@prox-ops/operations/addOns/firstGitOps';
 import { adminRequests, applyManifest, type ManifestObject } from '@prox-ops/operations/addOns/firstManifest';
-import type { FirstRelease } from '@prox-ops/operations/addOns/firstRelease';
+import {
+  alreadyInstalled,
+  FIRST_CNI,
+  helmRecords,
+  prepareFirstRelease,
+  type FirstRelease,
+} from '@prox-ops/operations/addOns/firstRelease';
+import { awaitApi, readinessOf } from '@prox-ops/operations/cluster/apiReady';
+import { realClock } from '@prox-ops/operations/runtime/clock';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
-import * as pulumi from '@pulumi/pulumi';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import * as pulumi from '@pulumi/pulumi';
+import { valueOf } from './settingsGuards';
 
 /** Hooks that run before the update uses the API of a new cluster. */
 export interface KubernetesGuards {
@@ -12,7 +21,7 @@ export interface KubernetesGuards {
   /** For the Helm release of the first CNI. */
   cni: pulumi.ResourceHookBinding;
   /** For the Helm release of the GitOps tool. */
-  gitops: (tool: GitOpsTool) => pulumi.ResourceHookBinding;
+  gitops: (tool: gitOps.GitOpsTool) => pulumi.ResourceHookBinding;
   /** For a chart of `prox-ops:bootstrap`. @param check throws if it must not be installed. */
   chart: (id: string, release: FirstRelease, check: () => void) => pulumi.ResourceHookBinding;
   /** Applies a manifest of `prox-ops:bootstrap` before its resource is created. @param hide removes secrets from an error. */
@@ -25,34 +34,40 @@ export interface KubernetesGuards {
  * @param kubeconfig admin kubeconfig, secret. @param timeout in seconds.
  */
 export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: number): KubernetesGuards {
-  const plain = (): Promise<string> => new Promise((resolve) => kubeconfig.apply(resolve));
-  let known = false;
-  kubeconfig.apply(() => (known = true));
-  const isKnown = (): boolean => known;
+  let isKnown = false;
+  kubeconfig.apply(() => (isKnown = true));
   const report = (message: string): void => void pulumi.log.info(message);
   const isReady = new pulumi.ResourceHook('kubernetes-api-is-ready', async () => {
-    const { awaitApi, readinessOf, realClock } = operations();
-    await awaitApi(readinessOf(await plain(), realClock), { clock: realClock, timeout, report });
+    await awaitApi(readinessOf(await valueOf(kubeconfig), realClock), { clock: realClock, timeout, report });
   });
+  /** Hooks for a release that is installed once. @param id prefix of their names. @param first runs before these. */
+  const releaseGuards = (
+    id: string,
+    release: FirstRelease,
+    ...first: pulumi.ResourceHook[]
+  ): pulumi.ResourceHookBinding => {
+    const isFree = new pulumi.ResourceHook(`${id}-is-not-installed`, async () => {
+      await prepareFirstRelease(release, helmRecords(release, await valueOf(kubeconfig)));
+    });
+    const refuse = (args: pulumi.ResourceHookArgs): void => {
+      // The preview of a renewal does not know the kubeconfig, and shows an update of every object. None takes place.
+      if (!pulumi.runtime.isDryRun() || isKnown) refuseUpdate(release, args);
+    };
+    const isKept = new pulumi.ResourceHook(`${id}-is-kept`, refuse, { onDryRun: true });
+    return { beforeCreate: [...first, isFree], beforeUpdate: [isKept] };
+  };
   // The entry may be the CNI.
   let hasInstalledEntry = false;
   return {
     provider: { beforeCreate: [isReady] },
-    cni: releaseGuards('cni', ({ FIRST_CNI }) => FIRST_CNI, plain, isKnown),
+    cni: releaseGuards('cni', FIRST_CNI),
     gitops: (tool) => {
       const isNew = new pulumi.ResourceHook('gitops-is-new', async () => {
-        const { clusterContents, prepareFirstGitOps, realClock } = operations();
-        const contents = clusterContents(await plain());
-        if (hasInstalledEntry) await awaitReadyNode(contents, realClock, timeout);
-        await prepareFirstGitOps(tool, contents);
+        const contents = gitOps.clusterContents(await valueOf(kubeconfig));
+        if (hasInstalledEntry) await gitOps.awaitReadyNode(contents, realClock, timeout);
+        await gitOps.prepareFirstGitOps(tool, contents);
       });
-      const { beforeCreate = [], ...others } = releaseGuards(
-        'gitops',
-        ({ FIRST_GITOPS }) => FIRST_GITOPS[tool],
-        plain,
-        isKnown,
-      );
-      return { beforeCreate: [isNew, ...beforeCreate], ...others };
+      return releaseGuards('gitops', gitOps.FIRST_GITOPS[tool], isNew);
     },
     chart: (id, release, check) => {
       const isUsable = new pulumi.ResourceHook(`${id}-is-usable`, () => {
@@ -60,13 +75,12 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
         hasInstalledEntry = true;
         report(`installing the chart ${release.name}`);
       });
-      const { beforeCreate = [], ...others } = releaseGuards(id, () => release, plain, isKnown);
-      return { beforeCreate: [isUsable, ...beforeCreate], ...others };
+      return releaseGuards(id, release, isUsable);
     },
     manifest: (id, objects, hide) => {
       const apply = new pulumi.ResourceHook(`${id}-is-applied`, async () => {
-        const [all, send] = [objects(), await adminRequests(await plain())];
-        await applyManifest(send, all, { clock: operations().realClock, timeout }).catch((error: unknown) => {
+        const [all, send] = [objects(), await adminRequests(await valueOf(kubeconfig))];
+        await applyManifest(send, all, { clock: realClock, timeout }).catch((error: unknown) => {
           throw new Error(`${hide(messageOf(error))}. Correct the manifest, then run the same command again.`);
         });
         hasInstalledEntry = true;
@@ -76,44 +90,15 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
   };
 }
 
-/** Hooks for a release that is installed once. @param id prefix of their names. */
-function releaseGuards(
-  id: string,
-  releaseIn: (library: Operations) => FirstRelease,
-  kubeconfig: () => Promise<string>,
-  isKubeconfigKnown: () => boolean,
-): pulumi.ResourceHookBinding {
-  const isFree = new pulumi.ResourceHook(`${id}-is-not-installed`, async () => {
-    const { helmRecords, prepareFirstRelease } = operations();
-    const release = releaseIn(operations());
-    await prepareFirstRelease(release, helmRecords(release, await kubeconfig()));
-  });
-  const refuse = (args: pulumi.ResourceHookArgs): void => {
-    // The preview of a renewal does not know the kubeconfig, and shows an update of every object. None takes place.
-    if (!pulumi.runtime.isDryRun() || isKubeconfigKnown()) refuseUpdate(releaseIn(operations()), args);
-  };
-  const isKept = new pulumi.ResourceHook(`${id}-is-kept`, refuse, { onDryRun: true });
-  return { beforeCreate: [isFree], beforeUpdate: [isKept] };
-}
-
 /**
  * Refuses updates of the Helm release. After a refresh, the provider would revert the changes of Flux or Argo CD. After a
  * failed installation, the engine would repeat it with the old values, which is right only if they are always the same.
  */
 function refuseUpdate(release: FirstRelease, { oldOutputs }: pulumi.ResourceHookArgs): void {
   const { status } = (oldOutputs as { status?: { status?: string } } | undefined) ?? {};
-  if (status?.status === 'deployed')
-    throw new Error(operations().alreadyInstalled(release, 'changed since the first build'));
+  if (status?.status === 'deployed') throw new Error(alreadyInstalled(release, 'changed since the first build'));
   if (release.retries === true) return;
   throw new Error(
     `The installation of ${release.product} failed before. Correct its chart or values in the stack file, then: ${proxOps('up')}`,
   );
-}
-
-type Operations = typeof import('@prox-ops/operations');
-
-/** Loaded only when a hook runs. */
-function operations(): Operations {
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, on purpose
-  return require('@prox-ops/operations') as Operations;
 }

@@ -7,6 +7,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
+import { valueOf } from './settingsGuards';
 import { finishSystemDisk } from './systemDisk';
 
 /**
@@ -29,8 +30,7 @@ export function vmGuards(
   releases: { a?: { talos: string } | undefined; b?: { talos: string } | undefined },
   warningFor: (access: ProxmoxAccess, inputs: HookArgs['newInputs']) => Promise<string | undefined>,
 ): VmGuards {
-  const access = (): Promise<ProxmoxAccess> =>
-    new Promise((resolve) => token.apply((plain) => resolve({ endpoint, token: plain })));
+  const access = async (): Promise<ProxmoxAccess> => ({ endpoint, token: await valueOf(token) });
   // The states of existing clusters have the names of the hooks.
   const canBeCreated = new pulumi.ResourceHook(
     'vm-id-is-free',

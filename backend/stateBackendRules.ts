@@ -1,3 +1,5 @@
+import type { s3 } from '@pulumi/aws/types/input';
+
 /** How S3 encrypts the objects in the bucket. */
 export type Encryption = { algorithm: 'AES256' } | { algorithm: 'aws:kms'; keyArn: string };
 
@@ -7,6 +9,17 @@ export interface Retention {
   versions: number;
   /** Days to keep an old version. */
   days: number;
+}
+
+export function encryptionRule(encryption: Encryption): s3.BucketServerSideEncryptionConfigurationRule {
+  return {
+    applyServerSideEncryptionByDefault: {
+      sseAlgorithm: encryption.algorithm,
+      ...(encryption.algorithm === 'aws:kms' && { kmsMasterKeyId: encryption.keyArn }),
+    },
+    // Fewer requests to KMS: the engine writes the state after every step.
+    bucketKeyEnabled: encryption.algorithm === 'aws:kms',
+  };
 }
 
 /** Locks of the Pulumi CLI. */
@@ -54,14 +67,7 @@ const KEY = 's3:x-amz-server-side-encryption-aws-kms-key-id';
 export function policyStatements(bucketArn: string, encryption: Encryption, allowedArns?: string[]): Statement[] {
   const objects = `${bucketArn}/*`;
   return [
-    {
-      Sid: 'DenyPlainHttp',
-      Effect: 'Deny',
-      Principal: '*',
-      Action: 's3:*',
-      Resource: [bucketArn, objects],
-      Condition: { Bool: { 'aws:SecureTransport': 'false' } },
-    },
+    deny('DenyPlainHttp', 's3:*', [bucketArn, objects], { Bool: { 'aws:SecureTransport': 'false' } }),
     denyOther('DenyOtherEncryption', objects, ALGORITHM, encryption.algorithm),
     ...(encryption.algorithm === 'aws:kms' ? [denyOther('DenyOtherKey', objects, KEY, encryption.keyArn)] : []),
     ...(allowedArns ? [denyOthers(objects, allowedArns)] : []),
@@ -70,8 +76,7 @@ export function policyStatements(bucketArn: string, encryption: Encryption, allo
 
 /** Only for the objects, so that an administrator can still correct a wrong list. */
 function denyOthers(objects: string, arns: string[]): Statement {
-  const Condition = { ArnNotLike: { 'aws:PrincipalArn': arns } };
-  return { Sid: 'DenyOtherPrincipals', Effect: 'Deny', Principal: '*', Action: 's3:*', Resource: objects, Condition };
+  return deny('DenyOtherPrincipals', 's3:*', objects, { ArnNotLike: { 'aws:PrincipalArn': arns } });
 }
 
 /**
@@ -79,12 +84,9 @@ function denyOthers(objects: string, arns: string[]): Statement {
  * The `Null` condition is needed because StringNotEquals also matches an absent header.
  */
 function denyOther(sid: string, objects: string, header: string, expected: string): Statement {
-  return {
-    Sid: sid,
-    Effect: 'Deny',
-    Principal: '*',
-    Action: 's3:PutObject',
-    Resource: objects,
-    Condition: { Null: { [header]: 'false' }, StringNotEquals: { [header]: expected } },
-  };
+  return deny(sid, 's3:PutObject', objects, { Null: { [header]: 'false' }, StringNotEquals: { [header]: expected } });
+}
+
+function deny(Sid: string, Action: string, Resource: string | string[], Condition: Statement['Condition']): Statement {
+  return { Sid, Effect: 'Deny', Principal: '*', Action, Resource, Condition };
 }

@@ -18,17 +18,15 @@ export const rbacWithoutWildcards = resourcePolicy(
             'Bind a role with only the permissions that are needed.',
         );
     });
-    unknowns.each(
-      Array.from((resource.props.rules ?? []) as Partial<types.output.rbac.v1.PolicyRule>[]).entries(),
-      ([index, rule]) => {
-        for (const field of ['apiGroups', 'resources', 'verbs', 'nonResourceURLs'] as const)
-          if (rule[field]?.includes('*'))
-            report(
-              `${resource.name}: This role grants more than is needed, because rules[${index}].${field} has *. ` +
-                'List the names instead.',
-            );
-      },
-    );
+    const rules = (resource.props.rules ?? []) as Partial<types.output.rbac.v1.PolicyRule>[];
+    unknowns.each(Array.from(rules).entries(), ([index, rule]) => {
+      for (const field of ['apiGroups', 'resources', 'verbs', 'nonResourceURLs'] as const)
+        if (rule[field]?.includes('*'))
+          report(
+            `${resource.name}: This role grants more than is needed, because rules[${index}].${field} has *. ` +
+              'List the names instead.',
+          );
+    });
   },
 );
 
@@ -57,13 +55,9 @@ function podSpec(props: Record<string, unknown>): PodSpec {
   };
   // A workflow's templates share one securityContext: the spec's.
   const { securityContext, templates } = spec;
-  if (templates)
-    return { ...(securityContext && { securityContext }), containers: Array.from(templates).flatMap(containerOf) };
-  return spec.jobTemplate?.spec?.template?.spec ?? spec.template?.spec ?? spec;
-}
-
-function containerOf({ container }: { container?: Container }): Container[] {
-  return container ? [container] : [];
+  if (!templates) return spec.jobTemplate?.spec?.template?.spec ?? spec.template?.spec ?? spec;
+  const containers = Array.from(templates).flatMap(({ container }) => container ?? []);
+  return { ...(securityContext && { securityContext }), containers };
 }
 
 function containers(pod: PodSpec): Container[] {

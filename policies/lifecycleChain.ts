@@ -2,21 +2,11 @@ import type { PolicyResource } from '@pulumi/policy';
 import { OWN_CODE } from './support/advice';
 import { resourcePolicy, stackPolicy } from './support/define';
 import { isControlPlane, nodeNameOf, nodes, nodeVms } from './support/nodes';
-import {
-  DRAIN,
-  ETCD,
-  EVACUATION,
-  NODE_READY,
-  IDENTITY,
-  LIFECYCLE_TYPES,
-  MACHINE_CONFIG,
-  NODE,
-  shortType,
-  HEALTH_GATE,
-  VM,
-} from './support/types';
+import { ETCD, IDENTITY, LIFECYCLE_TYPES, MACHINE_CONFIG, NODE, shortType, VM } from './support/types';
 
-const EVERYOWN_CODE = [IDENTITY, VM, MACHINE_CONFIG, NODE_READY, EVACUATION, DRAIN, HEALTH_GATE];
+/** The resources of a node in the order in which they are created. They are deleted in reverse. */
+const ORDER = [IDENTITY, VM, MACHINE_CONFIG, ...LIFECYCLE_TYPES];
+
 export const nodeLifecycleComplete = stackPolicy(
   'node-lifecycle-complete',
   'A lifecycle step that is missing does not run before the node’s VM is deleted.',
@@ -30,7 +20,10 @@ export const nodeLifecycleComplete = stackPolicy(
     });
     unknowns.each(nodes(stack), (node) => {
       const hasEtcd = node.vm ? isControlPlane(node.vm) : node.metal === 'controlplane';
-      const expected = [...EVERYOWN_CODE.filter((type) => type !== VM || !node.metal), ...(hasEtcd ? [ETCD] : [])];
+      const expected = [
+        ...ORDER.filter((type) => type !== ETCD && (type !== VM || !node.metal)),
+        ...(hasEtcd ? [ETCD] : []),
+      ];
       const missing = expected.filter((type) => !node.resources.some((resource) => resource.type === type));
       if (missing.length === 0) return;
       const names = missing.map(shortType).join(', ');
@@ -42,9 +35,6 @@ export const nodeLifecycleComplete = stackPolicy(
     });
   },
 );
-
-/** The order in which they are created. They are deleted in reverse. */
-const ORDER = [IDENTITY, VM, MACHINE_CONFIG, ...LIFECYCLE_TYPES];
 
 export const nodeLifecycleOrder = stackPolicy(
   'node-lifecycle-order',

@@ -4,7 +4,7 @@ import { contains, familyOf, parseNetwork } from '../config/values/ip';
 import { cidr, mac } from '../config/shapes/scalars';
 import { isAsFound, stackFacts } from './support/facts';
 import { resourcePolicy, stackPolicy } from './support/define';
-import { configuredAddresses, machineAddresses } from './support/machineConfig';
+import { configuredAddresses } from './support/machineConfig';
 import { allVms, nodeNameOf, nodes, nodeVms, sharedValues, type VmProps } from './support/nodes';
 import { MACHINE_CONFIG, VM } from './support/types';
 
@@ -183,8 +183,9 @@ export const addressesUnique = stackPolicy(
     }
     unknowns.each(nodes(stack), (node) => {
       const own = pairs.filter(([, name]) => name === node.name).map(([address]) => address);
+      const { props = {} } = node.resources.find(({ type }) => type === MACHINE_CONFIG) ?? {};
       // The VM and its machine configuration both have the first NIC's address.
-      for (const address of machineAddresses(node)) if (!own.includes(address)) pairs.push([address, node.name]);
+      for (const address of configuredAddresses(props)) if (!own.includes(address)) pairs.push([address, node.name]);
     });
     for (const [address, owners] of sharedValues(pairs))
       report(

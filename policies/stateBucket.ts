@@ -8,18 +8,15 @@ export const stateBucketProtected = resourcePolicy(
   'state-bucket-protected',
   'Without its state, Pulumi no longer knows the cluster, so the bucket must survive a destroy.',
   BUCKETS,
-  ({ resource, unknowns, report }) => {
+  ({ resource, report }) => {
     if (!resource.opts.protect)
       report(
         `${resource.name}: A destroy would delete the bucket with the state, because it lacks protect: true. ${WHERE}`,
       );
-    unknowns.attempt(() => {
-      if (resource.props.forceDestroy === true)
-        report(
-          `${resource.name}: A destroy would delete every state in the bucket, because it lacks forceDestroy: ` +
-            `false. ${WHERE}`,
-        );
-    });
+    if (resource.props.forceDestroy === true)
+      report(
+        `${resource.name}: A destroy would delete every state in the bucket, because it lacks forceDestroy: false. ${WHERE}`,
+      );
   },
 );
 

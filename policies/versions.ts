@@ -36,16 +36,10 @@ export const nodeVersionsAgree = resourcePolicy(
       nodeInputs.set(node, { ...parts, config: resource.props });
       // An adopted machine that was upgraded in place may keep its configuration, whose installer nothing uses.
       if (stackFacts()?.adopted.nodes[name]?.keepConfiguration === true) return;
-      unknowns.attempt(() => {
-        compareInstaller(resource.props, parts.vm, compare);
-      });
+      compareInstaller(resource.props, parts.vm, compare);
     } else {
-      unknowns.attempt(() => {
-        compareRelease(resource.props, parts.vm, compare);
-      });
-      unknowns.attempt(() => {
-        compareKubelet(resource.props, parts.config, compare);
-      });
+      unknowns.attempt(() => compareRelease(resource.props, parts.vm, compare));
+      compareKubelet(resource.props, parts.config, compare);
     }
   },
 );
@@ -76,11 +70,8 @@ function compareKubelet(gate: Props, config: Props | undefined, compare: Compare
   const text = config?.machineConfigurationInput as string | undefined;
   const kubelet = text === undefined ? undefined : parseMachineConfig(text).machine?.kubelet?.image;
   if (kubelet === undefined) return;
-  compare(
-    'kubelet’s version',
-    (gate.release as { kubernetes: string }).kubernetes,
-    /:([^/:]+)$/.exec(kubelet)?.[1] ?? 'none',
-  );
+  const { kubernetes } = gate.release as { kubernetes: string };
+  compare('kubelet’s version', kubernetes, /:([^/:]+)$/.exec(kubelet)?.[1] ?? 'none');
 }
 
 export const kubernetesSupported = resourcePolicy(

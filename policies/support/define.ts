@@ -34,11 +34,7 @@ export function resourcePolicy(
 ): policy.ResourceValidationPolicy {
   const validate = (resource: policy.ResourceValidationArgs, report: policy.ReportViolation): void => {
     if (types.length > 0 && !types.includes(resource.type)) return;
-    const unknowns = new Unknowns();
-    unknowns.attempt(() => {
-      check({ resource, unknowns, report });
-    });
-    unknowns.rethrow();
+    Unknowns.during((unknowns) => check({ resource, unknowns, report }));
   };
   // With this mark, the SDK skips resources of other types before it decodes them.
   if (types.length === 1) Object.assign(validate, { __pulumiType: types[0] });
@@ -53,11 +49,7 @@ export function stackPolicy(
   options?: Options,
 ): policy.StackValidationPolicy {
   const validateStack = (stack: policy.StackValidationArgs, report: policy.ReportViolation): void => {
-    const unknowns = new Unknowns();
-    unknowns.attempt(() => {
-      check({ stack, unknowns, report });
-    });
-    unknowns.rethrow();
+    Unknowns.during((unknowns) => check({ stack, unknowns, report }));
   };
   return { ...common(name, description, options), validateStack };
 }

@@ -21,8 +21,6 @@ export function stackFacts(): StackConfig | undefined {
  */
 export function isAsFound(resource: string): boolean {
   const { nodes = {}, templates = {} } = stackFacts()?.adopted ?? {};
-  return [
-    ...Object.keys(nodes).map((name) => `${name}-vm`),
-    ...Object.keys(templates).map((key) => `template-${key}`),
-  ].some((name) => name === resource);
+  const isNode = Object.keys(nodes).some((name) => resource === `${name}-vm`);
+  return isNode || Object.keys(templates).some((key) => resource === `template-${key}`);
 }

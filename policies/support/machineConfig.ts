@@ -1,6 +1,4 @@
 import { parseAllDocuments } from 'yaml';
-import type { Node } from './nodes';
-import { MACHINE_CONFIG } from './types';
 
 /** The fields of a Talos machine configuration that policies read. */
 export interface MachineConfig {
@@ -28,12 +26,6 @@ function withMachine(text: string): MachineConfig {
     if (value?.machine) return value;
   }
   return {};
-}
-
-/** Addresses of a node's interfaces, without their prefix. */
-export function machineAddresses(node: Node): string[] {
-  const resource = node.resources.find(({ type }) => type === MACHINE_CONFIG);
-  return resource ? configuredAddresses(resource.props) : [];
 }
 
 /** Interface addresses in the inputs of a machine configuration, without their prefix. */

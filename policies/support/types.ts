@@ -11,7 +11,6 @@ export const IDENTITY = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
 export const NODE_READY = lifecycleType(STEP.NodeReady);
 export const ETCD = lifecycleType(STEP.EtcdMembership);
 export const EVACUATION = lifecycleType(STEP.LinstorEvacuation);
-export const DRAIN = lifecycleType(STEP.NodeDrain);
 export const HEALTH_GATE = lifecycleType(STEP.HealthGate);
 
 /** The lifecycle steps of a node, in the order in which they are created. */

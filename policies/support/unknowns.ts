@@ -19,15 +19,14 @@ export class Unknowns {
 
   /** Checks each subject, even if another one has unknown values. */
   each<T>(subjects: Iterable<T>, check: (subject: T) => void): void {
-    for (const subject of subjects)
-      this.attempt(() => {
-        check(subject);
-      });
+    for (const subject of subjects) this.attempt(() => check(subject));
   }
 
-  /** Throws the first delayed error, if any, so that the SDK reports it. */
-  rethrow(): void {
-    if (this.first) throw this.first;
+  /** Runs a policy, and then throws the first delayed error, if any, so that the SDK reports it. */
+  static during(check: (unknowns: Unknowns) => void): void {
+    const unknowns = new Unknowns();
+    unknowns.attempt(() => check(unknowns));
+    if (unknowns.first) throw unknowns.first;
   }
 }
 

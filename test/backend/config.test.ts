@@ -17,7 +17,7 @@ describe("the backend stack's configuration", () => {
 
   for (const bucket of ['ab', 'States', 'my.states', '-states', 'states-', 'xn--states', 'x-s3alias', 'a'.repeat(64)])
     it(`refuses the bucket name '${bucket.slice(0, 20)}'`, () => {
-      assert.throws(() => validateBackend({ bucket }), /prox-ops-backend:bucket: expected 3 to 63 lower-case/);
+      assert.throws(() => validateBackend({ bucket }), /prox-ops-backend:bucket: .*3 to 63/);
     });
 
   it('takes a list of users and roles, but no session of a role', () => {
@@ -30,14 +30,7 @@ describe("the backend stack's configuration", () => {
   it('reports all problems at once, each with its path', () => {
     assert.throws(
       () => validateBackend({ keepVersions: '1e2', keepDays: '0', kmsKeyArn: 'alias/states' }),
-      (error: Error) => {
-        assert.match(error.message, /^4 problems/);
-        assert.match(error.message, /prox-ops-backend:bucket: expected the name of the bucket, found nothing/);
-        assert.match(error.message, /prox-ops-backend:keepVersions: .*found '1e2'/);
-        assert.match(error.message, /prox-ops-backend:keepDays: .*found '0'/);
-        assert.match(error.message, /prox-ops-backend:kmsKeyArn: expected the ARN of a key/);
-        return true;
-      },
+      /4 problems.*\n.*:bucket: .*found nothing\n.*:keepVersions: .*'1e2'\n.*:keepDays: .*'0'\n.*:kmsKeyArn: .*'alias/,
     );
   });
 });

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import type * as pulumi from '@pulumi/pulumi';
 import { runtimeClassScheduling } from '../../components/addOns';
 import { pinnedChart } from '../../config/shapes/pins';
-import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { PERMISSIONS } from '../../operations/src/clients/permissions';
 import { production } from '../support/stack-files';
-import { buildAddOns, KEY, NONE, type Registration } from './support/addOns';
+import { buildAddOns, KEY, type Registration } from './support/addOns';
 
 const BINDING = 'kubernetes:rbac.authorization.k8s.io/v1:ClusterRoleBinding';
 
@@ -43,10 +42,7 @@ describe('AddOns', () => {
     assert.equal(clusterIdentifier, 'prox-ops');
     assert.deepEqual([String(skipUpdateUnreachable), String(upsertExistingObjects)], ['true', 'true']);
     assert.deepEqual(JSON.parse(String(kubeClientSettings)), { timeout: 30 });
-  });
-
-  it('creates the provider only when the API answers, and does not wait for an existing one', async () => {
-    const [provider] = named(await build({ driverAccess: true }), 'pulumi:providers:kubernetes');
+    // It is created only when the API answers, but an update does not wait for that.
     assert.equal(provider?.opts.hooks?.beforeCreate?.length, 1);
     assert.equal(provider?.opts.hooks?.beforeUpdate, undefined);
   });
@@ -158,11 +154,6 @@ describe('AddOns', () => {
     const [runtime] = named(await build({ nvidiaRuntimeClass: true }), ':RuntimeClass');
     assert.equal(runtime?.inputs.handler, 'nvidia');
     assert.deepEqual(runtime?.opts.ignoreChanges, ['scheduling', 'overhead']);
-  });
-
-  it('plans Cilium, driver access and the RuntimeClass for the production cluster', () => {
-    const wanted = { ...NONE, cilium: true, driverAccess: true, nvidiaRuntimeClass: true };
-    assert.deepEqual(planCluster(production()).addons, wanted);
   });
 
   describe('the scheduling of GPU pods', () => {

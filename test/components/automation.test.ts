@@ -145,11 +145,8 @@ describe('Automation', () => {
       }>(only(found, 'AutoscalingRunnerSet', 'prox-ops'));
 
     it('runs in a namespace that admits only restricted pods', () => {
-      const home = only(
-        found,
-        'Namespace',
-        only(found, 'AutoscalingRunnerSet', 'prox-ops').inputs.metadata?.namespace ?? '',
-      );
+      const { namespace = '' } = only(found, 'AutoscalingRunnerSet', 'prox-ops').inputs.metadata ?? {};
+      const home = only(found, 'Namespace', namespace);
       assert.equal(home.inputs.metadata?.labels['pod-security.kubernetes.io/enforce'], 'restricted');
     });
 
@@ -240,10 +237,7 @@ describe('Automation', () => {
       );
       assert.equal(target.name, set().githubConfigSecret);
       assert.deepEqual(dataFrom, [{ extract: { key: 'prox-ops/app' } }]);
-      assert.deepEqual(
-        found.filter(({ type }) => type.endsWith(':Secret')),
-        [],
-      );
+      assert.ok(!found.some(({ type }) => type.endsWith(':Secret')));
     });
 
     it('keeps one runner and one controller, with a budget that works for a runner’s pods', () => {
@@ -308,17 +302,9 @@ describe('Automation', () => {
     });
 
     it('has no LINSTOR parameters without LINSTOR', async () => {
-      const values = async (change: (config: StackConfig) => void) => {
-        const changed = spec<Workflow>(only(await build(change), 'WorkflowTemplate', 'prox-ops-rollout'));
-        return Object.fromEntries(changed.arguments.parameters.map(({ name, value }) => [name, value]));
-      };
-      const without = await values((config) => {
-        delete config.linstor;
-      });
-      assert.deepEqual(
-        Object.keys(without).filter((name) => name.startsWith('linstor')),
-        [],
-      );
+      const changed = await build((config) => delete config.linstor);
+      const { parameters } = spec<Workflow>(only(changed, 'WorkflowTemplate', 'prox-ops-rollout')).arguments;
+      assert.ok(parameters.length > 0 && !parameters.some(({ name }) => name.startsWith('linstor')));
     });
 
     it('leaves the time limit to the driver, which also gets hours to end after SIGTERM', () => {

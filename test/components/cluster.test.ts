@@ -14,6 +14,11 @@ function startOf(op: string, type: string, name: string): EngineEvent {
   return { sequence: 1, timestamp: 0, resourcePreEvent: { metadata: { op, urn, type } } } as unknown as EngineEvent;
 }
 
+/** The production cluster after a change of its stack file. */
+function recorded(change: (raw: Record<string, any>) => unknown): Promise<Recording> {
+  return Recording.of(configuration(change));
+}
+
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
 const CONFIG = 'talos:machine/configurationApply:ConfigurationApply';
 
@@ -90,23 +95,20 @@ describe('the resources of the production cluster', () => {
       guarded(recording.get('template-a-thor-gpu'));
     });
 
-    it('share an image between two slots with the same Talos release', async () => {
-      const both = await Recording.of(
-        configuration((raw) => {
-          raw.releases.b = { talos: 'v1.11.3', kubernetes: 'v1.33.5' };
-        }),
-      );
+    it('share an image between two slots with the same Talos release, and are created before any VM', async () => {
+      const both = await recorded((raw) => (raw.releases.b = { talos: 'v1.11.3', kubernetes: 'v1.33.5' }));
+      // In the state, an old VM may depend on the template of either slot.
+      const last = both.created.findLastIndex((name) => name.startsWith('template-'));
+      assert.ok(last < both.created.findIndex((name) => /^k8s-.*-vm$/.test(name)));
       assert.equal(both.ofType('proxmoxve:download/file:File').length, 6);
       assert.equal(both.all.filter(({ name }) => name.startsWith('template-b-')).length, 6);
     });
 
     it('have schematics with sorted extensions and unsorted kernel arguments', async () => {
-      const changed = await Recording.of(
-        configuration((raw) => {
-          raw.talos.kernelArgs = { gpu: ['console=ttyS0', 'apparmor=0'] };
-          raw.talos.extensions.gpu.reverse();
-        }),
-      );
+      const changed = await recorded((raw) => {
+        raw.talos.kernelArgs = { gpu: ['console=ttyS0', 'apparmor=0'] };
+        raw.talos.extensions.gpu.reverse();
+      });
       const { schematic } = changed.get('schematic-gpu').inputs;
       assert.match(schematic, /extraKernelArgs:\n +- console=ttyS0\n +- apparmor=0/);
       assert.ok(schematic.indexOf('drbd') < schematic.indexOf('nvidia'));
@@ -149,18 +151,16 @@ describe('the resources of the production cluster', () => {
     });
 
     it("apply a node's hardware, firmware, startup, tags and trunk to its VM", async () => {
-      const changed = await Recording.of(
-        configuration((raw) => {
-          Object.assign(raw.nodes['k8s-work-1'], {
-            hardware: { memory: 65536, dataDisk: 0 },
-            bios: 'ovmf',
-            startup: { order: 7, upDelay: 30 },
-            onBoot: false,
-            tags: ['rack-2'],
-            trunk: { vlans: [81, 62] },
-          });
-        }),
-      );
+      const changed = await recorded((raw) => {
+        Object.assign(raw.nodes['k8s-work-1'], {
+          hardware: { memory: 65536, dataDisk: 0 },
+          bios: 'ovmf',
+          startup: { order: 7, upDelay: 30 },
+          onBoot: false,
+          tags: ['rack-2'],
+          trunk: { vlans: [81, 62] },
+        });
+      });
       const { inputs, opts } = changed.get('k8s-work-1-vm');
       assert.equal(inputs.memory.dedicated, 65536);
       assert.equal(inputs.disks.length, 1);
@@ -195,33 +195,19 @@ describe('the resources of the production cluster', () => {
       const description = (of: Recording, name: string) => String(of.get(name).inputs.description);
       const before = description(recording, 'k8s-work-1-vm');
       assert.match(before, /^Talos v1\.11\.3, schematic \S+, Kubernetes v1\.34\.1$/);
-      const changed = await Recording.of(
-        configuration((raw) => {
-          raw.releases.a.kubernetes = 'v1.34.2';
-          raw.talos.patches = { cluster: [{ machine: { sysctls: { 'vm.max_map_count': '262144' } } }] };
-          raw.nodes['k8s-work-1'].patches = [{ machine: { env: { A: 'b' } } }];
-        }),
-      );
+      const changed = await recorded((raw) => {
+        raw.releases.a.kubernetes = 'v1.34.2';
+        raw.talos.patches = { cluster: [{ machine: { sysctls: { 'vm.max_map_count': '262144' } } }] };
+        raw.nodes['k8s-work-1'].patches = [{ machine: { env: { A: 'b' } } }];
+      });
       assert.match(description(changed, 'k8s-work-1-vm'), /, Kubernetes v1\.34\.2, boot configuration [0-9a-f]{12}$/);
       assert.match(description(changed, 'k8s-work-2-vm'), /, Kubernetes v1\.34\.2$/);
     });
 
     it('do not let Talos 1.13 or newer reboot a machine for a configuration change', async () => {
       for (const { inputs } of recording.ofType(CONFIG)) assert.equal(inputs.applyMode, 'auto');
-      const later = await Recording.of(
-        configuration((raw) => {
-          raw.releases.a.talos = 'v1.13.0';
-        }),
-      );
+      const later = await recorded((raw) => (raw.releases.a.talos = 'v1.13.0'));
       for (const { inputs } of later.ofType(CONFIG)) assert.equal(inputs.applyMode, 'no_reboot');
-    });
-
-    it('are created after the templates of both slots, on which their old VMs may depend', async () => {
-      const release = { talos: 'v1.11.4', kubernetes: 'v1.34.1' };
-      const { created } = await Recording.of(configuration((raw) => void (raw.releases.b = release)));
-      const last = created.findLastIndex((name) => name.startsWith('template-'));
-      assert.ok(created.some((name) => name.startsWith('template-b-')));
-      assert.ok(last < created.findIndex((name) => /^k8s-.*-vm$/.test(name)));
     });
 
     it('keep the VM and configuration of a restored node, although the stack file has changed', async () => {
@@ -276,11 +262,7 @@ describe('the resources of the production cluster', () => {
       const { agent } = recording.get('k8s-ctrl-1-vm').inputs;
       assert.equal(agent.enabled, true);
       assert.deepEqual(agent.waitForIp, { disabled: true });
-      const without = await Recording.of(
-        configuration((raw) => {
-          raw.talos.extensions.standard = ['siderolabs/drbd'];
-        }),
-      );
+      const without = await recorded((raw) => (raw.talos.extensions.standard = ['siderolabs/drbd']));
       assert.equal(without.get('k8s-ctrl-1-vm').inputs.agent, undefined);
     });
 
@@ -289,18 +271,11 @@ describe('the resources of the production cluster', () => {
         const node = vm.name.slice(0, -'-vm'.length);
         assert.equal(vm.opts.deleteBeforeReplace, true);
         assert.equal(vm.parent, node);
-        assert.ok(vm.dependsOn.includes(`${node}-identity`));
-        assert.ok(vm.dependsOn.some((name) => name.startsWith('template-a-')));
-        assert.ok(!vm.dependsOn.some((name) => name.endsWith('-vm')), 'nodes are not tied to each other in the state');
+        // No other VM, which would tie nodes to each other, and no output with a resource, which the SDK would search.
+        const others = vm.dependsOn.filter((name) => !name.startsWith('template-a-'));
+        assert.deepEqual([others, vm.dependsOn.length], [[`${node}-identity`], 2]);
         assert.ok(vm.opts.ignoreChanges && vm.opts.ignoreChanges.includes('disks[0].speed'));
         guarded(vm, 3);
-      }
-    });
-
-    it('depend on no output whose value is a resource, which the SDK would search through', () => {
-      for (const { name, dependsOn } of nodeVms(recording)) {
-        const others = dependsOn.filter((one) => !one.startsWith('template-a-'));
-        assert.deepEqual([others, dependsOn.length], [[name.replace(/vm$/, 'identity')], 2]);
       }
     });
 
@@ -371,11 +346,7 @@ describe('the resources of the production cluster', () => {
     });
 
     it('imports an existing secrets.yaml', async () => {
-      const imported = await Recording.of(
-        configuration((raw) => {
-          raw.talos.importSecrets = 'talos/secrets.yaml';
-        }),
-      );
+      const imported = await recorded((raw) => (raw.talos.importSecrets = 'talos/secrets.yaml'));
       assert.equal(imported.get('prox-ops-secrets').opts.import, 'talos/secrets.yaml');
       assert.equal(imported.get('prox-ops-secrets').opts.protect, true);
     });

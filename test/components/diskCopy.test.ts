@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { markNodes } from '../../config/run/marks';
 import { planCluster } from '../../config/plan';
-import { configuration } from './support/recording';
-import { Recording } from './support/recording';
+import { configuration, Recording } from './support/recording';
 
 describe('the components of a node', () => {
   it('create a VM that awaits a copied disk as a stopped linked clone, and never stop an existing one for that', async () => {

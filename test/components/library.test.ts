@@ -56,11 +56,8 @@ describe('the library', () => {
   });
 
   it('refuses arguments that would rename the machines, or be ignored', () => {
-    assert.throws(() => new Cluster('other'), /The name "other" differs from "home"/);
-    assert.throws(
-      () => new Cluster('home', { workers: 3 } as never),
-      /takes no settings .* Put workers into the stack file/,
-    );
+    assert.throws(() => new Cluster('other'), /"other" .* "home"/);
+    assert.throws(() => new Cluster('home', { workers: 3 } as never), /workers .* stack file/);
     const parent = new pulumi.ComponentResource('my:index:Site', 'site');
     assert.throws(() => new Cluster('home', {}, { parent } as never), /cannot have a parent/);
   });

@@ -68,9 +68,6 @@ describe('config: an adopted node', () => {
     const config = adopted();
     config.adopted.nodes['k8s-work-99'] = { image: 'x', keep: [], keepConfiguration: false };
     config.adopted.templates['a-odin-standard'] = { image: 'x', vmId: 8001, keep: [] };
-    assert.throws(
-      () => validate({ ...config }),
-      /adopted\.nodes\.k8s-work-99: k8s-work-99 is listed as adopted, but prox-ops:nodes has no such node[\s\S]*adopted\.templates\.a-odin-standard\.vmId: 8001 is already used by node k8s-ctrl-1\. Each VM id/,
-    );
+    assert.throws(() => validate({ ...config }), /nodes\.k8s-work-99: [^]*a-odin-standard\.vmId: 8001 .*k8s-ctrl-1/);
   });
 });

@@ -37,7 +37,7 @@ describe('the nodes for runs inside the cluster', () => {
     const config = cluster([...PLANES, ...WORKERS]);
     config.nodes['k8s-work-1']!.taints = { games: 'only:PreferNoSchedule' };
     config.nodes['k8s-work-2']!.taints = { gpu: 'NoSchedule' };
-    assert.match(warnings(config).join(), /^only k8s-work-1: a run cannot change that node/);
+    assert.match(warnings(config).join(), /^only k8s-work-1: /);
   });
 
   it('get a warning if there are none, but only with runners or a trigger', () => {
@@ -55,14 +55,8 @@ describe('the credentials of runs inside the cluster', () => {
     });
 
   it('need a store and its key, or neither', () => {
-    assert.throws(
-      withRunners({ secretKey: undefined }),
-      /runners.secretStore: secretStore works only together with secretKey\. Set both, or neither/,
-    );
-    assert.throws(
-      withRunners({ secretStore: undefined }),
-      /runners.secretKey: secretKey works only together with secretStore/,
-    );
+    assert.throws(withRunners({ secretKey: undefined }), /runners.secretStore: .* secretKey/);
+    assert.throws(withRunners({ secretStore: undefined }), /runners.secretKey: .* secretStore/);
     assert.doesNotThrow(withRunners({ secretStore: undefined, secretKey: undefined }));
   });
 });

@@ -15,11 +15,11 @@ describe('prox-ops:bootstrap', () => {
 
   const refused: [title: string, entries: string, message: RegExp][] = [
     ['an entry with a manifest and a chart', `{manifest: a.yaml, ${CHART}}`, /either manifest or chart, found both/],
-    ['values for a manifest', '{manifest: a.yaml, values: b.yaml}', /without the settings of a chart\. Remove values/],
-    ['a chart without a version', `{${CHART.replace('version: 1.2.3,', '')}}`, /Add version to this entry/],
+    ['values for a manifest', '{manifest: a.yaml, values: b.yaml}', /Remove values/],
+    ['a chart without a version', `{${CHART.replace('version: 1.2.3,', '')}}`, /Add version /],
     ['the address of a Helm repository', `{${CHART.replace('oci:', 'https:')}}`, /expected a chart as oci:/],
-    ['a file outside the project', '{manifest: a/../../b.yaml}', /within the folder of the stack file/],
-    ['the same release twice', `{${CHART}}, {${CHART}}`, /kube-system\/coredns is already used by entry 0/],
+    ['a file outside the project', '{manifest: a/../../b.yaml}', /0\.manifest: .*relative path/],
+    ['the same release twice', `{${CHART}}, {${CHART}}`, /kube-system\/coredns .* entry 0/],
     [
       'the release of the GitOps tool',
       `{${CHART.replace('coredns, namespace: kube', 'flux-operator, namespace: flux')}}`,

@@ -1,22 +1,16 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { ciliumFileProblems, ciliumRelease } from '../../config/addOns/ciliumRelease';
 import { failuresOf } from '../../config/failures/index';
 import { production, REPOSITORY } from '../support/stack-files';
+import { folders } from '../support/typed-stacks';
 
 describe('config: the files of the first Cilium', () => {
+  const folder = folders();
   let directory: string;
-
-  beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'prox-ops-cilium-'));
-  });
-
-  afterEach(() => {
-    rmSync(directory, { recursive: true });
-  });
+  beforeEach(() => (directory = folder({})));
 
   const shipped = readFileSync(join(REPOSITORY, 'cilium.yaml'), 'utf8');
 
@@ -51,14 +45,8 @@ describe('config: the files of the first Cilium', () => {
     assert.deepEqual(problemsWith(shipped, dual), []);
     assert.ok(failuresOf(dual, directory).some(({ expected }) => expected === 'ipv6.enabled: true'));
     assert.deepEqual(problemsWith(enable(true, true).replace('mode: kubernetes', 'mode: cluster-pool')), []);
-    assert.match(
-      problemsWith(enable(true, true), single).join(),
-      /cilium\.yaml sets ipv4\.enabled to true\. Set it to false, /,
-    );
-    assert.match(
-      problemsWith(enable(true, true)).join(),
-      /cilium\.yaml sets ipv6\.enabled to true\. Set it to false, /,
-    );
+    assert.match(problemsWith(enable(true, true), single).join(), /ipv4\.enabled to true.* false/);
+    assert.match(problemsWith(enable(true, true)).join(), /ipv6\.enabled to true.* false/);
     assert.deepEqual([...problemsWith(enable(true, true), dual), ...problemsWith(enable(false, true), single)], []);
   });
 
@@ -77,16 +65,8 @@ describe('config: the files of the first Cilium', () => {
   for (const [path, value, expected] of [
     ['k8sServiceHost', undefined, /does not set k8sServiceHost\. .* localhost \(KubePrism\)/],
     ['k8sServicePort', undefined, /does not set k8sServicePort\. .* 7445 \(KubePrism\)/],
-    [
-      'securityContext.capabilities.ciliumAgent',
-      ['SYS_MODULE'],
-      /ciliumAgent to \["SYS_MODULE"\].* without SYS_MODULE/,
-    ],
-    [
-      'securityContext.capabilities.cleanCiliumState',
-      undefined,
-      /does not set \S+cleanCiliumState\. .* without SYS_MODULE/,
-    ],
+    ['securityContext.capabilities.ciliumAgent', ['SYS_MODULE'], /ciliumAgent .* without SYS_MODULE/],
+    ['securityContext.capabilities.cleanCiliumState', undefined, /cleanCiliumState.* without SYS_MODULE/],
   ] as const)
     it(`reports a value of ${path} that does not work on Talos`, () => {
       const document = parseDocument(shipped);

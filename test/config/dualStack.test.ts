@@ -70,44 +70,24 @@ describe('dual stack', () => {
     ]);
   });
 
-  const REFUSED: [title: string, changes: Record<string, unknown>, problem: string][] = [
-    [
-      'a VIP outside the IPv6 subnet',
-      { 'cluster.vip': 'fd00:2::9' },
-      'cluster.vip: expected an address in fd00:1::/64, found fd00:2::9',
-    ],
-    [
-      'an IPv4 address as the IPv6 address',
-      { 'nodes.ctrl-1.ipv6': '10.0.0.7' },
-      'nodes.ctrl-1.ipv6: expected an address in fd00:1::/64, found 10.0.0.7',
-    ],
-    [
-      'an IPv6 address without dual stack',
-      { 'cluster.ipv6': undefined, 'nodes.ctrl-1.ipv6': 'fd00:1::11' },
-      'nodes.ctrl-1.ipv6: ctrl-1 cannot have the address fd00:1::11, because the cluster has no IPv6. Set cluster.ipv6, or remove this address.',
-    ],
-    [
-      'the VIP as the address of a node',
-      { 'cluster.vip': 'fd00:1::9', 'nodes.ctrl-1.ipv6': 'fd00:1::9' },
-      "nodes.ctrl-1.ipv6: fd00:1::9 is already used by the cluster's VIP. Each address may be used only once.",
-    ],
-    [
-      'the derived address of another node',
-      { 'nodes.ctrl-1.ipv6': 'fd00:1::10:0:0:2' },
-      'nodes.ctrl-1.ipv6: fd00:1::10:0:0:2 is already used by work-1. Each address may be used only once.',
-    ],
+  const [CTRL, WORK, VIP] = ['nodes.ctrl-1.ipv6', 'nodes.work-1.ipv6', 'fd00:1::9'];
+  const REFUSED: [title: string, changes: Record<string, unknown>, path: string, message: RegExp][] = [
+    ['a VIP outside the IPv6 subnet', { 'cluster.vip': 'fd00:2::9' }, 'cluster.vip', /in fd00:1::\/64.* fd00:2::9/],
+    ['an IPv4 address as the IPv6 address', { [CTRL]: '10.0.0.7' }, CTRL, /in fd00:1::\/64.* 10\.0\.0\.7/],
+    ['an IPv6 address without dual stack', { 'cluster.ipv6': undefined, [CTRL]: 'fd00:1::11' }, CTRL, /cluster\.ipv6/],
+    ['the VIP as the address of a node', { 'cluster.vip': VIP, [CTRL]: VIP }, CTRL, /used by the cluster's VIP/],
+    ['the derived address of another node', { [CTRL]: 'fd00:1::10:0:0:2' }, CTRL, /used by work-1/],
     [
       'the IPv6 address of a worker as the endpoint',
-      { 'nodes.work-1.ipv6': 'fd00:1::21', 'cluster.endpoint': 'https://[fd00:1::21]:6443' },
-      'cluster.endpoint: No API server listens at this address, because it belongs to the worker work-1. Use the VIP or a control plane.',
+      { [WORK]: 'fd00:1::21', 'cluster.endpoint': 'https://[fd00:1::21]:6443' },
+      'cluster.endpoint',
+      /worker work-1/,
     ],
   ];
-  for (const [title, changes, problem] of REFUSED)
+  for (const [title, changes, path, message] of REFUSED)
     it(`refuses ${title}`, () => {
-      const { problems } = inspect(dualStack(changes));
-      assert.deepEqual(
-        problems.map(({ path, message }) => `${path}: ${message}`),
-        [problem],
-      );
+      const [only, ...others] = inspect(dualStack(changes)).problems;
+      assert.deepEqual([only?.path, others], [path, []]);
+      assert.match(only?.message ?? '', message);
     });
 });

@@ -9,6 +9,7 @@ import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { failureFindings } from '../../driver/plan/failures';
 import { MachineConfigs } from '../support/machine-config';
+import { smallStack } from '../support/small-stack';
 import { REPOSITORY } from '../support/stack-files';
 import { briefPatched, folders, problemsIn } from '../support/typed-stacks';
 
@@ -20,7 +21,7 @@ interface Parts {
   sections?: object;
 }
 
-const VM = { vmId: 111, host: 'pve1' };
+const VM = { vmId: 111, host: 'pve' };
 const METAL = { uuid: '4c4c4544-0042-3510-8052-b4c04f4e3332', metal: { installDisk: '/dev/nvme0n1' } };
 const AGENT = ['siderolabs/qemu-guest-agent'];
 const NVIDIA = ['siderolabs/nonfree-kmod-nvidia-lts', 'siderolabs/nvidia-container-toolkit-lts'];
@@ -29,23 +30,16 @@ const DELETE = { $patch: 'delete' };
 const TAILSCALE = { apiVersion: 'v1alpha1', kind: 'ExtensionServiceConfig', name: 'tailscale' };
 
 function stack({ all = [], worker = VM, extensions = [], cluster, sections }: Parts): StackConfig {
-  const host = { name: 'pve1', memory: 65536, cores: 16, bridges: ['vmbr0'], storages: ['local', 'local-lvm'] };
   const size = { cores: 2, memory: 4096, disk: 40, dataDisk: 10 };
-  return validate({
-    cluster: { name: 'home', subnet: '192.0.2.0/24', gateway: '192.0.2.1', ...cluster },
-    proxmox: {
-      endpoint: 'https://192.0.2.2:8006',
-      hosts: [host],
-      storage: 'local-lvm',
-      templateIds: { a: 900, b: 910 },
-    },
+  const raw = smallStack({
     talos: { extensions: { standard: extensions }, patches: { cluster: all } },
     releases: { a: { talos: 'v1.13.9', kubernetes: 'v1.35.5' } },
     roles: { controlplane: size, worker: size },
-    nodes: {
-      c1: { role: 'controlplane', vmId: 101, host: 'pve1', address: '192.0.2.11' },
-      w1: { role: 'worker', address: '192.0.2.21', ...worker },
-    },
+  });
+  return validate({
+    ...raw,
+    cluster: { ...(raw.cluster as object), ...cluster },
+    nodes: { ...(raw.nodes as object), w1: { role: 'worker', address: '192.0.2.21', ...worker } },
     ...sections,
   });
 }
@@ -196,6 +190,7 @@ describe('what fails on a machine', () => {
       const state = { joinedNodes: () => joined.map((name) => ({ name })) as never, isBootstrapped: () => true };
       const place = { workspace: { workDir: REPOSITORY } } as never;
       const findings = await failureFindings(place, { config, state }, [{ name: 'w1', action }]);
+      assert.ok(findings.every(({ code }) => code === 'failing-configuration'));
       return findings.map(({ severity }) => severity).join();
     };
     assert.equal(await severities(['w1'], 'reboot'), 'blocker,warning');
@@ -208,13 +203,14 @@ describe('what fails on a machine', () => {
     const config = stack({ worker: { ...VM, patches: [{ machine: { network: { interfaces } } }] } });
     const [place, state] = [{ workspace: { workDir: REPOSITORY } } as never, { joinedNodes: () => [] }];
     const findings = await failureFindings(place, { config, state }, [{ name: 'w1', action: 'apply' }]);
-    assert.match(findings.map(({ severity, object }) => `${severity} ${object}`).join(), /^warning nodes\.w1\.patches/);
+    const found = findings.map(({ severity, code, object }) => [severity, code, object]);
+    assert.deepEqual(found, [['warning', 'patched-nic', 'nodes.w1.patches.0']]);
   });
 });
 
 describe('the refusal of a stack file', () => {
   it('says that a VM needs no random device', () =>
-    assert.throws(() => stack({ worker: { ...VM, vm: { rngs: [{}] } } }), /Talos needs no VirtIO random device/));
+    assert.throws(() => stack({ worker: { ...VM, vm: { rngs: [{}] } } }), /vm\.rngs: .*entropy/));
 
   it('says that the file is nested too deeply', () =>
     assert.match(problemsIn(briefPatched('['.repeat(5000) + ']'.repeat(5000))), /It is nested too deeply/));

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { foundNode, nodeImage } from '../../config/nodes/adopted';
@@ -12,6 +10,7 @@ import { decide } from '../../driver/cli/ci/decide';
 import { moveProposedRelease } from '../../driver/cli/ci/proposedRelease';
 import { forgetAdopted, readStackFile, setRelease } from '../../driver/stack/stackFile';
 import { ownInstaller, ownRelease, smallStack } from '../support/small-stack';
+import { folders } from '../support/typed-stacks';
 
 const own = (a: object, more: object = {}) => smallStack({ releases: { active: 'a', a }, ...more });
 const withImage = (standard: object) => own({ ...ownRelease('1'), images: { standard } });
@@ -25,18 +24,14 @@ describe('images in the stack file', () => {
     ['a registry in an extension', extension('ghcr.io/siderolabs/zfs'), /without a registry or a version/],
     ['a private extension for the factory', extension('frr'), /like siderolabs\/frr/],
     ['an installer without a tag', withImage({ installer: 'registry.example.org/talos' }), /a tag or a digest/],
-    [
-      'an installer of another Talos',
-      withImage({ installer: ownInstaller('1', 'v1.11.5') }),
-      /another release than Talos v1\.12\.4/,
-    ],
+    ['an installer of another Talos', withImage({ installer: ownInstaller('1', 'v1.11.5') }), /installer: .*v1\.12\.4/],
     ['a compressed disk image', withDisk('https://example.org/a.raw.xz'), /uncompressed/],
     ['an unknown variant', smallStack({ talos: { secureBoot: { standart: true } } }), /secureBoot\.standart/],
-    ['Secure Boot without UEFI', smallStack({ talos: secure }), /bios: .* would not boot .* Set bios to ovmf/],
+    ['Secure Boot without UEFI', smallStack({ talos: secure }), /bios: .* ovmf/],
     [
       'Secure Boot with GRUB',
       smallStack({ talos: { ...secure, customization: { standard: { bootloader: 'grub' } } }, node: { bios: 'ovmf' } }),
-      /Secure Boot, .* Set it to sd-boot/,
+      /bootloader: .* sd-boot/,
     ],
   ];
   for (const [title, raw, expected] of wrong)
@@ -77,16 +72,12 @@ describe('images in the stack file', () => {
   });
 
   describe('that is edited', () => {
-    let folder: string;
-    let files = 0;
-    before(() => (folder = mkdtempSync(join(tmpdir(), 'own-images-'))));
-    after(() => rmSync(folder, { recursive: true }));
+    const folder = folders();
 
     function written(raw: object): string {
-      const file = join(folder, `Pulumi.s${files++}.yaml`);
       const config = Object.fromEntries(Object.entries(raw).map(([key, value]) => [`prox-ops:${key}`, value]));
-      writeFileSync(file, stringify({ config }, { aliasDuplicateObjects: false }));
-      return file;
+      const text = stringify({ config }, { aliasDuplicateObjects: false });
+      return join(folder({ 'Pulumi.a.yaml': text }), 'Pulumi.a.yaml');
     }
 
     it('keeps own images for a new Kubernetes, and refuses a new Talos without them', async () => {

@@ -3,8 +3,42 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY } from '../support/stack-files';
 
-/** What makes `fixtures/valid/brief.yaml` invalid: texts in it and their replacements. `$&` is the text itself. */
-const EDITS: Record<string, Record<string, string>> = {
+/** Texts in a stack file and their replacements. `$&` is the text itself. */
+type Edit = Record<string, string>;
+
+const appended = (section: string): Edit => ({ 'address: 10.0.0.2}': `$&\n  prox-ops:${section}` });
+const rollout = (keys: string): Edit => appended(`rollout: {${keys}}`);
+const gitops = (keys: string): Edit => appended(`gitops: {${keys}}`);
+const window = (cron: string, duration: string, timeZone: string): Edit =>
+  rollout(`windows: [{cron: '${cron}', duration: ${duration}, timeZone: ${timeZone}}]`);
+const runners = (pin: string, keys = '', after = ''): Edit =>
+  appended(`automation:
+    runners:
+      configUrl: https://git.example.org/example/cluster
+      image: registry.example.org/runner${pin}${keys}
+      secretStore: {name: vault}
+      secretKey: cluster/app${after}`);
+const ipv6 = (keys: string): Edit => ({ 'gateway: 10.0.0.254': `ipv6: {${keys}}, $&` });
+const inCluster = (key: string): Edit => ({ 'timeServers: [10.0.0.254]': `$&,\n     ${key}` });
+const secondHost = (name: string, bridge: string, storages: string): Edit => ({
+  'bridge: vmbr0': `  - {name: ${name}, memory: 16384, cores: 8, bridges: [${bridge}], storages: [${storages}]}\n    $&`,
+});
+
+const DIGEST = `@sha256:${'0'.repeat(64)}`;
+const ON_THOR = { 'vmId: 102, host: odin': 'vmId: 102, host: thor' };
+const TRUNK = { 'bridge: vmbr0': '$&\n    trunkBridge: vmbr0' };
+const IOT = { 'prox-ops:nodes:': 'prox-ops:networks:\n    iot: {vlan: 62, subnet: 10.0.62.0/24}\n  $&' };
+const GPU_HOST = { 'local]': '$&, pci: [odin-gpu]' };
+const NVIDIA = {
+  'gpu: [': '$&siderolabs/nonfree-kmod-nvidia-production, siderolabs/nvidia-container-toolkit-production',
+};
+const DISK_WITHOUT_DRBD = {
+  'siderolabs/drbd': 'siderolabs/qemu-guest-agent',
+  'memory: 8192, disk: 20': '$&, dataDisk: 50',
+};
+
+/** What makes `fixtures/valid/brief.yaml` invalid. */
+const EDITS: Record<string, Edit> = {
   'active-slot-empty': { 'active: a': 'active: b' },
   'address-is-broadcast': { 'address: 10.0.0.2': '$&55' },
   'address-is-gateway': { 'address: 10.0.0.2': '$&54' },
@@ -13,10 +47,7 @@ const EDITS: Record<string, Record<string, string>> = {
   'address-outside-subnet': { 'address: 10.0.0.2': 'address: 10.0.1.2' },
   'address-twice': { 'address: 10.0.0.2': 'address: 10.0.0.1' },
   'alias-without-anchor': { 'endpoint: https://10.0.0.250:8006': 'endpoint: *pve' },
-  'bridge-missing-on-host': {
-    'bridge: vmbr0': '  - {name: thor, memory: 16384, cores: 8, bridges: [vmbr1], storages: [ceph, local]}\n    $&',
-    'vmId: 102, host: odin': 'vmId: 102, host: thor',
-  },
+  'bridge-missing-on-host': { ...secondHost('thor', 'vmbr1', 'ceph, local'), ...ON_THOR },
   'bridge-name-too-long': { 'bridges: [vmbr0': '$&, storage-network-2' },
   'bridge-unknown': { 'bridge: vmbr0': 'bridge: vmbr9' },
   'certificate-not-pem': { 'endpoint: https://10.0.0.250:8006': '$&\n    certificate: 00:11:22' },
@@ -39,81 +70,49 @@ const EDITS: Record<string, Record<string, string>> = {
   'data-disk-locked-to-state': {
     'gpu: []}':
       '$&\n    patches: {worker: [{apiVersion: v1alpha1, kind: UserVolumeConfig, name: data, encryption: {provider: luks2, keys: [{slot: 0, nodeID: {}, lockToState: true}]}}]}',
-    'siderolabs/drbd': 'siderolabs/qemu-guest-agent',
-    'memory: 8192, disk: 20': '$&, dataDisk: 50',
+    ...DISK_WITHOUT_DRBD,
   },
   'data-disk-with-ephemeral': {
     'gpu: []}':
       "$&\n    patches: {worker: [{apiVersion: v1alpha1, kind: VolumeConfig, name: EPHEMERAL, provisioning: {diskSelector: {match: disk.serial == 'data'}}}]}",
-    'siderolabs/drbd': 'siderolabs/qemu-guest-agent',
-    'memory: 8192, disk: 20': '$&, dataDisk: 50',
+    ...DISK_WITHOUT_DRBD,
   },
   'dhcp-without-mac': { 'gateway: 10.0.0.254': 'dhcp: true, $&', 'address: 10.0.0.1': "$&, mac: 'BC:24:11:00:00:01'" },
   'duplicate-key': { 'address: 10.0.0.2}': '$&\n    work-1: {role: worker, vmId: 103, host: odin, address: 10.0.0.3}' },
   'endpoint-without-tls': { 'endpoint: https://10.0.0.250:8006': 'endpoint: http://10.0.0.250:8006' },
-  'expendable-volume-without-namespace': {
-    'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {expendableVolumes: [db-0]}',
-  },
+  'expendable-volume-without-namespace': rollout('expendableVolumes: [db-0]'),
   'gateway-is-network': { 'gateway: 10.0.0.254': 'gateway: 10.0.0.0' },
   'gateway-outside-subnet': { 'gateway: 10.0.0.254': 'gateway: 10.0.1.254' },
-  'gitops-https-with-known-hosts': {
-    'address: 10.0.0.2}':
-      "$&\n  prox-ops:gitops: {tool: flux, repository: 'https://git.example.org/home', path: apps, knownHosts: 'git.example.org ssh-ed25519 AAAA'}",
-  },
-  'gitops-path-outside': {
-    'address: 10.0.0.2}':
-      "$&\n  prox-ops:gitops: {tool: flux, repository: 'https://git.example.org/home', path: ../apps}",
-  },
-  'gitops-repository-over-http': {
-    'address: 10.0.0.2}':
-      "$&\n  prox-ops:gitops: {tool: argocd, repository: 'http://git.example.org/home', path: apps}",
-  },
-  'gitops-ssh-without-known-hosts': {
-    'address: 10.0.0.2}':
-      "$&\n  prox-ops:gitops: {tool: flux, repository: 'ssh://git@git.example.org:2222/you/home', path: apps}",
-  },
+  'gitops-https-with-known-hosts': gitops(
+    "tool: flux, repository: 'https://git.example.org/home', path: apps, knownHosts: 'git.example.org ssh-ed25519 AAAA'",
+  ),
+  'gitops-path-outside': gitops("tool: flux, repository: 'https://git.example.org/home', path: ../apps"),
+  'gitops-repository-over-http': gitops("tool: argocd, repository: 'http://git.example.org/home', path: apps"),
+  'gitops-ssh-without-known-hosts': gitops(
+    "tool: flux, repository: 'ssh://git@git.example.org:2222/you/home', path: apps",
+  ),
   'gpu-toolkit-of-other-branch': {
-    'local]': '$&, pci: [odin-gpu]',
+    ...GPU_HOST,
     'gpu: [': '$&siderolabs/nonfree-kmod-nvidia-production, siderolabs/nvidia-container-toolkit-lts',
     'address: 10.0.0.2': '$&, variant: gpu, pci: [odin-gpu]',
   },
-  'gpu-without-drivers': { 'local]': '$&, pci: [odin-gpu]', 'address: 10.0.0.2': '$&, variant: gpu, pci: [odin-gpu]' },
-  'gpu-without-mapping': {
-    'gpu: [': '$&siderolabs/nonfree-kmod-nvidia-production, siderolabs/nvidia-container-toolkit-production',
-    'address: 10.0.0.2': '$&, variant: gpu',
-  },
+  'gpu-without-drivers': { ...GPU_HOST, 'address: 10.0.0.2': '$&, variant: gpu, pci: [odin-gpu]' },
+  'gpu-without-mapping': { ...NVIDIA, 'address: 10.0.0.2': '$&, variant: gpu' },
   'health-timeouts-contradict': {
     'prox-ops:nodes:':
       'prox-ops:rollout: {healthTimeout: 60, healthCheckTimeout: 30, healthPasses: 2, healthTries: 2}\n  $&',
   },
   'host-devices-without-linstor': { 'prox-ops:nodes:': 'prox-ops:addons: {linstorHostDevices: [/dev/sdb]}\n  $&' },
-  'host-name-invalid': {
-    'bridge: vmbr0': '  - {name: thor_2, memory: 16384, cores: 8, bridges: [vmbr0], storages: [ceph, local]}\n    $&',
-  },
-  'host-twice': {
-    'bridge: vmbr0': '  - {name: odin, memory: 16384, cores: 8, bridges: [vmbr0], storages: [ceph, local]}\n    $&',
-  },
+  'host-name-invalid': secondHost('thor_2', 'vmbr0', 'ceph, local'),
+  'host-twice': secondHost('odin', 'vmbr0', 'ceph, local'),
   'host-unknown': { 'vmId: 102, host: odin': 'vmId: 102, host: loki' },
-  'ipv6-gateway-outside': {
-    'gateway: 10.0.0.254':
-      "ipv6: {subnet: 'fd00:1::/64', gateway: 'fd00:2::1', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112'}, $&",
-  },
-  'ipv6-networks-overlap': {
-    'gateway: 10.0.0.254':
-      "ipv6: {subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:42::/112'}, $&",
-  },
-  'ipv6-pods-without-room': {
-    'gateway: 10.0.0.254':
-      "ipv6: {subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/64', serviceSubnet: 'fd00:43::/112'}, $&",
-  },
-  'ipv6-services-too-large': {
-    'gateway: 10.0.0.254':
-      "ipv6: {subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/64'}, $&",
-  },
-  'ipv6-subnet-not-64': {
-    'gateway: 10.0.0.254':
-      "ipv6: {subnet: 'fd00:1::/56', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112'}, $&",
-  },
+  'ipv6-gateway-outside': ipv6(
+    "subnet: 'fd00:1::/64', gateway: 'fd00:2::1', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112'",
+  ),
+  'ipv6-networks-overlap': ipv6("subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:42::/112'"),
+  'ipv6-pods-without-room': ipv6("subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/64', serviceSubnet: 'fd00:43::/112'"),
+  'ipv6-services-too-large': ipv6("subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/64'"),
+  'ipv6-subnet-not-64': ipv6("subnet: 'fd00:1::/56', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112'"),
   'key-in-other-namespace': { 'prox-ops:nodes:': 'kubernetes:kubeconfig: LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0t\n  $&' },
   'kubernetes-outside-range': { 'kubernetes: v1.34.1': 'kubernetes: v1.36.0' },
   'kubernetes-skips-minors': { 'kubernetes: v1.34.1': 'kubernetes: v1.32.1}, b: {talos: v1.12.4, $&' },
@@ -130,8 +129,7 @@ const EDITS: Record<string, Record<string, string>> = {
   'linstor-without-data-disk': { 'prox-ops:nodes:': 'prox-ops:linstor: {}\n  $&' },
   'linstor-without-drbd': {
     'prox-ops:nodes:': 'prox-ops:linstor: {placeCount: 1, guardEnabled: false}\n  $&',
-    'siderolabs/drbd': 'siderolabs/qemu-guest-agent',
-    'memory: 8192, disk: 20': '$&, dataDisk: 50',
+    ...DISK_WITHOUT_DRBD,
   },
   'mac-of-a-group': { 'address: 10.0.0.2': '$&, mac: "01:24:11:00:00:01"' },
   'mac-twice': {
@@ -145,27 +143,15 @@ const EDITS: Record<string, Record<string, string>> = {
   'missing-key': { 'vip: 10.0.0.9, subnet: 10.0.0.0/24': 'vip: 10.0.0.9' },
   'missing-section': { '\n  prox-ops:talos:\n    extensions: {standard: [siderolabs/drbd], gpu: []}': '' },
   'name-of-a-template': { 'work-1: {role: worker': 'talos-v1-12-4-standard-odin: {role: worker' },
-  'network-address-outside': {
-    'bridge: vmbr0': '$&\n    trunkBridge: vmbr0',
-    'prox-ops:nodes:': 'prox-ops:networks:\n    iot: {vlan: 62, subnet: 10.0.62.0/24}\n  $&',
-    'address: 10.0.0.2': '$&, networks: {iot: 10.0.63.2/24}',
-  },
+  'network-address-outside': { ...TRUNK, ...IOT, 'address: 10.0.0.2': '$&, networks: {iot: 10.0.63.2/24}' },
   'network-address-twice': {
-    'bridge: vmbr0': '$&\n    trunkBridge: vmbr0',
-    'prox-ops:nodes:': 'prox-ops:networks:\n    iot: {vlan: 62, subnet: 10.0.62.0/24}\n  $&',
+    ...TRUNK,
+    ...IOT,
     'address: 10.0.0.1': '$&, networks: {iot: 10.0.62.2/24}',
     'address: 10.0.0.2': '$&, networks: {iot: 10.0.62.2/24}',
   },
-  'network-prefix-differs': {
-    'bridge: vmbr0': '$&\n    trunkBridge: vmbr0',
-    'prox-ops:nodes:': 'prox-ops:networks:\n    iot: {vlan: 62, subnet: 10.0.62.0/24}\n  $&',
-    'address: 10.0.0.2': '$&, networks: {iot: 10.0.62.2/16}',
-  },
-  'network-undeclared': {
-    'bridge: vmbr0': '$&\n    trunkBridge: vmbr0',
-    'prox-ops:nodes:': 'prox-ops:networks:\n    iot: {vlan: 62, subnet: 10.0.62.0/24}\n  $&',
-    'address: 10.0.0.2': '$&, networks: {guest: 10.0.90.2/24}',
-  },
+  'network-prefix-differs': { ...TRUNK, ...IOT, 'address: 10.0.0.2': '$&, networks: {iot: 10.0.62.2/16}' },
+  'network-undeclared': { ...TRUNK, ...IOT, 'address: 10.0.0.2': '$&, networks: {guest: 10.0.90.2/24}' },
   'networks-overlap': { 'prox-ops:nodes:': 'prox-ops:networks:\n    iot: {vlan: 62, subnet: 10.0.0.128/25}\n  $&' },
   'no-namespace': { 'prox-ops:nodes:': 'networks: {}\n  $&' },
   'node-in-template-slot': { 'vmId: 102': 'vmId: 9001' },
@@ -175,54 +161,29 @@ const EDITS: Record<string, Record<string, string>> = {
   'not-yaml': { 'b: 9010}': 'b: 9010' },
   'number-too-small': { 'memory: 8192': 'memory: 1024' },
   'pci-mapping-name-invalid': { 'local]': '$&, pci: [gpu.0]' },
-  'pci-not-on-host': {
-    'local]': '$&, pci: [odin-gpu]',
-    'gpu: [': '$&siderolabs/nonfree-kmod-nvidia-production, siderolabs/nvidia-container-toolkit-production',
-    'address: 10.0.0.2': '$&, variant: gpu, pci: [thor-gpu]',
-  },
+  'pci-not-on-host': { ...GPU_HOST, ...NVIDIA, 'address: 10.0.0.2': '$&, variant: gpu, pci: [thor-gpu]' },
   'pci-twice': {
-    'local]': '$&, pci: [odin-gpu]',
-    'gpu: [': '$&siderolabs/nonfree-kmod-nvidia-production, siderolabs/nvidia-container-toolkit-production',
+    ...GPU_HOST,
+    ...NVIDIA,
     'address: 10.0.0.1': '$&, variant: gpu, pci: [odin-gpu]',
     'address: 10.0.0.2': '$&, variant: gpu, pci: [odin-gpu]',
   },
-  'pod-subnet-too-small': {
-    'timeServers: [10.0.0.254]}': 'timeServers: [10.0.0.254],\n     podSubnets: [10.42.0.0/24]}',
-  },
-  'pods-overlap-services': {
-    'timeServers: [10.0.0.254]}': 'timeServers: [10.0.0.254],\n     podSubnets: [10.42.0.0/15]}',
-  },
+  'pod-subnet-too-small': inCluster('podSubnets: [10.42.0.0/24]'),
+  'pods-overlap-services': inCluster('podSubnets: [10.42.0.0/15]'),
   'probe-image-without-tag': {
     'prox-ops:nodes:': 'prox-ops:rollout: {probeImage: registry.example.net/agnhost}\n  $&',
   },
-  'runner-alone': {
-    'address: 10.0.0.2}':
-      '$&\n  prox-ops:automation:\n    runners:\n      configUrl: https://git.example.org/example/cluster\n      image: registry.example.org/runner@sha256:0000000000000000000000000000000000000000000000000000000000000000\n      minimum: 1\n      secretStore: {name: vault}\n      secretKey: cluster/app',
-  },
-  'runner-image-unpinned': {
-    'address: 10.0.0.2}':
-      '$&\n  prox-ops:automation:\n    runners:\n      configUrl: https://git.example.org/example/cluster\n      image: registry.example.org/runner:v1\n      secretStore: {name: vault}\n      secretKey: cluster/app',
-  },
-  'runners-over-maximum': {
-    'address: 10.0.0.2}':
-      '$&\n  prox-ops:automation:\n    runners:\n      configUrl: https://git.example.org/example/cluster\n      image: registry.example.org/runner@sha256:0000000000000000000000000000000000000000000000000000000000000000\n      minimum: 4\n      maximum: 3\n      secretStore: {name: vault}\n      secretKey: cluster/app',
-  },
-  'runners-without-driver-access': {
-    'address: 10.0.0.2}':
-      '$&\n  prox-ops:automation:\n    runners:\n      configUrl: https://git.example.org/example/cluster\n      image: registry.example.org/runner@sha256:0000000000000000000000000000000000000000000000000000000000000000\n      secretStore: {name: vault}\n      secretKey: cluster/app\n  prox-ops:addons: {driverAccess: false}',
-  },
-  'safe-driver-with-a-path': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {safeDrivers: [csi/disk]}' },
-  'service-subnet-too-large': {
-    'timeServers: [10.0.0.254]}': 'timeServers: [10.0.0.254],\n     serviceSubnets: [11.0.0.0/8]}',
-  },
-  'storage-missing-on-host': {
-    'bridge: vmbr0': '  - {name: thor, memory: 16384, cores: 8, bridges: [vmbr0], storages: [local]}\n    $&',
-    'vmId: 102, host: odin': 'vmId: 102, host: thor',
-  },
+  'runner-alone': runners(DIGEST, '\n      minimum: 1'),
+  'runner-image-unpinned': runners(':v1'),
+  'runners-over-maximum': runners(DIGEST, '\n      minimum: 4\n      maximum: 3'),
+  'runners-without-driver-access': runners(DIGEST, '', '\n  prox-ops:addons: {driverAccess: false}'),
+  'safe-driver-with-a-path': rollout('safeDrivers: [csi/disk]'),
+  'service-subnet-too-large': inCluster('serviceSubnets: [11.0.0.0/8]'),
+  'storage-missing-on-host': { ...secondHost('thor', 'vmbr0', 'local'), ...ON_THOR },
   'storage-name-invalid': { 'ceph, local': '$&, data disks' },
   'storage-unknown': { 'storage: ceph': '$&fs' },
   'subnet-with-host-bits': { 'subnet: 10.0.0.0/24': 'subnet: 10.0.0.1/24' },
-  'suspend-flux-name': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {suspendFlux: [my apps]}' },
+  'suspend-flux-name': rollout('suspendFlux: [my apps]'),
   'tab-as-indentation': { '    bridge: vmbr0': '\t\tbridge: vmbr0' },
   'tag-of-the-program': { 'address: 10.0.0.2': '$&, tags: [template]' },
   'tag-twice': { 'address: 10.0.0.2': '$&, tags: [backup, backup]' },
@@ -243,9 +204,7 @@ const EDITS: Record<string, Record<string, string>> = {
       'name: [&a [x], &b [*a, *a, *a, *a, *a, *a, *a, *a, *a, *a, *a, *a], &c [*b, *b, *b, *b, *b, *b, *b, *b, *b, *b, *b, *b], [*c, *c, *c, *c, *c, *c, *c, *c, *c, *c, *c, *c]]',
   },
   'trunk-without-trunk-bridge': { 'address: 10.0.0.2': '$&, trunk: {vlans: [62]}' },
-  'two-pod-subnets': {
-    'timeServers: [10.0.0.254]}': 'timeServers: [10.0.0.254],\n     podSubnets: [10.42.0.0/16, 10.44.0.0/16]}',
-  },
+  'two-pod-subnets': inCluster('podSubnets: [10.42.0.0/16, 10.44.0.0/16]'),
   'unknown-key-of-host': { 'local]': '$&, pcis: [odin-gpu]' },
   'unknown-key-of-node': { 'address: 10.0.0.2': '$&, adress: 10.0.0.2' },
   'unknown-key-of-override': { 'address: 10.0.0.2': '$&, hardware: {turbo: 2}' },
@@ -256,7 +215,7 @@ const EDITS: Record<string, Record<string, string>> = {
   'version-not-pinned': { 'talos: v1.12.4': 'talos: latest' },
   'vip-outside-subnet': { 'vip: 10.0.0.9': 'vip: 10.0.9.9' },
   'vlan-of-the-cluster-twice': {
-    'bridge: vmbr0': '$&\n    trunkBridge: vmbr0',
+    ...TRUNK,
     'prox-ops:nodes:': 'prox-ops:networks: {iot: {vlan: 62, subnet: 10.0.62.0/24}}\n  $&',
     'gateway: 10.0.0.254': 'vlan: 62, $&',
   },
@@ -264,30 +223,17 @@ const EDITS: Record<string, Record<string, string>> = {
     'prox-ops:nodes:':
       'prox-ops:networks:\n    iot: {vlan: 62, subnet: 10.0.62.0/24}\n    dmz: {vlan: 62, subnet: 10.0.81.0/24}\n  $&',
   },
-  'vlan-without-trunk-bridge': {
-    'prox-ops:nodes:': 'prox-ops:networks:\n    iot: {vlan: 62, subnet: 10.0.62.0/24}\n  $&',
-    'address: 10.0.0.2': '$&, networks: {iot: 10.0.62.2/24}',
-  },
+  'vlan-without-trunk-bridge': { ...IOT, 'address: 10.0.0.2': '$&, networks: {iot: 10.0.62.2/24}' },
   'vm-id-twice': { 'vmId: 102': 'vmId: 101' },
   'webhook-in-plain-text': { 'prox-ops:nodes:': 'prox-ops:webhook: somewhere\n  $&' },
-  'silences-nowhere': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {silences: {labels: [node]}}' },
-  'silences-of-nothing': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {silences: {service: a/b, labels: []}}' },
-  'silences-service': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {silences: {service: alertmanager}}' },
-  'window-cron-hour': {
-    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 25 * * SUN', duration: 4h, timeZone: UTC}]}",
-  },
-  'window-cron-never': {
-    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 2 30 2 *', duration: 4h, timeZone: UTC}]}",
-  },
-  'window-cron-seconds': {
-    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 0 2 * * SUN', duration: 4h, timeZone: UTC}]}",
-  },
-  'window-hours-as-number': {
-    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 2 * * SUN', duration: 4, timeZone: UTC}]}",
-  },
-  'window-zone': {
-    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 2 * * SUN', duration: 4h, timeZone: Berlin}]}",
-  },
+  'silences-nowhere': rollout('silences: {labels: [node]}'),
+  'silences-of-nothing': rollout('silences: {service: a/b, labels: []}'),
+  'silences-service': rollout('silences: {service: alertmanager}'),
+  'window-cron-hour': window('0 25 * * SUN', '4h', 'UTC'),
+  'window-cron-never': window('0 2 30 2 *', '4h', 'UTC'),
+  'window-cron-seconds': window('0 0 2 * * SUN', '4h', 'UTC'),
+  'window-hours-as-number': window('0 2 * * SUN', '4', 'UTC'),
+  'window-zone': window('0 2 * * SUN', '4h', 'Berlin'),
   'wrong-type-list': { 'nameservers: [10.0.0.254]': 'nameservers: router' },
   'wrong-type-mapping': {
     'prox-ops:releases: {active: a, a: {talos: v1.12.4, kubernetes: v1.34.1}}': 'prox-ops:releases: [v1.12.4]',
@@ -297,7 +243,7 @@ const EDITS: Record<string, Record<string, string>> = {
 };
 
 /** The same for `fixtures/valid/ipv6.yaml`. */
-const IPV6_EDITS: Record<string, Record<string, string>> = {
+const IPV6_EDITS: Record<string, Edit> = {
   'ipv6-twice': {
     'timeServers: [time.example.org]':
       "$&\n    ipv6: { subnet: 'fd00:2::/64', podSubnet: 'fd00:44::/56', serviceSubnet: 'fd00:45::/112' }",

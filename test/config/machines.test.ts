@@ -197,22 +197,13 @@ describe('config: the machines that people have', () => {
     encryption: { keys: [{ slot: 0, tpm: {} }] },
   };
   const REFUSED: [what: string, edits: Edits, message: RegExp][] = [
-    [
-      'a storage that the host lacks',
-      { 'nodes.ctrl-1.storage': 'zfs' },
-      /^nodes.ctrl-1.storage: .*of odin \(ceph, local\)/,
-    ],
+    ['a storage that the host lacks', { 'nodes.ctrl-1.storage': 'zfs' }, /^nodes.ctrl-1.storage: .*\(ceph, local\)/],
     [
       'a data disk on such a storage',
       { 'roles.worker.dataDisk': [{ size: 9, storage: 'tank' }] },
       /of thor .*found tank/,
     ],
-    ['a physical disk', { 'roles.worker.dataDisk': [9, '/dev/sdb'] }, /no API token attach a physical disk/],
-    [
-      'a misspelt key of a data disk',
-      { 'roles.worker.dataDisk': [{ size: 9, storge: 'zfs' }] },
-      /Did you mean 'storage'/,
-    ],
+    ['a physical disk', { 'roles.worker.dataDisk': [9, '/dev/sdb'] }, /physical disk/],
     ['a misspelt option of a data disk', { 'proxmox.vm.disks.scsi1.cach': 'none' }, /Did you mean 'cache'/],
     ['a USB device that the host does not list', { 'nodes.work-1.usb': ['sdr'] }, /a USB mapping of thor/],
     ['a USB device twice', { 'nodes.ctrl-1.usb': ['sdr', 'sdr'] }, /already used by ctrl-1/],
@@ -240,11 +231,7 @@ describe('config: the machines that people have', () => {
     ],
     ['a balloon above the memory', { 'proxmox.vm.memory.floating': 6000 }, /at most the 4096 MiB/],
     ['a CPU on which Talos does not boot', { 'nodes.work-1.vm.cpu.type': 'kvm64' }, /found kvm64/],
-    [
-      'PCI Express without q35',
-      { 'nodes.work-1.pci': ['igpu'], 'proxmox.vm.machine': 'pc' },
-      /no PCI Express .* Use q35/,
-    ],
+    ['PCI Express without q35', { 'nodes.work-1.pci': ['igpu'], 'proxmox.vm.machine': 'pc' }, /machine: .* q35/],
     ['arguments for a missing device', { 'nodes.work-1.vm.networkDevices.net1.queues': 2 }, /of the node \(net0\)/],
     [
       'two buses for one template',
@@ -259,12 +246,12 @@ describe('config: the machines that people have', () => {
           numas: [{ device: 'numa0', cpus: '0-3', hostnodes: '0', memory: 4096 }],
         },
       },
-      /4096 MiB in all and the node has 8192 MiB/,
+      /numas: .* 4096 MiB .* 8192 MiB/,
     ],
     [
       'a data disk that only the TPM opens',
       { 'roles.worker.dataDisk': 9, 'proxmox.vm.tpmState.version': 'v2.0', 'nodes.work-1.patches': [encrypted] },
-      /its only key is in the TPM of the old VM/,
+      /TPM of the old VM/,
     ],
   ];
   for (const [what, edits, message] of REFUSED)

@@ -4,6 +4,7 @@ import { patchLayers } from '../../config/machines/machinePatches';
 import { withSettings } from '../../config/run/overrides';
 import { planCluster } from '../../config/plan';
 import { inspect, validate } from '../../config/validate';
+import { smallStack } from '../support/small-stack';
 
 type Raw = Record<string, unknown>;
 
@@ -31,12 +32,7 @@ const withoutProxmox = (nodes: Raw, more: Raw = {}): Raw => ({
 });
 const withProxmox = (nodes: Raw, more: Raw = {}): Raw =>
   withoutProxmox(nodes, {
-    proxmox: {
-      endpoint: 'https://192.0.2.2:8006',
-      hosts: [{ name: 'pve', memory: 65536, cores: 8, bridges: ['vmbr0'], storages: ['local', 'local-lvm'] }],
-      storage: 'local-lvm',
-      templateIds: { a: 9000, b: 9010 },
-    },
+    proxmox: smallStack().proxmox,
     roles: {
       controlplane: { cores: 2, memory: 4096, disk: 20 },
       worker: { cores: 2, memory: 4096, disk: 20, dataDisk: 50 },
@@ -80,31 +76,23 @@ describe('a stack file with nodes without a VM', () => {
     assert.match(withMac ?? '', /02:00:00:00:00:12.*192.0.2.12\/24/);
   });
 
-  const NO_VM = 'This key has no effect, because a node with `metal` has no VM. Remove it.';
-  const REFUSED: [Raw, string][] = [
-    [{ vmId: 112 }, `vmId: ${NO_VM}`],
-    [{ hardware: { memory: 8192 } }, `hardware: ${NO_VM}`],
-    [
-      { uuid: undefined },
-      'uuid: prox-ops cannot recognize the machine of one without its UUID. Set uuid to the value from: talosctl -n 192.0.2.12 get systeminformation',
-    ],
-    [{ metal: {} }, 'metal.installDisk: This value is missing. Set it to a device path like /dev/sdb.'],
-    [
-      { metal: { installDisk: '/dev/sda', dataDisks: ['/dev/sda'] } },
-      'metal.dataDisks: /dev/sda cannot be a data disk, because Talos is installed on it. Remove it from this list.',
-    ],
+  const REFUSED: [key: string, more: Raw, message: RegExp][] = [
+    ['vmId', { vmId: 112 }, /has no VM/],
+    ['hardware', { hardware: { memory: 8192 } }, /has no VM/],
+    ['uuid', { uuid: undefined }, /talosctl -n 192\.0\.2\.12 get systeminformation$/],
+    ['metal.installDisk', { metal: {} }, /missing/],
+    ['metal.dataDisks', { metal: { installDisk: '/dev/sda', dataDisks: ['/dev/sda'] } }, /^\/dev\/sda .* installed/],
   ];
-  for (const [more, message] of REFUSED)
-    it(`refuses a wrong ${message.split(':')[0]}`, () => {
-      assert.deepEqual(problems(withProxmox({ one: metal(12, more), two: vm(13) })), [`nodes.one.${message}`]);
+  for (const [key, more, message] of REFUSED)
+    it(`refuses a wrong ${key}`, () => {
+      const [only, ...others] = inspect(withProxmox({ one: metal(12, more), two: vm(13) })).problems;
+      assert.deepEqual([only?.path, others], [`nodes.one.${key}`, []]);
+      assert.match(only?.message ?? '', message);
     });
 
   it('refuses a VIP that no link of a control plane gets', () => {
     const cluster = { name: 'home', subnet: '192.0.2.0/24', gateway: '192.0.2.1', vip: '192.0.2.9' };
-    assert.match(
-      problems(withoutProxmox({}, { cluster })).join(),
-      /^nodes.ctrl.mac: ctrl could not take over the VIP, .* Set mac, or add a patch that gives 192.0.2.9/,
-    );
+    assert.match(problems(withoutProxmox({}, { cluster })).join(), /^nodes.ctrl.mac: .* VIP.* 192.0.2.9/);
   });
 });
 

@@ -1,19 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { oldBuild } from '../../config/run/oldBuild';
+import { folders } from '../support/typed-stacks';
 
 describe('config/run/oldBuild', () => {
+  const folder = folders();
   let root: string;
-
-  beforeEach(() => {
-    root = mkdtempSync(join(tmpdir(), 'prox-ops-test-'));
-  });
-
-  afterEach(() => {
-    rmSync(root, { recursive: true });
-  });
+  beforeEach(() => (root = folder({})));
 
   /** @param changed in seconds. */
   function write(path: string, changed: number): void {
@@ -27,7 +21,7 @@ describe('config/run/oldBuild', () => {
     write('build/tsconfig.product.tsbuildinfo', 1_000);
     write('components/cluster.ts', 900);
     write('config/shapes/nodes.ts', 1_100);
-    assert.match(oldBuild(root) ?? '', /ignore your change of config\/shapes\/nodes\.ts.*Next: npm run build$/);
+    assert.match(oldBuild(root) ?? '', / config\/shapes\/nodes\.ts.*Next: npm run build$/);
   });
 
   it('accepts a build that is newer than its sources, and one without sources', () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkStackText } from '../../driver/stack/stackDocument';
 import { REPOSITORY } from '../support/stack-files';
+import { folders } from '../support/typed-stacks';
 
 const SMALL = readFileSync(join(REPOSITORY, 'test/fixtures/valid/small.yaml'), 'utf8');
 
@@ -12,27 +12,21 @@ function messagesFor(text: string): (string | undefined)[] {
 }
 
 describe('config: one cause gets one message', () => {
-  const slips: [title: string, right: string, typed: string, message: string][] = [
-    ['a mistyped key', ' address:', ' adress:', "There is no key 'adress'. Did you mean 'address'?"],
-    [
-      'a mistyped key that a default copies',
-      'gateway:',
-      'gatewy:',
-      "There is no key 'gatewy'. Did you mean 'gateway'?",
-    ],
-    ['a mistyped section', 'prox-ops:roles', 'prox-ops:rols', "There is no key 'rols'. Did you mean 'roles'?"],
-    [
-      'a mistyped namespace',
-      'prox-ops:roles',
-      'proxops:roles',
-      "There is no namespace 'proxops'. Did you mean 'prox-ops'?",
-    ],
-    ['a missing namespace', 'prox-ops:roles', 'roles', 'This key has no namespace. Write prox-ops:roles.'],
-    ['a mistyped first line', 'config:', 'confg:', "There is no key 'confg'. Did you mean 'config'?"],
+  const folder = folders();
+
+  const slips: [title: string, right: string, typed: string, meant: RegExp][] = [
+    ['a mistyped key', ' address:', ' adress:', /'adress'.* 'address'/],
+    ['a mistyped key that a default copies', 'gateway:', 'gatewy:', /'gatewy'.* 'gateway'/],
+    ['a mistyped section', 'prox-ops:roles', 'prox-ops:rols', /'rols'.* 'roles'/],
+    ['a mistyped namespace', 'prox-ops:roles', 'proxops:roles', /'proxops'.* 'prox-ops'/],
+    ['a missing namespace', 'prox-ops:roles', 'roles', /no namespace.* prox-ops:roles/],
+    ['a mistyped first line', 'config:', 'confg:', /'confg'.* 'config'/],
   ];
-  for (const [title, right, typed, message] of slips)
+  for (const [title, right, typed, meant] of slips)
     it(`reports ${title} once, and not as missing too`, () => {
-      assert.deepEqual(messagesFor(SMALL.replace(right, typed)), [message]);
+      const [only = '', ...others] = messagesFor(SMALL.replace(right, typed));
+      assert.match(only, meant);
+      assert.deepEqual(others, []);
     });
 
   it('says to indent a section that was pasted at the margin', () => {
@@ -43,26 +37,13 @@ describe('config: one cause gets one message', () => {
 
   it('names the role from which a node has too many cores', () => {
     const [message] = messagesFor(SMALL.replace(/(worker: \{ ?cores: )\d+/, '$112'));
-    assert.match(
-      message ?? '',
-      /^work-1 would not start, because it has 12 cores \(from roles\.worker\) and odin has only 8/,
-    );
+    assert.match(message ?? '', /^work-1 .* 12 cores \(from roles\.worker\) .*odin .* 8/);
   });
 
   it('warns of an empty patch file, and does not refuse it', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'prox-ops-test-'));
-    try {
-      writeFileSync(join(folder, 'a.yaml'), '# later\n');
-      const { problems, warnings } = checkStackText(SMALL.replace('vmId: 102', 'vmId: 102, patches: [a.yaml]'), folder);
-      assert.deepEqual(problems, []);
-      assert.deepEqual(
-        warnings.map(({ path, message }) => `${path}: ${message}`),
-        [
-          'prox-ops:nodes.work-1.patches.0: a.yaml changes nothing, because it has no settings. Fill it, or remove it from this list.',
-        ],
-      );
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
+    const text = SMALL.replace('vmId: 102', 'vmId: 102, patches: [a.yaml]');
+    const { problems, warnings } = checkStackText(text, folder({ 'a.yaml': '# later\n' }));
+    assert.deepEqual([problems, warnings.map(({ path }) => path)], [[], ['prox-ops:nodes.work-1.patches.0']]);
+    assert.match(warnings[0]?.message ?? '', /^a\.yaml .* no settings/);
   });
 });

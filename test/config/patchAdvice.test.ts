@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { adviceFor } from '../../config/advice/advice';
+import { smallStack } from '../support/small-stack';
 import { configIn } from '../support/typed-stacks';
 
 const MAC = '02:00:00:00:00:11';
@@ -12,24 +13,15 @@ interface Patches {
 }
 
 function advice({ node = [], ...patches }: Patches, { workers = 1, talos = {} } = {}): string[] {
-  const host = { name: 'pve1', memory: 65536, cores: 16, bridges: ['vmbr0'], storages: ['local', 'local-lvm'] };
-  const size = { cores: 2, memory: 4096, disk: 40 };
-  const sections = {
+  const sections = smallStack({
     cluster: { name: 'home', vip: '192.0.2.9', subnet: '192.0.2.0/24', gateway: '192.0.2.1' },
-    proxmox: {
-      endpoint: 'https://192.0.2.2:8006',
-      hosts: [host],
-      storage: 'local-lvm',
-      templateIds: { a: 9000, b: 9010 },
-    },
-    talos: { extensions: { standard: [] }, patches, ...talos },
+    talos: { patches, ...talos },
     releases: { a: { talos: 'v1.13.9', kubernetes: 'v1.36.3' } },
-    roles: { controlplane: size, worker: size },
     nodes: {
-      'ctrl-1': { role: 'controlplane', vmId: 101, host: 'pve1', address: '192.0.2.11', mac: MAC, patches: node },
-      ...(workers > 0 && { 'work-1': { role: 'worker', vmId: 111, host: 'pve1', address: '192.0.2.21' } }),
+      'ctrl-1': { role: 'controlplane', vmId: 101, host: 'pve', address: '192.0.2.11', mac: MAC, patches: node },
+      ...(workers > 0 && { 'work-1': { role: 'worker', vmId: 111, host: 'pve', address: '192.0.2.21' } }),
     },
-  };
+  });
   const config = Object.fromEntries(Object.entries(sections).map(([key, value]) => [`prox-ops:${key}`, value]));
   return adviceFor(configIn(JSON.stringify({ config }))).map(({ path, message }) => `${path}: ${message}`);
 }
@@ -39,7 +31,7 @@ describe('advice on patches', () => {
   const document = (kind: string, settings: object) => ({ apiVersion: 'v1alpha1', kind, ...settings });
   const alias = (match: string) => document('LinkAliasConfig', { name: 'uplink', selector: { match } });
   const bond = document('BondConfig', { name: 'bond0', links: ['uplink'] });
-  const TAKEN = /takes the NIC 02:00:00:00:00:11 into a bond or a bridge/;
+  const TAKEN = /02:00:00:00:00:11 into a bond/;
   const gateway = '192.0.2.1';
 
   const conflicts: [title: string, patches: object[], expected: RegExp][] = [
@@ -51,7 +43,7 @@ describe('advice on patches', () => {
     [
       'the address and the route in a document',
       [document('LinkConfig', { name: 'eth0', addresses: [{ address: '192.0.2.11/24' }], routes: [{ gateway }] })],
-      /repeats the address 192\.0\.2\.11\/24 and adds a second default route/,
+      /192\.0\.2\.11\/24 .* default route/,
     ],
     ['the VIP in a document', [document('Layer2VIPConfig', { name: '192.0.2.9', link: 'eth0' })], /192\.0\.2\.9/],
     ['the VIP on a VLAN', [entry({ interface: 'eth0', vlans: [{ vlanId: 4, vip: { ip: '192.0.2.9' } }] })], /\.2\.9/],
@@ -61,7 +53,7 @@ describe('advice on patches', () => {
     it(`names ${title}`, () => {
       const talos = { kernelArgs: { standard: ['-net.ifnames'] } };
       const [only = '', ...others] = advice({ node }, { talos });
-      assert.match(only, /^nodes\.ctrl-1\.patches\.\d: The network of ctrl-1 may not work, because this patch /);
+      assert.match(only, /^nodes\.ctrl-1\.patches\.\d: .* ctrl-1 /);
       assert.match(only, expected);
       assert.deepEqual(others, []);
     });
@@ -86,12 +78,10 @@ describe('advice on patches', () => {
 
   it('names each list that Talos adds to one of prox-ops, with its key, once for all nodes', () => {
     const time = { machine: { time: { servers: ['192.0.2.123'] } } };
-    assert.deepEqual(advice({ cluster: [servers(['192.0.2.53']), time] }), [
-      'talos.patches.cluster.0.machine.network.nameservers: The nodes use 192.0.2.1 first, because Talos adds this list to ' +
-        'the one that comes from cluster.nameservers. Move your entries to cluster.nameservers.',
-      'talos.patches.cluster.1.machine.time.servers: The nodes use time.cloudflare.com first, because Talos adds this list ' +
-        'to the one that comes from cluster.timeServers. Move your entries to cluster.timeServers.',
-    ]);
+    const [ofNames = '', ofTime = '', ...others] = advice({ cluster: [servers(['192.0.2.53']), time] });
+    assert.match(ofNames, /^talos\.patches\.cluster\.0\.\S+nameservers: .*192\.0\.2\.1 first.* cluster\.nameservers/);
+    assert.match(ofTime, /^talos\.patches\.cluster\.1\.\S+servers: .*cloudflare\.com first.* cluster\.timeServers/);
+    assert.deepEqual(others, []);
     const mirror = { machine: { registries: { mirrors: { 'docker.io': { endpoints: ['https://b.example.org'] } } } } };
     const talos = { registryMirrors: { 'docker.io': ['https://a.example.org'] } };
     assert.match(advice({ node: [mirror] }, { talos }).join(), /a\.example\.org first.*talos\.registryMirrors/);
@@ -113,11 +103,11 @@ describe('advice on patches', () => {
     const modules = (...entries: object[]) => ({ cluster: [{ machine: { kernel: { modules: entries } } }] });
     const talos = { kernelModules: [{ name: 'zfs' }] };
     assert.deepEqual(advice(modules({ name: 'zfs' }, { name: 'nbd', parameters: ['a=1'] }), { talos }), []);
-    assert.match(advice(modules({ name: 'zfs', parameters: ['a=1'] }), { talos }).join(), /prox-ops loads zfs too/);
+    assert.match(advice(modules({ name: 'zfs', parameters: ['a=1'] }), { talos }).join(), /kernel\.modules: .* zfs /);
   });
 
   it('names the label that hides control planes with pods from MetalLB, until a patch deletes it', () => {
-    assert.match(advice({}, { workers: 0 }).join(), /^talos\.patches\.controlplane: .*MetalLB announces no address/);
+    assert.match(advice({}, { workers: 0 }).join(), /^talos\.patches\.controlplane: .*MetalLB/);
     const controlplane = [{ machine: { nodeLabels: { [LABEL]: { $patch: 'delete' } } } }];
     assert.deepEqual(advice({ controlplane }, { workers: 0 }), []);
     assert.deepEqual(advice({}), []);

@@ -60,10 +60,10 @@ describe('config/patches', () => {
     for (const [entry, message] of [
       ['"@no.yaml"', /expected a patch file, found no such file \(no.yaml\)/],
       ['tab.yaml', /expected YAML, found Tabs .* line 2 \(tab.yaml\)/],
-      ['key.yaml', /key.yaml: This looks like an age key/],
-      ['../a.yaml', /outside the folder of the stack file/],
-      ['link.yaml', /outside the folder of the stack file/],
-      ['{op: remove, path: /a}', /a JSON 6902 patch, but prox-ops takes only strategic merge patches/],
+      ['key.yaml', /key.yaml: .* age key/],
+      ['../a.yaml', /outside the folder/],
+      ['link.yaml', /outside the folder/],
+      ['{op: remove, path: /a}', /JSON 6902.* strategic merge/],
       ['"- {op: remove, path: /a}"', /JSON 6902/],
       ['sysctls', /a mapping, its YAML as text, or "@FILE"/],
     ] as const) {

@@ -10,23 +10,11 @@ function forAny(
   check: (one: StackConfig, other: StackConfig) => void,
 ): void {
   const pairs = clusters().chain((config) => fc.tuple(fc.constant(config), vary(config)));
-  fc.assert(
-    fc.property(pairs, ([one, other]) => {
-      check(one, other);
-    }),
-  );
+  fc.assert(fc.property(pairs, ([one, other]) => check(one, other)));
 }
 
 function forAnyPlan(check: (plan: ClusterPlan, config: StackConfig) => void): void {
-  fc.assert(
-    fc.property(clusters(), (config) => {
-      check(planCluster(config), config);
-    }),
-  );
-}
-
-function assertDistinct(values: (string | number)[], what: string): void {
-  assert.equal(new Set(values).size, values.length, `two with one ${what}`);
+  fc.assert(fc.property(clusters(), (config) => check(planCluster(config), config)));
 }
 
 /** The properties of a node that never change. */
@@ -85,29 +73,17 @@ describe('config/plan, for any cluster', () => {
 
   it('has unique ids, names and UUIDs of VMs, and unique MACs of NICs', () => {
     forAnyPlan(({ nodes, templates }) => {
-      assertDistinct(
-        [...nodes, ...templates].map(({ vmId }) => vmId),
-        'VM id',
-      );
-      assertDistinct(
-        nodes.map(({ uuid }) => uuid),
-        'UUID',
-      );
-      assertDistinct(
-        nodes.map(({ address }) => address),
-        'address',
-      );
-      assertDistinct(
-        nodes.flatMap(({ nics }) => nics.map(({ mac }) => mac)),
-        'MAC',
-      );
-      assertDistinct(
-        templates.map(({ key }) => key),
-        'template key',
-      );
       const active = new Set(nodes.map(({ slot }) => slot));
-      const names = templates.filter(({ slot }) => active.has(slot)).map(({ name }) => name);
-      assertDistinct([...names, ...nodes.map(({ name }) => name)], 'name');
+      const unique: Record<string, (string | number)[]> = {
+        'VM id': [...nodes, ...templates].map(({ vmId }) => vmId),
+        UUID: nodes.map(({ uuid }) => uuid),
+        address: nodes.map(({ address }) => address),
+        MAC: nodes.flatMap(({ nics }) => nics.map(({ mac }) => mac)),
+        'template key': templates.map(({ key }) => key),
+        name: [...templates.filter(({ slot }) => active.has(slot)), ...nodes].map(({ name }) => name),
+      };
+      for (const [what, values] of Object.entries(unique))
+        assert.equal(new Set(values).size, values.length, `two with one ${what}`);
     });
   });
 

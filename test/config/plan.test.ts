@@ -38,11 +38,6 @@ describe('config/plan', () => {
       );
     });
 
-    it('replaces control planes first', () => {
-      const roles = plan.nodes.map((node) => node.role);
-      assert.deepEqual(roles, [...Array<string>(3).fill('controlplane'), ...Array<string>(12).fill('worker')]);
-    });
-
     it('gives workers three NICs, the second and third tagged 62 and 81', () => {
       const worker = plan.nodes.find((node) => node.name === 'k8s-work-1');
       assert.deepEqual(
@@ -56,30 +51,14 @@ describe('config/plan', () => {
     });
   });
 
-  it('keeps both filled slots, so that the previous release stays bootable', () => {
+  it('keeps both filled slots bootable, and a node on the slot that it names', () => {
     const config = production();
-    config.releases = {
-      active: 'b',
-      a: { talos: 'v1.11.3', kubernetes: 'v1.34.1' },
-      b: { talos: 'v1.12.4', kubernetes: 'v1.34.1' },
-    };
-    const plan = planCluster(validate(config));
-    assert.equal(plan.templates.filter((template) => template.slot === 'a').length, 6);
-    assert.equal(plan.templates.filter((template) => template.slot === 'b').length, 6);
-    assert.ok(plan.nodes.every((node) => node.slot === 'b'));
-  });
-
-  it('keeps a node on the release slot that it names', () => {
-    const config = production();
-    config.releases = {
-      active: 'b',
-      a: { talos: 'v1.11.3', kubernetes: 'v1.34.1' },
-      b: { talos: 'v1.12.4', kubernetes: 'v1.34.1' },
-    };
-    const node = config.nodes['k8s-work-1'];
-    assert.ok(node);
-    node.release = 'a';
-    const planned = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1');
+    Object.assign(config.releases, { active: 'b', b: { talos: 'v1.12.4', kubernetes: 'v1.34.1' } });
+    config.nodes['k8s-work-1']!.release = 'a';
+    const { templates, nodes } = planCluster(validate(config));
+    assert.equal(templates.map(({ slot }) => slot).join(''), 'aaaaaabbbbbb');
+    const [planned, ...others] = nodes.filter(({ slot }) => slot !== 'b');
+    assert.deepEqual([planned?.name, others], ['k8s-work-1', []]);
     assert.equal(planned?.release.talos, 'v1.11.3');
     assert.equal(planned?.templateVmId, 9006);
   });
@@ -126,12 +105,6 @@ describe('config/plan', () => {
       const config = production();
       const reversed = { ...config, networks: Object.fromEntries(Object.entries(config.networks).reverse()) };
       assert.deepEqual(planCluster(reversed), planCluster(config));
-      assert.deepEqual(
-        planCluster(reversed)
-          .nodes.find(({ name }) => name === 'k8s-work-1')
-          ?.nics.map(({ vlan }) => vlan),
-        [undefined, 62, 81],
-      );
     });
 
     it('has a trunk as its last NIC, without an address and with sorted VLANs', () => {

@@ -30,53 +30,23 @@ describe('templates of a release', () => {
     );
   });
 
-  it('all change with a new release', () => {
-    const all = ['prox-ops-machine', 'prox-ops-worker', 'prox-ops-controlplane'];
-    assert.deepEqual(
-      changedBy(({ releases }) => {
-        releases.b = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
-        releases.active = 'b';
-      }),
-      all,
-    );
-  });
-
-  it('do not change for control planes when only workers change, so that no rollout starts', () => {
-    const worker = ['prox-ops-worker'];
-    assert.deepEqual(
-      changedBy(({ roles }) => (roles.worker.memory = 16384)),
-      worker,
-    );
-    assert.deepEqual(
-      changedBy(({ talos }) => talos.extensions.gpu.pop()),
-      worker,
-    );
-    assert.deepEqual(
-      changedBy(({ nodes }) => {
-        delete nodes['k8s-work-16'];
-      }),
-      worker,
-    );
-    assert.deepEqual(
-      changedBy(({ talos }) => talos.patches.worker.push({ machine: { udev: { rules: [] } } })),
-      worker,
-    );
-  });
-
-  it('do not change for workers when only control planes change', () => {
-    assert.deepEqual(
-      changedBy(({ roles }) => (roles.controlplane.cores = 8)),
-      ['prox-ops-controlplane'],
-    );
-  });
-
-  it('do not depend on the order in the stack file', () => {
-    assert.deepEqual(
-      changedBy((config) => {
-        config.talos.extensions.gpu.reverse();
-        config.nodes = Object.fromEntries(Object.entries(config.nodes).reverse());
-      }),
+  const [WORKER, CONTROL_PLANE] = ['prox-ops-worker', 'prox-ops-controlplane'];
+  const next = { active: 'b', b: { talos: 'v1.12.4', kubernetes: 'v1.34.1' } };
+  // Only a change of the control planes' template starts a rollout.
+  const CHANGES: [what: string, change: (config: StackConfig) => void, changed: string[]][] = [
+    ['a new release', ({ releases }) => Object.assign(releases, next), ['prox-ops-machine', WORKER, CONTROL_PLANE]],
+    ['the memory of workers', ({ roles }) => (roles.worker.memory = 16384), [WORKER]],
+    ['an extension that only workers have', ({ talos }) => talos.extensions.gpu.pop(), [WORKER]],
+    ['a removed worker', ({ nodes }) => delete nodes['k8s-work-16'], [WORKER]],
+    ['a patch of workers', ({ talos }) => talos.patches.worker.push({ machine: { udev: { rules: [] } } }), [WORKER]],
+    ['the cores of control planes', ({ roles }) => (roles.controlplane.cores = 8), [CONTROL_PLANE]],
+    ['another order of extensions', ({ talos }) => talos.extensions.gpu.reverse(), []],
+    [
+      'another order of nodes',
+      (config) => (config.nodes = Object.fromEntries(Object.entries(config.nodes).reverse())),
       [],
-    );
-  });
+    ],
+  ];
+  for (const [what, change, changed] of CHANGES)
+    it(`change only where needed for ${what}`, () => assert.deepEqual(changedBy(change), changed));
 });

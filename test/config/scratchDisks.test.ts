@@ -4,6 +4,7 @@ import { ignoredPaths, nodeVmArgs, replacingPaths } from '../../components/nodeV
 import { adviceFor } from '../../config/advice/advice';
 import { planCluster, targetOf } from '../../config/plan';
 import { inspect, validate } from '../../config/validate';
+import { smallStack } from '../support/small-stack';
 
 const SWAP = {
   apiVersion: 'v1alpha1',
@@ -13,27 +14,9 @@ const SWAP = {
 };
 
 function stack(disks: object, node: object = {}): Record<string, unknown> {
-  const host = {
-    name: 'pve1',
-    memory: 65_536,
-    cores: 16,
-    bridges: ['vmbr0'],
-    storages: ['local', 'local-lvm', 'nvme'],
-  };
   const size = { cores: 2, memory: 4096, disk: 40 };
-  return {
-    cluster: { name: 'home', subnet: '192.0.2.0/24', gateway: '192.0.2.1' },
-    proxmox: {
-      endpoint: 'https://192.0.2.2:8006',
-      hosts: [host],
-      storage: 'local-lvm',
-      templateIds: { a: 9000, b: 9010 },
-    },
-    talos: { extensions: { standard: [] }, patches: { cluster: [SWAP] } },
-    releases: { a: { talos: 'v1.13.9', kubernetes: 'v1.36.3' } },
-    roles: { controlplane: { ...size, vm: { disks } }, worker: size },
-    nodes: { c1: { role: 'controlplane', vmId: 101, host: 'pve1', address: '192.0.2.11', ...node } },
-  };
+  const roles = { controlplane: { ...size, vm: { disks } }, worker: size };
+  return smallStack({ talos: { patches: { cluster: [SWAP] } }, roles, node });
 }
 
 describe('a scratch disk', () => {
@@ -68,25 +51,22 @@ describe('a scratch disk', () => {
 
   it('is refused next to a data disk, unless the node sets its size to 0', () => {
     const hardware = { dataDisk: 100 };
-    assert.match(
-      problems({ scsi2: { size: 10 } }, { hardware }),
-      /^\S*vm\.disks\.scsi2\.size: c1 cannot have both [^\n]* Set this size to 0 for c1\.$/,
-    );
+    assert.match(problems({ scsi2: { size: 10 } }, { hardware }), /^\S*vm\.disks\.scsi2\.size: .* 0 for c1\.$/);
     assert.equal(problems({ scsi2: { size: 10 } }, { hardware, vm: { disks: { scsi2: { size: 0 } } } }), '');
   });
 
   it('needs a size, a slot and a storage that exist, and room for its volume', () => {
-    assert.equal(problems({ scsi1: { size: 10, datastoreId: 'nvme' } }), '');
-    assert.match(problems({ scsi1: { size: 10, datastoreId: 'tank' } }), /storages of pve1.*found tank/);
-    assert.match(problems({ scsi1: { datastoreId: 'nvme' } }), /a scratch disk needs a size/);
+    assert.equal(problems({ scsi1: { size: 10, datastoreId: 'local' } }), '');
+    assert.match(problems({ scsi1: { size: 10, datastoreId: 'tank' } }), /storages of pve.*found tank/);
+    assert.match(problems({ scsi1: { datastoreId: 'local' } }), /scsi1\.datastoreId: .*Add size/);
     assert.match(problems({ scsi31: { size: 10 } }), /up to scsi30/);
-    assert.match(problems({ scsi1: { size: 8 } }), /largest data disk \(8 GiB\)\. Lower minSize/);
+    assert.match(problems({ scsi1: { size: 8 } }), /\(8 GiB\).* minSize/);
   });
 });
 
 describe('a PCI address in the stack file', () => {
   it('is refused with the reason', () => {
     const [problem] = inspect(stack({}, { pci: ['0000:00:02.1'] })).problems;
-    assert.match(problem?.message ?? '', /lets no API token attach a device by its address/);
+    assert.match(problem?.message ?? '', /API token.* mapping for 0000:00:02\.1/);
   });
 });

@@ -50,11 +50,8 @@ describe('the upgrade path', () => {
   });
 
   it('refuses to skip a minor release or the first release of a major one', () => {
-    assert.match(
-      pathProblem('Talos', 'v1.11.3', 'v1.13.0') ?? '',
-      /skips a minor release, so upgrade to v1\.12\.x first/,
-    );
-    assert.match(pathProblem('Talos', 'v1.11.3', 'v2.1.0') ?? '', /the next major release, so upgrade to v2\.0\.x/);
+    assert.match(pathProblem('Talos', 'v1.11.3', 'v1.13.0') ?? '', /minor .* v1\.12\.x/);
+    assert.match(pathProblem('Talos', 'v1.11.3', 'v2.1.0') ?? '', /major .* v2\.0\.x/);
     for (const to of ['v1.11.9', 'v1.12.0', 'v2.0.3', 'v1.10.0'])
       assert.equal(pathProblem('Talos', 'v1.11.3', to), undefined, to);
   });

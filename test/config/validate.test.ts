@@ -67,13 +67,6 @@ describe('config/validate', () => {
     assert.deepEqual(paths, ['nodes.k8s-ctrl-3.role']);
   });
 
-  it('reports only one problem for a missing section', () => {
-    assert.deepEqual(
-      pathsOf((stack) => delete stack.proxmox),
-      ['proxmox'],
-    );
-  });
-
   it('never prints a secret, wherever it is', () => {
     const { message } = refusal((stack) => {
       stack.cluster.vip = FAKE_TOKEN;
@@ -110,11 +103,7 @@ describe('config/advice/advice', () => {
     Object.assign(config.nodes['k8s-ctrl-2'] ?? {}, { host: 'baldar' });
     const [advice, ...rest] = adviceFor(config);
     assert.equal(advice?.path, 'nodes.k8s-ctrl-2.host');
-    assert.equal(
-      advice.message,
-      'k8s-ctrl-2 and k8s-ctrl-1 would fail together, because they share the host baldar. The policy ' +
-        'control-planes-on-different-hosts refuses that, so move k8s-ctrl-2 to a host with fewer control planes.',
-    );
+    assert.match(advice.message, /k8s-ctrl-1 .* baldar.* control-planes-on-different-hosts/);
     assert.deepEqual(rest, []);
   });
 

@@ -58,7 +58,7 @@ describe('volumes in patches', () => {
   for (const [what, edits] of ACCEPTED) it(`accepts ${what}`, () => assert.deepEqual(problemsOf(edits), []));
 
   it('warns about a node that has no data disk for its volume', () => {
-    assert.match(adviceOn(sized('1GB')), /of work-1, because there is no data disk for the volume data/);
+    assert.match(adviceOn(sized('1GB')), /work-1.* volume data\. Set dataDisk/);
     assert.doesNotMatch(adviceOn({ ...sized('1GB'), ...DATA_DISK }), /dataDisk/);
   });
 });

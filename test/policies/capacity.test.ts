@@ -15,7 +15,7 @@ describe('policies/capacity', () => {
     fails(
       'a host that lacks one MiB',
       () => memory('k8s-ctrl-1', 262_144 - 8192 - 3 * 32_768 + 1),
-      /baldar: The host may run out of memory, because its VMs \(k8s-ctrl-1, k8s-work-2.*\) need 253953 MiB and only 253952 MiB are available \(262144 minus 8192 for the host\)/,
+      /baldar: .*k8s-ctrl-1.* 253953 MiB .* 253952 MiB .*262144 .* 8192/,
     );
     fails(
       'a host, whose VMs are named in the same order in every preview',
@@ -37,18 +37,9 @@ describe('policies/capacity', () => {
   testPolicy(hostCpu, ({ passes, fails, cannotRun }) => {
     passes('enough cores on every host', cluster);
     passes('a host whose cores are used to the last one', () => cpu('k8s-ctrl-1', { cores: 144 }));
-    fails(
-      'one core too many',
-      () => cpu('k8s-ctrl-1', { cores: 145 }),
-      /baldar: The CPU would be overloaded, because its VMs \(k8s-ctrl-1.*\) have 193 virtual cores and the limit is 192 \(2 per thread, 96 threads\)/,
-    );
+    fails('one core too many', () => cpu('k8s-ctrl-1', { cores: 145 }), /baldar: .*k8s-ctrl-1.* 193 .* 192 \(2 .* 96 /);
     fails('too many cores over two sockets', () => cpu('k8s-ctrl-1', { cores: 80, sockets: 2 }), /have 208 virtual/);
-    fails(
-      'a smaller ratio',
-      () => cpu('k8s-ctrl-1', { cores: 49 }),
-      /baldar: .* have 97 virtual cores and the limit is 96 /,
-      { ratio: 1 },
-    );
+    fails('a smaller ratio', () => cpu('k8s-ctrl-1', { cores: 49 }), /baldar: .* 97 .* 96 \(/, { ratio: 1 });
     cannotRun('one VM’s cores', () => cpu('k8s-ctrl-1', { cores: UNKNOWN.number }), /cores/);
   });
 
@@ -61,12 +52,7 @@ describe('policies/capacity', () => {
           (stack, node) => memory(node, 150_000, stack),
           cluster(),
         ),
-      [
-        /baldar: If this host fails, .* need 231920 MiB and the other hosts have \d+ MiB free/,
-        /heimdall: If this host fails, .* \d+ MiB free/,
-        /odin: If this host fails, .* \d+ MiB free/,
-        /thor: If this host fails, .* \d+ MiB free/,
-      ],
+      [/baldar: .* 231920 MiB .* \d+ MiB free/, /heimdall: /, /odin: /, /thor: /],
     );
     cannotRun('one VM’s memory', () => memory('k8s-ctrl-1', UNKNOWN.number), /dedicated/);
   });

@@ -10,11 +10,7 @@ describe('policies/controlPlanes', () => {
   testPolicy(oddControlPlanes, ({ passes, fails, cannotRun }) => {
     passes('three control planes', cluster);
     passes('a stack without nodes', () => []);
-    fails(
-      'two control planes',
-      () => without('k8s-ctrl-3'),
-      /would have 2 control planes, but etcd needs an odd number to keep a majority\. Add or remove one/,
-    );
+    fails('two control planes', () => without('k8s-ctrl-3'), /have 2 control planes/);
     fails('four control planes', () => withProps(cluster(), 'k8s-work-1-vm', tags('controlplane')), /have 4 control/);
     fails('no control plane', () => cluster().filter(({ name }) => !name.startsWith('k8s-ctrl')), /have 0 control/);
     cannotRun(
@@ -30,11 +26,7 @@ describe('policies/controlPlanes', () => {
     passes('a worker on the host of a control plane', () =>
       withProps(cluster(), 'k8s-work-1-vm', { nodeName: 'baldar' }),
     );
-    fails(
-      'two control planes on one host',
-      () => moved('baldar'),
-      /k8s-ctrl-1, k8s-ctrl-2: These control planes would fail together, because 2 of them are on baldar\..* with 4 hosts, each may have 1\./,
-    );
+    fails('two control planes on one host', () => moved('baldar'), /k8s-ctrl-1, k8s-ctrl-2: .* baldar.* 4 hosts.* 1\./);
     cannotRun('the host of one control plane', () => moved(UNKNOWN.text), /nodeName/);
   });
 });

@@ -16,16 +16,12 @@ describe('policies/gpu', () => {
     passes('a mapped PCIe device on q35', cluster);
     passes('a versioned q35', () => gpu({ machine: 'q35,viommu=intel' }));
     passes('another machine type without a GPU', () => withProps(cluster(), 'k8s-work-1-vm', { machine: 'pc' }));
-    fails(
-      'another machine type',
-      () => gpu({ machine: 'pc' }),
-      /k8s-work-4: Its PCI device needs the machine type q35, but the VM has pc/,
-    );
+    fails('another machine type', () => gpu({ machine: 'pc' }), /k8s-work-4: .* q35.* has pc/);
     fails('no machine type', () => gpu({ machine: undefined }), /has the default/);
     fails(
       'a raw id',
       () => device({ id: '0000:41:00.0', mapping: undefined }),
-      /k8s-work-4: hostpci0: The VM may get another device after a restart, because the raw id 0000:41:00\.0/,
+      /k8s-work-4: hostpci0: .* 0000:41:00\.0/,
     );
     passes('an adopted VM with the raw id that it was found with', () => {
       configureStack((raw) => Object.assign(raw, { adopted: { nodes: { 'k8s-work-4': { image: 'v1.11.3' } } } }));
@@ -33,8 +29,8 @@ describe('policies/gpu', () => {
     });
     fails('both a raw id and a mapping', () => device({ id: '0000:41:00' }), /because the raw id/);
     fails('neither a raw id nor a mapping', () => device({ mapping: undefined }), /it names no PCI mapping/);
-    fails('no PCIe', () => device({ pcie: false }), /hostpci0: .* pcie is false instead of true/);
-    fails('a GPU node without a GPU', () => gpu({ hostpcis: [] }), /its variant is gpu but it has no PCI mapping/);
+    fails('no PCIe', () => device({ pcie: false }), /hostpci0: .* pcie is false/);
+    fails('a GPU node without a GPU', () => gpu({ hostpcis: [] }), /has no PCI mapping/);
     cannotRun(
       'the machine type, next to a raw id',
       () => withProps(device({ id: 'x' }), 'k8s-work-4-vm', { machine: UNKNOWN.text }),

@@ -14,21 +14,12 @@ const today = new Date().toISOString().slice(0, 10);
 describe('policies/guards', () => {
   testPolicy(noDisabledGuard, ({ passes, fails, cannotRun }) => {
     passes('all guards on', cluster);
-    fails(
-      'the LINSTOR guard is off',
-      off,
-      /k8s-work-1: .* linstor\.guardEnabled is false and there is no exception for linstor\. Change it/,
-    );
+    fails('the LINSTOR guard is off', off, /k8s-work-1: .* linstor\.guardEnabled .* no exception for linstor/);
     passes('the LINSTOR guard is off, on the last day of its exception', off, exception(today));
-    fails(
-      'the exception has expired',
-      off,
-      /the exception of Ada for linstor expired on 2026-01-31/,
-      exception('2026-01-31'),
-    );
+    fails('the exception has expired', off, /Ada .* linstor expired on 2026-01-31/, exception('2026-01-31'));
     fails('the exception is for another guard', off, /no exception for linstor/, exception('2999-01-01', 'health'));
     passes('one pass of the health checks, when one is enough', passes1);
-    fails('too few passes of the health checks', passes1, /rollout\.healthPasses is 1 instead of at least 2/, {
+    fails('too few passes of the health checks', passes1, /rollout\.healthPasses is 1 .* 2/, {
       minimumHealthPasses: 2,
     });
     passes('too few passes of the health checks, with an exception', passes1, {

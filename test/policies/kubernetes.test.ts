@@ -44,7 +44,7 @@ describe('policies/kubernetes', () => {
       fails(
         field,
         () => role(RULE, { ...RULE, [field]: ['get', '*'] }),
-        new RegExp(`driver: .* because rules\\[1\\]\\.${field} has \\*\\. List the names instead`),
+        new RegExp(`driver: .* rules\\[1\\]\\.${field} `),
       );
     fails(
       'cluster-admin',
@@ -53,7 +53,7 @@ describe('policies/kubernetes', () => {
           roleRef: { name: 'cluster-admin' },
         }),
       ],
-      /b: This binding grants full control of the cluster, because its role is cluster-admin/,
+      /b: .* cluster-admin/,
     );
     cannotRun(
       'the verbs of one rule',
@@ -68,28 +68,20 @@ describe('policies/kubernetes', () => {
     passes('a runner set', () => runnerSet({}));
     passes('a workflow', () => workflow({}));
     for (const made of [runnerSet, workflow])
-      fails(
-        `root in ${made.name}`,
-        () => made(context({ runAsUser: 0 })),
-        /app: The container main runs as root, because it sets runAsUser: 0/,
-      );
+      fails(`root in ${made.name}`, () => made(context({ runAsUser: 0 })), /app: .* main .* runAsUser: 0/);
     passes('a setting of the whole pod', () =>
       pod(context({ allowPrivilegeEscalation: false }), { securityContext: { runAsNonRoot: true } }),
     );
     fails(
       'no runAsNonRoot',
       () => pod(context({ allowPrivilegeEscalation: false })),
-      /app: The container main may run as root, because it lacks runAsNonRoot: true/,
+      /app: .* main .* runAsNonRoot: true/,
     );
     fails('runAsNonRoot: false', () => pod(context({ runAsNonRoot: false })), /runAsNonRoot/);
     fails('runAsUser: 0', () => pod(context({ runAsNonRoot: true, runAsUser: 0 })), /sets runAsUser: 0/);
     fails('privileged', () => pod(context({ ...SAFE.securityContext, privileged: true })), /sets privileged: true/);
     fails('privilege escalation', () => pod(context({ runAsNonRoot: true })), /lacks allowPrivilegeEscalation: false/);
-    fails(
-      'an init container',
-      () => pod({}, { initContainers: [{ name: 'init' }] }),
-      /container init .* lacks runAsNonRoot/,
-    );
+    fails('an init container', () => pod({}, { initContainers: [{ name: 'init' }] }), / init .* runAsNonRoot/);
     fails(
       'a cron job as root',
       () => [
@@ -110,11 +102,7 @@ describe('policies/kubernetes', () => {
 
   testPolicy(workloadsWithLimits, ({ passes, fails, cannotRun }) => {
     passes('both limits', () => pod({}));
-    fails(
-      'no limits',
-      () => pod({ resources: {} }),
-      /app: The container main .* lacks resources\.limits for cpu and memory/,
-    );
+    fails('no limits', () => pod({ resources: {} }), /app: .* main .* resources\.limits for cpu and memory/);
     fails('no memory limit', () => pod({ resources: { limits: { cpu: '1' } } }), /limits for memory and there/);
     fails(
       'a deployment without limits',

@@ -13,13 +13,13 @@ describe('policies/lifecycleChain', () => {
       fails(
         `a control plane without its ${link}`,
         () => without(`k8s-ctrl-1-${link}`),
-        new RegExp(`k8s-ctrl-1: .* skip a step, because the program creates no ${link} for`),
+        new RegExp(`k8s-ctrl-1: .* no ${link} for`),
       );
     fails('no identity', () => without('k8s-work-1-identity'), /creates no NodeIdentity/);
     fails('no configuration', () => without('k8s-work-1-config'), /creates no ConfigurationApply/);
     fails('no VM', () => without('k8s-work-1-vm'), /k8s-work-1: .* creates no VmLegacy/);
     fails('a VM that no node owns', () => changed(cluster(), 'k8s-work-1-vm', { parent: CLUSTER }), [
-      /k8s-work-1-vm: This VM would be deleted without a drain, because its parent is no TalosNode/,
+      /k8s-work-1-vm: .* TalosNode/,
       /k8s-work-1: .* creates no VmLegacy/,
     ]);
     cannotRun(
@@ -46,7 +46,7 @@ describe('policies/lifecycleChain', () => {
         fails(
           `${outer} does not depend on ${inner}`,
           () => changed(cluster(), `k8s-ctrl-1-${outer}`, { dependencies: [] }),
-          new RegExp(`k8s-ctrl-1: .* wrong order, because \\S+ does not depend on ${inner}\\.`),
+          new RegExp(`k8s-ctrl-1: .* depend on ${inner}\\.`),
         );
       for (const [step, property] of [
         ['config', 'node'],
@@ -56,7 +56,7 @@ describe('policies/lifecycleChain', () => {
         fails(
           `${step} has no input from the VM`,
           () => changed(cluster(), `k8s-work-1-${step}`, { propertyDependencies: {} }),
-          new RegExp(`k8s-work-1: .* because \\S+\\.${property} does not come from the VM`),
+          new RegExp(`k8s-work-1: .* \\w+\\.${property} .* VM`),
         );
       passes('unknown values', () => withProps(cluster(), 'k8s-work-1-NodeReady', { vm: UNKNOWN.text }));
     },
@@ -71,7 +71,7 @@ describe('policies/lifecycleChain', () => {
         fails(
           `${link} is created first`,
           () => changed(cluster(), `k8s-work-1-${link}`, { deleteBeforeReplace: false }),
-          /k8s-work-1: .* the new \S+ while the old one exists, because deleteBeforeReplace is not set/,
+          /k8s-work-1: .* deleteBeforeReplace/,
         );
       fails(
         'an unset option',

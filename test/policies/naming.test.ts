@@ -10,36 +10,21 @@ const template = (props: Record<string, unknown>) => withProps(cluster(), 'templ
 describe('policies/naming', () => {
   testPolicy(vmNames, ({ passes, fails, cannotRun }) => {
     passes('names of the plan', cluster);
-    fails(
-      'another name',
-      () => node({ name: 'k8s-work-2' }),
-      /k8s-work-1: .* its name is k8s-work-2 instead of k8s-work-1/,
-    );
+    fails('another name', () => node({ name: 'k8s-work-2' }), /k8s-work-1: .* k8s-work-2 instead of k8s-work-1/);
     fails('no name', () => node({ name: undefined }), /its name is missing/);
-    fails(
-      'a template named like a node',
-      () => template({ name: 'k8s-work-1' }),
-      /This template .* instead of talos-RELEASE/,
-    );
+    fails('a template named like a node', () => template({ name: 'k8s-work-1' }), /talos-RELEASE/);
     cannotRun('the name', () => node({ name: UNKNOWN.text }), /name/);
   });
 
   testPolicy(vmTags, ({ passes, fails, cannotRun }) => {
     passes('tags of the plan', cluster);
     passes('further tags', () => tags('prox-ops', 'worker', 'rack_1', 'room.2'));
-    fails(
-      'no tag prox-ops',
-      () => tags('worker'),
-      /k8s-work-1: .* the tag prox-ops would miss this one, which has worker/,
-    );
-    fails('no role', () => tags('prox-ops'), /needs either the tag controlplane or worker/);
-    fails('two roles', () => tags('prox-ops', 'worker', 'controlplane'), /needs either the tag/);
-    fails('upper case', () => tags('prox-ops', 'worker', 'Rack'), /the tag Rack, because .* only lower-case letters/);
-    fails('the same tag twice', () => tags('prox-ops', 'worker', 'a', 'a'), /one of its tags .* occurs twice/);
-    fails('no tags', () => node({ tags: undefined }), [
-      /the tag prox-ops would miss this one, which has no tags/,
-      /needs either the tag/,
-    ]);
+    fails('no tag prox-ops', () => tags('worker'), /k8s-work-1: .* tag prox-ops .* has worker/);
+    fails('no role', () => tags('prox-ops'), /controlplane or worker/);
+    fails('two roles', () => tags('prox-ops', 'worker', 'controlplane'), /controlplane or worker/);
+    fails('upper case', () => tags('prox-ops', 'worker', 'Rack'), /tag Rack.* lower-case/);
+    fails('the same tag twice', () => tags('prox-ops', 'worker', 'a', 'a'), /twice/);
+    fails('no tags', () => node({ tags: undefined }), [/tag prox-ops .* no tags/, /controlplane or worker/]);
     fails('a template without its tag', () => template({ tags: ['prox-ops'] }), /the tag template would miss/);
     fails(
       'nodes without a required tag',

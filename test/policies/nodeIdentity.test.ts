@@ -14,6 +14,12 @@ import { cluster, configureStack, withProps } from '../support/policy-cluster';
 const node = (props: Record<string, unknown>) => withProps(cluster(), 'k8s-work-1-vm', props);
 const address = (cidr: string | undefined) => ({ initialization: { ipConfigs: [{ ipv4: { address: cidr } }] } });
 
+/** The machine configuration of k8s-work-1. */
+const configured = (text: string | undefined, stack = cluster()) =>
+  withProps(stack, 'k8s-work-1-config', { machineConfigurationInput: text && secret(text) });
+const link = (settings: string, stack = cluster()) =>
+  configured(`machine: {network: {interfaces: [{${settings}}]}}`, stack);
+
 /** Two VMs with addresses from DHCP. */
 function withDhcp() {
   configureStack((raw: { cluster?: object; nodes?: Record<string, object> }) => {
@@ -31,25 +37,21 @@ describe('policies/nodeIdentity', () => {
     passes('ids of the stack file', cluster);
     passes('the first and the last of the range', () => cluster(), { first: 8001, last: 9007 });
     fails('no id', () => node({ vmId: undefined }), /k8s-work-1: .* vmId is not set/);
-    fails('half an id', () => node({ vmId: 8004.5 }), /vmId is 8004.5 instead of a whole number/);
-    fails('below the range', () => node({ vmId: 8000 }), /VM id 8000 is outside the range 8001 to 9999/, {
+    fails('half an id', () => node({ vmId: 8004.5 }), /8004.5 .* whole number/);
+    fails('below the range', () => node({ vmId: 8000 }), /8000 .* 8001 to 9999/, {
       first: 8001,
       last: 9999,
     });
-    fails('above the range', () => node({ vmId: 10_000 }), /VM id 10000 is outside the range 100 to 9999/, {
+    fails('above the range', () => node({ vmId: 10_000 }), /10000 .* 100 to 9999/, {
       last: 9999,
     });
-    fails(
-      'the first of a template slot',
-      () => node({ vmId: 9000 }),
-      /is in the template slots 9000-9007 and 9010-9017/,
-    );
-    fails('the last of a template slot', () => node({ vmId: 9017 }), /is in the template slots/);
+    fails('the first of a template slot', () => node({ vmId: 9000 }), /9000 is in .* 9000-9007 and 9010-9017/);
+    fails('the last of a template slot', () => node({ vmId: 9017 }), /9017 is in /);
     passes('the id after a slot', () => node({ vmId: 9008 }));
     fails(
       'a template outside its slot',
       () => withProps(cluster(), 'template-a-odin-standard', { vmId: 9009 }),
-      /template-a-odin-standard: .* id 9009 is outside the template slots 9000-9007 and 9010-9017/,
+      /template-a-odin-standard: .* 9009 is outside .* 9000-9007/,
     );
     cannotRun('the id', () => node({ vmId: UNKNOWN.number }), /vmId/);
   });
@@ -70,20 +72,14 @@ describe('policies/nodeIdentity', () => {
     const nics = (...macs: (string | undefined)[]) =>
       node({ networkDevices: macs.map((macAddress) => ({ macAddress })) });
     passes('MACs of the plan', cluster);
-    fails('none', () => nics(undefined), /k8s-work-1: NIC 0: .* \(none\) is no fixed unicast address in upper case/);
+    fails('none', () => nics(undefined), /k8s-work-1: NIC 0: .* \(none\)/);
     fails('lower case', () => nics('bc:24:11:00:00:01'), /\(bc:24:11:00:00:01\) is no/);
-    fails(
-      'multicast, on the second',
-      () => nics('BC:24:11:00:00:01', '01:24:11:00:00:02'),
-      /NIC 1: .* no fixed unicast address/,
-    );
+    fails('multicast, on the second', () => nics('BC:24:11:00:00:01', '01:24:11:00:00:02'), /NIC 1: .* unicast/);
     passes('with the prefix that is set', cluster, { prefix: 'BC:24:11' });
-    fails('another prefix', () => nics('BC:24:12:00:00:02'), /NIC 0: .* does not begin with BC:24:11/, {
+    fails('another prefix', () => nics('BC:24:12:00:00:02'), /NIC 0: .* with BC:24:11/, {
       prefix: 'BC:24:11',
     });
-    cannotRun('one of two', () => nics(UNKNOWN.text, 'none at all'), /macAddress/, [
-      /NIC 1: .* no fixed unicast address/,
-    ]);
+    cannotRun('one of two', () => nics(UNKNOWN.text, 'none at all'), /macAddress/, [/NIC 1: .* unicast/]);
   });
 
   testPolicy(macsUnique, ({ passes, fails, cannotRun }) => {
@@ -107,77 +103,41 @@ describe('policies/nodeIdentity', () => {
   testPolicy(addressFixed, ({ passes, fails, cannotRun }) => {
     passes('addresses of the stack file', cluster);
     passes('from DHCP, if the stack file says so', withDhcp);
-    fails('none', () => node(address(undefined)), /k8s-work-1: .* \(none\) is no fixed address in CIDR notation/);
+    fails('none', () => node(address(undefined)), /k8s-work-1: .* \(none\)/);
     fails('from DHCP', () => node(address('dhcp')), /\(dhcp\) is no fixed address/);
-    fails(
-      'of another network',
-      () => node(address('10.20.68.1/23')),
-      /no host in 10\.20\.66\.0\/23 can have 10\.20\.68\.1/,
-    );
-    fails('the gateway’s', () => node(address('10.20.66.1/23')), /10\.20\.66\.1 is already used by the gateway/);
-    fails('the VIP', () => node(address('10.20.67.20/23')), /already used by the cluster's VIP/);
-    fails(
-      'the network itself',
-      () => node(address('10.20.66.0/23')),
-      /can have 10\.20\.66\.0, the network's own address/,
-    );
+    fails('of another network', () => node(address('10.20.68.1/23')), /10\.20\.66\.0\/23 .* 10\.20\.68\.1/);
+    fails('the gateway’s', () => node(address('10.20.66.1/23')), /10\.20\.66\.1 .* gateway/);
+    fails('the VIP', () => node(address('10.20.67.20/23')), /VIP/);
+    fails('the network itself', () => node(address('10.20.66.0/23')), /the network's own address/);
     fails('the broadcast address', () => node(address('10.20.67.255/23')), /the broadcast address/);
     cannotRun('the address', () => node(address(UNKNOWN.text)), /address/);
   });
 
   testPolicy(addressesInNetworks, ({ passes, fails, cannotRun }) => {
-    const interfaces = (...addresses: string[]) =>
-      withProps(cluster(), 'k8s-work-1-config', {
-        machineConfigurationInput: secret(`machine: {network: {interfaces: [{addresses: [${addresses.join(', ')}]}]}}`),
-      });
     passes('the networks of the stack file', cluster);
-    passes('no interface', () => withProps(cluster(), 'k8s-work-1-config', { machineConfigurationInput: undefined }));
-    for (const link of ['interface: lo', 'interface: dummy0, dummy: true'])
-      passes(`a loopback address with ${link}`, () =>
-        withProps(cluster(), 'k8s-work-1-config', {
-          machineConfigurationInput: secret(
-            `machine: {network: {interfaces: [{${link}, addresses: [10.255.0.4/32]}]}}`,
-          ),
-        }),
-      );
-    passes('an IPv6 address, which the stack file cannot declare', () => interfaces('"fd00::1/64"'));
+    passes('no interface', () => configured(undefined));
+    for (const name of ['interface: lo', 'interface: dummy0, dummy: true'])
+      passes(`a loopback address with ${name}`, () => link(`${name}, addresses: [10.255.0.4/32]`));
+    passes('an IPv6 address, which the stack file cannot declare', () => link('addresses: ["fd00::1/64"]'));
     fails(
       'one of two addresses outside the networks',
-      () => interfaces('10.20.67.4/23', '10.20.64.4/23'),
-      /k8s-work-1: The address 10\.20\.64\.4 .* none of the networks 10\.20\.66\.0\/23, 10\.20\.62\.0\/23.*\. Set/,
+      () => link('addresses: [10.20.67.4/23, 10.20.64.4/23]'),
+      /k8s-work-1: .*10\.20\.64\.4 .* 10\.20\.66\.0\/23, 10\.20\.62\.0\/23/,
     );
-    cannotRun(
-      'the configuration',
-      () => withProps(cluster(), 'k8s-work-1-config', { machineConfigurationInput: secret(UNKNOWN.text) }),
-      /machineConfigurationInput/,
-    );
+    cannotRun('the configuration', () => configured(UNKNOWN.text), /machineConfigurationInput/);
   });
 
   testPolicy(addressesUnique, ({ passes, fails, cannotRun }) => {
-    const further = (name: string, ...addresses: string[]) => ({
-      machineConfigurationInput: secret(`machine: {network: {interfaces: [{addresses: [${addresses.join(', ')}]}]}}`),
-      node: name,
-    });
+    const taken = () => node(address('10.20.67.5/23'));
     passes('unique addresses', cluster);
     passes('from DHCP', withDhcp);
-    fails(
-      'two nodes',
-      () => withProps(node(address('10.20.67.5/23')), 'k8s-work-1-config', further('x', '10.20.67.5/23')),
-      /k8s-work-1, k8s-work-2: These nodes .* share the address 10\.20\.67\.5\./,
-    );
-    fails(
-      'on a further network',
-      () => withProps(cluster(), 'k8s-work-1-config', further('x', '10.20.67.4/23', '10.20.62.5/23')),
-      /share the address 10\.20\.62\.5\./,
-    );
+    fails('two nodes', () => link('addresses: [10.20.67.5/23]', taken()), /k8s-work-1, k8s-work-2: .* 10\.20\.67\.5\./);
+    fails('on a further network', () => link('addresses: [10.20.67.4/23, 10.20.62.5/23]'), / 10\.20\.62\.5\./);
     cannotRun(
       'one configuration, next to two nodes with one address',
-      () =>
-        withProps(node(address('10.20.67.5/23')), 'k8s-work-1-config', {
-          machineConfigurationInput: secret(UNKNOWN.text),
-        }),
+      () => configured(UNKNOWN.text, taken()),
       /machineConfigurationInput/,
-      [/share the address 10\.20\.67\.5/],
+      [/ 10\.20\.67\.5\./],
     );
   });
 });

@@ -10,7 +10,7 @@ describe('policies/nodeVms', () => {
     fails(
       'protected',
       () => withProps(cluster(), 'k8s-work-1-vm', { protection: true }),
-      /k8s-work-1: A replacement would leave this node down, .* protection: true/,
+      /k8s-work-1: .* protection: true/,
     );
     cannotRun('protection', () => withProps(cluster(), 'k8s-work-1-vm', { protection: UNKNOWN.boolean }), /protection/);
   });

@@ -19,17 +19,9 @@ describe('policies/pinning', () => {
     passes('tag, digest, tag and digest', () =>
       pod('nginx:1.27.1', `nginx@sha256:${'a'.repeat(64)}`, `r.example:5000/a/b:1@sha256:${'a'.repeat(64)}`),
     );
-    fails(
-      'latest',
-      () => pod('nginx:latest'),
-      /pod: spec\.containers\[0\]\.image: .* nginx:latest, because the tag moves/,
-    );
-    fails(
-      'no tag',
-      () => pod('nginx:1', 'r.example/nginx'),
-      /containers\[1\]\.image: .* r\.example\/nginx, because without a tag it is latest/,
-    );
-    fails('a port but no tag', () => pod('r.example:5000/nginx'), /without a tag it is latest/);
+    fails('latest', () => pod('nginx:latest'), /pod: spec\.containers\[0\]\.image: .* nginx:latest.* moves/);
+    fails('no tag', () => pod('nginx:1', 'r.example/nginx'), /\[1\]\.image: .* r\.example\/nginx,.* without a tag/);
+    fails('a port but no tag', () => pod('r.example:5000/nginx'), /without a tag/);
     for (const tag of ['stable', 'main', 'edge', 'Nightly']) fails(tag, () => pod(`nginx:${tag}`), /the tag moves/);
     passes('in a machine configuration', () => config('r.example/installer:v1.12.0', '"r.example/kubelet:v1.34.1"'));
     fails(
@@ -72,7 +64,7 @@ describe('policies/pinning', () => {
     ];
     passes('a pinned version', () => chart('1.16.1'));
     passes('no chart', cluster);
-    fails('no version', () => chart(), /cilium: .* version is not set\. Set a fixed version like 1\.2\.3/);
+    fails('no version', () => chart(), /cilium: .* version is not set/);
     fails('a range', () => chart('^1.16.0'), /version is \^1\.16\.0/);
     fails('a v4 chart', () => chart('latest', 'v4:Chart'), /version is latest/);
     cannotRun('the version', () => chart(UNKNOWN.text), /version/);

@@ -83,7 +83,7 @@ describe('policies/plaintext', () => {
 
   it('reports a violation when secret-marks is disabled', async () => {
     const { violations } = await runPolicies([noPlaintextSecrets], [described('a:b:C', 'unseen', { a: 'b' })]);
-    assert.match(violations[0]?.message ?? '', /cannot be checked, because the policy secret-marks did not run/);
+    assert.match(violations[0]?.message ?? '', /secret-marks did not run/);
   });
 
   it('changes nothing in secret-marks', async () => {

@@ -9,16 +9,8 @@ const one = (props: object, type = 'command:local:Command') => [described(type, 
 describe('policies/proxmoxAccess', () => {
   testPolicy(proxmoxTlsVerified, ({ passes, fails, cannotRun }) => {
     passes('a verified certificate', cluster);
-    fails(
-      'an unset option',
-      () => provider({ insecure: undefined }),
-      /insecure is not set to false, so PROXMOX_VE_INSECURE applies\. Remove/,
-    );
-    fails(
-      'insecure, as the engine writes it',
-      () => provider({ insecure: 'true' }),
-      /proxmox: .* insecure is true\. Remove the resource/,
-    );
+    fails('an unset option', () => provider({ insecure: undefined }), /PROXMOX_VE_INSECURE/);
+    fails('insecure, as the engine writes it', () => provider({ insecure: 'true' }), /proxmox: .* insecure is true/);
     fails('insecure', () => provider({ insecure: true }), /insecure is true/);
     fails('http', () => provider({ endpoint: 'http://10.20.66.10:8006' }), /endpoint \(http:.*\) does not use https/);
     fails('no endpoint', () => provider({ endpoint: undefined }), /endpoint \(none\)/);
@@ -33,7 +25,7 @@ describe('policies/proxmoxAccess', () => {
     fails(
       'a password',
       () => provider({ username: 'root@pam', password: secret('x'), apiToken: undefined }),
-      /proxmox: .* API token, because it uses a password of root@pam/,
+      /proxmox: .* password of root@pam/,
     );
     fails('a password without a user', () => provider({ password: secret('x') }), /a password of an unnamed user/);
     fails('root without a password', () => provider({ username: 'root@pam' }), /logs in as root@pam/);

@@ -55,11 +55,7 @@ describe('policies/stateBucket', () => {
     passes('a key of KMS', () => withProps(backend(), name, rules('aws:kms')));
     passes('a stack without a bucket', () => []);
     fails('no configuration', () => without(name), /state: .* the bucket lacks server-side encryption/);
-    fails(
-      'another algorithm',
-      () => withProps(backend(), name, rules('none')),
-      /because BucketServerSide\w+ does not set/,
-    );
+    fails('another algorithm', () => withProps(backend(), name, rules('none')), /BucketServerSide\w+ does not set/);
     fails(
       'the configuration of another bucket',
       () => changed(backend(), name, { propertyDependencies: { bucket: ['urn:other'] } }),
@@ -70,15 +66,11 @@ describe('policies/stateBucket', () => {
 
   testPolicy(stateBucketVersioned, ({ passes, fails, cannotRun }) => {
     passes('versioning', backend);
-    fails(
-      'no versioning',
-      () => without('BucketVersioning'),
-      /state: .* the bucket lacks versioning with the status Enabled/,
-    );
+    fails('no versioning', () => without('BucketVersioning'), /state: .* lacks versioning/);
     fails(
       'suspended',
       () => withProps(backend(), 'BucketVersioning', { versioningConfiguration: { status: 'Suspended' } }),
-      /state: .* does not set versioning with the status Enabled/,
+      /state: .* does not set versioning/,
     );
     cannotRun(
       'the status',

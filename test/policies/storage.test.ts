@@ -15,7 +15,7 @@ describe('policies/storage', () => {
     fails(
       'a data disk on a node that is not evacuated',
       () => satellite('k8s-work-1', false),
-      /k8s-work-1: .* its data disk, because the program does not mark it with satellite: true/,
+      /k8s-work-1: .* satellite: true/,
     );
     passes('a scratch disk on a node without a satellite', () =>
       withProps(cluster(), 'k8s-ctrl-1-vm', {

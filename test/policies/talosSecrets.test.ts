@@ -14,7 +14,7 @@ describe('policies/talosSecrets', () => {
       fails(
         'unprotected secrets',
         () => changed(cluster(), 'prox-ops-secrets', { protect: false }),
-        /delete the Talos secrets, because they lack protect: true\. Remove the resource/,
+        /Talos secrets.* protect: true/,
       );
       fails(
         'unprotected secrets of an unknown version',

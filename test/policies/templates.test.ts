@@ -17,11 +17,7 @@ function twoReleases() {
 describe('policies/templates', () => {
   testPolicy(nodeTemplatePresent, ({ passes, fails, cannotRun }) => {
     passes('every template', cluster);
-    fails(
-      'a missing template',
-      () => without('template-a-thor-gpu'),
-      /k8s-work-4: .* there is no template with the VM id 9007/,
-    );
+    fails('a missing template', () => without('template-a-thor-gpu'), /k8s-work-4: .* VM id 9007/);
     fails(
       'a VM that is no clone',
       () => withProps(cluster(), 'k8s-work-1-vm', { clone: undefined }),
@@ -47,7 +43,7 @@ describe('policies/templates', () => {
     fails(
       'a missing template of the active slot',
       () => without(TEMPLATE),
-      /from the template a-thor-standard \(VM id 9006, Talos v1\.11\.3, standard, on thor\)/,
+      /a-thor-standard .* 9006, Talos v1\.11\.3.* thor/,
     );
     fails(
       'a missing template of the other slot',

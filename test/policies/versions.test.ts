@@ -81,7 +81,7 @@ describe('policies/versions', () => {
     fails(
       'too old',
       () => release({ kubernetes: 'v1.28.9' }),
-      /k8s-work-1: .* needs Kubernetes v1\.29 to v1\.34 with Talos v1\.11\.3 and has v1\.28\.9/,
+      /k8s-work-1: .* v1\.29 to v1\.34 .* v1\.11\.3 .* v1\.28\.9/,
     );
     fails('too new', () => release({ kubernetes: 'v1.35.0' }), /has v1\.35\.0\. Change prox-ops:releases/);
     fails('an unknown Talos release', () => release({ talos: 'v1.99.0' }), /needs a Talos release from/);

@@ -19,7 +19,7 @@ interface Metadata {
   annotations: Record<string, string>;
 }
 
-export const NONE: AddonsPlan = {
+const NONE: AddonsPlan = {
   driverAccess: false,
   nvidiaRuntimeClass: false,
   linstorHostDevices: [],

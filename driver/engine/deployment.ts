@@ -108,12 +108,15 @@ export function skeleton(planned: PlannedResource[]): StateEntry[] {
 /** Removes dependencies on resources that the first update will create: the engine refuses a state that names them. */
 export function withKnownDependencies(resources: StateEntry[]): StateEntry[] {
   const known = new Set(resources.map(({ urn }) => urn));
-  const only = (urns: string[] = []): string[] => urns.filter((urn) => known.has(urn));
-  return resources.map((resource) => {
-    const properties = Object.entries(resource.propertyDependencies ?? {});
-    const propertyDependencies = Object.fromEntries(properties.map(([key, urns]) => [key, only(urns)]));
-    return { ...resource, dependencies: only(resource.dependencies), propertyDependencies };
-  });
+  return resources.map((resource) => withDependencies(resource, (urn) => known.has(urn)));
+}
+
+/** The resource with only these of its dependencies. A state may have null for an empty list. */
+export function withDependencies(resource: StateEntry, isKept: (urn: string) => boolean): StateEntry {
+  const kept = (urns?: string[] | null): string[] => (urns ?? []).filter(isKept);
+  const properties = Object.entries(resource.propertyDependencies ?? {});
+  const propertyDependencies = Object.fromEntries(properties.map(([key, urns]) => [key, kept(urns)]));
+  return { ...resource, dependencies: kept(resource.dependencies), propertyDependencies };
 }
 
 /** Sets the provider's id in each provider reference. The plan of a new resource has no id there. */

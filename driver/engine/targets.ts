@@ -1,5 +1,5 @@
 import { nodeOf } from '../run/urn';
-import { dependenciesOf, type StateEntry } from './deployment';
+import { dependenciesOf, type StateEntry, withDependencies } from './deployment';
 
 /*
  * The engine fails a targeted update if the program lacks a resource that depends on a target: it would delete that resource,
@@ -50,11 +50,7 @@ export function targetedUpdate(resources: readonly StateEntry[], wanted: WantedU
 export function withLoosened(resources: readonly StateEntry[], loosened: TargetedUpdate['loosened']): StateEntry[] {
   return resources.map((resource) => {
     const gone = loosened.get(resource.urn);
-    if (!gone) return resource;
-    const left = (urns: string[] | null = []): string[] => (urns ?? []).filter((urn) => !gone.has(urn));
-    const properties = Object.entries(resource.propertyDependencies ?? {});
-    const propertyDependencies = Object.fromEntries(properties.map(([key, urns]) => [key, left(urns)]));
-    return { ...resource, dependencies: left(resource.dependencies), propertyDependencies };
+    return gone ? withDependencies(resource, (urn) => !gone.has(urn)) : resource;
   });
 }
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { type StateEntry, withKnownDependencies } from '../../../driver/engine/deployment';
 import { NODE_READY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
 import { progressIn } from '../../../driver/rollout/node/progress';
 
@@ -32,6 +33,11 @@ describe('the state after a host was removed from the Proxmox cluster', () => {
       left.map(({ urn, dependencies }) => [urn, ...dependencies]),
       [['urn:odin-1'], ['urn:thor-3'], ['urn:node', 'urn:odin-1']],
     );
+  });
+
+  it('may have null for the dependencies of a property', () => {
+    const entry = { urn: 'vm', propertyDependencies: { name: null } } as unknown as StateEntry;
+    assert.deepEqual(withKnownDependencies([entry])[0]?.propertyDependencies, { name: [] });
   });
 });
 

@@ -1,40 +1,37 @@
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Command } from 'commander';
 import { warn } from '../../tools/print';
-import { CommandError, ExitCode, shownText } from '../run/exit';
+import { ExitCode, exitCodeOfError, shownText } from '../run/exit';
 import { shellWord } from '../run/shellWord';
 import { reportActivity } from '../show/activity';
 import { pathOf } from './examples';
 import { dependsOnSituation, REACTIONS } from './situation/table';
 import { workOf } from './work';
 
-/** Takes a command's arguments and options, resolves with its exit code. */
-type Act<A extends unknown[]> = (...args: A) => Promise<number> | number;
+/** Takes a command's arguments and options. It returns no exit code if it can only succeed or throw. */
+type Act<A extends unknown[]> = (...args: A) => Promise<ExitCode | void> | void;
 
 /** Loads a command's code only when it runs, so that `--help` and `--version` are fast. */
 export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args: unknown[]) => Promise<void> {
   return async (...args) => {
     // The last argument is the Command object of commander.
     const command = args.at(-1) as Command;
+    const [path, options] = [pathOf(command), command.opts()];
     // A script may read both streams as JSON.
-    const isForScript = command.opts().json === true && !process.stderr.isTTY;
-    const endReports = isForScript ? undefined : reportActivity(workOf(pathOf(command)));
+    const isForScript = options.json === true && !process.stderr.isTTY;
+    const endReports = isForScript ? undefined : reportActivity(workOf(path));
     try {
       const act = await load();
       announce(command);
-      await checkFirst(pathOf(command), command.opts());
-      process.exitCode = await act(...(args.slice(0, -1) as A));
+      if (!REACTIONS[path]?.inRun && dependsOnSituation(path, options))
+        await (await import('./situation/check.js')).checkBeforeStart(path, options);
+      process.exitCode = (await act(...(args.slice(0, -1) as A))) ?? ExitCode.ok;
     } catch (error) {
       await fail(error);
     } finally {
       endReports?.();
     }
   };
-}
-
-async function checkFirst(command: string, options: object): Promise<void> {
-  if (REACTIONS[command]?.inRun || !dependsOnSituation(command, options)) return;
-  await (await import('./situation/check.js')).checkBeforeStart(command, options);
 }
 
 /** Remedies are worded for the running command, in this process and in the engines that it starts. */
@@ -49,5 +46,5 @@ function announce(command: Command): void {
 export async function fail(error: unknown): Promise<void> {
   const { secrets } = await import('../run/secretFilter.js');
   warn(`prox-ops: ${secrets.clean(shownText(error))}`);
-  process.exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
+  process.exitCode = exitCodeOfError(error);
 }

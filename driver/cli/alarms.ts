@@ -14,12 +14,11 @@ import type { Message } from '../show/notify/messages';
 import { LIMITS } from '../show/notify/notifier';
 import { send } from '../show/notify/send';
 import { targetsFrom } from '../show/notify/targets';
-import type { Recorded } from '../run/events';
+import type { Finished } from '../run/events';
 
 /* Notifications of unattended runs that have no event log: they could not start, or they only wait. */
 
 type Kind = 'cannot-start' | 'waiting';
-type Finished = Extract<Recorded, { type: 'run.finished' }>;
 
 const TITLES: Record<Kind, Pick<Message, 'title' | 'mood'>> = {
   'cannot-start': { title: 'the rollout cannot start', mood: 'bad' },
@@ -36,8 +35,8 @@ export function causeOf(text: string): string {
 
 /** Sends the message of the event to every address that can be read, unless it was the last of its kind. Never throws. */
 export async function raiseAlarm(project: Project, kind: Kind, event: Finished): Promise<void> {
-  const [memory, cause] = [new LastCause(project, kind), causeOf(event.message ?? '')];
-  if ((await memory.read()).includes(cause)) return;
+  const cause = causeOf(event.message ?? '');
+  if ((await lastCauses(project, kind)).includes(cause)) return;
   secrets.addEnvironment(process.env);
   const { targets } = targetsFrom(await decryptedConfig(readableStack(project)).catch(() => ({})));
   const clean = secrets.clean(event);
@@ -49,42 +48,31 @@ export async function raiseAlarm(project: Project, kind: Kind, event: Finished):
   });
   const failures = (await Promise.allSettled(sent)).filter((one) => one.status === 'rejected');
   for (const { reason } of failures) warn(`A notification was not sent: ${secrets.clean(messageOf(reason))}`);
-  if (failures.length < targets.length) await memory.write(cause);
+  if (failures.length < targets.length) await rememberCause(project, kind, cause);
 }
 
 /** The cause is gone, so it is news if it returns. Never throws. */
 export async function clearAlarm(project: Project, kind: Kind): Promise<void> {
-  const memory = new LastCause(project, kind);
-  if ((await memory.read()).length > 0) await memory.write('');
+  if ((await lastCauses(project, kind)).length > 0) await rememberCause(project, kind, '');
+}
+
+async function lastCauses(project: Project, kind: Kind): Promise<string[]> {
+  const fromState = async (): Promise<string | undefined> => await new StackNote(project, kind, z.string()).read();
+  const found = await Promise.allSettled([fromState(), readFile(causeFile(project, kind), 'utf8')]);
+  return found.flatMap((one) => (one.status === 'fulfilled' && one.value ? one.value : []));
 }
 
 /** It is kept next to the state, because a job keeps no files, and in the project, because the state may be the cause. */
-class LastCause {
-  private readonly file: string;
+async function rememberCause(project: Project, kind: Kind, cause: string): Promise<void> {
+  const inState = async (): Promise<void> => await new StackNote(project, kind, z.string()).write(cause);
+  const inProject = async (): Promise<void> => {
+    await mkdir(dirname(causeFile(project, kind)), { recursive: true, mode: 0o700 });
+    keepOwnFolderOutOfGit(project.directory);
+    await writeFile(causeFile(project, kind), cause);
+  };
+  await Promise.allSettled([inState(), inProject()]);
+}
 
-  constructor(
-    private readonly project: Project,
-    private readonly kind: Kind,
-  ) {
-    this.file = join(project.directory, '.prox-ops', `${kind}-${project.stackName}`);
-  }
-
-  async read(): Promise<string[]> {
-    const found = await Promise.allSettled([this.inState((note) => note.read()), readFile(this.file, 'utf8')]);
-    return found.flatMap((one) => (one.status === 'fulfilled' && one.value ? one.value : []));
-  }
-
-  async write(cause: string): Promise<void> {
-    await Promise.allSettled([this.inState((note) => note.write(cause)), this.writeFile(cause)]);
-  }
-
-  private async inState<T>(use: (note: StackNote<string>) => Promise<T>): Promise<T> {
-    return await use(new StackNote(this.project, this.kind, z.string()));
-  }
-
-  private async writeFile(cause: string): Promise<void> {
-    await mkdir(dirname(this.file), { recursive: true, mode: 0o700 });
-    keepOwnFolderOutOfGit(this.project.directory);
-    await writeFile(this.file, cause);
-  }
+function causeFile({ directory, stackName }: Project, kind: Kind): string {
+  return join(directory, '.prox-ops', `${kind}-${stackName}`);
 }

@@ -11,7 +11,7 @@ import { secrets } from '../run/secretFilter';
 const NO_TERMINAL = 'Nothing was changed, because there is no terminal to ask at. Pass --yes to confirm.';
 
 /** @throws CommandError without --yes and without a terminal to ask at. */
-export function requireTerminal(yes: boolean): void {
+export function requireTerminal(yes = false): void {
   if (!yes && !process.stdin.isTTY) throw new CommandError(NO_TERMINAL);
 }
 
@@ -20,7 +20,7 @@ export function requireTerminal(yes: boolean): void {
  * @returns false for any other answer.
  * @throws CommandError without a terminal.
  */
-export async function confirmed(question: string, word: string, yes: boolean): Promise<boolean> {
+export async function confirmed(question: string, word: string, yes = false): Promise<boolean> {
   if (yes) return true;
   if (!process.stdin.isTTY) throw new CommandError(`${question} ${NO_TERMINAL}`);
   const ask = (text: string): Promise<string> =>

@@ -9,6 +9,10 @@ interface Place {
   words: { text: string; description: string }[];
 }
 
+export function completionCommand(program: Command): (shell: Shell) => void {
+  return (shell) => void process.stdout.write(completionScript(program, shell));
+}
+
 /** A script that completes commands, options and fixed arguments. It is complete: a key press does not start Node. */
 export function completionScript(program: Command, shell: Shell): string {
   const places = placesOf(program, []);

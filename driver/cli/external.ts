@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { delimiter, join } from 'node:path';
 import { isExecutable } from '../../tools/probe';
 
@@ -14,14 +15,8 @@ export function findExternal(name: string): string | undefined {
 /** Runs an external command in this terminal and resolves with its exit code, or 130 if a signal ended it. */
 export async function runExternal(file: string, args: string[]): Promise<number> {
   const child = spawn(file, args, { stdio: 'inherit' });
-  const ignore = () => undefined;
   // The terminal sends Ctrl-C to the child as well. This process must outlive it to return its exit code.
-  process.on('SIGINT', ignore);
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('exit', (code) => {
-      process.off('SIGINT', ignore);
-      resolve(code ?? 130);
-    });
-  });
+  process.on('SIGINT', () => undefined);
+  const [code] = (await once(child, 'exit')) as [number | null];
+  return code ?? 130;
 }

@@ -10,13 +10,13 @@ import { learnSecrets } from '../engine/stackSecrets';
 import { reconcile } from '../engine/repairs/reconcile';
 import { refuseStaleState } from '../engine/repairs/staleState';
 import { startSilences } from '../rollout/silences/start';
-import { actor, holder, newRunId } from '../run/actor';
-import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
+import { holder, newRunId } from '../run/actor';
+import { Blocked, CommandError, ExitCode } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';
 import { keepOutOfGit, keepOwnFolderOutOfGit, keepSnapshotsOutOfGit } from '../run/outOfGit';
 import { type Recorded, RunLog } from '../run/runLog';
 import { secrets } from '../run/secretFilter';
-import type { Session } from '../run/session';
+import { logOpened, type Session, withFinishedEvent } from '../run/session';
 import { renewIfDue } from '../features/secrets/renewal';
 import { jsonView, liveView, plainView, type View } from '../show/live';
 import { Notifier } from '../show/notify/notifier';
@@ -61,9 +61,9 @@ const NOTIFIER_TIMEOUT = 10_000;
  * After the first Ctrl-C, the current node is finished or restored and the run stops. The second one stops it at once.
  */
 export async function inSession(invocation: Invocation, act: (session: Session) => Promise<Ending>): Promise<ExitCode> {
-  const { project, stack, options, unattended } = invocation;
+  const { project, stack, command, options, unattended } = invocation;
   // The Pulumi program refuses this switch as well, but only after minutes of work.
-  const problem = invocation.command === 'destroy' ? undefined : teardownLeftBehind();
+  const problem = command === 'destroy' ? undefined : teardownLeftBehind();
   if (problem !== undefined) throw new Blocked(problem);
   secrets.addEnvironment(process.env);
   await keepRunOutOfGit(invocation);
@@ -76,18 +76,17 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
   shareStop(runId, interrupt.signal);
   let continues = false as boolean;
   try {
-    logOpened(log, invocation);
+    logOpened(log, command, stack.name, options, invocation.arguments);
     const { targets, problems } = targetsFrom(await learnSecrets(stack));
-    for (const message of problems) log.emit({ type: 'notice', subject: 'messages', message });
+    for (const message of problems) log.notice('messages', message);
     const notifier = new Notifier(log, stack.name, targets, unattended && { isRepeat: unattended.isRepeat });
     const session = { runId, holder: holder(), log, signal: interrupt.signal, aside: view.aside };
-    const silences = WITHOUT_SILENCES.includes(invocation.command) ? undefined : await startSilences(stack, session);
+    const silences = WITHOUT_SILENCES.includes(command) ? undefined : await startSilences(stack, session);
     try {
       return await withFinishedEvent(log, async () => {
-        if (!WITHOUT_RENEWAL.includes(invocation.command)) await renewIfDue(stack, session);
-        const { command } = invocation;
-        const note = (message: string): void => log.emit({ type: 'notice', subject: 'cluster', message });
-        if (REACTIONS[command]?.inRun) await checkSituation(stack, command, options, note);
+        if (!WITHOUT_RENEWAL.includes(command)) await renewIfDue(stack, session);
+        if (REACTIONS[command]?.inRun)
+          await checkSituation(stack, command, options, (text) => log.notice('cluster', text));
         const ending = await act(session);
         if (typeof ending === 'number' || !('continues' in ending)) return ending;
         continues = true;
@@ -116,53 +115,16 @@ async function keepRunOutOfGit({ project: { directory }, stack }: Invocation): P
   if (config) keepSnapshotsOutOfGit(resolve(directory, config.rollout.snapshotDirectory));
 }
 
-function logOpened(log: RunLog, invocation: Invocation): void {
-  const { command, stack, options } = invocation;
-  const { reason, ...rest } = options;
-  log.emit({
-    type: 'run.opened',
-    command,
-    stack: stack.name,
-    actor: actor(),
-    arguments: invocation.arguments ?? [],
-    options: { ...rest },
-    reason,
-  });
-}
-
-/** Logs how the run ended, also after an unexpected error. */
-async function withFinishedEvent(log: RunLog, act: () => Promise<ExitCode | { done: string }>): Promise<ExitCode> {
-  const started = Date.now();
-  const finish = (outcome: 'done' | 'stopped' | 'failed', exitCode: ExitCode, message?: string) => {
-    if (log.events.some((event) => event.type === 'run.finished')) return;
-    const ms = Date.now() - started;
-    log.emit({ type: 'run.finished', outcome, ms, exitCode, message });
-  };
-  try {
-    const ending = await act();
-    const [exitCode, message] = typeof ending === 'number' ? [ending] : [ExitCode.ok, ending.done];
-    finish(exitCode === ExitCode.ok ? 'done' : 'stopped', exitCode, message);
-    return exitCode;
-  } catch (error) {
-    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
-    finish('failed', exitCode, messageOf(error));
-    throw error;
-  }
-}
-
 function handleInterrupts(log: RunLog, view: View, json: boolean): Interrupts {
-  const report = (message: string) => {
-    log.emit({ type: 'run.interrupted', message });
-  };
   const first = () => {
     const message =
       'Stopping. A node that is being changed is first restored, or finished if that is no longer possible. Press Ctrl-C again to stop now.';
-    report(message);
+    log.emit({ type: 'run.interrupted', message });
     if (json) warn(`\n${message}`);
   };
   const second = () => {
     const message = stoppedText(log.events);
-    report(message);
+    log.emit({ type: 'run.interrupted', message });
     view.close();
     warn(`\n${message}`);
     process.exit(ExitCode.interrupted);

@@ -5,7 +5,7 @@ import { fail } from './action';
 import { buildProgram } from './program';
 import { findExternal, runExternal } from './external';
 import { ignoreClosedOutput } from './output';
-import { acceptSpellings } from './typedOptions';
+import { acceptSpellings } from './options';
 import { exactVersion } from './version';
 
 async function main(): Promise<void> {

@@ -2,7 +2,7 @@ import { Argument, Command, Option } from 'commander';
 import { SECRET_KEYS } from '../../config/values/secretKeys';
 import { say, warn } from '../../tools/print';
 import { REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
-import { EXIT_CODES, ExitCode } from '../run/exit';
+import { EXIT_CODES } from '../run/exit';
 import { run } from './action';
 import { showExamples } from './examples';
 import {
@@ -12,12 +12,12 @@ import {
   neverAsks,
   positive,
   repeated,
+  seconds,
   wholeNumber,
   withDeadline,
   withPolicies,
   withPlanFlags,
 } from './options';
-import { seconds } from './typedOptions';
 
 export function buildProgram(version: string): Command {
   const exitCodes = Object.entries(EXIT_CODES).map(([code, meaning]) => `  ${code.padEnd(4)} ${meaning}`);
@@ -327,15 +327,7 @@ function shell(program: Command): void {
     .command('completion')
     .description('print a script that completes commands and options in your shell')
     .addArgument(new Argument('<shell>', 'your shell').choices(SHELLS))
-    .action(
-      run(async () => {
-        const { completionScript } = await import('./completion.js');
-        return (shell: (typeof SHELLS)[number]) => {
-          process.stdout.write(completionScript(program, shell));
-          return ExitCode.ok;
-        };
-      }),
-    );
+    .action(run(async () => (await import('./completion.js')).completionCommand(program)));
 }
 
 /** Called by the workflows in .github/ and by GitOps tools (docs/automation.md). */

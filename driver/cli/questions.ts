@@ -1,7 +1,6 @@
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import type { PlannedNode, RollPlan } from '../plan/rollPlan';
-import { groupedBy } from '../run/format';
-import { VERBS } from '../show/planView';
+import type { RollPlan } from '../plan/rollPlan';
+import { namesByVerb, namesOf } from '../show/planView';
 
 /** More nodes are counted. The table above the question has their names. */
 const MOST_NAMES = 3;
@@ -13,13 +12,10 @@ export function rollQuestion(
 ): string {
   if (takenBack.length > 0) return `Give ${named(takenBack)} the previous settings back?`;
   if (nodes.length + removed.length === 0) return 'Apply these changes? No node is drained or restarted.';
-  // A node may have several entries, even with the same verb.
-  const namesIn = (entries: PlannedNode[]): string[] => [...new Set(entries.map(({ name }) => name))];
-  const changes = [...groupedBy(nodes, ({ action }) => VERBS[action])].map(([verb, same]) => {
-    const names = namesIn(same);
-    return `${verb} ${names.length > MOST_NAMES ? counted(names.length, 'node') : named(names)}`;
-  });
+  const changes = namesByVerb(nodes).map(
+    ([verb, names]) => `${verb} ${names.length > MOST_NAMES ? counted(names.length, 'node') : named(names)}`,
+  );
   const all = [...(removed.length > 0 ? [`delete the half-made ${named(removed)}`] : []), ...changes].join(', and ');
   const pace = parallel > 1 ? `, up to ${parallel} workers at the same time` : ', one node at a time';
-  return `${all.charAt(0).toUpperCase()}${all.slice(1)}${namesIn(nodes).length > 1 ? pace : ''}?`;
+  return `${all.charAt(0).toUpperCase()}${all.slice(1)}${namesOf(nodes).length > 1 ? pace : ''}?`;
 }

@@ -13,8 +13,8 @@ import { StackNote } from '../engine/stackNote';
 import { isActive, tryReadLease } from '../rollout/common/lease';
 import { type Pause, pauseText, readPause } from '../rollout/guards/pause';
 import { newRunId } from '../run/actor';
-import { EVENT_VERSION, type Recorded } from '../run/events';
-import { CommandError, ExitCode, messageOf } from '../run/exit';
+import { EVENT_VERSION, type Finished } from '../run/events';
+import { ExitCode, exitCodeOfError, messageOf } from '../run/exit';
 import type { Session } from '../run/session';
 import { isUndelivered } from '../show/notify/notifier';
 import { writeAtomically } from '../show/report/files';
@@ -33,9 +33,8 @@ export async function withAlarm<T>(options: RunOptions, act: (project: Project) 
     project = projectFrom(options);
     return await act(project);
   } catch (error) {
-    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
-    if (!notified.has(Object(error) as object))
-      await raiseAlarm(project ?? askedFor(options), 'cannot-start', finished('failed', exitCode, messageOf(error)));
+    const ending = finished('failed', exitCodeOfError(error), messageOf(error));
+    if (!notified.has(Object(error) as object)) await raiseAlarm(project ?? askedFor(options), 'cannot-start', ending);
     notified.add(Object(error) as object);
     throw error;
   }
@@ -65,7 +64,6 @@ const shape = z.object({
   reported: z.object({ ending: z.string(), until: z.number() }).optional(),
 });
 type Memory = z.infer<typeof shape>;
-type Finished = Extract<Recorded, { type: 'run.finished' }>;
 
 /** What runs of `roll --unattended` know of each other. Each may be on another machine, so it is kept next to the state. */
 export class UnattendedRun {
@@ -186,11 +184,8 @@ export class UnattendedRun {
       // In a bucket with versions, each write stays.
       if (JSON.stringify(after) !== JSON.stringify(before)) await this.note.write(after);
     } catch (error) {
-      log.emit({
-        type: 'notice',
-        subject: 'state',
-        message: `The next unattended run will not know about this one, because a note could not be saved next to the state: ${messageOf(error)}`,
-      });
+      const why = `a note could not be saved next to the state: ${messageOf(error)}`;
+      log.notice('state', `The next unattended run will not know about this one, because ${why}`);
     }
   }
 }

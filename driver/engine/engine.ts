@@ -3,7 +3,7 @@ import { TEARDOWN } from '@prox-ops/operations/runtime/teardown';
 import type { StepError } from '@prox-ops/operations/runtime/errors';
 import { runningCommand } from '@prox-ops/operations/runtime/remedy';
 import { splitData } from '@prox-ops/operations/step/stepError';
-import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import type { EngineEvent, Stack, UpOptions } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { settingsOfSteps } from './access';
 import { memorySettings } from './cliEnvironment';
@@ -51,8 +51,7 @@ export class UpdateError extends CommandError {
 
 /** Runs a preview. Takes no lock and changes nothing. */
 export async function preview(stack: Stack, options: UpdateOptions = {}): Promise<void> {
-  const act: Act = (signal, onEvent) => stack.preview({ ...common(stack, options), signal, onEvent });
-  await doing('Previewing the changes with Pulumi', () => run(stack, options, act));
+  await doing('Previewing the changes with Pulumi', () => run(stack, options, (given) => stack.preview(given)));
 }
 
 /** Runs an update. Its lifecycle steps get the stack file's current settings. */
@@ -64,9 +63,7 @@ export async function update(
   const withSettings = { ...options, run: { steps: await currentSettings(stack), ...options.run } };
   await withLock(stack, onReconciled, async () => {
     await options.beforeUpdate?.();
-    await run(stack, withSettings, (signal, onEvent) =>
-      withoutExtraReads(stack).up({ ...common(stack, options), signal, onEvent }),
-    );
+    await run(stack, withSettings, (given) => withoutExtraReads(stack).up(given));
   });
 }
 
@@ -88,11 +85,9 @@ export async function destroy(
   { cluster, ...options }: UpdateOptions & { cluster?: string },
   onReconciled: (what: string) => void,
 ): Promise<void> {
-  const act: Act = (signal, onEvent) =>
-    withoutExtraReads(stack).destroy({ ...common(stack, options), signal, onEvent });
-  await withLock(stack, onReconciled, () =>
-    run(stack, options, act, cluster === undefined ? {} : { [TEARDOWN]: cluster }),
-  );
+  const act: Act = (given) => withoutExtraReads(stack).destroy(given);
+  const variables = cluster === undefined ? {} : { [TEARDOWN]: cluster };
+  await withLock(stack, onReconciled, () => run(stack, options, act, variables));
 }
 
 /**
@@ -118,7 +113,7 @@ function common(stack: Stack, options: UpdateOptions) {
   };
 }
 
-type Act = (signal: AbortSignal, onEvent: (event: EngineEvent) => void) => Promise<unknown>;
+type Act = (given: Pick<UpOptions, keyof ReturnType<typeof common> | 'signal' | 'onEvent'>) => Promise<unknown>;
 
 async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
   await backendPorts(stack).installPlugins(stack.workspace.workDir);
@@ -146,15 +141,14 @@ async function runOnce(
   stack.workspace.envVars = { ...environment, ...variables, ...context };
   // The Automation API never removes its listener from a signal, so each update gets a new one.
   const controller = new AbortController();
-  const interrupt = () => {
-    controller.abort();
+  const interrupt = (): void => controller.abort();
+  const onEvent = (event: EngineEvent): void => {
+    failure.add(event);
+    options.onEvent?.(event);
   };
   options.signal?.addEventListener('abort', interrupt);
   try {
-    await act(controller.signal, (event) => {
-      failure.add(event);
-      options.onEvent?.(event);
-    });
+    await act({ ...common(stack, options), signal: controller.signal, onEvent });
   } catch (error) {
     const known = error instanceof ConcurrentUpdateError || error instanceof CommandError;
     if (known || !(error instanceof Error)) throw error;
@@ -210,11 +204,7 @@ function lastLines(text: string): string {
 }
 
 /** Runs an engine command that takes the stack's lock. When another run holds it, waits and tries once more. */
-export async function withLock(
-  stack: Stack,
-  onReconciled: (what: string) => void,
-  act: () => Promise<void>,
-): Promise<void> {
+async function withLock(stack: Stack, onReconciled: (what: string) => void, act: () => Promise<void>): Promise<void> {
   try {
     await act();
   } catch (error) {
@@ -239,19 +229,11 @@ function refuseSimultaneousRun(error: unknown): never {
 export async function waitForStackLock(
   stack: Stack,
   report: (what: string) => void,
-  signal?: AbortSignal,
+  signal: AbortSignal = new AbortController().signal,
 ): Promise<void> {
   const ports = backendPorts(stack);
   const store = await ports.lockStore(stack);
   const { lockTimeout } = (await stackConfig(stack)).rollout;
-  await waitForFreeLock({
-    store,
-    clock: clusterPorts(stack).clock,
-    ownership: ports.ownership,
-    signal: signal ?? NEVER,
-    timeout: lockTimeout * 1000,
-    report,
-  });
+  const { clock } = clusterPorts(stack);
+  await waitForFreeLock({ store, clock, ownership: ports.ownership, signal, timeout: lockTimeout * 1000, report });
 }
-
-const NEVER = new AbortController().signal;

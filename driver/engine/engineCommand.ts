@@ -25,7 +25,7 @@ const READS = /^(whoami|config (get|-)|stack (export|select|output|history|ls))/
 /** Milliseconds for a read. Other calls end when their bucket has been silent that long. */
 const READ_TIMEOUT = 300_000;
 
-type Listener = ((text: string) => void) | undefined;
+type Listener = (text: string) => void;
 /** `run` of the API's `PulumiCommand`, which its type declarations leave out. */
 type Run = (
   args: string[],
@@ -46,56 +46,46 @@ const { createCommandError } = automationErrors as unknown as { createCommandErr
  */
 export async function engineCommand(readTimeout = READ_TIMEOUT): Promise<PulumiCommand> {
   const cli = await enginePrograms();
-  const run: Run = (args, cwd, environment, onOutput, onError, signal) => {
-    return call(cli.command, args, cwd, environment, onOutput, onError, { signal, timeout: readTimeout });
-  };
-  return Object.assign(cli, { run });
+  return Object.assign(cli, { run: runOf(cli.command, readTimeout) });
 }
 
-function call(
-  command: string,
-  args: string[],
-  cwd: string,
-  environment: NodeJS.ProcessEnv,
-  onOutput: Listener,
-  onError: Listener,
-  { signal, timeout }: { signal: AbortSignal | undefined; timeout: number },
-): Promise<CallResult> {
-  return new Promise((resolve, reject) => {
-    const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
-    const { child, ended } = startProgram(command, [...args, '--non-interactive'], { cwd, env });
-    if (child.pid !== undefined) ownEngines.add(child.pid);
-    if (onOutput) child.stdout?.on('data', onOutput);
-    if (onError) child.stderr?.on('data', onError);
-    const interrupt = () => child.kill('SIGINT');
-    signal?.addEventListener('abort', interrupt);
-    // After SIGINT, the engine would still wait to write the state. The next run cleans up as after a crash.
-    const giveUp = (why: string): void => {
-      child.kill('SIGKILL');
-      reject(
-        new CommandError(`${why} ${timeout / 1000} s. Check its server and the network, then run the command again.`),
-      );
-    };
-    const watch = new AbortController();
-    const isRead = READS.test(args.join(' '));
-    const timer = isRead ? setTimeout(giveUp, timeout, 'Pulumi could not read the state within') : undefined;
-    if (!isRead)
-      void fallsSilent(cwd, env, timeout, watch.signal).then((isSilent) => {
-        if (isSilent) giveUp('Pulumi was stopped, because the bucket of the state has not answered for');
-      });
-    const finish = ({ code, signal: killedBy, stdout, stderr }: Ended): void => {
-      if (code === 0) return resolve({ stdout: stdout.replace(/\r?\n$/, ''), stderr, code });
-      const how = killedBy === null ? `pulumi ${args[0]} failed` : endedBy(String(args[0]), killedBy);
-      reject(passphraseProblem(stderr, env) ?? failed(code ?? NOT_STARTED, `${how}\n${stderr}\n${stdout}`));
-    };
-    ended
-      .finally(() => {
-        clearTimeout(timer);
-        watch.abort();
-        signal?.removeEventListener('abort', interrupt);
-      })
-      .then(finish, (error: Error) => reject(failed(NOT_STARTED, `${command}: ${error.message}`, error)));
-  });
+function runOf(command: string, timeout: number): Run {
+  return (args, cwd, environment, onOutput, onError, signal) =>
+    new Promise((resolve, reject) => {
+      const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
+      const { child, ended } = startProgram(command, [...args, '--non-interactive'], { cwd, env });
+      if (child.pid !== undefined) ownEngines.add(child.pid);
+      if (onOutput) child.stdout?.on('data', onOutput);
+      if (onError) child.stderr?.on('data', onError);
+      const interrupt = () => child.kill('SIGINT');
+      signal?.addEventListener('abort', interrupt);
+      // After SIGINT, the engine would still wait to write the state. The next run cleans up as after a crash.
+      const giveUp = (why: string): void => {
+        child.kill('SIGKILL');
+        reject(
+          new CommandError(`${why} ${timeout / 1000} s. Check its server and the network, then run the command again.`),
+        );
+      };
+      const watch = new AbortController();
+      const isRead = READS.test(args.join(' '));
+      const timer = isRead ? setTimeout(giveUp, timeout, 'Pulumi could not read the state within') : undefined;
+      if (!isRead)
+        void fallsSilent(cwd, env, timeout, watch.signal).then((isSilent) => {
+          if (isSilent) giveUp('Pulumi was stopped, because the bucket of the state has not answered for');
+        });
+      const finish = ({ code, signal: killedBy, stdout, stderr }: Ended): void => {
+        if (code === 0) return resolve({ stdout: stdout.replace(/\r?\n$/, ''), stderr, code });
+        const how = killedBy === null ? `pulumi ${args[0]} failed` : endedBy(String(args[0]), killedBy);
+        reject(passphraseProblem(stderr, env) ?? failed(code ?? NOT_STARTED, `${how}\n${stderr}\n${stdout}`));
+      };
+      ended
+        .finally(() => {
+          clearTimeout(timer);
+          watch.abort();
+          signal?.removeEventListener('abort', interrupt);
+        })
+        .then(finish, (error: Error) => reject(failed(NOT_STARTED, `${command}: ${error.message}`, error)));
+    });
 }
 
 function failed(code: number, stderr: string, err?: Error): Error {

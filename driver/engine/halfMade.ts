@@ -1,6 +1,7 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { sizeIn } from '@prox-ops/operations/clients/proxmox/options';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { provedInUse, type HalfMadeSuspect } from '@prox-ops/operations/vm/halfMadeProof';
@@ -104,9 +105,7 @@ async function unconfigured(stack: Stack, state: StackState): Promise<Vm[]> {
 /** A complete template stays, even if its last update has failed: it may have linked clones. */
 async function isUnfinishedTemplate(vmId: number, inputs: Vm['inputs'], proxmox: ProxmoxClient): Promise<boolean> {
   // A template on a host that is offline must not block nodes on other hosts.
-  const live = await proxmox.vm(vmId).catch((error: unknown) => {
-    if (!(error instanceof ProxmoxError)) throw error;
-  });
+  const live = await proxmox.vm(vmId).catch(onError([ProxmoxError], () => undefined));
   const config = live?.config;
   if (!config) return false;
   const disks = (inputs.disks ?? []) as { interface: string; size: number }[];

@@ -1,21 +1,13 @@
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import {
-  findPlugin,
-  installation,
-  KUBERNETES_PROVIDER,
-  type Plugin,
-  pluginOf,
-  PROVIDERS,
-  ToolsError,
-} from '../../tools/index';
+import { findPlugin, installation, KUBERNETES_PROVIDER, pluginOf, PROVIDERS, ToolsError } from '../../tools/index';
 import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automation/cmd';
 import { version as sdkVersion } from '@pulumi/pulumi/version';
 import { SemVer } from 'semver';
 import { pinnedTool } from '../../tools/pins';
 import { warn } from '../../tools/print';
-import { CommandError, messageOf } from '../run/exit';
+import { CommandError, messageOf, orFail } from '../run/exit';
 import { runPulumi } from './pulumiCli';
 import { provideTalosctl } from './talosctl';
 
@@ -37,36 +29,28 @@ export async function enginePrograms(pulumi?: PulumiInstaller): Promise<PulumiCo
 export async function pulumiCli(pulumi: PulumiInstaller = PulumiCommand, report = warn): Promise<PulumiCommand> {
   const onPath = await pulumi.get({ version: new SemVer(sdkVersion) }).catch(() => undefined);
   if (onPath) return onPath;
-  const options = { version: new SemVer(pinnedTool('pulumi')) };
+  const version = new SemVer(pinnedTool('pulumi'));
   // The folder of Pulumi's npm package, too.
-  const root = join(process.env.PULUMI_HOME ?? join(homedir(), '.pulumi'), 'versions', options.version.version);
-  const kept = await pulumi.get({ ...options, root }).catch(() => undefined);
-  const cli = kept ?? (await installed(pulumi, { ...options, root }, report));
+  const root = join(process.env.PULUMI_HOME ?? join(homedir(), '.pulumi'), 'versions', version.version);
+  const kept = await pulumi.get({ version, root }).catch(() => undefined);
+  if (!kept) report(`Installing the Pulumi CLI ${version.version} to ${root} …`);
+  const cli = kept ?? (await pulumi.install({ version, root }).catch(notInstalled));
   // For its language host, and for the calls of `runPulumi`.
   process.env.PATH = [dirname(cli.command), process.env.PATH].join(delimiter);
   return cli;
 }
 
-async function installed(
-  pulumi: PulumiInstaller,
-  options: PulumiCommandOptions,
-  report: (message: string) => void,
-): Promise<PulumiCommand> {
-  report(`Installing the Pulumi CLI ${String(options.version)} to ${options.root} …`);
-  try {
-    return await pulumi.install(options);
-  } catch (error) {
-    throw new CommandError(
-      `Could not install the Pulumi CLI: ${installerError(error)}\nWithout a network, download version ${sdkVersion} or later on ` +
-        'another machine (https://www.pulumi.com/docs/install/versions), and unpack all its programs to a folder on PATH.',
-    );
-  }
+function notInstalled(error: unknown): never {
+  throw new CommandError(
+    `Could not install the Pulumi CLI: ${installerError(error)}\nWithout a network, download version ${sdkVersion} or later on ` +
+      'another machine (https://www.pulumi.com/docs/install/versions), and unpack all its programs to a folder on PATH.',
+  );
 }
 
 /** Installs missing provider plugins, in the versions of package.json. @throws CommandError. */
 export async function installPlugins(project: string, install = runPulumi, report = warn): Promise<void> {
   for (const sdk of [...PROVIDERS, KUBERNETES_PROVIDER]) {
-    const plugin = neededPlugin(project, sdk);
+    const plugin = orFail(ToolsError, () => pluginOf(project, sdk));
     if (findPlugin(plugin, process.env) !== undefined) continue;
     const command = installation(plugin);
     report(`Installing the provider plugin ${plugin.name} ${plugin.version} …`);
@@ -76,14 +60,6 @@ export async function installPlugins(project: string, install = runPulumi, repor
           `download its archive on another machine, then run: pulumi ${command.join(' ')} --file ARCHIVE`,
       );
     });
-  }
-}
-
-function neededPlugin(project: string, sdk: string): Plugin {
-  try {
-    return pluginOf(project, sdk);
-  } catch (error) {
-    throw error instanceof ToolsError ? new CommandError(error.message) : error;
   }
 }
 

@@ -18,7 +18,7 @@ export interface Project {
 
 /** Searches upward for the project. @throws CommandError when there is no project, no stack name or no stack file. */
 export function findProject(from: string, stackName: string | undefined): Project {
-  const project = projectFor(from, stackName);
+  const project = projectIn(findDirectory(from), stackName);
   if (!existsSync(project.stackFile))
     throw new CommandError(
       `No stack file: stack '${project.stackName}' needs ${project.stackFile}, which does not exist. ` +
@@ -28,12 +28,7 @@ export function findProject(from: string, stackName: string | undefined): Projec
   return project;
 }
 
-/** Like `findProject`, but the stack file does not have to exist yet. */
-export function projectFor(from: string, stackName: string | undefined): Project {
-  return projectIn(findDirectory(from), stackName);
-}
-
-/** Like `projectFor`, for a directory that may not have a Pulumi.yaml yet. */
+/** Like `findProject`, for a directory that may have neither a Pulumi.yaml nor the stack file yet. */
 export function projectIn(directory: string, stackName: string | undefined): Project {
   const saved = savedStacks(directory);
   const name = [stackName, process.env.PULUMI_STACK, saved.length === 1 ? saved[0] : undefined].find(Boolean);

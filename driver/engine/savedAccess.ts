@@ -2,6 +2,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { basename, delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { valueAt } from '../../config/reading/values';
 import { SAVED_STACKS, savedAccess } from '../../config/run/savedAccess';
 import { pastedToken } from '../../config/values/secretKeys';
 import { yamlValue } from '../../config/reading/yaml';
@@ -55,8 +57,10 @@ export function trustStackCertificate(
   environment = process.env,
 ): void {
   const text = readStackText(stackFile);
-  const pem = text.includes('-----BEGIN CERTIFICATE-----') ? certificateIn(text) : undefined;
-  if (pem === undefined) return;
+  if (!text.includes('-----BEGIN CERTIFICATE-----')) return;
+  // The check of the stack file reports one that is not valid.
+  const pem = orUndefined(() => valueAt(yamlValue(text), ['config', 'prox-ops:proxmox', 'certificate']));
+  if (typeof pem !== 'string') return;
   trustProxmoxCertificate(pem);
   const folder = join(directory, '.prox-ops', 'certificates', stackName);
   const file = join(folder, 'proxmox.pem');
@@ -70,15 +74,4 @@ export function trustStackCertificate(
   environment.SSL_CERT_DIR = [...new Set([...(folders ? folders.split(delimiter) : SYSTEM_CERTIFICATES), folder])].join(
     delimiter,
   );
-}
-
-/** Undefined if the file is not valid. The check of the stack file reports that. */
-function certificateIn(text: string): string | undefined {
-  try {
-    const { config } = yamlValue(text) as { config?: Record<string, { certificate?: unknown } | undefined> };
-    const certificate = config?.['prox-ops:proxmox']?.certificate;
-    return typeof certificate === 'string' ? certificate : undefined;
-  } catch {
-    return undefined;
-  }
 }

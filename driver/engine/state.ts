@@ -108,8 +108,7 @@ export class StackState {
 
   /** Nodes that have joined the cluster and were not deleted. */
   joinedNodes(): NodeTarget[] {
-    const ready = this.resources().filter(({ type, urn }) => type === NODE_READY_TYPE && this.exists(urn));
-    return ready.map(({ inputs }) => inputs.node as NodeTarget);
+    return this.existing(NODE_READY_TYPE).map(({ inputs }) => inputs.node as NodeTarget);
   }
 
   /** The nodes whose VM was migrated, as they last joined: `host` has the VM, and `home` was in the stack file. */
@@ -182,7 +181,7 @@ export class StackState {
 
   /** VMs whose create or last update failed. */
   failedVms(): StateResource[] {
-    return this.vms().filter(({ initErrors = [] }) => initErrors.length > 0);
+    return this.existing(VM_TYPE).filter(({ initErrors = [] }) => initErrors.length > 0);
   }
 
   /**
@@ -190,12 +189,8 @@ export class StackState {
    * the state knowing.
    */
   unguardedVms(): StateResource[] {
-    const guarded = new Set(
-      this.resources()
-        .filter(({ type, urn }) => type === NODE_READY_TYPE && this.exists(urn))
-        .map(({ urn, parent }) => nodeOf(urn, parent)),
-    );
-    return this.vms().filter(({ urn, parent }) => {
+    const guarded = new Set(this.existing(NODE_READY_TYPE).map(({ urn, parent }) => nodeOf(urn, parent)));
+    return this.existing(VM_TYPE).filter(({ urn, parent }) => {
       const node = nodeOf(urn, parent);
       return node !== undefined && !guarded.has(node);
     });
@@ -203,12 +198,12 @@ export class StackState {
 
   /** VMs that belong to no node. */
   templates(): StateResource[] {
-    return this.vms().filter(({ urn, parent }) => nodeOf(urn, parent) === undefined);
+    return this.existing(VM_TYPE).filter(({ urn, parent }) => nodeOf(urn, parent) === undefined);
   }
 
-  /** VMs and templates that were not deleted. */
-  private vms(): StateResource[] {
-    return this.resources().filter(({ type, urn }) => type === VM_TYPE && this.exists(urn));
+  /** The resources of this type that were not deleted. */
+  private existing(type: string): StateResource[] {
+    return this.resources().filter((resource) => resource.type === type && this.exists(resource.urn));
   }
 
   /** Records that a resource was deleted. The next update creates it again. */

@@ -26,13 +26,13 @@ export async function changeState(
   const ports = backendPorts(stack);
   const store = await ports.lockStore(stack);
   await ports.requireCurrentLayout(store.files);
-  const release = await takeLock(store);
+  const lock = await takeLock(store);
   try {
     // What is written back comes from the CLI: a mistake in directRead.ts must never reach the state.
     const changed = await change(await exportWithCli(stack));
     if (changed) await ports.writeState(store.files, stack, changed);
   } finally {
-    await release();
+    await store.remove(lock);
   }
 }
 
@@ -52,17 +52,13 @@ async function exportWithCli(stack: Stack): Promise<Deployment> {
 /**
  * Writes the lock before it reads the others, like the CLI: of two runs at the same time, at least one sees the other.
  */
-async function takeLock(store: StackLocks): Promise<() => Promise<void>> {
+async function takeLock(store: StackLocks): Promise<StackLock> {
   const own = await store.add();
-  const others = (await store.list()).filter(({ id }) => id !== own.id);
-  if (others.length === 0) return () => store.remove(own);
+  const other = (await store.list()).find(({ id }) => id !== own.id);
+  if (!other) return own;
   await store.remove(own);
-  throw lockTaken(others[0] as StackLock);
-}
-
-function lockTaken({ user, host, pid }: StackLock): CommandError {
-  return new CommandError(
-    `Another run took the stack's lock at the same time: ${user}@${host} (pid ${pid}). Nothing was changed. ` +
+  throw new CommandError(
+    `Another run took the stack's lock at the same time: ${other.user}@${other.host} (pid ${other.pid}). Nothing was changed. ` +
       'Next: run the same command again',
     ExitCode.held,
   );

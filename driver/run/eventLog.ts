@@ -1,4 +1,5 @@
 import { withCurrentNames } from '@prox-ops/operations/migrations/events';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { EVENT_VERSION, recordedEvent, runEvent, type Recorded } from './events';
@@ -39,8 +40,8 @@ export async function runEvents(project: string, id?: string): Promise<Recorded[
  */
 export function parseEvents(text: string, name: string): Recorded[] {
   return text.split('\n').flatMap((line, index) => {
-    const value = parsed(line);
-    if (value === undefined) return [];
+    const value = orUndefined(() => JSON.parse(line, withCurrentNames) as { v?: unknown; type?: unknown } | null);
+    if (typeof value !== 'object' || value === null) return [];
     if (value.v !== EVENT_VERSION)
       throw new CommandError(`${name}: expected events of version ${EVENT_VERSION}, found ${String(value.v)}.`);
     if (!TYPES.has(String(value.type))) return [];
@@ -52,12 +53,3 @@ export function parseEvents(text: string, name: string): Recorded[] {
 }
 
 const TYPES = new Set<string>(runEvent.options.map((option) => option.shape.type.value));
-
-function parsed(line: string): { v?: unknown; type?: unknown } | undefined {
-  try {
-    const value = JSON.parse(line, withCurrentNames) as unknown;
-    return typeof value === 'object' && value !== null ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}

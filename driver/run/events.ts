@@ -92,63 +92,50 @@ const fluxObject = z.object({
   message: z.string().describe('message of its Ready condition: what it waits for'),
 });
 
+function event<Type extends string, Fields extends z.ZodRawShape>(type: Type, description: string, fields: Fields) {
+  return z.object({ type: z.literal(type), ...fields }).describe(description);
+}
+
 /** All events of a run, for the live view, the event log and `--json`. */
 export const runEvent = z.discriminatedUnion('type', [
-  z
-    .object({
-      type: z.literal('run.opened'),
-      command: z.string(),
-      stack: z.string(),
-      actor,
-      arguments: z.array(z.string()),
-      options: z.record(z.string(), z.unknown()).describe('options of the command line'),
-      reason: z.string().optional().describe('--reason'),
-    })
-    .describe('a command was started: who, what and why'),
-  z
-    .object({
-      type: z.literal('run.started'),
-      runId: z.string(),
-      command: z.string(),
-      stack: z.string(),
-      holder: z.string(),
-      nodes: z.array(runNode),
-      parallel: z
-        .number()
-        .optional()
-        .describe('maximum number of workers that are replaced at the same time; absent: one node at a time'),
-    })
-    .describe('the plan is confirmed, and changes begin'),
-  z
-    .object({ type: z.literal('run.reconciled'), what: z.string() })
-    .describe('leftovers of an interrupted run were cleaned up'),
-  z.object({ type: z.literal('run.interrupted'), message: z.string() }).describe('Ctrl-C, or a signal to stop'),
-  z
-    .object({
-      type: z.literal('preflight'),
-      blockers: z.array(finding),
-      warnings: z.array(finding),
-      replicas: z
-        .record(z.string(), z.object({ count: z.number(), bytes: z.number() }))
-        .describe('replicas that LINSTOR has to move, by node'),
-    })
-    .describe('results of the preflight checks (docs/checks.md); nothing is changed yet'),
-  z.object({ type: z.literal('prepare.started'), resources: z.number() }),
-  z.object({ type: z.literal('prepare.finished'), ms }),
-  z
-    .object({
-      type: z.literal('batch.started'),
-      nodes: z.array(z.string()),
-      limit: z.number().describe('maximum number of workers in a batch'),
-    })
-    .describe('several workers are replaced at the same time'),
-  z.object({ type: z.literal('stage.started'), stage }),
-  z.object({ type: z.literal('stage.finished'), stage, ms }).describe('a step that concerns the whole cluster'),
-  z
-    .object({ type: z.literal('flux'), objects: z.array(fluxObject) })
-    .describe('state of the Flux objects, after each change'),
-  z.object({
-    type: z.literal('node.started'),
+  event('run.opened', 'a command was started: who, what and why', {
+    command: z.string(),
+    stack: z.string(),
+    actor,
+    arguments: z.array(z.string()),
+    options: z.record(z.string(), z.unknown()).describe('options of the command line'),
+    reason: z.string().optional().describe('--reason'),
+  }),
+  event('run.started', 'the plan is confirmed, and changes begin', {
+    runId: z.string(),
+    command: z.string(),
+    stack: z.string(),
+    holder: z.string(),
+    nodes: z.array(runNode),
+    parallel: z
+      .number()
+      .optional()
+      .describe('maximum number of workers that are replaced at the same time; absent: one node at a time'),
+  }),
+  event('run.reconciled', 'leftovers of an interrupted run were cleaned up', { what: z.string() }),
+  event('run.interrupted', 'Ctrl-C, or a signal to stop', { message: z.string() }),
+  event('preflight', 'results of the preflight checks (docs/checks.md); nothing is changed yet', {
+    blockers: z.array(finding),
+    warnings: z.array(finding),
+    replicas: z
+      .record(z.string(), z.object({ count: z.number(), bytes: z.number() }))
+      .describe('replicas that LINSTOR has to move, by node'),
+  }),
+  event('prepare.started', 'templates and images are being created', { resources: z.number() }),
+  event('prepare.finished', 'templates and images are ready', { ms }),
+  event('batch.started', 'several workers are replaced at the same time', {
+    nodes: z.array(z.string()),
+    limit: z.number().describe('maximum number of workers in a batch'),
+  }),
+  event('stage.started', 'a step that concerns the whole cluster begins', { stage }),
+  event('stage.finished', 'that step has ended', { stage, ms }),
+  event('flux', 'state of the Flux objects, after each change', { objects: z.array(fluxObject) }),
+  event('node.started', 'the change of a node begins', {
     node,
     index: z.number().describe('position in the run, from 0'),
     of: z.number(),
@@ -156,24 +143,33 @@ export const runEvent = z.discriminatedUnion('type', [
     to: z.string(),
     changes: z.array(z.string()).optional().describe('what changes on the node, in words'),
   }),
-  z.object({ type: z.literal('phase.started'), node, phase }),
-  z.object({ type: z.literal('phase.finished'), node, phase, ms }),
-  z
-    .object({ type: z.literal('data.copied'), node, bytes: z.number().nonnegative() })
-    .describe('all copies on the data disk of the new machine are complete; only what had changed was copied'),
-  z.object({ type: z.literal('rollback.started'), node, from: z.string(), to: z.string(), why: z.string() }),
-  z.object({
-    type: z.literal('progress'),
+  event('phase.started', 'a phase of that change begins', { node, phase }),
+  event('phase.finished', 'that phase has succeeded', { node, phase, ms }),
+  event(
+    'data.copied',
+    'all copies on the data disk of the new machine are complete; only what had changed was copied',
+    {
+      node,
+      bytes: z.number().nonnegative(),
+    },
+  ),
+  event('rollback.started', 'a node gets its previous release', {
+    node,
+    from: z.string(),
+    to: z.string(),
+    why: z.string(),
+  }),
+  event('progress', 'what a step does or waits for', {
     node: node.optional(),
     message: z.string(),
     detail: z.enum(DETAILS).optional().describe('the step log leaves it out, or shows it only if the wait lasts'),
   }),
-  z.object({ type: z.literal('node.finished'), node, outcome, ms, message }),
-  z
-    .object({ type: z.literal('notice'), subject: z.string(), message: z.string() })
-    .describe('a problem that does not stop the run, such as a notification that could not be sent'),
-  z.object({
-    type: z.literal('run.finished'),
+  event('node.finished', 'the change of a node has ended', { node, outcome, ms, message }),
+  event('notice', 'a problem that does not stop the run, such as a notification that could not be sent', {
+    subject: z.string(),
+    message: z.string(),
+  }),
+  event('run.finished', 'the command has ended', {
     outcome: z
       .enum(['done', 'nothing to do', 'paused', 'stopped', 'failed'])
       .describe('paused: no time is left for the next node; the exit code is 0, and the next run continues'),
@@ -197,6 +193,7 @@ export type RunEvent = z.infer<typeof runEvent>;
 export type RunNode = z.infer<typeof runNode>;
 export type Actor = z.infer<typeof actor>;
 export type Recorded = RunEvent & z.infer<typeof envelope>;
+export type Finished = Extract<Recorded, { type: 'run.finished' }>;
 
 export type Outcome = (typeof OUTCOMES)[number];
 

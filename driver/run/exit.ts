@@ -49,11 +49,24 @@ export class Blocked extends CommandError {
   }
 }
 
+export function exitCodeOfError(error: unknown): ExitCode {
+  return error instanceof CommandError ? error.exitCode : ExitCode.error;
+}
+
 /** For `catch`: an error of these kinds ends the command with this text and this exit code. */
 export function failAs(kinds: ErrorClass[], exitCode: ExitCode, text = (why: string) => why) {
   return onError(kinds, ({ message }): never => {
     throw exitCode === ExitCode.blocked ? new Blocked(text(message)) : new CommandError(text(message), exitCode);
   });
+}
+
+/** The same around a synchronous call: an error of this kind ends the command with its message, after the prefix. */
+export function orFail<T>(kind: ErrorClass, read: () => T, prefix = ''): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof kind ? new CommandError(`${prefix}${error.message}`) : error;
+  }
 }
 
 /** Why a file cannot be written or read, and what to do. */

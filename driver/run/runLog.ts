@@ -58,17 +58,19 @@ export class RunLog {
 
   readonly progress = (message: string, node?: string): void => this.emit({ type: 'progress', node, message });
 
+  /** Logs a problem that does not stop the run, or what the user should do afterwards. */
+  readonly notice = (subject: string, message: string): void => this.emit({ type: 'notice', subject, message });
+
   listen(listener: (event: Recorded) => void): void {
     this.listeners.push(listener);
   }
 
   /** As progress, these lines would be lost among hundreds of others. */
   private repeatLeftToDo(): void {
-    for (const event of this.events.filter(({ type }) => type === 'progress')) {
-      const { node: subject = 'cluster', message } = event as { node?: string; message: string };
+    for (const { node = 'cluster', message } of this.events.filter((event) => event.type === 'progress')) {
       const [, todo] = message.split(LEFT_TO_DO);
       const isRepeated = this.events.some((other) => other.type === 'notice' && other.message === todo);
-      if (todo !== undefined && !isRepeated) this.emit({ type: 'notice', subject, message: todo });
+      if (todo !== undefined && !isRepeated) this.notice(node, todo);
     }
   }
 

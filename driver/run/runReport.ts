@@ -75,176 +75,116 @@ export function reportOf(events: readonly Recorded[]): RunReport {
   const [first] = events;
   const last = events.at(-1);
   if (!first || !last) throw new RangeError('expected at least one event, found none');
-  const report = new ReportBuilder(first);
-  for (const event of events) report.add(event);
-  return report.end(last.at);
+  const report: RunReport = {
+    v: REPORT_VERSION,
+    run: first.run,
+    command: '',
+    stack: '',
+    arguments: [],
+    options: {},
+    startedAt: first.at,
+    endedAt: last.at,
+    ms: between(first.at, last.at),
+    outcome: 'cut off',
+    stages: [],
+    reconciled: [],
+    interrupted: [],
+    notices: [],
+    nodes: nodeReports(events, last.at),
+  };
+  for (const event of events) addToRun(report, event);
+  return report;
 }
 
-class ReportBuilder {
-  /** What LINSTOR moves from each node before its VM is deleted. */
-  private evacuated: Extract<RunEvent, { type: 'preflight' }>['replicas'] = {};
-  private readonly nodes = new Map<string, NodeReport>();
-  private readonly report: RunReport;
-
-  constructor({ run, at }: Recorded) {
-    this.report = {
-      v: REPORT_VERSION,
-      run,
-      command: '',
-      stack: '',
-      arguments: [],
-      options: {},
-      startedAt: at,
-      endedAt: at,
-      ms: 0,
-      outcome: 'cut off',
-      stages: [],
-      reconciled: [],
-      interrupted: [],
-      notices: [],
-      nodes: [],
-    };
+function addToRun(report: RunReport, event: Recorded): void {
+  if (event.type === 'run.opened') {
+    const { command, stack, actor, options, reason } = event;
+    Object.assign(report, { command, stack, actor, options, arguments: event.arguments, reason });
   }
-
-  add(event: Recorded): void {
-    this.addToRun(event);
-    this.addToNode(event);
+  if (event.type === 'run.started') {
+    const { command, stack, parallel } = event;
+    Object.assign(report, { command, stack, ...(parallel !== undefined && { parallel }) });
   }
-
-  end(at: string): RunReport {
-    const { report } = this;
-    report.endedAt = at;
-    report.ms = Date.parse(at) - Date.parse(report.startedAt);
-    report.nodes = [...this.nodes.values()];
-    for (const node of report.nodes) {
-      if (node.outcome === 'under way' && node.startedAt !== undefined)
-        node.ms = Date.parse(at) - Date.parse(node.startedAt);
-      for (const span of node.spans)
-        if (span.state === 'under way') span.ms = Date.parse(at) - Date.parse(span.startedAt);
-    }
-    return report;
+  if (event.type === 'run.reconciled') report.reconciled.push(event.what);
+  if (event.type === 'run.interrupted') report.interrupted.push(event.message);
+  if (event.type === 'notice') report.notices.push(`${event.subject}: ${event.message}`);
+  if (event.type === 'prepare.finished') report.prepareMs = event.ms;
+  if (event.type === 'stage.finished') report.stages.push({ stage: event.stage, ms: event.ms });
+  if (event.type === 'flux') report.flux = event.objects;
+  if (event.type === 'run.finished') {
+    const { outcome, exitCode, message } = event;
+    Object.assign(report, { outcome, exitCode, ...(message !== undefined && { message }) });
   }
+}
 
-  private addToRun(event: Recorded): void {
-    const { report } = this;
-    if (event.type === 'run.opened') {
-      const { command, stack, actor, options, reason } = event;
-      Object.assign(report, {
-        command,
-        stack,
-        actor,
-        options,
-        arguments: event.arguments,
-        ...(reason !== undefined && { reason }),
-      });
-    }
-    if (event.type === 'run.started') {
-      const { command, stack, parallel } = event;
-      Object.assign(report, { command, stack, ...(parallel !== undefined && { parallel }) });
-    }
-    if (event.type === 'run.reconciled') report.reconciled.push(event.what);
-    if (event.type === 'run.interrupted') report.interrupted.push(event.message);
-    if (event.type === 'notice') report.notices.push(`${event.subject}: ${event.message}`);
-    if (event.type === 'prepare.finished') report.prepareMs = event.ms;
-    if (event.type === 'stage.finished') report.stages.push({ stage: event.stage, ms: event.ms });
-    if (event.type === 'flux') report.flux = event.objects;
-    if (event.type === 'run.finished') {
-      const { outcome, exitCode, message } = event;
-      Object.assign(report, { outcome, exitCode, ...(message !== undefined && { message }) });
-    }
+function nodeReports(events: readonly Recorded[], endedAt: string): NodeReport[] {
+  const nodes = new Map<string, NodeReport>();
+  const nodeNamed = (name: string): NodeReport => {
+    const node = nodes.get(name) ?? notStarted(name);
+    nodes.set(name, node);
+    return node;
+  };
+  // What LINSTOR moves from each node before its VM is deleted.
+  let evacuated: Record<string, { bytes: number }> = {};
+  for (const event of events) {
+    if (event.type === 'preflight') evacuated = event.replicas;
+    else if (event.type === 'run.started') for (const node of event.nodes) Object.assign(nodeNamed(node.name), node);
+    else if (event.type === 'data.copied') addMoved(nodeNamed(event.node), event.bytes);
+    else if (event.type !== 'progress' && 'node' in event)
+      addToNode(nodeNamed(event.node), event, evacuated[event.node]?.bytes ?? 0);
   }
-
-  private addToNode(event: Recorded): void {
-    switch (event.type) {
-      case 'preflight':
-        this.evacuated = event.replicas;
-        break;
-      case 'data.copied':
-        this.addMoved(event.node, event.bytes);
-        break;
-      case 'run.started':
-        for (const node of event.nodes) Object.assign(this.node(node.name), node);
-        break;
-      case 'node.started': {
-        const node = this.startedNode(event.node, event.at);
-        // A rollback starts the node again with the releases swapped. The report keeps those of the replacement.
-        if (node.to === '')
-          Object.assign(node, { to: event.to, ...(event.from !== undefined && { from: event.from }) });
-        if (event.changes && node.rollbacks.length === 0)
-          node.changes = [...new Set([...(node.changes ?? []), ...event.changes])];
-        break;
-      }
-      case 'phase.started':
-        this.startPhase(event);
-        break;
-      case 'phase.finished':
-        this.finishPhase(event);
-        break;
-      case 'rollback.started': {
-        const { at, from, to, why } = event;
-        this.startedNode(event.node, at).rollbacks.push({ at, from, to, why });
-        break;
-      }
-      case 'node.finished': {
-        const node = this.startedNode(event.node, event.at);
-        failOpenSpans(node, event.at);
-        // A rollback is a second replacement. The node's duration includes both.
-        Object.assign(node, { outcome: event.outcome, ms: node.ms + event.ms });
-        if (event.message !== undefined) node.message = event.message;
-        break;
-      }
-      default:
-        break;
-    }
+  for (const node of nodes.values()) {
+    if (node.outcome === 'under way' && node.startedAt !== undefined) node.ms = between(node.startedAt, endedAt);
+    endOpenSpans(node, endedAt, 'under way');
   }
+  return [...nodes.values()];
+}
 
-  private startPhase({ node: name, phase, at }: Extract<Recorded, { type: 'phase.started' }>): void {
-    const node = this.startedNode(name, at);
+function notStarted(name: string): NodeReport {
+  return { name, role: '', to: '', outcome: 'not started', ms: 0, phases: {}, spans: [], rollbacks: [] };
+}
+
+function addToNode(node: NodeReport, event: Recorded, evacuatedBytes: number): void {
+  const { at } = event;
+  node.startedAt ??= at;
+  if (node.outcome === 'not started') node.outcome = 'under way';
+  if (event.type === 'node.started') {
+    // A rollback starts the node again with the releases swapped. The report keeps those of the replacement.
+    if (node.to === '') Object.assign(node, { to: event.to, ...(event.from !== undefined && { from: event.from }) });
+    if (event.changes && node.rollbacks.length === 0)
+      node.changes = [...new Set([...(node.changes ?? []), ...event.changes])];
+  }
+  if (event.type === 'phase.started') {
     // Phases of a node run one after the other. One that has not finished when the next one starts has failed.
-    failOpenSpans(node, at);
-    node.spans.push({ phase, startedAt: at, ms: 0, state: 'under way' });
+    endOpenSpans(node, at, 'failed');
+    node.spans.push({ phase: event.phase, startedAt: at, ms: 0, state: 'under way' });
   }
-
-  private finishPhase({ node: name, phase, ms, at }: Extract<Recorded, { type: 'phase.finished' }>): void {
-    const node = this.startedNode(name, at);
+  if (event.type === 'phase.finished') {
+    const { phase, ms } = event;
     node.phases[phase] = (node.phases[phase] ?? 0) + ms;
-    if (phase === 'evacuate') this.addMoved(name, this.evacuated[name]?.bytes ?? 0);
+    if (phase === 'evacuate') addMoved(node, evacuatedBytes);
     const span = node.spans.findLast((candidate) => candidate.phase === phase && candidate.state !== 'finished');
     if (span) Object.assign(span, { ms, state: 'finished' });
   }
-
-  private addMoved(name: string, bytes: number): void {
-    const node = this.node(name);
-    if (bytes > 0) node.movedBytes = (node.movedBytes ?? 0) + bytes;
-  }
-
-  private startedNode(name: string, at: string): NodeReport {
-    const node = this.node(name);
-    node.startedAt ??= at;
-    if (node.outcome === 'not started') node.outcome = 'under way';
-    return node;
-  }
-
-  private node(name: string): NodeReport {
-    const known = this.nodes.get(name);
-    if (known) return known;
-    const created: NodeReport = {
-      name,
-      role: '',
-      to: '',
-      outcome: 'not started',
-      ms: 0,
-      phases: {},
-      spans: [],
-      rollbacks: [],
-    };
-    this.nodes.set(name, created);
-    return created;
+  if (event.type === 'rollback.started') node.rollbacks.push({ at, from: event.from, to: event.to, why: event.why });
+  if (event.type === 'node.finished') {
+    endOpenSpans(node, at, 'failed');
+    // A rollback is a second replacement. The node's duration includes both.
+    Object.assign(node, { outcome: event.outcome, ms: node.ms + event.ms });
+    if (event.message !== undefined) node.message = event.message;
   }
 }
 
-function failOpenSpans(node: NodeReport, at: string): void {
+function addMoved(node: NodeReport, bytes: number): void {
+  if (bytes > 0) node.movedBytes = (node.movedBytes ?? 0) + bytes;
+}
+
+function endOpenSpans(node: NodeReport, at: string, state: Span['state']): void {
   for (const span of node.spans)
-    if (span.state === 'under way')
-      Object.assign(span, { state: 'failed', ms: Date.parse(at) - Date.parse(span.startedAt) });
+    if (span.state === 'under way') Object.assign(span, { state, ms: between(span.startedAt, at) });
+}
+
+/** In milliseconds. */
+function between(from: string, to: string): number {
+  return Date.parse(to) - Date.parse(from);
 }

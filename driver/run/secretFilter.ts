@@ -50,10 +50,7 @@ export class SecretFilter {
 
   /** Registers a URL whose path and query are a credential. Its host stays readable. */
   addUrl(url: string): void {
-    if (!URL.canParse(url)) {
-      this.add(url);
-      return;
-    }
+    if (!URL.canParse(url)) return this.add(url);
     const { pathname, search, searchParams, username, password, hash } = new URL(url);
     for (const part of [...pathname.split('/'), ...searchParams.values(), username, password, hash]) this.add(part);
     this.add(`${pathname}${search}`);

@@ -1,3 +1,5 @@
+import { actor } from './actor';
+import { ExitCode, exitCodeOfError, messageOf } from './exit';
 import type { RunLog } from './runLog';
 
 /** The context of a running command that changes something. */
@@ -8,6 +10,38 @@ export interface Session {
   signal: AbortSignal;
   /** Pauses the live view while `act` uses the terminal, for example to ask a question. */
   aside: <T>(act: () => Promise<T>) => Promise<T>;
+}
+
+/** Logs who has started which command, and why. */
+export function logOpened(
+  log: RunLog,
+  command: string,
+  stack: string,
+  { reason, ...options }: { reason?: string },
+  words: string[] = [],
+): void {
+  log.emit({ type: 'run.opened', command, stack, actor: actor(), arguments: words, options, reason });
+}
+
+/** Logs how the run ended, also after an unexpected error. @param act may end with the sentences of a successful run. */
+export async function withFinishedEvent(
+  log: RunLog,
+  act: () => Promise<ExitCode | { done: string }>,
+): Promise<ExitCode> {
+  const started = Date.now();
+  const finish = (outcome: 'done' | 'stopped' | 'failed', exitCode: ExitCode, message?: string): void => {
+    if (log.events.some((event) => event.type === 'run.finished')) return;
+    log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
+  };
+  try {
+    const ending = await act();
+    const [exitCode, message] = typeof ending === 'number' ? [ending] : [ExitCode.ok, ending.done];
+    finish(exitCode === ExitCode.ok ? 'done' : 'stopped', exitCode, message);
+    return exitCode;
+  } catch (error) {
+    finish('failed', exitCodeOfError(error), messageOf(error));
+    throw error;
+  }
 }
 
 /** Runs a step that concerns the whole cluster, and logs its start and duration. */

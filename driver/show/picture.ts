@@ -1,11 +1,11 @@
 import type { FluxObject } from '@prox-ops/operations/checks/flux';
 import pc from 'picocolors';
-import type { Recorded } from '../run/events';
+import { isGood, type Recorded } from '../run/events';
 import { fluxTable } from './flux';
 import { duration, fromTo, printable } from '../run/format';
-import { expectedMs, fold, isGood, remainingMs, type Row } from './rows';
+import { expectedMs, fold, remainingMs, type Row } from './rows';
 import { ALL_PHASES, shownPhase } from '../run/phases';
-import { endText } from './text';
+import { eventText } from './text';
 import { wrapped } from '../../tools/print';
 import { preflightLine } from './findings';
 
@@ -20,6 +20,9 @@ const NODE_LINES = 3;
 const LATE = 1.5;
 /** Step names in messages, removed because the phase already shows them. */
 const STEP = new RegExp(`^(${ALL_PHASES.join('|')}|etcd): `);
+
+/** These events have the same words as in the step log. */
+const NOTED: Recorded['type'][] = ['run.reconciled', 'run.interrupted', 'notice', 'stage.finished', 'run.finished'];
 
 export interface Screen {
   columns: number;
@@ -45,57 +48,23 @@ export class Picture {
 
   add(event: Recorded): void {
     const at = Date.parse(event.at);
-    switch (event.type) {
-      case 'run.opened':
-        this.header = `${event.command} ${event.stack}`;
-        this.startedAt = at;
-        break;
-      case 'run.started':
-        this.header = `${event.command} ${event.stack}`;
-        this.startedAt = at;
-        if (event.parallel !== undefined) this.parallelText = `  up to ${event.parallel} workers at a time`;
-        for (const node of event.nodes) this.nodes.set(node.name, { ...node });
-        break;
-      case 'run.reconciled':
-        this.note(event.what);
-        break;
-      case 'run.interrupted':
-        this.note(event.message);
-        break;
-      case 'notice':
-        this.note(`${event.subject}: ${event.message}`);
-        break;
-      case 'preflight':
-        this.note(preflightLine(event));
-        break;
-      case 'prepare.started':
-        this.preparing = 'preparing templates and images';
-        break;
-      case 'prepare.finished':
-        this.preparing = undefined;
-        this.note(`templates and images ready in ${duration(event.ms)}`);
-        break;
-      case 'stage.started':
-        this.preparing = event.stage;
-        break;
-      case 'stage.finished':
-        this.preparing = undefined;
-        this.note(`${event.stage}: done in ${duration(event.ms)}`);
-        break;
-      case 'flux':
-        this.flux = event.objects;
-        break;
-      case 'rollback.started':
-        this.note(`${event.node}: rolling back to ${event.to}, because: ${event.why}`);
-        break;
-      case 'run.finished':
-        this.ended = true;
-        this.preparing = undefined;
-        this.note(endText(event));
-        break;
-      default:
-        this.addToNode(event, at);
+    const { type } = event;
+    const note = noteOf(event);
+    if (note !== undefined) this.notes.push(...note.split('\n').map(printable));
+    if (type === 'run.opened' || type === 'run.started') {
+      this.header = `${event.command} ${event.stack}`;
+      this.startedAt = at;
     }
+    if (type === 'run.started') {
+      if (event.parallel !== undefined) this.parallelText = `  up to ${event.parallel} workers at a time`;
+      for (const node of event.nodes) this.nodes.set(node.name, { ...node });
+    }
+    if (type === 'prepare.started') this.preparing = 'preparing templates and images';
+    if (type === 'stage.started') this.preparing = event.stage;
+    if (type === 'prepare.finished' || type === 'stage.finished' || type === 'run.finished') this.preparing = undefined;
+    if (type === 'flux') this.flux = event.objects;
+    if (type === 'run.finished') this.ended = true;
+    this.addToNode(event, at);
   }
 
   /** Fits the screen: redrawing could not erase wrapped or scrolled lines. */
@@ -159,18 +128,22 @@ export class Picture {
       else this.latest = { count: (this.latest?.count ?? 0) + 1, message };
     } else if (event.type === 'node.finished') {
       this.change(event.node, { outcome: event.outcome, ms: event.ms });
-      if (event.message !== undefined) this.note(event.message);
     }
-  }
-
-  private note(text: string): void {
-    this.notes.push(...text.split('\n').map(printable));
   }
 
   private change(name: string, change: Partial<Row>): void {
     const row = this.nodes.get(name) ?? { name, role: '', to: '' };
     this.nodes.set(name, { ...row, ...change });
   }
+}
+
+/** What the picture shows of an event below its nodes. */
+function noteOf(event: Recorded): string | undefined {
+  if (event.type === 'preflight') return preflightLine(event);
+  if (event.type === 'prepare.finished') return `templates and images ready in ${duration(event.ms)}`;
+  if (event.type === 'rollback.started') return `${event.node}: rolling back to ${event.to}, because: ${event.why}`;
+  if (event.type === 'node.finished') return event.message;
+  return NOTED.includes(event.type) ? eventText(event) : undefined;
 }
 
 function bodyLines(rows: Row[], columns: number, height: number, now: number): string[] {
@@ -189,7 +162,7 @@ function rowLines(row: Row, rows: Row[], width: number, columns: number, now: nu
   const name = row.name.padEnd(width);
   const versions = fromTo(row.from, row.to);
   if (row.outcome !== undefined) {
-    const mark = isGood(row) ? pc.green('✓') : pc.red('✗');
+    const mark = isGood(row.outcome) ? pc.green('✓') : pc.red('✗');
     return [`${mark} ${name}  ${versions}  ${row.outcome} in ${duration(row.ms ?? 0)}`];
   }
   if (row.startedAt === undefined) return [pc.dim(`· ${name}  ${versions}`)];

@@ -99,9 +99,18 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
     if (report) lines.push(...bases(plan.nodes, report), ...storageLines(plan.nodes, report));
   }
   if (after) lines.push(after);
-  for (const { vm, effect, why } of vmEffects(plan.remaining)) lines.push(`  ${vm} ${effect}: ${why.join(', ')}`);
+  lines.push(...effectLines(plan).map((line) => `  ${line}`));
   for (const component of plan.components ?? []) lines.push(`Update ${component}.`);
   return lines.length > 0 ? lines : [ONLY_RECORDS];
+}
+
+function effectLines({ remaining }: RollPlan): string[] {
+  return vmEffects(remaining).map(({ vm, effect, why }) => `${vm} ${effect}: ${why.join(', ')}`);
+}
+
+/** Each name once: a node may have several entries, like a control plane in an update of Kubernetes. */
+export function namesOf(nodes: PlannedNode[]): string[] {
+  return [...new Set(nodes.map(({ name }) => name))];
 }
 
 const ONLY_RECORDS = 'Nothing changes in the cluster: prox-ops only updates its own records.';
@@ -136,7 +145,6 @@ function reasonLines(nodes: PlannedNode[]): string[] {
 }
 
 function orderText(nodes: PlannedNode[], parallel: number): string {
-  const namesOf = (some: PlannedNode[]): string[] => [...new Set(some.map(({ name }) => name))];
   const withVm = nodes.filter(({ metal }) => !metal);
   const deleted = namesOf(withVm.filter(({ action }) => ['replace', 'roll back', 'remove'].includes(action)));
   const kept = namesOf(withVm.filter(keepsVm)).filter((name) => !deleted.includes(name));
@@ -157,7 +165,7 @@ function watchLines(nodes: PlannedNode[]): string[] {
   const times = groups.map(([time, same], index) =>
     index > 0 && index === groups.length - 1 && watched.length === nodes.length && same.length > 1
       ? `${time} after each of the others`
-      : `${time} after ${[...new Set(same.map(({ name }) => name))].join(', ')}`,
+      : `${time} after ${namesOf(same).join(', ')}`,
   );
   const takenBack = 'A node that fails with new settings gets its previous ones back.';
   return [
@@ -180,10 +188,8 @@ export const VERBS: Record<PlannedNode['action'], string> = {
   restart: 'restart',
 };
 
-/** How many nodes get each method, by its verb. A Kubernetes update has two entries for a control plane. */
-function methodCounts(nodes: PlannedNode[]): Map<string, number> {
-  const groups = groupedBy(nodes, ({ action }) => VERBS[action]);
-  return new Map([...groups].map(([verb, same]) => [verb, new Set(same.map(({ name }) => name)).size]));
+export function namesByVerb(nodes: PlannedNode[]): [verb: string, names: string[]][] {
+  return [...groupedBy(nodes, ({ action }) => VERBS[action])].map(([verb, same]) => [verb, namesOf(same)]);
 }
 
 /** Workers that could be replaced at the same time now. A rollout checks again before each batch. */
@@ -196,7 +202,7 @@ function batchLines(plan: ParallelPlan | undefined): string[] {
 
 /** The expected times with their basis, grouped by node. */
 function bases(nodes: PlannedNode[], { expected }: PreflightReport): string[] {
-  const groups = groupedBy([...new Set(nodes.map(({ name }) => name))], (name) => {
+  const groups = groupedBy(namesOf(nodes), (name) => {
     const { ms, basis = '' } = expected[name] ?? {};
     return `${ms === undefined ? 'is not known' : `is about ${duration(ms)}`} (${basis})`;
   });
@@ -214,7 +220,7 @@ const FATES: Record<NodeStorage['fate'], string> = {
 
 /** What each storage system keeps on the nodes, and what happens to it. */
 function storageLines(nodes: PlannedNode[], { storage }: PreflightReport): string[] {
-  return [...new Set(nodes.map(({ name }) => name))].flatMap((name) =>
+  return namesOf(nodes).flatMap((name) =>
     (storage[name] ?? []).map(({ system, copies, bytes, fate }) => {
       const size = bytes > 0 ? `, ${bytesText(bytes)}` : '';
       return `${counted(copies, 'volume')} on ${name} (${system}${size}) ${FATES[fate]}.`;
@@ -258,7 +264,7 @@ function headline({ nodes: planned, prepare, remaining, components = [] }: RollP
     return '✅ Nothing to do: all nodes match the stack file.';
   const times = planned.map(({ name }) => expected[name]?.ms);
   const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;
-  const methods = [...methodCounts(planned)].map(([verb, count]) => `${verb} ${counted(count, 'node')}`);
+  const methods = namesByVerb(planned).map(([verb, names]) => `${verb} ${counted(names.length, 'node')}`);
   const what = methods.length > 0 ? named(methods, Infinity) : 'no node changes';
   const long = total === undefined || planned.length === 0 ? '' : `, about ${duration(total)}`;
   const verdict = blockers.length === 0 ? '✅ ready' : `❌ blocked by ${counted(byCause(blockers).length, 'problem')}`;
@@ -286,12 +292,7 @@ function batchTable({ parallelPlan }: PreflightReport): string[] {
 }
 
 function others(plan: RollPlan): string[] {
-  const lines = [
-    ...otherChanges(plan).flatMap((line) => (line === '' ? [] : `- ${markdownText(line)}`)),
-    ...vmEffects(plan.remaining).map(
-      ({ vm, effect, why }) => `- ${markdownText(`${vm} ${effect}: ${why.join(', ')}`)}`,
-    ),
-  ];
+  const lines = [...otherChanges(plan).filter(Boolean), ...effectLines(plan)].map((line) => `- ${markdownText(line)}`);
   return lines.length === 0 ? [] : [`${lines.join('\n')}\n`];
 }
 

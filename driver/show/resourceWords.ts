@@ -32,14 +32,9 @@ function kindOf(urn: string): string | undefined {
 
 /** `2 Talos images and 2 VM templates`. Empty if all of them exist only in the state. */
 export function resourcesText(resources: { urn: string }[]): string {
-  const kinds = groupedBy(
-    resources.flatMap(({ urn }) => kindOf(urn) ?? []),
-    (kind) => kind,
-  );
-  return named(
-    [...kinds].map(([kind, all]) => counted(all.length, kind)),
-    Infinity,
-  );
+  const kinds = resources.flatMap(({ urn }) => kindOf(urn) ?? []);
+  const counts = [...groupedBy(kinds, (kind) => kind)].map(([kind, all]) => counted(all.length, kind));
+  return named(counts, Infinity);
 }
 
 const DONE: Record<string, string> = {

@@ -1,4 +1,4 @@
-import { isGood as isGoodOutcome, type Outcome, type RunNode } from '../run/events';
+import { isGood, type Outcome, type RunNode } from '../run/events';
 import type { Phase } from '../run/phases';
 
 /** A node in the live view. */
@@ -9,10 +9,6 @@ export interface Row extends RunNode {
   phase?: Phase;
   phaseAt?: number;
   detail?: string;
-}
-
-export function isGood(row: Row): boolean {
-  return isGoodOutcome(row.outcome);
 }
 
 function isInProgress(row: Row): boolean {
@@ -48,8 +44,8 @@ export function fold(rows: Row[], height: number): { before: number; shown: Row[
 
 function byImportance(rows: Row[]): Row[] {
   const current = rows.filter(isInProgress);
-  const failed = rows.filter((row) => row.outcome !== undefined && !isGood(row));
-  const finished = rows.filter(isGood).reverse();
+  const failed = rows.filter((row) => row.outcome !== undefined && !isGood(row.outcome));
+  const finished = rows.filter((row) => isGood(row.outcome)).reverse();
   const pending = rows.filter((row) => row.startedAt === undefined && row.outcome === undefined);
   // Show at least the last two finished nodes.
   return [...current, ...failed, ...finished.slice(0, 2), ...pending, ...finished.slice(2)];
@@ -58,7 +54,7 @@ function byImportance(rows: Row[]): Row[] {
 /** Expected time of a node: from the plan, or the average of this run, preferably of nodes with the same role. */
 export function expectedMs(row: Row, rows: Row[]): number | undefined {
   if (row.expectedMs !== undefined) return row.expectedMs;
-  const finished = rows.filter((other) => isGood(other) && other.outcome !== 'finished');
+  const finished = rows.filter((other) => isGood(other.outcome) && other.outcome !== 'finished');
   const sameRole = finished.filter((other) => other.role === row.role);
   const measured = (sameRole.length > 0 ? sameRole : finished).map((other) => other.ms ?? 0);
   return measured.length === 0 ? undefined : measured.reduce((sum, ms) => sum + ms, 0) / measured.length;
@@ -66,18 +62,13 @@ export function expectedMs(row: Row, rows: Row[]): number | undefined {
 
 /** Milliseconds until the last node is done; undefined if unknown, or if the last node takes longer than expected. */
 export function remainingMs(rows: Row[], now: number): number | undefined {
-  const left = rows.filter((row) => row.outcome === undefined);
-  const times = left.map((row) => ({ row, ms: leftOf(row, rows, now) }));
-  const known = times.flatMap(({ row, ms }) => (ms === undefined ? [] : [{ row, ms }]));
-  if (left.length === 0 || known.length < times.length) return undefined;
-  // Nodes in progress are replaced at the same time.
-  const current = Math.max(0, ...known.filter(({ row }) => isInProgress(row)).map(({ ms }) => ms));
-  const ms = known.filter(({ row }) => !isInProgress(row)).reduce((sum, next) => sum + next.ms, current);
-  return ms === 0 ? undefined : ms;
-}
-
-function leftOf(row: Row, rows: Row[], now: number): number | undefined {
-  const expected = expectedMs(row, rows);
-  if (expected === undefined) return undefined;
-  return Math.max(0, expected - (row.startedAt === undefined ? 0 : now - row.startedAt));
+  let [current, later] = [0, 0];
+  for (const row of rows.filter(({ outcome }) => outcome === undefined)) {
+    const expected = expectedMs(row, rows);
+    if (expected === undefined) return undefined;
+    if (row.startedAt === undefined) later += expected;
+    // Nodes in progress are replaced at the same time.
+    else current = Math.max(current, expected - (now - row.startedAt));
+  }
+  return current + later === 0 ? undefined : current + later;
 }

@@ -38,6 +38,7 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
     case 'batch.started':
       return `${event.nodes.join(', ')}: replaced at the same time (up to ${event.limit} workers)`;
     case 'stage.started':
+    case 'phase.started':
     case 'data.copied':
       return undefined;
     case 'stage.finished':
@@ -46,8 +47,6 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
       return fluxLine(event.objects);
     case 'node.started':
       return `${event.node} (${event.index + 1} of ${event.of}): ${event.changes?.join('; ') || `Talos ${fromTo(event.from, event.to)}`}`;
-    case 'phase.started':
-      return undefined;
     case 'phase.finished':
       return `${event.node}: ${PHASE_RESULTS[event.phase] ?? `the step '${event.phase}' ended`} after ${duration(event.ms)}`;
     case 'rollback.started':
@@ -60,18 +59,14 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
     case 'notice':
       return `${event.subject}: ${event.message}`;
     case 'run.finished':
-      return endText(event);
+      // The reason of a failure is in the error that follows on the terminal.
+      return `${outcomeText(event)}${because(event.outcome === 'failed' ? undefined : event.message)}`;
   }
 }
 
 function nodeEndText({ outcome, ms }: Extract<Recorded, { type: 'node.finished' }>): string {
   if (outcome === 'refused' || outcome === 'locked') return 'not changed';
   return outcome === 'unfinished' ? `the change has failed after ${duration(ms)}` : `${outcome} in ${duration(ms)}`;
-}
-
-/** How a run ended. The reason of a failure is in the error that follows on the terminal. */
-export function endText(end: Extract<Recorded, { type: 'run.finished' }>): string {
-  return `${outcomeText(end)}${because(end.outcome === 'failed' ? undefined : end.message)}`;
 }
 
 export function outcomeText({ outcome, ms, exitCode }: { outcome: string; ms: number; exitCode?: number }): string {

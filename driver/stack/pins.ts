@@ -1,15 +1,11 @@
 import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { pins, PinsError, pinsFile, type Pins } from '../../config/shapes/pins';
-import { CommandError } from '../run/exit';
+import { orFail } from '../run/exit';
 
 /** The pinned versions. @throws CommandError that lists all problems of versions.yaml. */
 export function knownPins(): Pins {
-  try {
-    return pins();
-  } catch (error) {
-    throw error instanceof PinsError ? new CommandError(error.message) : error;
-  }
+  return orFail(PinsError, pins);
 }
 
 /** Whether versions.yaml belongs to the project, which is then a clone of prox-ops. */

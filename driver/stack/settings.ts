@@ -34,25 +34,20 @@ export function settingsFrom(given: string[]): Settings {
 }
 
 /** Overrides settings for this run: in all of its updates, and in what `stackConfig` returns. */
-export function overrideSettings({ workspace }: Pick<StackPlace, 'workspace'>, overrides: Settings): void {
-  workspace.envVars = { ...workspace.envVars, ...runEnvironment({ ...runContext(workspace.envVars), overrides }) };
+export function overrideSettings(stack: Pick<StackPlace, 'workspace'>, overrides: Settings): void {
+  addToContext(stack, { overrides });
 }
 
 /** The same for the release slots of single nodes. */
 export function overrideSlots(
-  { workspace }: Pick<StackPlace, 'workspace'>,
+  stack: Pick<StackPlace, 'workspace'>,
   kept: Pick<RunContext, 'slots' | 'releases'>,
 ): void {
-  workspace.envVars = { ...workspace.envVars, ...runEnvironment({ ...runContext(workspace.envVars), ...kept }) };
+  addToContext(stack, kept);
 }
 
-export function slotsOf({ workspace }: Pick<StackPlace, 'workspace'>): Pick<RunContext, 'slots' | 'releases'> {
-  return runContext(workspace.envVars);
-}
-
-/** The overridden settings; undefined if there are none. */
-export function settingsOf({ workspace }: Pick<StackPlace, 'workspace'>): Settings | undefined {
-  return runContext(workspace.envVars).overrides;
+function addToContext({ workspace }: Pick<StackPlace, 'workspace'>, more: RunContext): void {
+  workspace.envVars = { ...workspace.envVars, ...runEnvironment({ ...runContext(workspace.envVars), ...more }) };
 }
 
 function isList(key: string): boolean {

@@ -3,6 +3,7 @@ import { statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { isDeepStrictEqual } from 'node:util';
 import semver from 'semver';
 import { counted } from '@prox-ops/operations/runtime/words';
@@ -16,9 +17,9 @@ import { ConfigError } from '../../config/problem';
 import type { Release, Slot, StackConfig } from '../../config/schema';
 import type { SlotRelease } from '../../config/shapes/talos';
 import { warn } from '../../tools/print';
-import { CommandError } from '../run/exit';
+import { CommandError, orFail } from '../run/exit';
 import { hideDecrypted } from './encryptedFiles';
-import { settingsOf, slotsOf, type StackPlace } from './settings';
+import type { StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
 import { readStackText } from './stackText';
 import { withValue } from './yamlEdit';
@@ -82,13 +83,8 @@ export type FilePorts = ReturnType<typeof filePorts>;
 /** The configuration of a stack, with the settings of this run. @throws CommandError that lists all problems. */
 export async function stackConfig(stack: StackPlace, reading: Reading = { runsSops: true }): Promise<StackConfig> {
   const config = await filePorts(stack).readStackFile(stackFileOf(stack), reading);
-  try {
-    const { slots, releases } = slotsOf(stack);
-    return withSlots(withSettings(config, settingsOf(stack)), slots, releases);
-  } catch (error) {
-    if (error instanceof ConfigError) throw new CommandError(`--set: ${error.message}`);
-    throw error;
-  }
+  const { overrides, slots, releases } = runContext(stack.workspace.envVars);
+  return orFail(ConfigError, () => withSlots(withSettings(config, overrides), slots, releases), '--set: ');
 }
 
 export function stackFileOf(stack: StackPlace): string {
@@ -193,11 +189,10 @@ export async function setOnlyRelease(
   own?: Pick<SlotRelease, 'images'>,
 ): Promise<void> {
   const config = await readStackFile(path);
-  const images = own ? own.images : imagesFor(config, config.releases.active === 'a' ? 'b' : 'a', talos);
+  const images = own ? own.images : imagesFor(config, oppositeOf(config.releases.active), talos);
   const active = config.releases[config.releases.active];
-  const edits = ['a', 'b'].flatMap((slot): Edit[] => [
-    [['releases', slot, 'talos'], talos],
-    [['releases', slot, 'kubernetes'], kubernetes],
+  const edits = (['a', 'b'] as const).flatMap((slot): Edit[] => [
+    ...slotEdits(slot, { talos, kubernetes }),
     [['releases', slot, 'images'], images],
   ]);
   const contract = config.talos.contract ?? newestContract(active?.talos ?? talos);

@@ -1,3 +1,4 @@
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { patchLayers } from '../../config/machines/machinePatches';
 import { patchPaths } from '../../config/reading/expand';
 import { installerImage, planCluster, type NodePlan } from '../../config/plan';
@@ -20,10 +21,7 @@ export async function refusedPatches(config: StackConfig): Promise<Problem[]> {
   const refusalOf = (node: NodePlan, patches: object[]): Promise<string | undefined> =>
     renderMachine(config, node, secrets, patches, { validate: true }).then(
       () => undefined,
-      (error: unknown) => {
-        if (error instanceof TalosRefusal) return oneLine(error.message);
-        throw error;
-      },
+      onError([TalosRefusal], ({ message }) => oneLine(message)),
     );
   const paths = patchPaths(config);
   const problems = new Map<string, Problem>();

@@ -1,11 +1,10 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import semver from 'semver';
-import type { Release, Slot } from '../../config/schema';
+import { isSameRelease, oppositeOf } from '../../config/releases/slots';
+import type { Release } from '../../config/schema';
 import { Blocked } from '../run/exit';
 import { type Edit, readStackFile, slotEdits, writeIfValid } from './stackFile';
-
-const PARTS = ['talos', 'kubernetes'] as const;
 
 export function releaseText({ talos, kubernetes }: Release): string {
   return `Talos ${talos} and Kubernetes ${kubernetes}`;
@@ -22,13 +21,12 @@ export async function undoRelease(
   running: Record<string, Release>,
 ): Promise<{ kept: Release; dropped: Release }> {
   const { releases, nodes } = await readStackFile(path);
-  const other: Slot = releases.active === 'a' ? 'b' : 'a';
+  const other = oppositeOf(releases.active);
   const [active, inactive] = [releases[releases.active], releases[other]];
   if (!active || !inactive)
     throw new Blocked('There is no release to take back, because the stack file has only one. Nothing was changed.');
   const names = Object.keys(running);
-  const runners = (release: Release): string[] =>
-    names.filter((name) => PARTS.every((part) => running[name]?.[part] === release[part]));
+  const runners = (release: Release): string[] => names.filter((name) => isSameRelease(release, running[name]));
   // `release` with the earlier version has made that one active again, and has left the mistake in the other slot.
   const isLeftOver = names.length > 0 && runners(inactive).length === 0 && isNewer(inactive, active);
   const [slot, dropped, keptSlot, kept] = isLeftOver
@@ -56,7 +54,7 @@ export async function undoRelease(
 }
 
 function isNewer(release: Release, than: Release): boolean {
-  return PARTS.some((part) => semver.gt(release[part], than[part]));
+  return semver.gt(release.talos, than.talos) || semver.gt(release.kubernetes, than.kubernetes);
 }
 
 function refuseUsedRelease(release: Release, users: string[], all: string[], previous: Release): void {

@@ -50,7 +50,10 @@ export function compareVersions(
 ): Versions {
   const release = releaseRows(pins, stack, installed);
   const rows = [...release, ...extensionRows(pins, stack, planned, installed), ...imageRows(pins, installed)];
-  return { rows, tools: pins.tools, differences: [...stackDifferences(rows), ...clusterDifferences(rows)] };
+  const inCluster = rows.flatMap((row) =>
+    Object.entries(row.installed ?? {}).flatMap(([version, where]) => differenceOf(row, version, where)),
+  );
+  return { rows, tools: pins.tools, differences: [...stackDifferences(rows), ...inCluster] };
 }
 
 function releaseRows(pins: Pins, { releases }: Pick<StackConfig, 'releases'>, installed?: Installed): VersionRow[] {
@@ -147,13 +150,7 @@ function stackDifferences(rows: VersionRow[]): string[] {
   return [`The stack file asks for ${what}.${next}`];
 }
 
-/** Running versions that differ from the pinned ones, and why an upgrade is not supported. */
-function clusterDifferences(rows: VersionRow[]): string[] {
-  return rows.flatMap((row) =>
-    Object.entries(row.installed ?? {}).flatMap(([version, where]) => differenceOf(row, version, where)),
-  );
-}
-
+/** How a running version differs from the pinned one, and why an upgrade is not supported. */
 function differenceOf(row: VersionRow, version: string, where: string[]): string[] {
   if (version === row.pinned || (row.group === 'extension' && version.startsWith(`${row.pinned}-`))) return [];
   if (row.group === 'image') return [`The cluster runs ${row.name} ${version}, but ${row.pinned} is pinned.`];

@@ -1,41 +1,22 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findingsOf } from '../../driver/cli/ci/scheduledChecks';
-import type { PlannedNode, RollPlan } from '../../driver/plan/rollPlan';
+import { healthVerdict, resultOf, secretsVerdict, versionsVerdict } from '../../driver/cli/ci/scheduledChecks';
 import { planMarkdown } from '../../driver/show/planView';
 import type { PreflightReport } from '../../driver/plan/preflightReport';
 import { keepStepSummary, stepSummary } from '../../driver/show/report/stepSummary';
 import { RunLog } from '../../driver/run/runLog';
 import { markdownBlock, markdownCode, markdownText } from '../../driver/show/markdown';
 import { nodesOf, OPENED, record, started, wholeRun } from '../support/events';
+import { temporaryFolder } from '../tools/fakes';
+import { planOf, plannedNode, PREFLIGHT } from '../driver/show/plans';
 
-const node: PlannedNode = {
-  name: 'k8s-work-1',
-  role: 'worker',
-  vmId: 8004,
-  from: 'v1.11.3',
-  to: 'v1.12.4',
-  action: 'replace',
-  differences: [{ kind: 'talos', from: 'v1.11.3', to: 'v1.12.4' }],
-  urns: [],
-  known: true,
-};
-
-const OUTLOOK: PreflightReport = {
-  blockers: [],
-  warnings: [],
-  replicas: {},
-  storage: {},
-  expected: { 'k8s-work-1': { ms: 90_000, basis: 'x' } },
-};
-
-const planned = (nodes: PlannedNode[]): RollPlan => ({ nodes, prepare: [], remaining: [] });
+const node = plannedNode('k8s-work-1');
+const OUTLOOK: PreflightReport = { ...PREFLIGHT, expected: { 'k8s-work-1': { ms: 90_000, basis: 'x' } } };
 
 describe('the plan as a comment', () => {
   it('shows in its first line whether it is ready, the number of nodes and the duration', () => {
-    const text = planMarkdown('prod', planned([node, { ...node, name: 'w2', action: 'upgrade' }]), {
+    const text = planMarkdown('prod', planOf(node, { ...node, name: 'w2', action: 'upgrade' }), {
       ...OUTLOOK,
       expected: { ...OUTLOOK.expected, w2: { ms: 30_000, basis: 'x' } },
     });
@@ -55,7 +36,7 @@ describe('the plan as a comment', () => {
       remedy: 'raise its replicas',
     };
     const blocked = { ...OUTLOOK, blockers: [finding], warnings: [{ ...finding, severity: 'warning' as const }] };
-    const text = planMarkdown('prod', planned([node]), blocked);
+    const text = planMarkdown('prod', planOf(node), blocked);
     assert.match(text, /^### Plan: prod\n\n\*\*❌ blocked by 1 problem\*\*/);
     assert.ok(text.indexOf('#### Blockers') < text.indexOf('| 1 | k8s-work-1'));
     assert.match(text, /\| The drain of k8s-work-1 waits for web\/api \\\| budget\. \| Raise its replicas\. \|/);
@@ -63,8 +44,8 @@ describe('the plan as a comment', () => {
   });
 
   it('reports that nothing is to do, without an unknown duration', () => {
-    assert.match(planMarkdown('prod', planned([]), OUTLOOK), /✅ Nothing to do/);
-    assert.doesNotMatch(planMarkdown('prod', planned([node]), { ...OUTLOOK, expected: {} }), /about/);
+    assert.match(planMarkdown('prod', planOf(), OUTLOOK), /✅ Nothing to do/);
+    assert.doesNotMatch(planMarkdown('prod', planOf(node), { ...OUTLOOK, expected: {} }), /about/);
   });
 });
 
@@ -92,7 +73,7 @@ describe('text from the cluster in Markdown', () => {
   it('stays text in the plan, in the summary of a run and in an issue', () => {
     const finding = { topic: 'pod' as const, node: 'w1', object: HOSTILE, expected: 'x', found: HOSTILE, remedy: 'y' };
     const blockers = [{ ...finding, severity: 'blocker' as const }];
-    const plan = planMarkdown('prod', planned([]), { ...OUTLOOK, blockers });
+    const plan = planMarkdown('prod', planOf(), { ...OUTLOOK, blockers });
     assert.doesNotMatch(plan.split('\n').find((line) => line.startsWith('| w1')) ?? '', LIVE);
     const summary = stepSummary(
       record(
@@ -104,13 +85,8 @@ describe('text from the cluster in Markdown', () => {
       ),
     );
     assert.doesNotMatch(summary.slice(summary.indexOf('| k8s-ctrl-1')), LIVE);
-    const versions = { rows: [], tools: {}, differences: [HOSTILE] };
-    const [, issue] = findingsOf('prod', {
-      health: { error: '' },
-      versions: { found: { versions, stale: {} } },
-      secrets: { error: '' },
-    });
-    assert.doesNotMatch((issue?.text ?? '').split('\n\nSee')[0] ?? '', LIVE);
+    const issue = versionsVerdict({ rows: [], tools: {}, differences: [HOSTILE] }, {});
+    assert.doesNotMatch(issue.text.slice(0, issue.text.lastIndexOf('\n\n')), LIVE);
   });
 });
 
@@ -129,29 +105,18 @@ describe('the summary of a step', () => {
     );
     const text = stepSummary(cut);
     assert.match(text, /\*\*under way\*\*, 1 of 2 nodes/);
-    assert.match(
-      text,
-      /\| k8s-ctrl-1 \| controlplane \| v1\.11\.3 -> v1\.12\.4 \| ❌ restored \| 9\.0s \| asked to stop \|/,
-    );
+    assert.ok(text.includes('| k8s-ctrl-1 | controlplane | v1.11.3 -> v1.12.4 | ❌ restored | 9.0s | asked to stop |'));
     assert.match(text, /\| k8s-ctrl-2 \|.*· not started \|/);
     assert.match(text, /\nStopping: restoring the current node/);
   });
 
   describe('in its file', () => {
-    let folder: string;
-
-    beforeEach(() => {
-      folder = mkdtempSync(join(tmpdir(), 'prox-ops-summary-'));
-    });
-
-    afterEach(() => {
-      rmSync(folder, { recursive: true });
-    });
+    const folder = temporaryFolder();
 
     it('exists during the run, below earlier output of the step', () => {
-      const file = join(folder, 'summary.md');
+      const file = join(folder.path, 'summary.md');
       writeFileSync(file, 'before\n');
-      const log = new RunLog(folder, 'run');
+      const log = new RunLog(folder.path, 'run');
       keepStepSummary(log, file);
       log.emit(OPENED);
       assert.equal(readFileSync(file, 'utf8'), 'before\n');
@@ -163,9 +128,8 @@ describe('the summary of a step', () => {
     });
 
     it('that cannot be written is reported once, and the run continues', () => {
-      const file = join(folder, 'summary');
-      mkdirSync(join(folder, 'summary.d'));
-      const log = new RunLog(folder, 'run');
+      const file = join(folder.path, 'summary');
+      const log = new RunLog(folder.path, 'run');
       keepStepSummary(log, join(file, 'x'));
       log.emit(started(nodesOf(1)));
       log.emit({ type: 'prepare.finished', ms: 1 });
@@ -176,41 +140,27 @@ describe('the summary of a step', () => {
 });
 
 describe('scheduled checks', () => {
-  const well = {
-    health: {
-      found: { report: { ok: true, passed: 7, total: 7, summary: '7/7 checks passed', checks: [] }, text: '7/7' },
-    },
-    versions: { found: { versions: { rows: [], tools: {}, differences: [] }, stale: {} } },
-    secrets: { found: { ages: [{ name: 'x', days: 3, due: false, rotation: '' }], text: 'young' } },
-  };
-  const oks = (looked: Parameters<typeof findingsOf>[1]) => findingsOf('prod', looked).map(({ id, ok }) => [id, ok]);
+  const report = { ok: true, passed: 7, total: 7, summary: '7/7 checks passed', checks: [] };
+  const versions = { rows: [], tools: {}, differences: [] };
+  const age = { name: 'x', days: 3, due: false, rotation: '' };
 
   it('pass when nothing is wrong, outdated or due', () => {
-    assert.deepEqual(oks(well), [
-      ['health', true],
-      ['stale-versions', true],
-      ['secrets-age', true],
-    ]);
+    for (const { ok, text } of [healthVerdict(report), versionsVerdict(versions, {}), secretsVerdict([age], '')])
+      assert.ok(ok, text);
   });
 
   it('fail separately for each reason', () => {
-    const failed = { ...well.health.found.report, ok: false };
-    assert.deepEqual(oks({ ...well, health: { found: { report: failed, text: '' } } })[0], ['health', false]);
-    const versions = { rows: [], tools: {}, differences: ['Talos v1.11.3 on w1, pinned v1.12.4.'] };
-    const [, behind] = findingsOf('prod', {
-      ...well,
-      versions: { found: { versions, stale: { w2: ['schematic a'] } } },
-    });
-    assert.equal(behind?.ok, false);
-    assert.match(behind?.text ?? '', /^- Talos v1\.11\.3 on w1, pinned v1\.12\.4\.\n- w2: schematic a\n/);
-    const ages = [{ name: 'x', days: 91, due: true, rotation: 'rotate it' }];
-    assert.deepEqual(oks({ ...well, secrets: { found: { ages, text: '' } } })[2], ['secrets-age', false]);
+    assert.equal(healthVerdict({ ...report, ok: false }).ok, false);
+    assert.equal(secretsVerdict([{ ...age, due: true }], '').ok, false);
+    const behind = versionsVerdict({ ...versions, differences: ['Talos v1.11.3 on w1'] }, { w2: ['schematic a'] });
+    assert.equal(behind.ok, false);
+    assert.match(behind.text, /^- Talos v1\.11\.3 on w1\n- w2: schematic a\n/);
   });
 
-  it('fail if they could not run', () => {
-    const [health] = findingsOf('prod', { ...well, health: { error: 'the API does not answer' } });
-    assert.equal(health?.ok, false);
-    assert.match(health?.text ?? '', /could not run[^]*```\nthe API does not answer\n```/);
+  it('fail if they could not run', async () => {
+    const { id, ok, text } = await resultOf('health', 'unhealthy', () => Promise.reject(new Error('no answer')));
+    assert.deepEqual([id, ok], ['health', false]);
+    assert.match(text, /could not run[^]*```\nno answer\n```/);
   });
 
   it('show text with code fences inside one code block', () => {

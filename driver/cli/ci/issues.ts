@@ -37,9 +37,8 @@ export async function syncIssue(to: Repository, check: ScheduledResult, job: str
   const body = textOf(check, job);
   const { api, owner, repo } = to;
   if (first === undefined) {
-    const { title } = check;
     await callGitHub('opening an issue', 'issues: write', () =>
-      api.rest.issues.create({ owner, repo, title, body, labels: [LABEL] }),
+      api.rest.issues.create({ owner, repo, title: check.title, body, labels: [LABEL] }),
     );
     return 'opened';
   }

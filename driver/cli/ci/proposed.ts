@@ -1,3 +1,4 @@
+import { type Mapping, mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { planCluster } from '../../../config/plan';
 
@@ -28,22 +29,23 @@ export function foreignDestinations(
   trusted: { config: StackConfig; top: Record<string, unknown> },
   proposed: { config: StackConfig; top: Record<string, unknown> },
 ): string[] {
-  const compare = (path: string, was: unknown, is: unknown) =>
-    JSON.stringify(was) === JSON.stringify(is)
-      ? []
-      : [`${path}: must not change in a pull request (from ${shown(was)} to ${shown(is)})`];
+  const destinations = DESTINATIONS.flatMap(([path, value]) => {
+    const [was, is] = [shown(value(trusted.config)), shown(value(proposed.config))];
+    return was === is ? [] : [`prox-ops:${path}: must not change in a pull request (from ${was} to ${is})`];
+  });
   return [
-    ...DESTINATIONS.flatMap(([path, value]) =>
-      compare(`prox-ops:${path}`, value(trusted.config), value(proposed.config)),
-    ),
-    ...TOP_KEYS.flatMap((key) =>
-      JSON.stringify(trusted.top[key]) === JSON.stringify(proposed.top[key])
-        ? []
-        : [`${key} must not change in a pull request`],
-    ),
-    ...changedSettings(trusted.top, proposed.top),
+    ...destinations,
+    ...changedKeys(TOP_KEYS, trusted.top, proposed.top),
+    ...changedSettings(mapping(trusted.top.config), mapping(proposed.top.config)),
     ...newCommands(trusted.config, proposed.config),
   ];
+}
+
+/** Names no value, because it may be a secret. */
+function changedKeys(keys: string[], was: Mapping, is: Mapping): string[] {
+  return keys
+    .filter((key) => shown(was[key]) !== shown(is[key]))
+    .map((key) => `${key} must not change in a pull request`);
 }
 
 /** A plan runs the commands of `rollout.checks` with access to the cluster. */
@@ -57,23 +59,10 @@ function newCommands(trusted: StackConfig, proposed: StackConfig): string[] {
 }
 
 /** Lists changed provider settings and secrets: those must be merged before they are used. */
-function changedSettings(trusted: Record<string, unknown>, proposed: Record<string, unknown>): string[] {
-  const was = settings(trusted);
-  const is = settings(proposed);
-  const keys = [...new Set([...Object.keys(was), ...Object.keys(is)])];
-  return keys
-    .filter((key) => isGuarded(was[key], key) || isGuarded(is[key], key))
-    .filter((key) => JSON.stringify(was[key]) !== JSON.stringify(is[key]))
-    .map((key) => `${key} must not change in a pull request`);
-}
-
-function settings({ config }: Record<string, unknown>): Record<string, unknown> {
-  return config !== null && typeof config === 'object' ? (config as Record<string, unknown>) : {};
-}
-
-function isGuarded(value: unknown, key: string): boolean {
-  const secret = value !== null && typeof value === 'object' && 'secure' in value;
-  return secret || !key.startsWith('prox-ops:');
+function changedSettings(was: Mapping, is: Mapping): string[] {
+  const isGuarded = (key: string): boolean =>
+    !key.startsWith('prox-ops:') || [was[key], is[key]].some((value) => 'secure' in mapping(value));
+  return changedKeys(Object.keys({ ...was, ...is }).filter(isGuarded), was, is);
 }
 
 function shown(value: unknown): string {

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { z } from 'zod';
 import { valueAt } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
@@ -29,7 +30,9 @@ export async function moveProposedRelease(
   const text = await readFile(stackFile, 'utf8');
   const { active, [before.active]: running } = before;
   // Not checked as a whole yet: the new release may be too far from the one in the slot that it is about to take.
-  const edited = await releasesIn(stackFile, text);
+  const content = orUndefined(() => yamlValue(text));
+  // `readStackFile` reports invalid YAML with its line.
+  const edited = content === undefined ? (await readStackFile(stackFile)).releases : valueAt(content, RELEASES);
   const proposed = release.safeParse(valueAt(edited, [active])).data;
   if (!running || !proposed || valueAt(edited, ['active']) !== active || isDeepStrictEqual(proposed, running))
     return undefined;
@@ -43,14 +46,5 @@ export async function moveProposedRelease(
   } catch (error) {
     await writeFile(stackFile, text);
     throw error;
-  }
-}
-
-async function releasesIn(stackFile: string, text: string): Promise<unknown> {
-  try {
-    return valueAt(yamlValue(text), RELEASES);
-  } catch {
-    // This reports the problem with its line.
-    return (await readStackFile(stackFile)).releases;
   }
 }

@@ -3,7 +3,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { Drift } from '../../plan/drift/drift';
-import { outdatedNodes, stackStatus } from '../../plan/stackStatus';
+import { outdatedNodes, stackStatus, type StackStatus } from '../../plan/stackStatus';
 import { messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { agesOf, type SecretAge } from '../../features/secrets/ages';
@@ -18,45 +18,43 @@ import { installedVersions } from '../commands/versions';
 import { waitingText } from '../waiting';
 import type { ScheduledResult } from './issues';
 
-/** Runs the scheduled checks. A check that cannot run counts as failed; the others still run. */
+type Verdict = Pick<ScheduledResult, 'ok' | 'text'>;
+
 export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[]> {
-  let reading: ReturnType<typeof stackStatus> | undefined;
+  let reading: Promise<StackStatus> | undefined;
   const drifts = async (): Promise<Drift[]> => (await (reading ??= stackStatus(stack))).drifts;
   const files = { directory: stack.workspace.workDir, stackFile: stackFileOf(stack) };
-  const [health, versions, ages, waiting] = [
-    await attempt(async () => {
-      const report = await healthOf(stack);
-      return { report, text: checksText(report) };
-    }),
-    await attempt(async () => ({
-      versions: await versionsOf(stack),
-      stale: outdatedNodes(await drifts()),
-    })),
-    await attempt(async () => {
-      const held = await requireSecrets(stack);
-      const found = agesOf(held, new Date());
-      return { ages: found, text: agesText(held, found) };
-    }),
-    await attempt(async () => waitingText(files, await stackConfig(stack), await drifts())),
-  ];
   return [
-    ...findingsOf(stack.name, { health, versions, secrets: ages }),
-    toFinding('waiting', `${stack.name}: a merged change is waiting`, waiting, (text) => ({
-      ok: text === undefined,
-      text: text === undefined ? 'No change has missed its maintenance window.' : markdownBlock(text),
-    })),
+    await resultOf('health', `${stack.name}: the cluster is unhealthy`, async () =>
+      healthVerdict(await healthOf(stack)),
+    ),
+    await resultOf('stale-versions', `${stack.name}: some versions are not the wanted ones`, async () =>
+      versionsVerdict(await versionsOf(stack), outdatedNodes(await drifts())),
+    ),
+    await resultOf('secrets-age', `${stack.name}: Talos secrets are due for renewal`, async () => {
+      const held = await requireSecrets(stack);
+      const ages = agesOf(held, new Date());
+      return secretsVerdict(ages, agesText(held, ages));
+    }),
+    await resultOf('waiting', `${stack.name}: a merged change is waiting`, async () => {
+      const text = await waitingText(files, await stackConfig(stack), await drifts());
+      if (text === undefined) return { ok: true, text: 'No change has missed its maintenance window.' };
+      return { ok: false, text: markdownBlock(text) };
+    }),
   ];
 }
 
-async function attempt<T>(check: () => Promise<T>): Promise<CheckResult<T>> {
+/** A check that cannot run counts as failed, and the others still run. */
+export async function resultOf(id: string, title: string, check: () => Promise<Verdict>): Promise<ScheduledResult> {
   try {
-    return { found: await check() };
+    return { id, title, ...(await check()) };
   } catch (error) {
-    return { error: secrets.clean(messageOf(error)) };
+    const why = markdownBlock(secrets.clean(messageOf(error)));
+    return { id, title, ok: false, text: `The check could not run:\n\n${why}` };
   }
 }
 
-async function versionsOf(stack: Stack) {
+async function versionsOf(stack: Stack): Promise<Versions> {
   const config = await stackConfig(stack);
   const known = knownPins();
   const release = config.releases[config.releases.active] ?? known.release;
@@ -65,52 +63,19 @@ async function versionsOf(stack: Stack) {
   return compareVersions(pins, config, planCluster(config).nodes, await installedVersions(stack));
 }
 
-/** The result of a check, or why it could not run. */
-type CheckResult<T> = { found: T } | { error: string };
-
-/** Turns the results of the scheduled checks into the texts of their issues. */
-export function findingsOf(
-  stack: string,
-  results: {
-    health: CheckResult<{ report: HealthReport; text: string }>;
-    versions: CheckResult<{ versions: Versions; stale: Record<string, string[]> }>;
-    secrets: CheckResult<{ ages: SecretAge[]; text: string }>;
-  },
-): ScheduledResult[] {
-  return [
-    toFinding('health', `${stack}: the cluster is unhealthy`, results.health, ({ report, text }) => ({
-      ok: report.ok,
-      text: markdownBlock(text),
-    })),
-    toFinding('stale-versions', `${stack}: some versions are not the wanted ones`, results.versions, (found) => ({
-      ok: found.versions.differences.length === 0 && Object.keys(found.stale).length === 0,
-      text: versionsText(found),
-    })),
-    toFinding('secrets-age', `${stack}: Talos secrets are due for renewal`, results.secrets, ({ ages, text }) => ({
-      ok: !ages.some(({ due }) => due),
-      text: `${markdownBlock(text)}\nThe last column shows how to renew each secret.`,
-    })),
-  ];
+export function healthVerdict(report: HealthReport): Verdict {
+  return { ok: report.ok, text: markdownBlock(checksText(report)) };
 }
 
-function toFinding<T>(
-  id: string,
-  title: string,
-  results: CheckResult<T>,
-  evaluate: (found: T) => { ok: boolean; text: string },
-): ScheduledResult {
-  if ('found' in results) return { id, title, ...evaluate(results.found) };
-  return {
-    id,
-    title,
-    ok: false,
-    text: `The check could not run:\n\n${markdownBlock(results.error)}`,
-  };
+export function secretsVerdict(ages: SecretAge[], table: string): Verdict {
+  const text = `${markdownBlock(table)}\nThe last column shows how to renew each secret.`;
+  return { ok: !ages.some(({ due }) => due), text };
 }
 
-function versionsText({ versions, stale }: { versions: Versions; stale: Record<string, string[]> }): string {
+export function versionsVerdict(versions: Versions, stale: Record<string, string[]>): Verdict {
   const nodes = Object.entries(stale).map(([name, differs]) => `${name}: ${differs.join('; ')}`);
   const lines = [...versions.differences, ...nodes].map((line) => `- ${markdownText(line)}`);
-  if (lines.length === 0) return 'All versions are the wanted ones.';
-  return `${lines.join('\n')}\n\nSee \`${proxOps('plan')}\` for what would change. To change it, run \`${proxOps('roll')}\`.`;
+  if (lines.length === 0) return { ok: true, text: 'All versions are the wanted ones.' };
+  const next = `See \`${proxOps('plan')}\` for what would change. To change it, run \`${proxOps('roll')}\`.`;
+  return { ok: false, text: `${lines.join('\n')}\n\n${next}` };
 }

@@ -6,20 +6,15 @@ import { inSession, reconcileFirst } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
 
 /** `prox-ops abort [node]`: restores a node that was drained but not yet replaced. */
-export async function abortCommand(
-  node: string | undefined,
-  options: RunOptions & { yes?: boolean },
-): Promise<ExitCode> {
+export async function abortCommand(node: string | undefined, options: RunOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openToChange(project);
-  return inSession(
-    { project, stack, command: 'abort', arguments: node === undefined ? [] : [node], options },
-    async (session) => {
-      // The situation is not recognised while the API servers are slow to answer.
-      refuseDrainedHost(await tryReadLease(stack));
-      await reconcileFirst(stack, session, options.yes);
-      await abortRollout({ stack, ...session }, node);
-      return ExitCode.ok;
-    },
-  );
+  const named = node === undefined ? [] : [node];
+  return inSession({ project, stack, command: 'abort', arguments: named, options }, async (session) => {
+    // The situation is not recognised while the API servers are slow to answer.
+    refuseDrainedHost(await tryReadLease(stack));
+    await reconcileFirst(stack, session, options.yes);
+    await abortRollout({ stack, ...session }, node);
+    return ExitCode.ok;
+  });
 }

@@ -18,7 +18,7 @@ import { askAccess } from '../../features/init/access';
 import { keychainStep } from '../../features/init/keychain';
 import { saveAccess } from '../../features/init/save';
 import { projectDirectory, scaffold } from '../../features/init/scaffold';
-import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
@@ -38,7 +38,7 @@ export interface AdoptCommandOptions extends CommonOptions {
 }
 
 /** `prox-ops adopt`: imports an existing cluster without changing it. */
-export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCode> {
+export async function adoptCommand(options: AdoptCommandOptions): Promise<void> {
   const directory = projectDirectory(options.cwd ?? process.cwd());
   const isNew = enclosingProject(directory) === undefined;
   const project = projectIn(directory, options.stack ?? (isNew ? process.env.PULUMI_STACK || 'home' : undefined));
@@ -47,13 +47,8 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
   if (!dryRun && hasBackend) requireLockableBackend(directory);
   const overwrite = dryRun || options.overwrite === true || (await refuseExistingStack(project));
   const talos = talosAccess(options);
-  const {
-    endpoint: proxmoxEndpoint,
-    token: proxmoxToken,
-    certificate,
-  } = options.metal === true
-    ? { endpoint: '', token: '', certificate: undefined }
-    : await proxmoxAccess(project, options);
+  const proxmox = options.metal === true ? undefined : await proxmoxAccess(project, options);
+  const { endpoint: proxmoxEndpoint = '', token: proxmoxToken = '', certificate } = proxmox ?? {};
   const imageFactory = options.imageFactory ?? earlier(project, 'talos', 'imageFactory');
   await enginePrograms();
   const access = { ...talos, proxmoxEndpoint, proxmoxToken, certificate, secrets, imageFactory, linstorUrl };
@@ -77,22 +72,15 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
   const result = { nodes, templates, creates, differences: allDifferences(adoption) };
   sayResult({ json }, result, adoptionText(project, adoption, written));
   if (dryRun && !json) process.stdout.write(`\n${adoption.stackFile}\n`);
-  return ExitCode.ok;
 }
 
 /** Saves the access as `init` does, unless the user's own settings provide it. @returns what was written. */
 function withAccess(project: Project, token: string, hasBackend: boolean): string[] {
-  const {
-    PULUMI_BACKEND_URL: url,
-    PROXMOX_VE_API_TOKEN,
-    PULUMI_CONFIG_PASSPHRASE,
-    PULUMI_CONFIG_PASSPHRASE_FILE,
-  } = process.env;
-  const isComplete =
-    (token === '' || PROXMOX_VE_API_TOKEN === token) &&
-    (PULUMI_CONFIG_PASSPHRASE ?? PULUMI_CONFIG_PASSPHRASE_FILE) !== undefined;
+  const { env } = process;
+  const hasPassphrase = (env.PULUMI_CONFIG_PASSPHRASE ?? env.PULUMI_CONFIG_PASSPHRASE_FILE) !== undefined;
+  const isComplete = hasPassphrase && (token === '' || env.PROXMOX_VE_API_TOKEN === token);
   // Only the variable wins over the state that is saved here.
-  if (hasBackend && (isComplete || !url)) return [];
+  if (hasBackend && (isComplete || !env.PULUMI_BACKEND_URL)) return [];
   saveAccess(project, token);
   useSavedAccess(project.directory, project.stackName);
   return [`the credentials in .prox-ops/stacks/${project.stackName}`];

@@ -4,7 +4,7 @@ import type { EncryptionKey } from '../../features/backup/encryption';
 import { configuredKey, saveBackup, savedText } from '../../features/backup/save';
 import { folderAt, placeAt } from '../../features/backup/store';
 import { openStack } from '../../engine/project';
-import { CommandError, ExitCode } from '../../run/exit';
+import { CommandError } from '../../run/exit';
 import { encryptedFilesOf, readStackFile } from '../../stack/stackFile';
 import { answerTo, secretFrom } from '../ask';
 import { type CommonOptions, projectFrom } from './options';
@@ -15,7 +15,7 @@ export interface BackupOptions extends CommonOptions {
 }
 
 /** `prox-ops backup [FILE]`: saves everything that controls the cluster in one encrypted archive. */
-export async function backupCommand(file: string | undefined, options: BackupOptions): Promise<ExitCode> {
+export async function backupCommand(file: string | undefined, options: BackupOptions): Promise<void> {
   const project = projectFrom(options);
   const { destination, keep } = (await readStackFile(project.stackFile)).backup ?? {};
   const place = file
@@ -35,7 +35,6 @@ export async function backupCommand(file: string | undefined, options: BackupOpt
     ...(encryptedFilesOf(project.stackFile).length > 0 ? ['A restore also needs your key for sops.'] : []),
   ];
   sayResult(options, saved, text.join('\n'));
-  return ExitCode.ok;
 }
 
 async function keyFor(stack: Stack, { recipient, passphraseFile }: BackupOptions): Promise<EncryptionKey> {

@@ -12,7 +12,7 @@ import { StackState } from '../../engine/state';
 import { Blocked, ExitCode, failAs } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { inSession } from '../inSession';
-import { projectFrom, type RunOptions } from './options';
+import { openWithConfig, type RunOptions } from './options';
 
 const nextText = (): string =>
   'This folder now knows the VMs as they are. No machine was changed. Stop using the other folder, and repeat its edits ' +
@@ -20,9 +20,7 @@ const nextText = (): string =>
 
 /** `prox-ops catch-up`: writes to the state and the stack file what another folder has changed, as `restore` does. */
 export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openToChange(project);
-  const config = await stackConfig(stack);
+  const { project, stack, config } = await openWithConfig(options, openToChange);
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
   return inSession({ project, stack, command: 'catch-up', options }, async ({ log, signal }) => {
     let open: string[] = [];
@@ -42,8 +40,7 @@ export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
       open = openPoints(survey);
       return withMachines(state, survey, planCluster(await stackConfig(stack)));
     });
-    for (const message of open.length > 0 ? open : [nextText()])
-      log.emit({ type: 'notice', subject: config.cluster.name, message });
+    for (const message of open.length > 0 ? open : [nextText()]) log.notice(config.cluster.name, message);
     return open.length === 0 ? ExitCode.ok : ExitCode.outOfService;
   });
 }

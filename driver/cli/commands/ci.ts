@@ -46,7 +46,7 @@ export interface CiInitOptions extends CommonOptions {
 }
 
 /** `prox-ops ci init`: writes the workflows and a Renovate preset into the repository, and shows what to set up. */
-export async function ciInitCommand(options: CiInitOptions): Promise<ExitCode> {
+export async function ciInitCommand(options: CiInitOptions): Promise<void> {
   const project = projectFrom(options);
   const isPublic = options.public ?? wasPublic(await readRepository(project));
   const facts = await (isPublic ? readPublicFacts(project) : readCiFacts(project));
@@ -59,22 +59,20 @@ export async function ciInitCommand(options: CiInitOptions): Promise<ExitCode> {
     ...next.map((step, index) => `${index + 1}. ${step.replaceAll(/\n(?=.)/g, '\n   ')}`),
   ];
   sayResult(options, { root: facts.root, files, next }, text.join('\n'));
-  return ExitCode.ok;
 }
 
 /** `prox-ops ci guard ENVIRONMENT`: fails if a fork or a branch could reach the runner or the secrets of this job. */
-export async function ciGuardCommand(environment: string): Promise<ExitCode> {
+export async function ciGuardCommand(environment: string): Promise<void> {
   const trustsBranches = process.env[TRUST_BRANCHES] === 'true';
   await requireSafeSettings(repositoryFrom(), { ref: process.env.GITHUB_REF ?? '', environment, trustsBranches });
   const secrets = trustsBranches
     ? `Every branch can read the secrets (${TRUST_BRANCHES})`
     : `Only its default branch may use the environment ${environment}`;
   say(`The repository is private. ${secrets}.`);
-  return ExitCode.ok;
 }
 
 /** `prox-ops ci release COMMIT`: moves a release that this branch wrote into the active slot to the other slot. */
-export async function ciReleaseCommand(target: string, options: CommonOptions): Promise<ExitCode> {
+export async function ciReleaseCommand(target: string, options: CommonOptions): Promise<void> {
   const project = projectFrom(options);
   const base = (await git(project.directory, 'merge-base', 'HEAD', requireCommit(target))).trim();
   const before = requireValid(checkStackText(await stackFileAt(project, base)), `${project.stackFile} of ${base}`);
@@ -89,7 +87,6 @@ export async function ciReleaseCommand(target: string, options: CommonOptions): 
     ? `Slot ${moved.slot} is now active, with Talos ${moved.talos} and Kubernetes ${moved.kubernetes}.`
     : 'The active slot was not edited.';
   sayResult(options, { moved: moved ?? null }, text);
-  return ExitCode.ok;
 }
 
 function notPlanned(files: string[]): string {
@@ -99,20 +96,18 @@ function notPlanned(files: string[]): string {
 }
 
 /** `prox-ops ci comment NAME FILE`: creates or updates a pull request comment from a file. */
-export async function ciCommentCommand(name: string, file: string): Promise<ExitCode> {
+export async function ciCommentCommand(name: string, file: string): Promise<void> {
   const text = await textOf(file);
   const change = await upsertComment(repositoryFrom(), pullRequestNumber(), name, text);
   say(`The comment ${marker(name)} ${change === 'unchanged' ? 'is' : 'was'} ${change}.`);
-  return ExitCode.ok;
 }
 
 /** `prox-ops ci checks FILE`: runs the scheduled checks and writes their results for `prox-ops ci issues`. */
-export async function ciChecksCommand(file: string, options: CommonOptions): Promise<ExitCode> {
+export async function ciChecksCommand(file: string, options: CommonOptions): Promise<void> {
   const findings = await runScheduledChecks(await openStack(projectFrom(options)));
   await writeFile(file, `${JSON.stringify(findings, null, 2)}\n`);
   for (const { ok, title, text } of findings) addSummary(`### ${ok ? '✅' : '❌'} ${markdownText(title)}\n\n${text}`);
   for (const { ok, id } of findings) say(`${ok ? '✓' : '✗'} ${id}`);
-  return ExitCode.ok;
 }
 
 export interface IssuesOptions {
@@ -121,7 +116,7 @@ export interface IssuesOptions {
 }
 
 /** `prox-ops ci issues [FILE]`: opens an issue for each failed check and closes the others. */
-export async function ciIssuesCommand(file: string | undefined, options: IssuesOptions): Promise<ExitCode> {
+export async function ciIssuesCommand(file: string | undefined, options: IssuesOptions): Promise<void> {
   const jobs = (options.job ?? []).flatMap(jobFinding);
   const findings = [...(file === undefined ? [] : await findingsIn(file)), ...jobs];
   const repository = repositoryFrom();
@@ -129,11 +124,10 @@ export async function ciIssuesCommand(file: string | undefined, options: IssuesO
     const change = await syncIssue(repository, check, jobAddress(process.env));
     say(`${check.ok ? '✓' : '✗'} ${check.id}: issue ${change === 'none' ? 'not needed' : change}`);
   }
-  return ExitCode.ok;
 }
 
 /** `prox-ops ci decide`: sets job outputs that show whether a merged change starts a rollout. */
-export async function ciDecideCommand(before: string, options: CommonOptions): Promise<ExitCode> {
+export async function ciDecideCommand(before: string, options: CommonOptions): Promise<void> {
   const project = projectFrom(options);
   const after = await readStackFile(project.stackFile);
   const encrypted = async (file: string): Promise<string> =>
@@ -146,11 +140,10 @@ export async function ciDecideCommand(before: string, options: CommonOptions): P
   const text = roll ? `A rollout starts: ${why}` : `No rollout starts: ${why}`;
   addSummary(`### ${markdownText(text)}\n\n${major ? 'This is another major release: a person must approve it.' : ''}`);
   sayResult(options, { roll, major, difference, why }, `${text}.${major ? ' It needs approval.' : ''}`);
-  return ExitCode.ok;
 }
 
 /** `prox-ops ci take DIRECTORY`: copies the stack file, its patches and policies, and versions.yaml of a pull request here, to plan them. */
-export async function ciTakeCommand(directory: string, options: CommonOptions): Promise<ExitCode> {
+export async function ciTakeCommand(directory: string, options: CommonOptions): Promise<void> {
   const project = projectFrom(options);
   const name = `Pulumi.${project.stackName}.yaml`;
   const proposed = join(directory, name);
@@ -173,7 +166,6 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
   const hasPins = hasOwnPins(project.directory);
   if (hasPins) await writeFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
   say(`Copied ${name}${hasPins ? ` and ${PINS_FILE}` : ''} from ${directory}.`);
-  return ExitCode.ok;
 }
 
 /**
@@ -228,15 +220,14 @@ async function textOf(file: string): Promise<string> {
 }
 
 async function findingsIn(file: string): Promise<ScheduledResult[]> {
-  const shape = z.array(finding);
+  const text = await textOf(file);
   let raw: unknown;
   try {
-    raw = JSON.parse(await textOf(file));
+    raw = JSON.parse(text);
   } catch (error) {
-    if (error instanceof CommandError) throw error;
     throw new CommandError(`${file} is not JSON: ${(error as Error).message}.`);
   }
-  const { success, data, error } = shape.safeParse(raw);
+  const { success, data, error } = z.array(finding).safeParse(raw);
   if (success) return data;
   const lines = error.issues.map(({ path, message }) => `  ${path.join('.')}: ${message}`);
   throw new CommandError(`${file} was not written by \`prox-ops ci checks\`:\n${lines.join('\n')}`);

@@ -5,7 +5,7 @@ import { parseDocument, type Document } from 'yaml';
 import { say } from '../../../tools/print';
 import { openStack } from '../../engine/project';
 import { decryptedOutputs } from '../../engine/stackSecrets';
-import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../../run/outOfGit';
 import { KUBECONFIG, merged, TALOSCONFIG, type ClientConfig } from '../../features/secrets/clientConfig';
@@ -24,7 +24,7 @@ export const kubeconfigCommand = commandFor(KUBECONFIG);
 export const talosconfigCommand = commandFor(TALOSCONFIG);
 
 function commandFor(kind: ClientConfig) {
-  return async (file: string | undefined, options: ClientConfigOptions): Promise<ExitCode> => {
+  return async (file: string | undefined, options: ClientConfigOptions): Promise<void> => {
     const text = (await decryptedOutputs(await openStack(projectFrom(options))))[kind.output];
     if (typeof text !== 'string')
       throw new CommandError(
@@ -37,7 +37,6 @@ function commandFor(kind: ClientConfig) {
       keepRedirectionOutOfGit(1);
       process.stdout.write(options.json === true ? `${JSON.stringify(own.toJS(), null, 2)}\n` : own.toString());
     } else save(kind, own, resolve(file ?? kind.defaultFile(process.env)), options);
-    return ExitCode.ok;
   };
 }
 

@@ -61,10 +61,8 @@ async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> 
     const skipped = encrypted.map(([, at]) => unchecked(at, `the patch has a secret. To check it: ${proxOps('plan')}`));
     return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...skipped] };
   } catch (error) {
-    return {
-      ...checked,
-      warnings: [...warnings, unchecked(['talos', 'patches'], `talosctl does not work: ${messageOf(error)}`)],
-    };
+    const skipped = unchecked(['talos', 'patches'], `talosctl does not work: ${messageOf(error)}`);
+    return { ...checked, warnings: [...warnings, skipped] };
   }
 }
 
@@ -95,9 +93,8 @@ async function tokenOf(project: Project): Promise<string> {
 const SCHEMAS: Record<(typeof SCHEMA_NAMES)[number], () => unknown> = { stack: stackFileSchema, versions: pinsSchema };
 
 /** `prox-ops config schema`: the JSON Schema of the stack file or of versions.yaml, for editors. */
-export function configSchemaCommand(of: keyof typeof SCHEMAS): ExitCode {
+export function configSchemaCommand(of: keyof typeof SCHEMAS): void {
   process.stdout.write(`${JSON.stringify(SCHEMAS[of](), null, 2)}\n`);
-  return ExitCode.ok;
 }
 
 function adviceOf({ config, problems, warnings, locate }: CheckedStack): FileProblem[] {

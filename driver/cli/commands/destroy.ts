@@ -3,7 +3,6 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { counted, ended, named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
-import type { StackConfig } from '../../../config/schema';
 import { say, warn } from '../../../tools/print';
 import { clusterAccess, proxmoxToken } from '../../engine/access';
 import { confirmed } from '../ask';
@@ -17,20 +16,18 @@ import { deletedVms, planTeardown, runNodes, tearDown } from '../../features/des
 import { planText } from '../../features/destroy/view';
 import { waitForStackLock } from '../../engine/engine';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { openToChange, type Project } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { RecordFile } from '../../features/rebuild/record';
 import { inSession } from '../inSession';
 import type { Session } from '../../run/session';
-import { stackConfig } from '../../stack/stackFile';
 import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
 import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
-import { projectFrom, type RunOptions } from './options';
+import { type OpenedStack, openWithConfig, type RunOptions } from './options';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseRunningMachines } from '../../features/destroy/metal';
 
 export interface DestroyCommandOptions extends RunOptions {
-  yes?: boolean;
   /** File for the copy of the Talos secrets. */
   secretsCopy?: string;
   recipient?: string[];
@@ -42,9 +39,7 @@ export interface DestroyCommandOptions extends RunOptions {
 
 /** `prox-ops destroy`: deletes the whole cluster but keeps the Talos secrets, so that it can be rebuilt. */
 export async function destroyCommand(options: DestroyCommandOptions): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openToChange(project);
-  const config = await stackConfig(stack);
+  const { project, stack, config } = await openWithConfig(options, openToChange);
   const { name } = config.cluster;
   const deletesSecrets = shouldDeleteSecrets(process.env, name, options.loseSecrets);
   const held = await heldSecrets(stack);
@@ -57,7 +52,9 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   if (hasProxmox(config))
     refuseUndeletable(await readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds), vmIds);
   const [sources, disks] = await Promise.all([
-    surveyOf(stack, config),
+    clusterAccess(stack, config)
+      .then((access) => survey(access))
+      .catch((error: unknown) => [unanswered('Kubernetes', error)]),
     keptDisks(config, machines, () => clusterAccess(stack, config)),
   ]);
   const plan = { cluster: name, machines, deleted: scope.deleted.length, kept: scope.kept, sources, deletesSecrets };
@@ -71,16 +68,13 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     throw new Blocked(
       'The data in Ceph would be lost, although its disks are kept. Nothing was changed. Back up its volumes, then pass --lose-ceph.',
     );
-  if (!(await confirmed(`Destroy the cluster ${name}?`, name, options.yes === true))) return ExitCode.interrupted;
+  if (!(await confirmed(`Destroy the cluster ${name}?`, name, options.yes))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'destroy', options }, (session) =>
     destroyCluster({ project, stack, config, session, held, deletesSecrets, options }),
   );
 }
 
-interface Run {
-  project: Project;
-  stack: Stack;
-  config: StackConfig;
+interface Run extends OpenedStack {
   session: Session;
   held: HeldSecrets | undefined;
   deletesSecrets: boolean;
@@ -99,20 +93,17 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
     const copy = await keepCopy(held, { project: project.directory, cluster: name, runId, recipients, ...file });
     log.progress(`The Talos secrets (OS authority ${fingerprint(held.bundle)}) were copied to ${copy} and verified.`);
   }
-  const snapshot = await snapshotOf(stack, config, project);
+  const folder = resolve(project.directory, config.rollout.snapshotDirectory);
+  const snapshot = await clusterAccess(stack, config)
+    .then((access) => lastSnapshot(access, planCluster(config).controlPlanes, folder))
+    .catch((error: unknown) => unanswered('etcd', error));
   if (snapshot.answered) log.progress(snapshot.found);
-  else
-    log.emit({
-      type: 'notice',
-      subject: snapshot.source,
-      message: `No final etcd snapshot could be saved: ${snapshot.found}`,
-    });
+  else log.notice(snapshot.source, `No final etcd snapshot could be saved: ${snapshot.found}`);
   log.emit({ type: 'run.started', runId, command: 'destroy', stack: stack.name, holder, nodes: runNodes(config) });
   new RecordFile(project.directory, stack.name).reset();
   const { scope, silent } = await tearDown(stack, config, session);
   const left = scope.kept.filter(({ why }) => why !== 'the Talos secrets');
-  for (const { urn, why } of left)
-    log.emit({ type: 'notice', subject: splitUrn(urn).name, message: `It was not deleted: ${ended(why)}` });
+  for (const { urn, why } of left) log.notice(splitUrn(urn).name, `It was not deleted: ${ended(why)}`);
   if (left.length > 0) return failWithLeftovers(left.length, silent);
   if (deletesSecrets) await deleteSecrets(stack, log.reconciled);
   else if (held) await checkSecretsKept(stack, held);
@@ -140,25 +131,7 @@ async function checkSecretsKept(stack: Stack, held: HeldSecrets): Promise<void> 
 }
 
 /** A cluster that was never finished has no kubeconfig and cannot be asked. */
-async function surveyOf(stack: Stack, config: StackConfig): Promise<SourceReport[]> {
-  try {
-    return await survey(await clusterAccess(stack, config));
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    return [{ source: 'Kubernetes', answered: false, found: error.message }];
-  }
-}
-
-async function snapshotOf(stack: Stack, config: StackConfig, { directory }: Project): Promise<SourceReport> {
-  try {
-    const access = await clusterAccess(stack, config);
-    return await lastSnapshot(
-      access,
-      planCluster(config).controlPlanes,
-      resolve(directory, config.rollout.snapshotDirectory),
-    );
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    return { source: 'etcd', answered: false, found: error.message };
-  }
+function unanswered(source: SourceReport['source'], error: unknown): SourceReport {
+  if (!(error instanceof CommandError)) throw error;
+  return { source, answered: false, found: error.message };
 }

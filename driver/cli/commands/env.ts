@@ -2,12 +2,11 @@ import { delimiter, dirname } from 'node:path';
 import { installPlugins } from '../../engine/programs';
 import { openToChange } from '../../engine/project';
 import { SHELL_STACK } from '../../engine/savedAccess';
-import { ExitCode } from '../../run/exit';
 import { exportLines, shellChanges } from '../shellVariables';
 import { projectFrom, type CommonOptions } from './options';
 
 /** `prox-ops env`: prepares the stack for a plain `pulumi up`, and prints the variables that it needs. */
-export async function envCommand(options: CommonOptions): Promise<ExitCode> {
+export async function envCommand(options: CommonOptions): Promise<void> {
   const before = { ...process.env };
   const project = projectFrom(options);
   // Also installs the Pulumi CLI and talosctl, and creates the stack, which `init` does not.
@@ -22,5 +21,4 @@ export async function envCommand(options: CommonOptions): Promise<ExitCode> {
     ...(!before.PROX_OPS_TALOSCTL && talosctl && { PATH: [dirname(talosctl), PATH].join(delimiter) }),
   });
   process.stdout.write(`${options.json === true ? JSON.stringify(changes, null, 2) : exportLines(changes)}\n`);
-  return ExitCode.ok;
 }

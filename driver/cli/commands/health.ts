@@ -29,13 +29,23 @@ export async function healthCommand(
   options: CommonOptions & { wait?: boolean },
 ): Promise<ExitCode> {
   const stack = readableStack(projectFrom(options));
-  return interruptible(async (signal) => {
+  // After the first Ctrl-C, it cleans up and stops. The second one stops it at once.
+  const { signal, close } = watchInterrupts(
+    () => undefined,
+    () => process.exit(ExitCode.interrupted),
+  );
+  try {
     const report = await healthOf(stack, { wait: options.wait === true, probe: true, signal, node });
     if (signal.aborted) return ExitCode.interrupted;
     const text = [checksText(report), ...(report.logs ?? []).map(logText)].join('\n\n');
     sayResult(options, report, text);
     return report.ok ? ExitCode.ok : ExitCode.blocked;
-  });
+  } catch (error) {
+    if (signal.aborted) return ExitCode.interrupted;
+    throw error;
+  } finally {
+    close();
+  }
 }
 
 export interface HealthOptions {
@@ -86,20 +96,4 @@ function logText({ source, lines, trouble }: LogEnd): string {
   if (trouble !== undefined) return `The log of ${source} cannot be read: ${trouble}`;
   if (lines.length === 0) return `The log of ${source} is empty.`;
   return [`Last lines of ${source}:`, ...lines.map((line) => `  ${printable(line)}`)].join('\n');
-}
-
-/** After the first Ctrl-C, cleans up and stops. The second one stops at once. */
-async function interruptible(act: (signal: AbortSignal) => Promise<ExitCode>): Promise<ExitCode> {
-  const interrupts = watchInterrupts(
-    () => undefined,
-    () => process.exit(ExitCode.interrupted),
-  );
-  try {
-    return await act(interrupts.signal);
-  } catch (error) {
-    if (interrupts.signal.aborted) return ExitCode.interrupted;
-    throw error;
-  } finally {
-    interrupts.close();
-  }
 }

@@ -14,7 +14,6 @@ export interface HostCommandOptions extends RunOptions {
   set?: string[];
   dryRun?: boolean;
   giveUp?: boolean;
-  yes?: boolean;
 }
 
 /** `prox-ops host drain HOST`: shows the plan, then drains and shuts down all nodes of a Proxmox host. */
@@ -33,11 +32,7 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
       `${host} cannot be drained from here, because this command runs on its node ${ownNode()}. Run it on another machine.`,
     );
   if (!isBlocked && options.json !== true) say(hostPlanText(host, plan));
-  if (
-    !isBlocked &&
-    names.length > 0 &&
-    !(await confirmed(`Drain and shut down ${named(names)}?`, 'yes', options.yes === true))
-  )
+  if (!isBlocked && names.length > 0 && !(await confirmed(`Drain and shut down ${named(names)}?`, 'yes', options.yes)))
     return ExitCode.interrupted;
   return inSession({ project, stack, command: 'host drain', arguments: [host], options }, (session) => {
     if (options.json === true) session.log.emit({ type: 'preflight', ...findings, replicas: {} });

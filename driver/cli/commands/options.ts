@@ -1,5 +1,8 @@
 import { extname } from 'node:path';
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { StackConfig } from '../../../config/schema';
 import { CommandError } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
 import { findProject, type Project } from '../../engine/project';
 
 /** Options of every command. */
@@ -17,10 +20,27 @@ export interface RunOptions extends CommonOptions {
   metricsFile?: string;
   /** File for a copy of the closing summary. */
   summaryFile?: string;
+  yes?: boolean;
 }
 
 export function projectFrom(options: CommonOptions): Project {
   return findProject(options.cwd ?? process.cwd(), options.stack);
+}
+
+export interface OpenedStack {
+  project: Project;
+  stack: Stack;
+  config: StackConfig;
+}
+
+/** @param open `openToChange` for a command that needs the stack's lock, and otherwise `openStack`. */
+export async function openWithConfig(
+  options: CommonOptions,
+  open: (project: Project) => Promise<Stack>,
+): Promise<OpenedStack> {
+  const project = projectFrom(options);
+  const stack = await open(project);
+  return { project, stack, config: await stackConfig(stack) };
 }
 
 /** The files of `--out`. Their extensions select the format. @throws CommandError for an unknown one. */

@@ -8,27 +8,19 @@ import { survey } from '../../features/orphans/survey';
 import { surveyText } from '../../features/orphans/view';
 import { openStack } from '../../engine/project';
 import { inSession } from '../inSession';
-import { stackConfig } from '../../stack/stackFile';
-import { projectFrom, type RunOptions } from './options';
+import { openWithConfig, type RunOptions } from './options';
 
 export interface OrphansCommandOptions extends RunOptions {
   delete?: boolean;
-  yes?: boolean;
   /** Shared storages that no other Proxmox cluster uses. */
   exclusive?: string[];
 }
 
 /** `prox-ops orphans`: lists leftovers of this stack that no VM uses; --delete deletes proven orphans. */
 export async function orphansCommand(options: OrphansCommandOptions): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openStack(project);
-  const config = await stackConfig(stack);
-  const surveyed = {
-    stack,
-    config,
-    directory: project.directory,
-    exclusive: checkedStorages(options.exclusive, config),
-  };
+  const { project, stack, config } = await openWithConfig(options, openStack);
+  const exclusive = checkedStorages(options.exclusive, config);
+  const surveyed = { stack, config, directory: project.directory, exclusive };
   const found = await survey(surveyed);
   // With --delete and --json, standard output has only the events of the run.
   if (options.json === true && options.delete === true) warn(surveyText(found, new Date()));
@@ -43,7 +35,7 @@ export async function orphansCommand(options: OrphansCommandOptions): Promise<Ex
   if (orphans.length === 0 && interrupted === undefined) return ExitCode.ok;
   const { name } = config.cluster;
   const question = `Delete the ${counted(orphans.length, 'leftover')} marked orphan?`;
-  if (!(await confirmed(question, name, options.yes === true))) return ExitCode.interrupted;
+  if (!(await confirmed(question, name, options.yes))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'orphans', arguments: ['--delete'], options }, async (session) => {
     if (interrupted) await finishRemoval(surveyed, interrupted, session);
     for (const { kind, name: what, where, evidence } of orphans)

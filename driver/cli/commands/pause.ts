@@ -5,7 +5,6 @@ import { readableStack } from '../../engine/project';
 import { readState } from '../../engine/state';
 import { pauseNote } from '../../rollout/guards/pause';
 import { actor } from '../../run/actor';
-import { ExitCode } from '../../run/exit';
 import { projectFrom, type CommonOptions } from './options';
 
 export interface PauseOptions extends CommonOptions {
@@ -14,7 +13,7 @@ export interface PauseOptions extends CommonOptions {
 }
 
 /** `prox-ops pause`: stops a rollout between two nodes, wherever it runs, and keeps unattended ones from starting. */
-export async function pauseCommand(options: PauseOptions): Promise<ExitCode> {
+export async function pauseCommand(options: PauseOptions): Promise<void> {
   const project = projectFrom(options);
   requireLockableBackend(project.directory);
   // With the address of another backend, the note would reach no run.
@@ -27,5 +26,4 @@ export async function pauseCommand(options: PauseOptions): Promise<ExitCode> {
     : 'Rollouts are paused. A running one finishes its current nodes and stops, and no unattended one starts.\n' +
       `To see whether it has stopped: ${proxOps('status')}\nTo end the pause: ${proxOps('pause --clear')}`;
   sayResult(options, { paused: !clear, ...pause }, text);
-  return ExitCode.ok;
 }

@@ -50,8 +50,7 @@ export async function planCommand(flags: PlanCommandOptions): Promise<ExitCode> 
   const { parallel = 1, ownNode } = options;
   if (parallel > 1)
     report.parallelPlan = { parallel, batches: planBatches(plan.nodes, cluster, { parallel, ownNode }) };
-  const as = (ending: string) => FORMATS[ending]?.(stack.name, plan, report) ?? '';
-  for (const file of files) await writeFile(file, as(extname(file)));
+  for (const file of files) await writeFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
   addSummary(planMarkdown(stack.name, plan, report));
   sayResult(options, planJson(stack.name, plan, report), planText(plan, report));
   return report.blockers.length > 0 ? ExitCode.blocked : ExitCode.ok;

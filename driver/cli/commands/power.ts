@@ -3,9 +3,10 @@ import { readableStack } from '../../engine/project';
 import { inTime, powerAccess } from '../../features/power/access';
 import { shutDownCluster, startCluster, type PowerRun } from '../../features/power/cluster';
 import { ownNode } from '../../rollout/guards/ownNode';
-import { actor, holder, newRunId } from '../../run/actor';
-import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
+import { holder, newRunId } from '../../run/actor';
+import { Blocked, ExitCode, messageOf } from '../../run/exit';
 import { RunLog } from '../../run/runLog';
+import { logOpened, withFinishedEvent } from '../../run/session';
 import { secrets } from '../../run/secretFilter';
 import { jsonView, plainView } from '../../show/live';
 import { stackConfig } from '../../stack/stackFile';
@@ -30,8 +31,7 @@ export async function shutdownCommand(options: PowerCommandOptions & { deadline:
     throw new Blocked(
       `The cluster cannot be shut down from here, because this command runs on its node ${ownNode()}. Run it outside the cluster.`,
     );
-  if (!(await confirmed(`Shut down all nodes of ${stackName}?`, 'yes', options.yes === true)))
-    return ExitCode.interrupted;
+  if (!(await confirmed(`Shut down all nodes of ${stackName}?`, 'yes', options.yes))) return ExitCode.interrupted;
   const asked = performance.now();
   return logged('shutdown', options, (run) =>
     shutDownCluster(run, options.deadline - (performance.now() - asked) / 1000),
@@ -54,12 +54,11 @@ async function logged(
   // In a power cut, the key of sops may be out of reach.
   const config = await stackConfig(stack, { runsSops: false });
   secrets.addEnvironment(process.env);
-  const [runId, started] = [newRunId(), Date.now()];
+  const runId = newRunId();
   const log = new RunLog(project.directory, runId);
   (options.json === true ? jsonView : plainView)(log, process.stdout);
-  const { reason, ...rest } = options;
-  log.emit({ type: 'run.opened', command, stack: stack.name, actor: actor(), arguments: [], options: rest, reason });
-  try {
+  logOpened(log, command, stack.name, options);
+  return withFinishedEvent(log, async () => {
     // Without talosctl, Proxmox can still stop the VMs.
     const tool =
       command === 'start'
@@ -77,20 +76,6 @@ async function logged(
           if (error instanceof Refused) throw error;
         }),
     ]);
-    const exitCode = await act({ stack, access, built: state?.builtNodes(), log, runId, holder: holder() });
-    log.emit({ type: 'run.finished', outcome: 'done', ms: Date.now() - started, exitCode });
-    return exitCode;
-  } catch (error) {
-    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
-    log.emit({
-      type: 'run.finished',
-      outcome: 'failed',
-      ms: Date.now() - started,
-      exitCode,
-      message: messageOf(error),
-    });
-    throw error;
-  } finally {
-    setTimeout(() => process.exit(), LAST_OUTPUT).unref();
-  }
+    return act({ stack, access, built: state?.builtNodes(), log, runId, holder: holder() });
+  }).finally(() => setTimeout(() => process.exit(), LAST_OUTPUT).unref());
 }

@@ -9,7 +9,6 @@ import { inSession, reconcileFirst } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
 
 export interface RebootCommandOptions extends RunOptions, RebootOptions {
-  yes?: boolean;
   set?: string[];
 }
 
@@ -21,8 +20,7 @@ export async function rebootCommand(name: string, options: RebootCommandOptions)
   if (options.set) overrideSettings(stack, settingsFrom(options.set));
   // Refuses a node that cannot be rebooted, before the question.
   await runningNode(stack, name);
-  if (!(await confirmed(`Drain ${name}, reboot it and uncordon it?`, 'yes', options.yes === true)))
-    return ExitCode.interrupted;
+  if (!(await confirmed(`Drain ${name}, reboot it and uncordon it?`, 'yes', options.yes))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'reboot', arguments: [name], options }, async (session) => {
     await reconcileFirst(stack, session, options.yes);
     // The state now has the host to which the VM may have been migrated.

@@ -1,4 +1,3 @@
-import { resolve } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
@@ -15,15 +14,13 @@ import { inSession } from '../inSession';
 import { readState, type StackState } from '../../engine/state';
 import { refuseFailures } from '../../rollout/guards/blockers';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
-import { stackConfig } from '../../stack/stackFile';
 import { fingerprint } from '../../features/secrets/bundle';
-import { mustBeSame, readCopy, readIdentities } from '../../features/secrets/copy';
+import { mustBeSame } from '../../features/secrets/copy';
 import { type HeldSecrets } from '../../features/secrets/held';
-import { projectFrom, type RunOptions } from './options';
-import { requireSecrets } from './secrets';
+import { openWithConfig, type RunOptions } from './options';
+import { copyFrom, requireSecrets } from './secrets';
 
 export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
-  yes?: boolean;
   secretsCopy?: string;
   identity?: string;
   /** File of an etcd snapshot. */
@@ -32,15 +29,10 @@ export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
 
 /** `prox-ops rebuild`: rebuilds a destroyed cluster with the same secrets, so that old credentials stay valid. */
 export async function rebuildCommand(options: RebuildCommandOptions): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openToChange(project);
-  const config = await stackConfig(stack);
+  const { project, stack, config } = await openWithConfig(options, openToChange);
   const held = await requireSecrets(stack);
-  const { secretsCopy, identity } = options;
-  if (secretsCopy !== undefined) {
-    const identities = identity === undefined ? [] : await readIdentities(identity);
-    mustBeSame(secretsCopy, await readCopy(resolve(secretsCopy), identities), held.bundle);
-  }
+  const { secretsCopy } = options;
+  if (secretsCopy !== undefined) mustBeSame(secretsCopy, await copyFrom(secretsCopy, options), held.bundle);
   const record = new RecordFile(project.directory, stack.name);
   const state = await readState(stack);
   const unfinished = record.read(fingerprint(held.bundle));
@@ -62,7 +54,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     const warning = unknownVolumes(await keptDataDisks(stack, config, names), config.rollout.snapshotDirectory);
     (options.json === true ? warn : say)(warning);
   }
-  if (!(await confirmed(question, name, options.yes === true))) return ExitCode.interrupted;
+  if (!(await confirmed(question, name, options.yes))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'rebuild', options }, (session) => {
     const policyPacks = packsFor(options, session.log);
     return rebuild({ stack, config, held, policyPacks, record, snapshot }, session);
@@ -102,8 +94,7 @@ async function snapshotFor(
       'Flux or Argo CD would be installed twice, by the snapshot and by prox-ops:gitops',
       'Remove prox-ops:gitops from the stack file first.',
     );
-  const { bundle } = held;
-  const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle, config });
+  const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle: held.bundle, config });
   if (previous !== undefined && previous.sha256 !== chosen.contents.sha256)
     throw refused(
       `The unfinished rebuild must continue with its snapshot ${previous.file} (SHA-256 ${previous.sha256}), ` +

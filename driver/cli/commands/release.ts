@@ -6,7 +6,7 @@ import { say } from '../../../tools/print';
 import { type Project, readableStack } from '../../engine/project';
 import { stateWithoutCli } from '../../engine/directRead';
 import { NODE_READY_TYPE, readState, StackState } from '../../engine/state';
-import { CommandError, ExitCode } from '../../run/exit';
+import { CommandError } from '../../run/exit';
 import { knownPins } from '../../stack/pins';
 import { readStackFile, setRelease } from '../../stack/stackFile';
 import { confirmed } from '../ask';
@@ -22,11 +22,15 @@ export interface ReleaseCommandOptions extends CommonOptions {
  * `prox-ops release [v1.12.4]`: writes a release (default: the pinned one) to a slot of the stack file and activates that
  * slot. Changes nothing else.
  */
-export async function releaseCommand(talos: string | undefined, options: ReleaseCommandOptions): Promise<ExitCode> {
+export async function releaseCommand(talos: string | undefined, options: ReleaseCommandOptions): Promise<void> {
   const project = projectFrom(options);
   if (options.undo === true) {
     if (talos !== undefined) throw new CommandError(`--undo takes no release. Leave out ${talos}, or --undo.`);
-    return undo(project);
+    const running = runningReleases(await readState(readableStack(project)));
+    const { kept, dropped } = await undoRelease(project.stackFile, running);
+    return say(
+      `The stack file no longer has the release with ${releaseText(dropped)}. It asks for ${releaseText(kept)} again.`,
+    );
   }
   const { kubernetes } = options;
   const release = {
@@ -46,7 +50,6 @@ export async function releaseCommand(talos: string | undefined, options: Release
     `To take a release back: ${proxOps('release --undo')}`,
   ];
   say(lines.join('\n'));
-  return ExitCode.ok;
 }
 
 /** A user who names only Kubernetes may not expect another Talos. Without a terminal, the pinned one is set. */
@@ -62,13 +65,4 @@ async function talosToSet(project: Project, pinned: string): Promise<string> {
 function runningReleases(state: StackState): Record<string, Release> {
   const joins = state.resources().filter(({ type }) => type === NODE_READY_TYPE);
   return Object.fromEntries(joins.map(({ inputs }) => [(inputs.node as NodeTarget).name, inputs.release as Release]));
-}
-
-async function undo(project: Project): Promise<ExitCode> {
-  const { kept, dropped } = await undoRelease(
-    project.stackFile,
-    runningReleases(await readState(readableStack(project))),
-  );
-  say(`The stack file no longer has the release with ${releaseText(dropped)}. It asks for ${releaseText(kept)} again.`);
-  return ExitCode.ok;
 }

@@ -1,7 +1,7 @@
 import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { say, warn } from '../../../tools/print';
 import type { REPORT_FORMATS } from '../../run/choices';
-import { ExitCode, messageOf } from '../../run/exit';
+import { messageOf } from '../../run/exit';
 import type { Recorded } from '../../run/events';
 import { runEvents, runIds } from '../../run/eventLog';
 import { writeAtomically } from '../../show/report/files';
@@ -28,28 +28,23 @@ const FORMATS: Record<ReportCommandOptions['format'], (events: Recorded[]) => st
 };
 
 /** `prox-ops report [RUN]`: shows a run from its event log, also one that was killed or is still running. */
-export async function reportCommand(run: string | undefined, options: ReportCommandOptions): Promise<ExitCode> {
+export async function reportCommand(run: string | undefined, options: ReportCommandOptions): Promise<void> {
   const project = findDirectory(options.cwd ?? process.cwd());
-  const text =
-    options.list === true
-      ? await listText(project, options)
-      : FORMATS[formatOf(options)](await runEvents(project, run));
-  if (options.output === undefined && formatOf(options) === 'text') say(text);
+  // `--json` works as in every other command.
+  const format = options.json === true ? 'json' : options.format;
+  const text = options.list
+    ? await listText(project, options.stack, format)
+    : FORMATS[format](await runEvents(project, run));
+  if (options.output === undefined && format === 'text') say(text);
   else if (options.output === undefined) process.stdout.write(text);
   else writeAtomically(options.output, text, options.format === 'prometheus' ? 0o644 : 0o600);
-  return ExitCode.ok;
 }
 
-/** `--json` works as in every other command. */
-function formatOf({ json, format }: ReportCommandOptions): ReportCommandOptions['format'] {
-  return json === true ? 'json' : format;
-}
-
-async function listText(project: string, options: ReportCommandOptions): Promise<string> {
+async function listText(project: string, stack: string | undefined, format: string): Promise<string> {
   const logs = await Promise.all((await runIds(project)).map((id) => runEvents(project, id).catch(skipped)));
   const reports = logs.filter((events) => events.length > 0).map(reportOf);
-  const chosen = reports.filter(({ stack }) => options.stack === undefined || stack === options.stack);
-  return `${formatOf(options) === 'json' ? JSON.stringify(chosen.map(summary), withChosenNames, 2) : listTable(chosen)}\n`;
+  const chosen = reports.filter((report) => stack === undefined || report.stack === stack);
+  return `${format === 'json' ? JSON.stringify(chosen.map(summary), withChosenNames, 2) : listTable(chosen)}\n`;
 }
 
 /** One damaged log must not hide the other runs. */

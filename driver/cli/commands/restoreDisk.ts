@@ -16,28 +16,24 @@ import { openToChange } from '../../engine/project';
 import { DATA_DISK_TYPE, readState } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stateEntries } from '../../features/secrets/held';
-import { stackConfig } from '../../stack/stackFile';
 import { confirmed } from '../ask';
 import { inSession } from '../inSession';
-import { projectFrom, type RunOptions } from './options';
+import { openWithConfig, type RunOptions } from './options';
 
 export interface RestoreDiskOptions extends RunOptions {
   from: number;
   disk?: string;
-  yes?: boolean;
 }
 
 /** `prox-ops restore-disk NODE --from VMID`: gives a node the data disks of a VM that Proxmox has restored. */
 export async function restoreDiskCommand(node: string, options: RestoreDiskOptions): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openToChange(project);
-  const config = await stackConfig(stack);
+  const { project, stack, config } = await openWithConfig(options, openToChange);
   const disks = await disksOf(stack, config, node, options);
   const api = new ProxmoxWriter(config.proxmox.endpoint, await proxmoxToken(stack), realClock);
   const [first] = await Promise.all(disks.map((disk) => checkRestoredDisk(api, disk))).catch(refuse);
   const { from } = options;
   const question = `Give ${node} the ${disks.length === 1 ? 'disk' : 'disks'} ${named(disks.map(keyOf))} of VM ${from}? Its applications get the data of that backup.`;
-  if (!(await confirmed(question, 'yes', options.yes === true))) return ExitCode.interrupted;
+  if (!(await confirmed(question, 'yes', options.yes))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'restore-disk', arguments: [node], options }, async ({ log, signal }) => {
     await waitForStackLock(stack, log.reconciled, signal);
     for (const disk of disks)
@@ -49,7 +45,7 @@ export async function restoreDiskCommand(node: string, options: RestoreDiskOptio
       ? `Now start VM ${first.vm.vmid}. If its system disk is lost, too: ${replace}`
       : `To give ${node} a VM: ${withoutVm}`;
     const message = `If ${node} still had a disk there, that is now an unused disk of VM ${from}. When you have checked the data, remove ${rest}. ${next}`;
-    log.emit({ type: 'notice', subject: node, message });
+    log.notice(node, message);
     return ExitCode.ok;
   });
 }

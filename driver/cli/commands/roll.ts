@@ -29,7 +29,6 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, PlanFlags
   onlyInWindows?: boolean;
   /** Seconds. */
   timeLimit?: number;
-  yes?: boolean;
 }
 
 /** `prox-ops roll`, alias `resume`. `prox-ops upgrade` is a roll with the strategy `in-place`. */
@@ -62,7 +61,7 @@ interface Request extends Pick<RollOptions, 'previewed'> {
 async function rollNow({ project, given, command, previewed, unattended }: Request): Promise<ExitCode> {
   if (!unattended) await refuseOtherCluster(project);
   const options = unattended ? { ...given, yes: true } : given;
-  requireTerminal(options.yes === true);
+  requireTerminal(options.yes);
   const stack = await openToChange(project);
   const planned = withPlanOptions(stack, options);
   const isTemporary = unattended !== undefined || isTemporaryRun();

@@ -9,17 +9,15 @@ import { refuseOwnNode } from '../../rollout/guards/ownNode';
 import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';
 import { rollBackOnRequest } from '../../rollout/commands/requestedRollback';
-import { setNodeSlot, stackConfig, stackFileOf } from '../../stack/stackFile';
-import { projectFrom, type RunOptions } from './options';
+import { setNodeSlot, stackFileOf } from '../../stack/stackFile';
+import { openWithConfig, type RunOptions } from './options';
 
 /** `prox-ops rollback NODE`: gives a node the release of the other slot and keeps it there. */
 export async function rollbackCommand(
   node: string,
-  options: RunOptions & PolicyOptions & { yes?: boolean; clear?: boolean },
+  options: RunOptions & PolicyOptions & { clear?: boolean },
 ): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openToChange(project);
-  const config = await stackConfig(stack);
+  const { project, stack, config } = await openWithConfig(options, openToChange);
   if (!config.nodes[node])
     throw new CommandError(`The stack file has no node ${node}. It has ${Object.keys(config.nodes).join(', ')}.`);
   if (options.clear === true) {
@@ -29,12 +27,12 @@ export async function rollbackCommand(
     return ExitCode.ok;
   }
   refuseOwnNode(node, 'rollback');
-  requireTerminal(options.yes === true);
+  requireTerminal(options.yes);
   return inSession({ project, stack, command: 'rollback', arguments: [node], options }, async (session) => {
     const run = { stack, ...session, policyPacks: packsFor(options, session.log) };
     await reconcileFirst(stack, session, options.yes);
     const rollBack = () =>
-      rollBackOnRequest(run, node, (question) => session.aside(() => confirmed(question, 'yes', options.yes === true)));
+      rollBackOnRequest(run, node, (question) => session.aside(() => confirmed(question, 'yes', options.yes)));
     const exitCode = await withMemory({ project, log: session.log, isTemporary: isTemporaryRun() }, rollBack);
     if (exitCode === ExitCode.ok) await new RunBackups(project, stack, session.log).after();
     return exitCode;

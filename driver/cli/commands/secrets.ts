@@ -6,13 +6,12 @@ import { say, sayResult } from '../../../tools/print';
 import { Blocked, ExitCode } from '../../run/exit';
 import { openStack, openToChange } from '../../engine/project';
 import { inSession } from '../inSession';
-import { stackConfig } from '../../stack/stackFile';
 import { agesOf, ROTATION_DAYS, type SecretAge } from '../../features/secrets/ages';
-import { fingerprint } from '../../features/secrets/bundle';
+import { fingerprint, type SecretsBundle } from '../../features/secrets/bundle';
 import { mustBeSame, readCopy, readIdentities, writeCopy } from '../../features/secrets/copy';
 import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { importSecrets } from '../../features/secrets/importing';
-import { projectFrom, type CommonOptions, type RunOptions } from './options';
+import { openWithConfig, projectFrom, type CommonOptions, type RunOptions } from './options';
 import { textTable } from '../../show/table';
 
 export interface ExportOptions extends RunOptions {
@@ -24,24 +23,21 @@ export interface ImportOptions extends RunOptions {
 }
 
 /** `prox-ops secrets`: lists secrets, their age and how to renew them. Never shows a secret. */
-export async function secretsCommand(options: CommonOptions): Promise<ExitCode> {
+export async function secretsCommand(options: CommonOptions): Promise<void> {
   const stack = await openStack(projectFrom(options));
   const held = await requireSecrets(stack);
   const ages = agesOf(held, new Date());
   sayResult(options, { authority: fingerprint(held.bundle), rotationDays: ROTATION_DAYS, ages }, agesText(held, ages));
-  return ExitCode.ok;
 }
 
 /** `prox-ops secrets export FILE`: saves a verified copy of the secrets. */
 export async function secretsExportCommand(file: string, options: ExportOptions): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openStack(project);
-  const { cluster } = await stackConfig(stack);
+  const { project, stack, config } = await openWithConfig(options, openStack);
   return inSession({ project, stack, command: 'secrets export', arguments: [file], options }, async ({ log }) => {
     const held = await requireSecrets(stack);
     const path = resolve(file);
     const { recipient: recipients = [] } = options;
-    await writeCopy(held.bundle, cluster.name, { file: path, recipients });
+    await writeCopy(held.bundle, config.cluster.name, { file: path, recipients });
     const how =
       recipients.length === 0 ? 'in plain text that only you can read' : `encrypted for ${recipients.join(', ')}`;
     log.progress(
@@ -52,12 +48,11 @@ export async function secretsExportCommand(file: string, options: ExportOptions)
 }
 
 /** `prox-ops secrets check FILE`: checks that a copy is complete and belongs to this cluster. Changes nothing. */
-export async function secretsCheckCommand(file: string, options: ImportOptions): Promise<ExitCode> {
+export async function secretsCheckCommand(file: string, options: ImportOptions): Promise<void> {
   const stack = await openStack(projectFrom(options));
   const held = await requireSecrets(stack);
   mustBeSame(file, await copyFrom(file, options), held.bundle);
   say(`${file} is complete, and has the secrets of this stack (OS authority ${fingerprint(held.bundle)}).`);
-  return ExitCode.ok;
 }
 
 /** `prox-ops secrets import FILE`: restores the secrets of a stack whose state was lost. */
@@ -91,7 +86,7 @@ export async function requireSecrets(stack: Stack): Promise<HeldSecrets> {
   );
 }
 
-async function copyFrom(file: string, { identity }: ImportOptions) {
+export async function copyFrom(file: string, { identity }: ImportOptions): Promise<SecretsBundle> {
   return readCopy(resolve(file), identity === undefined ? [] : await readIdentities(identity));
 }
 

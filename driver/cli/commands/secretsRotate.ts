@@ -4,26 +4,21 @@ import { confirmed, secretFrom } from '../ask';
 import { Blocked, ExitCode } from '../../run/exit';
 import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';
-import type { Session } from '../../run/session';
-import { stackConfig } from '../../stack/stackFile';
 import { agesOf } from '../../features/secrets/ages';
 import { checkToken, tokenName } from '../../features/secrets/proxmoxToken';
-import { refusePendingChanges, rotate, type Rotation, wasInterrupted } from '../../features/secrets/rotate';
+import { refusePendingChanges, rotate, wasInterrupted } from '../../features/secrets/rotate';
 import { rotationText } from '../../features/secrets/rotationView';
-import { projectFrom, type RunOptions } from './options';
+import { openWithConfig, type RunOptions } from './options';
 import { requireSecrets } from './secrets';
 
 export interface RotateOptions extends RunOptions {
-  yes?: boolean;
   /** File with a new Proxmox API token; `-`: standard input. */
   proxmoxToken?: string;
 }
 
 /** `prox-ops secrets rotate`: renews the client certificates or the Proxmox token. Restarts no machine. */
 export async function secretsRotateCommand(options: RotateOptions): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openToChange(project);
-  const config = await stackConfig(stack);
+  const { project, stack, config } = await openWithConfig(options, openToChange);
   const held = await requireSecrets(stack);
   if (held.kubeconfigCertificate === undefined)
     throw new Blocked(
@@ -36,29 +31,23 @@ export async function secretsRotateCommand(options: RotateOptions): Promise<Exit
       : await checkToken(stack, config.proxmox.endpoint, secretFrom(file, '--proxmox-token'));
   const { name } = config.cluster;
   const what = ['the client certificates in talosconfig and kubeconfig', ...(token ? ['the Proxmox API token'] : [])];
-  if (!(await confirmed(`Rotate ${what.join(' and ')} of ${name}?`, name, options.yes === true)))
-    return ExitCode.interrupted;
-  return inSession({ project, stack, command: 'secrets rotate', options: redacted(options) }, (session) =>
-    rotateAndReport({ stack, config, held, token }, session, options),
-  );
+  if (!(await confirmed(`Rotate ${what.join(' and ')} of ${name}?`, name, options.yes))) return ExitCode.interrupted;
+  return inSession({ project, stack, command: 'secrets rotate', options: redacted(options) }, async (session) => {
+    await reconcileFirst(stack, session, options.yes);
+    const interrupted = await wasInterrupted(stack);
+    await refusePendingChanges(stack, interrupted);
+    await rotate({ stack, config, held, token }, interrupted, session);
+    const after = await requireSecrets(stack);
+    const former = token && token.from !== token.to ? tokenName(token.from) : undefined;
+    const now = new Date();
+    const { table, facts } = rotationText(agesOf(held, now), agesOf(after, now), former);
+    for (const fact of facts) session.log.progress(fact);
+    if (options.json !== true) await session.aside(() => Promise.resolve(say(table)));
+    return ExitCode.ok;
+  });
 }
 
 /** The event log records the options. It must not show where the token is. */
 function redacted({ proxmoxToken, ...rest }: RotateOptions): RotateOptions {
   return { ...rest, ...(proxmoxToken !== undefined && { proxmoxToken: 'given' }) };
-}
-
-async function rotateAndReport(rotation: Rotation, session: Session, { json, yes }: RotateOptions): Promise<ExitCode> {
-  const { stack, held, token } = rotation;
-  await reconcileFirst(stack, session, yes);
-  const interrupted = await wasInterrupted(stack);
-  await refusePendingChanges(stack, interrupted);
-  await rotate(rotation, interrupted, session);
-  const after = await requireSecrets(stack);
-  const former = token && token.from !== token.to ? tokenName(token.from) : undefined;
-  const now = new Date();
-  const { table, facts } = rotationText(agesOf(held, now), agesOf(after, now), former);
-  for (const fact of facts) session.log.progress(fact);
-  if (json !== true) await session.aside(() => Promise.resolve(say(table)));
-  return ExitCode.ok;
 }

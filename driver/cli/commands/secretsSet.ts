@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import { pastedToken, type SECRET_KEYS } from '../../../config/values/secretKeys';
 import { say } from '../../../tools/print';
 import { openStack } from '../../engine/project';
-import { CommandError, ExitCode } from '../../run/exit';
+import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { setSecret } from '../../engine/stackSecrets';
 import { answerTo, secretFrom } from '../ask';
@@ -13,12 +13,11 @@ export async function secretsSetCommand(
   name: keyof typeof SECRET_KEYS,
   file: string | undefined,
   options: CommonOptions,
-): Promise<ExitCode> {
+): Promise<void> {
   const project = projectFrom(options);
   const value = file === undefined ? pastedToken(await typed(name)) : secretFrom(file, name);
   await setSecret(await openStack(project, true), `prox-ops:${name}`, value);
   say(`prox-ops:${name} is now stored in ${relative(process.cwd(), project.stackFile)}, encrypted.`);
-  return ExitCode.ok;
 }
 
 async function typed(name: string): Promise<string> {

@@ -8,16 +8,13 @@ import { clusterAccess } from '../../engine/access';
 import { ExitCode, failAs } from '../../run/exit';
 import { keepMatchesOutOfGit, keepOutOfGit, keepSnapshotsOutOfGit } from '../../run/outOfGit';
 import { openStack } from '../../engine/project';
-import { stackConfig } from '../../stack/stackFile';
 import { bytesText } from '../../run/format';
-import { projectFrom, type CommonOptions } from './options';
+import { openWithConfig, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 
 /** `prox-ops snapshot [FILE]`: saves an etcd snapshot and verifies it. Changes nothing in the cluster. */
-export async function snapshotCommand(file: string | undefined, options: CommonOptions): Promise<ExitCode> {
-  const project = projectFrom(options);
-  const stack = await openStack(project);
-  const config = await stackConfig(stack);
+export async function snapshotCommand(file: string | undefined, options: CommonOptions): Promise<void> {
+  const { project, stack, config } = await openWithConfig(options, openStack);
   const { controlPlanes } = planCluster(config);
   const stamp = new Date().toISOString().replaceAll(/[:.]/g, '-');
   const defaultPath = resolve(
@@ -35,7 +32,6 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
   const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `No snapshot was saved: ${why}`);
   const saved = await saveSnapshot(await clusterAccess(stack, config), controlPlanes, path).catch(refuse);
   sayResult(options, saved, snapshotText(saved));
-  return ExitCode.ok;
 }
 
 function snapshotText({ path, bytes, sha256, from, members }: SavedSnapshot): string {

@@ -2,7 +2,6 @@ import { stringify } from 'yaml';
 import { triggerManifests } from '../../../config/automation/triggerObjects';
 import { planCluster } from '../../../config/plan';
 import { releaseTemplates } from '../../../config/automation/releaseTemplates';
-import { ExitCode } from '../../run/exit';
 import { readStackFile } from '../../stack/stackFile';
 import { projectFrom, type CommonOptions } from './options';
 
@@ -13,7 +12,7 @@ const YAML = { lineWidth: 0, version: '1.1', aliasDuplicateObjects: false } as c
  * `prox-ops templates`: prints the desired machines as Kubernetes manifests, and for a management cluster the trigger that
  * watches them. Reads only the stack file.
  */
-export async function templatesCommand(options: CommonOptions & { namespace?: string }): Promise<ExitCode> {
+export async function templatesCommand(options: CommonOptions & { namespace?: string }): Promise<void> {
   const config = await readStackFile(projectFrom(options).stackFile, { runsSops: true });
   const { trigger } = config.automation;
   const namespace = options.namespace ?? trigger?.namespace ?? 'argo';
@@ -26,5 +25,4 @@ export async function templatesCommand(options: CommonOptions & { namespace?: st
       ? `${JSON.stringify({ apiVersion: 'v1', kind: 'List', items: objects }, null, 2)}\n`
       : objects.map((object) => `---\n${stringify(object, YAML)}`).join('');
   process.stdout.write(text);
-  return ExitCode.ok;
 }

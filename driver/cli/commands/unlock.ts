@@ -18,13 +18,20 @@ export interface UnlockCommandOptions extends CommonOptions {
   yes?: boolean;
 }
 
-interface Verdict {
-  lock: StackLock;
-  owner: Ownership;
+interface Decision {
   cleared: boolean;
   /** Why the lock was removed or kept. */
   why: string;
 }
+
+type Verdict = Decision & { lock: StackLock; owner: Ownership };
+
+/** For the locks of runs on this machine. */
+const DECISIONS: Record<Exclude<Ownership, 'elsewhere'>, Decision> = {
+  gone: { cleared: true, why: 'The lock was removed, because its run has ended.' },
+  'at work': { cleared: false, why: 'The lock stays, because its run is still active.' },
+  orphaned: { cleared: false, why: 'The lock stays: prox-ops was killed, but Pulumi is still finishing its steps.' },
+};
 
 /**
  * `prox-ops unlock`: shows who holds the stack's lock and the rollout lease, and removes the lock of a run that has
@@ -38,32 +45,18 @@ export async function unlockCommand(options: UnlockCommandOptions): Promise<Exit
   const rollout = await rolloutText(stack);
   const verdicts: Verdict[] = [];
   for (const lock of await store.list()) {
-    const verdict = await checkLock(lock, options);
-    if (verdict.cleared) await store.remove(lock);
-    verdicts.push(verdict);
+    const owner = ownership(lock);
+    const decision = owner === 'elsewhere' ? await checkRemoteLock(lock, options) : DECISIONS[owner];
+    if (decision.cleared) await store.remove(lock);
+    verdicts.push({ lock, owner, ...decision });
   }
   sayResult(options, json(verdicts, rollout), text(verdicts, rollout));
   return verdicts.every(({ cleared }) => cleared) ? ExitCode.ok : ExitCode.held;
 }
 
-async function checkLock(lock: StackLock, options: UnlockCommandOptions): Promise<Verdict> {
-  const owner = ownership(lock);
-  if (owner === 'gone') return { lock, owner, cleared: true, why: 'The lock was removed, because its run has ended.' };
-  if (owner === 'at work')
-    return { lock, owner, cleared: false, why: 'The lock stays, because its run is still active.' };
-  if (owner === 'orphaned')
-    return {
-      lock,
-      owner,
-      cleared: false,
-      why: 'The lock stays: prox-ops was killed, but Pulumi is still finishing its steps.',
-    };
-  return checkRemoteLock(lock, options);
-}
-
-async function checkRemoteLock(lock: StackLock, options: UnlockCommandOptions): Promise<Verdict> {
+async function checkRemoteLock(lock: StackLock, options: UnlockCommandOptions): Promise<Decision> {
   const wanted = ownerOf(lock);
-  const refused = (why: string): Verdict => ({ lock, owner: 'elsewhere', cleared: false, why });
+  const refused = (why: string): Decision => ({ cleared: false, why });
   if (options.owner !== undefined && options.owner !== wanted)
     return refused(`The lock stays, because its owner is ${wanted}, not ${options.owner}.`);
   const unasked = options.yes !== true && (options.json === true || !process.stdin.isTTY);
@@ -72,14 +65,8 @@ async function checkRemoteLock(lock: StackLock, options: UnlockCommandOptions): 
       `The lock stays, because it was taken on another machine. If that run has ended: ${proxOps(`unlock --yes --owner ${wanted}`)}`,
     );
   const question = `The state is locked by ${describeLock(lock)}. This machine cannot check whether that run has ended. Has it?`;
-  if (!(await confirmed(question, wanted, options.yes === true)))
-    return refused('The lock stays, because you did not confirm.');
-  return {
-    lock,
-    owner: 'elsewhere',
-    cleared: true,
-    why: 'The lock was removed, because you confirmed that its run has ended.',
-  };
+  if (!(await confirmed(question, wanted, options.yes))) return refused('The lock stays, because you did not confirm.');
+  return { cleared: true, why: 'The lock was removed, because you confirmed that its run has ended.' };
 }
 
 /** Only shown: the next run takes over the lease of a run that has ended. */
@@ -104,14 +91,8 @@ function text(verdicts: Verdict[], rollout: string): string {
 }
 
 function json(verdicts: Verdict[], rollout: string): object {
-  const locks = verdicts.map(({ lock, owner, cleared, why }) => ({
-    user: lock.user,
-    host: lock.host,
-    pid: lock.pid,
-    since: lock.since.toISOString(),
-    owner,
-    cleared,
-    why,
-  }));
+  const locks = verdicts.map(({ lock: { user, host, pid, since }, ...verdict }) => {
+    return { user, host, pid, since: since.toISOString(), ...verdict };
+  });
   return { locks, rollout };
 }

@@ -38,7 +38,7 @@ import { say } from '../../../tools/print';
 import { ofKind } from '../../../config/planner/differences';
 import { hasProxmox } from '../../../config/nodes/metal';
 
-export type UpCommandOptions = RunOptions & PolicyOptions & { yes?: boolean };
+export type UpCommandOptions = RunOptions & PolicyOptions;
 
 /** `prox-ops up`: builds the cluster, or applies changes that drain no node. At a terminal, it offers `roll` for all others. */
 export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
@@ -76,18 +76,13 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
       );
     await new RunBackups(project, stack, session.log).after();
     for (const { name } of plan.nodes.filter(({ differences }) => ofKind(differences, 'larger disk').length > 0))
-      session.log.emit({ type: 'notice', subject: name, message: `${NEXT_REBOOT}: ${proxOps(`reboot ${name}`)}` });
+      session.log.notice(name, `${NEXT_REBOOT}: ${proxOps(`reboot ${name}`)}`);
     // The GitOps tool is only installed once a node is Ready.
     if (withoutNetwork && !installsGitOps)
-      session.log.emit({
-        type: 'notice',
-        subject: 'cluster',
-        message: config.bootstrap?.length ? nextWithOwnCni() : nextWithoutCni(),
-      });
-    else if (isNew) session.log.emit({ type: 'notice', subject: config.cluster.name, message: nextUse() });
-    if (hasSkippedEntry) session.log.emit({ type: 'notice', subject: 'prox-ops:bootstrap', message: NOT_INSTALLED });
-    if (installsGitOps && config.gitops)
-      session.log.emit({ type: 'notice', subject: 'applications', message: NEXT_APPLICATIONS[config.gitops.tool] });
+      session.log.notice('cluster', config.bootstrap?.length ? nextWithOwnCni() : nextWithoutCni());
+    else if (isNew) session.log.notice(config.cluster.name, nextUse());
+    if (hasSkippedEntry) session.log.notice('prox-ops:bootstrap', NOT_INSTALLED);
+    if (installsGitOps && config.gitops) session.log.notice('applications', NEXT_APPLICATIONS[config.gitops.tool]);
     // The update has succeeded, whatever this read finds.
     const situation = await readSituation(stack).catch(() => undefined);
     const { byHand: warnings = [] } = plan;

@@ -1,6 +1,7 @@
 import type { CompletedPart, S3Client } from '@aws-sdk/client-s3';
 import { createHash } from 'node:crypto';
 import { text } from 'node:stream/consumers';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { CommandError } from '../../run/exit';
 import type { StateLocation } from './location';
 
@@ -46,12 +47,7 @@ export class S3Files {
 
   async read(path: string): Promise<string | undefined> {
     const { NoSuchKey } = await sdk();
-    try {
-      return await text(this.readStream(path));
-    } catch (error) {
-      if (error instanceof NoSuchKey) return undefined;
-      throw error;
-    }
+    return text(this.readStream(path)).catch(onError([NoSuchKey], () => undefined));
   }
 
   async write(path: string, content: string | Buffer): Promise<void> {

@@ -1,3 +1,5 @@
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { mapping } from '@prox-ops/operations/runtime/values';
 import { userName } from '@prox-ops/operations/runtime/processes';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { randomUUID } from 'node:crypto';
@@ -63,25 +65,18 @@ export class StackLocks {
   async add(): Promise<StackLock> {
     const id = `${this.folder}/${randomUUID()}.json`;
     const lock = { id, user: userName(), host: hostname(), pid: process.pid, since: new Date() };
-    await this.files.write(id, contentOf(lock));
+    // The CLI's own format.
+    const content = { pid: lock.pid, username: lock.user, hostname: lock.host, timestamp: lock.since.toISOString() };
+    await this.files.write(id, JSON.stringify(content));
     return lock;
   }
 }
 
-/** The CLI's own format. */
-function contentOf({ user, host, pid, since }: StackLock): string {
-  return JSON.stringify({ pid, username: user, hostname: host, timestamp: since.toISOString() });
-}
-
 function parse(id: string, text: string | undefined): StackLock | undefined {
   if (text === undefined) return undefined;
-  try {
-    const { pid, username, hostname, timestamp } = JSON.parse(text) as Record<string, unknown>;
-    const since = new Date(String(timestamp));
-    if (typeof pid === 'number' && typeof username === 'string' && typeof hostname === 'string' && !isNaN(+since))
-      return { id, user: username, host: hostname, pid, since };
-  } catch {
-    // Invalid JSON is reported below.
-  }
+  const { pid, username, hostname, timestamp } = mapping(orUndefined((): unknown => JSON.parse(text)));
+  const since = new Date(String(timestamp));
+  if (typeof pid === 'number' && typeof username === 'string' && typeof hostname === 'string' && !isNaN(+since))
+    return { id, user: username, host: hostname, pid, since };
   throw new CommandError(`${id} is not a lock of the Pulumi CLI: it lacks pid, username, hostname or timestamp.`);
 }

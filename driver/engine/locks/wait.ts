@@ -2,7 +2,7 @@ import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { CommandError, ExitCode } from '../../run/exit';
-import { describeLock, ownership, type Ownership } from './owner';
+import { describeLock, type Ownership } from './owner';
 import type { StackLock, StackLocks } from './store';
 
 export interface LockWait {
@@ -13,7 +13,7 @@ export interface LockWait {
   timeout: number;
   /** Gets a message when it waits, and when it clears a lock. */
   report: (what: string) => void;
-  ownership?: (lock: StackLock) => Ownership;
+  ownership: (lock: StackLock) => Ownership;
 }
 
 /** In milliseconds. S3 sends no events, so the locks are polled. */
@@ -73,7 +73,7 @@ class LockWatcher {
 
   async check(): Promise<{ done: void } | { waiting: string }> {
     const { store, report, clock } = this.wait;
-    const locks = (await store.list()).map((lock) => ({ lock, state: (this.wait.ownership ?? ownership)(lock) }));
+    const locks = (await store.list()).map((lock) => ({ lock, state: this.wait.ownership(lock) }));
     for (const { lock } of locks.filter(({ state }) => state === 'gone')) {
       await store.remove(lock);
       report(`cleared the stack lock of ${describeLock(lock, clock.now())}: that run is gone`);
@@ -106,7 +106,7 @@ class LockWatcher {
     const { report, clock, signal, store } = this.wait;
     report(`waiting for the engine of a killed run (pid ${lock.pid}) to finish its current steps`);
     const end = clock.elapsed() + ORPHAN_MINUTES * 60_000;
-    while ((this.wait.ownership ?? ownership)(lock) === 'orphaned') {
+    while (this.wait.ownership(lock) === 'orphaned') {
       if (!(await store.list()).some(({ id }) => id === lock.id)) return;
       if (clock.elapsed() >= end) throw stillAtWork(lock);
       await clock.delay(250, signal);

@@ -3,6 +3,7 @@ import { machines, type ProxmoxRow } from '@prox-ops/operations/clients/proxmox/
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxmoxToken, talosAccess } from '../access';
 import { type StackState, VM_TYPE } from '../state';
@@ -26,12 +27,8 @@ export async function readVms(stack: Stack, state: StackState): Promise<ProxmoxV
         `changed. Keep that section until ${proxOps('roll')} has deleted them.`,
     );
   const proxmox = clusterPorts(stack).proxmox(endpoint, await proxmoxToken(stack));
-  try {
-    return { proxmox, vms: await machines(proxmox.writer) };
-  } catch (error) {
-    if (error instanceof ProxmoxError) return undefined;
-    throw error;
-  }
+  const vms = await machines(proxmox.writer).catch(onError([ProxmoxError], () => undefined));
+  return vms && { proxmox, vms };
 }
 
 /**

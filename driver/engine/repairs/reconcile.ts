@@ -1,6 +1,7 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { ForeignVmError, removeHalfMadeVm, vmExists, type HalfMadeVm } from '@prox-ops/operations/vm/halfMadeVm';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { Blocked, CommandError, messageOf, ExitCode, failAs } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
@@ -63,7 +64,7 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     const retried = state.forgetFailedCni();
     if (retried) report('the installation of a Helm chart failed before: the next update repeats it');
     if (moved) report('the Cilium chart was moved: its new path is recorded in the state');
-    const lost = found ? await forgetLostHosts(state, found, report) : 0;
+    const lost = found ? await forgetLostHosts(state, found, report).catch(onError([ProxmoxError], () => 0)) : 0;
     const deleted = await noteDeletedVms(stack, state, report);
     const copied = found !== undefined && (await settleDiskCopies(exported, found, report));
     const cleared = state.pendingOperations().length;
@@ -105,26 +106,19 @@ async function remove(stack: Stack, state: StackState, urn: string, vm: HalfMade
  * resources.
  */
 async function forgetLostHosts(state: StackState, { proxmox, vms }: ProxmoxVms, report: Report): Promise<number> {
-  try {
-    const hosts = await Promise.all(
-      state.hosts().map(async (host) => {
-        // Without a connection to the cluster, Proxmox lists only the host that answers, but still the VMs of all.
-        const hasVms = vms.some(({ node }) => node === host);
-        return !hasVms && (await proxmox.hostState(host)) === 'removed' ? [host] : [];
-      }),
-    );
-    const lost = hosts.flat();
-    const { length } = state.forgetHosts(
-      lost,
-      vms.map(({ vmid }) => vmid),
-    );
-    if (length > 0)
-      report(`${lost.join(', ')} left the Proxmox cluster, so the state forgets ${counted(length, 'resource')} there`);
-    return length;
-  } catch (error) {
-    if (error instanceof ProxmoxError) return 0;
-    throw error;
-  }
+  const hosts = await Promise.all(
+    state.hosts().map(async (host) => {
+      // Without a connection to the cluster, Proxmox lists only the host that answers, but still the VMs of all.
+      const hasVms = vms.some(({ node }) => node === host);
+      return !hasVms && (await proxmox.hostState(host)) === 'removed' ? [host] : [];
+    }),
+  );
+  const lost = hosts.flat();
+  const vmIds = vms.map(({ vmid }) => vmid);
+  const { length } = state.forgetHosts(lost, vmIds);
+  if (length > 0)
+    report(`${lost.join(', ')} left the Proxmox cluster, so the state forgets ${counted(length, 'resource')} there`);
+  return length;
 }
 
 /** Notes VMs and templates that were deleted without the state knowing. @returns how many. */
@@ -136,6 +130,8 @@ async function noteDeletedVms(stack: Stack, state: StackState, report: Report): 
   let deleted = 0;
   for (const vm of [...deleting, ...state.unguardedVms()])
     if (state.exists(vm.urn) && (await noteIfDeleted(stack, state, vm, report))) deleted += 1;
+  // A template on a host that is offline must not block nodes on other hosts.
+  const falseIfNoAnswer = onError([CommandError], () => false);
   // In parallel: several templates on a host that does not answer cost one timeout.
   const templates = state.templates().map((vm) => noteIfDeleted(stack, state, vm, report).catch(falseIfNoAnswer));
   return deleted + (await Promise.all(templates)).filter(Boolean).length;
@@ -162,10 +158,4 @@ async function noteIfDeleted(
   state.markDeleted(urn);
   report(`VM ${vm.vmId} (${vm.name}) no longer exists: recorded in the state`);
   return true;
-}
-
-/** A template on a host that is offline must not block nodes on other hosts. */
-function falseIfNoAnswer(error: unknown): false {
-  if (!(error instanceof CommandError)) throw error;
-  return false;
 }

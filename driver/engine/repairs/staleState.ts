@@ -52,15 +52,12 @@ export async function staleFindings(
   return (await Promise.all(found)).flat();
 }
 
-/** `staleFindings` of a stack as it is now. */
-export async function readStaleFindings(stack: Stack): Promise<Finding[]> {
-  const [state, config, token] = await Promise.all([readState(stack), stackConfig(stack), proxmoxToken(stack)]);
-  return staleFindings(state, planCluster(config).nodes, clusterPorts(stack).proxmox(config.proxmox.endpoint, token));
-}
-
 /** Call before the first change of a run. @throws Blocked if the run could downgrade a node unannounced. */
 export async function refuseStaleState(stack: Stack): Promise<void> {
-  const blockers = (await readStaleFindings(stack)).filter(({ severity }) => severity === 'blocker');
+  const [state, config, token] = await Promise.all([readState(stack), stackConfig(stack), proxmoxToken(stack)]);
+  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, token);
+  const findings = await staleFindings(state, planCluster(config).nodes, proxmox);
+  const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
   const lines = blockers.map(({ message }) => `  ${message}\n`).join('');
   throw new Blocked(
@@ -76,18 +73,10 @@ function releases({ name, release }: NodePlan, known: KnownVm, description: unkn
     const object = part === 'talos' ? 'Talos' : 'Kubernetes';
     // An older one may come from a backup that Proxmox has restored. No rollout can downgrade that.
     const isNewer = semver.valid(has) !== null && semver.valid(had) !== null && semver.gt(has, had);
-    return difference(isNewer, name, object, `${object} ${has}`, had);
-  });
-}
-
-function difference(blocks: boolean, node: string, object: string, has: string, had: string): Finding {
-  return (blocks ? blocker : warning)('stale-state', {
-    node,
-    object,
-    expected: had,
-    found: has,
-    message: `The state may be older than the cluster: ${node} has ${has}, but the state has ${had}.`,
-    remedy: catchUp(),
+    const found = `${object} ${has}`;
+    const message = `The state may be older than the cluster: ${name} has ${found}, but the state has ${had}.`;
+    const details = { node: name, object, expected: had, found, message, remedy: catchUp() };
+    return (isNewer ? blocker : warning)('stale-state', details);
   });
 }
 

@@ -8,6 +8,17 @@ export interface Post {
   body: object;
 }
 
+/**
+ * The colour is for Discord, the mark for Slack, and the rest for ntfy. Rollouts run at night: up to priority 2, a phone makes
+ * no sound.
+ */
+const MOODS: Record<Message['mood'], { colour: number; mark: string; priority: number; tag: string }> = {
+  news: { colour: 0x3498db, mark: '🔄', priority: 2, tag: 'arrows_counterclockwise' },
+  good: { colour: 0x2ecc71, mark: '✅', priority: 2, tag: 'white_check_mark' },
+  warning: { colour: 0xf39c12, mark: '⚠️', priority: 3, tag: 'warning' },
+  bad: { colour: 0xe74c3c, mark: '🚨', priority: 4, tag: 'rotating_light' },
+};
+
 /** The message in the form of its receiver. None of them formats its text or notifies anyone who is named in it. */
 export function postFor({ kind, url }: Target, message: Message, event: Recorded): Post {
   if (kind === 'ntfy') return ntfyPost(url, message);
@@ -18,14 +29,12 @@ export function postFor({ kind, url }: Target, message: Message, event: Recorded
 /** Discord refuses messages that exceed these lengths. */
 const DISCORD = { title: 256, text: 4096 };
 
-const COLOURS: Record<Message['mood'], number> = { news: 0x3498db, good: 0x2ecc71, warning: 0xf39c12, bad: 0xe74c3c };
-
 function discordBody({ title, text, mood, at }: Message): object {
   const description = text === undefined ? {} : { description: block(text) };
   return {
     username: 'prox-ops',
     allowed_mentions: { parse: [] },
-    embeds: [{ title: cut(title, DISCORD.title), color: COLOURS[mood], timestamp: at, ...description }],
+    embeds: [{ title: cut(title, DISCORD.title), color: MOODS[mood].colour, timestamp: at, ...description }],
   };
 }
 
@@ -38,10 +47,8 @@ function block(text: string): string {
 /** Slack refuses a longer text in a block. */
 const SLACK_TEXT = 3000;
 
-const MARKS: Record<Message['mood'], string> = { news: '🔄', good: '✅', warning: '⚠️', bad: '🚨' };
-
 function slackBody({ title, text, mood }: Message): object {
-  const heading = `${MARKS[mood]} ${title}`;
+  const heading = `${MOODS[mood].mark} ${title}`;
   const section = (plain: string): object => ({
     type: 'section',
     text: { type: 'plain_text', text: cut(plain, SLACK_TEXT), emoji: false },
@@ -58,15 +65,6 @@ function slackBody({ title, text, mood }: Message): object {
 /** ntfy makes an attachment of more than 4096 bytes, and refuses JSON of twice that size. */
 const NTFY = { title: 250, bytes: 3500 };
 
-/** Rollouts run at night: up to priority 2, a phone makes no sound. */
-const PRIORITIES: Record<Message['mood'], number> = { news: 2, good: 2, warning: 3, bad: 4 };
-const TAGS: Record<Message['mood'], string> = {
-  news: 'arrows_counterclockwise',
-  good: 'white_check_mark',
-  warning: 'warning',
-  bad: 'rotating_light',
-};
-
 /** ntfy reads JSON only at its root, with the topic in the body. */
 function ntfyPost(address: string, { title, text, mood }: Message): Post {
   const url = new URL(address);
@@ -74,7 +72,7 @@ function ntfyPost(address: string, { title, text, mood }: Message): Post {
   url.pathname = root;
   // Without a message, ntfy shows the word 'triggered'.
   const words = text ? { title: cut(title, NTFY.title), message: cutBytes(text, NTFY.bytes) } : { message: title };
-  return { url: url.href, body: { topic, ...words, priority: PRIORITIES[mood], tags: [TAGS[mood]] } };
+  return { url: url.href, body: { topic, ...words, priority: MOODS[mood].priority, tags: [MOODS[mood].tag] } };
 }
 
 function cut(text: string, length: number): string {

@@ -1,10 +1,9 @@
 import { counted } from '@prox-ops/operations/runtime/words';
-import { isGood, type Outcome, type Recorded, type RunNode } from '../../run/events';
+import { type Finished, isGood, type Outcome, type Recorded, type RunNode } from '../../run/events';
 import { ExitCode } from '../../run/exit';
-import { outcomeText } from '../text';
+import { outcomeText, parallelText } from '../text';
 import { duration, fromTo, groupedBy } from '../../run/format';
 import { reportOf, type NodeReport } from '../../run/runReport';
-import { parallelText } from '../text';
 
 /** A notification. */
 export interface Message {
@@ -21,7 +20,6 @@ export interface RunSoFar {
   events: readonly Recorded[];
 }
 
-type Finished = Extract<Recorded, { type: 'run.finished' }>;
 type Versions = Pick<RunNode, 'from' | 'to' | 'kubernetes'>;
 
 function moodOf(outcome: Outcome): Message['mood'] {

@@ -1,4 +1,4 @@
-import type { Recorded } from '../../run/events';
+import type { Finished, Recorded } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
 import { postFor, type Post } from './bodies';
 import { messageFor, type RunSoFar } from './messages';
@@ -10,7 +10,7 @@ export const LIMITS = { timeout: 5_000, longestPause: 30_000 };
 
 export interface NotifierOptions extends SendOptions {
   /** Whether an earlier run has sent this ending. Asked only of a run that has changed nothing. */
-  isRepeat: (event: Extract<Recorded, { type: 'run.finished' }>) => boolean;
+  isRepeat: (event: Finished) => boolean;
 }
 
 /** Whether the event reports a notification that was not sent. */
@@ -24,24 +24,26 @@ export function isUndelivered(event: Recorded): boolean {
  */
 export class Notifier {
   private readonly run: RunSoFar;
-  private readonly queues: Queue[];
+  private readonly gaveUp = new AbortController();
+  /** The end of the last notification to each target. The next one waits for it. */
+  private readonly pending = new Map<Target, Promise<void>>();
 
   constructor(
-    log: RunLog,
+    private readonly log: RunLog,
     stack: string,
     targets: readonly Target[],
     private readonly options: Partial<NotifierOptions> = {},
   ) {
     this.run = { stack, started: false, events: log.events };
-    this.queues = targets.map((target) => new Queue(target, log, { ...LIMITS, ...options }));
-    log.listen((event) => {
-      this.add(event);
-    });
+    for (const target of targets) this.pending.set(target, Promise.resolve());
+    log.listen((event) => this.add(event));
   }
 
   /** Waits up to `atMost` milliseconds for pending notifications, then gives up. */
   async close(atMost: number): Promise<void> {
-    await Promise.all(this.queues.map((queue) => queue.close(atMost)));
+    const timer = setTimeout(() => this.gaveUp.abort(), atMost);
+    await Promise.all(this.pending.values());
+    clearTimeout(timer);
   }
 
   private add(event: Recorded): void {
@@ -49,40 +51,18 @@ export class Notifier {
     if (event.type === 'run.finished' && !this.run.started && this.options.isRepeat?.(event)) return;
     const message = messageFor(event, this.run);
     if (!message) return;
-    for (const queue of this.queues) queue.add(postFor(queue.target, message, event));
-  }
-}
-
-/** Sends the notifications of one target, one at a time. */
-class Queue {
-  private readonly controller = new AbortController();
-  private last: Promise<void> = Promise.resolve();
-
-  constructor(
-    readonly target: Target,
-    private readonly log: RunLog,
-    private readonly options: Omit<SendOptions, 'signal'>,
-  ) {}
-
-  add(post: Post): void {
-    this.last = this.last.then(() => this.send(post));
+    for (const [target, last] of this.pending) {
+      const post = postFor(target, message, event);
+      const sent = last.then(() => this.send(target, post));
+      this.pending.set(target, sent);
+    }
   }
 
-  async close(atMost: number): Promise<void> {
-    const timer = setTimeout(() => {
-      this.controller.abort();
-    }, atMost);
-    await this.last;
-    clearTimeout(timer);
-  }
-
-  private async send({ url, body }: Post): Promise<void> {
-    const { signal } = this.controller;
+  private async send({ kind }: Target, { url, body }: Post): Promise<void> {
     try {
-      await send(url, body, { ...this.options, signal });
+      await send(url, body, { ...LIMITS, ...this.options, signal: this.gaveUp.signal });
     } catch (error) {
-      const message = error instanceof Error && error.name !== 'AbortError' ? error.message : 'not sent';
-      this.log.emit({ type: 'notice', subject: this.target.kind, message });
+      this.log.notice(kind, error instanceof Error && error.name !== 'AbortError' ? error.message : 'not sent');
     }
   }
 }

@@ -16,6 +16,7 @@ const SOURCES = [
 ] as const;
 
 export const TARGET_KINDS = SOURCES.map(({ kind }) => kind);
+export const TARGET_VARIABLES = SOURCES.map(({ variable }) => variable);
 
 /**
  * Reads the targets from the stack and the environment. Invalid ones are returned as problems and skipped, because

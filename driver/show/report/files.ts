@@ -24,7 +24,7 @@ export function writeReports(log: RunLog, { metricsFile, summaryFile }: WantedFi
       writeAtomically(file, text(), mode);
       return true;
     } catch (error) {
-      log.emit({ type: 'notice', subject, message: `not written: ${(error as Error).message}` });
+      log.notice(subject, `not written: ${(error as Error).message}`);
       return false;
     }
   };

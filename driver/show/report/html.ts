@@ -5,7 +5,7 @@ import { STYLE } from './htmlStyle';
 import type { NodeReport, RunReport } from '../../run/runReport';
 import { outagesOf } from './outages';
 import { actorText, COLUMNS, commandLine, phaseCell } from './table';
-import { type Bar, type Row, runTimeline, spansOf, type Tick, nodeTimelines } from './timeline';
+import { type Bar, runTimeline, spansOf, type Timeline, nodeTimelines } from './timeline';
 
 /** A run as a single HTML file without scripts, fonts or links. */
 export function htmlReport(report: RunReport, events: readonly Recorded[]): string {
@@ -94,12 +94,12 @@ function legend(bars: Bar[]): string {
 
 function timelines(report: RunReport, events: readonly Recorded[]): string {
   const run = runTimeline(report, events);
-  const { rows, ticks } = nodeTimelines(report, events);
-  const compared = rows.length > 1 ? chart('Nodes side by side', rows, ticks) : '';
-  return [chart('The run', run.rows, run.ticks), legend(run.rows.flatMap(({ bars }) => bars)), compared].join('\n');
+  const nodes = nodeTimelines(report, events);
+  const compared = nodes.rows.length > 1 ? chart('Nodes side by side', nodes) : '';
+  return [chart('The run', run), legend(run.rows.flatMap(({ bars }) => bars)), compared].join('\n');
 }
 
-function chart(title: string, rows: Row[], ticks: Tick[]): string {
+function chart(title: string, { rows, ticks }: Timeline): string {
   const marks = ticks.map(({ left, ms }) => `<span style="left:${percent(left)}">${axisTime(ms)}</span>`).join('');
   const body = rows
     .map(

@@ -2,31 +2,24 @@ import { chosenName } from '@prox-ops/operations/migrations/events';
 import { OUTCOMES } from '../../run/events';
 import type { NodeReport, RunReport } from '../../run/runReport';
 
-type Labels = Record<string, string>;
-
-interface Metric {
-  name: string;
-  help: string;
-  samples: { labels: Labels; value: number }[];
+interface Sample {
+  /** Besides the stack and the command. */
+  labels: Record<string, string>;
+  value: number;
 }
 
 const STATES: NodeReport['outcome'][] = [...OUTCOMES, 'not started', 'under way'];
 
 /** Formats the last run as gauges for the textfile collector of node_exporter. */
 export function metricsText(report: RunReport): string {
-  return metricsOf(report)
-    .filter(({ samples }) => samples.length > 0)
-    .map(metricText)
-    .join('');
-}
-
-function metricsOf(report: RunReport): Metric[] {
-  const labels = { stack: report.stack, command: report.command };
-  const one = (name: string, help: string, value: number | undefined): Metric => ({
-    name: `prox_ops_run_${name}`,
-    help: `${help} of the last run.`,
-    samples: value === undefined ? [] : [{ labels, value }],
-  });
+  const { nodes } = report;
+  const one = (name: string, help: string, value: number | undefined): string =>
+    gauge(
+      report,
+      `prox_ops_run_${name}`,
+      `${help} of the last run.`,
+      value === undefined ? [] : [{ labels: {}, value }],
+    );
   const ended = report.outcome === 'cut off' ? undefined : Date.parse(report.endedAt) / 1000;
   return [
     one('start_timestamp_seconds', 'Unix time of the start', Date.parse(report.startedAt) / 1000),
@@ -34,54 +27,50 @@ function metricsOf(report: RunReport): Metric[] {
     one('duration_seconds', 'Duration', report.ms / 1000),
     one('success', 'Success, 1 or 0,', report.exitCode === 0 ? 1 : 0),
     one('exit_code', 'Exit code', report.exitCode),
-    nodesByOutcome(report, labels),
-    nodeDurations(report, labels),
-    phaseDurations(report, labels),
-  ];
-}
-
-function nodesByOutcome({ nodes }: RunReport, labels: Labels): Metric {
-  return {
-    name: 'prox_ops_run_nodes',
-    help: 'Nodes of the last run by outcome.',
-    samples: STATES.map((outcome) => ({
-      labels: { ...labels, outcome: chosenName('outcome', outcome) },
-      value: nodes.filter((node) => node.outcome === outcome).length,
-    })),
-  };
-}
-
-function nodeDurations({ nodes }: RunReport, labels: Labels): Metric {
-  return {
-    name: 'prox_ops_node_duration_seconds',
-    help: 'Duration of a node replacement in the last run.',
-    samples: nodes
-      .filter(({ startedAt }) => startedAt !== undefined)
-      .map(({ name, role, ms }) => ({ labels: { ...labels, node: name, role }, value: ms / 1000 })),
-  };
-}
-
-function phaseDurations({ nodes }: RunReport, labels: Labels): Metric {
-  return {
-    name: 'prox_ops_node_phase_duration_seconds',
-    help: 'Duration of the phases of a node replacement in the last run.',
-    samples: nodes.flatMap(({ name, role, phases }) =>
-      Object.entries(phases).map(([phase, ms]) => ({
-        labels: { ...labels, node: name, role, phase: chosenName('phase', phase) },
-        value: ms / 1000,
-      })),
+    gauge(report, 'prox_ops_run_nodes', 'Nodes of the last run by outcome.', nodesByOutcome(nodes)),
+    gauge(
+      report,
+      'prox_ops_node_duration_seconds',
+      'Duration of a node replacement in the last run.',
+      nodeDurations(nodes),
     ),
-  };
+    gauge(
+      report,
+      'prox_ops_node_phase_duration_seconds',
+      'Duration of the phases of a node replacement in the last run.',
+      nodes.flatMap(phaseDurations),
+    ),
+  ].join('');
 }
 
-function metricText({ name, help, samples }: Metric): string {
+function nodesByOutcome(nodes: NodeReport[]): Sample[] {
+  return STATES.map((outcome) => ({
+    labels: { outcome: chosenName('outcome', outcome) },
+    value: nodes.filter((node) => node.outcome === outcome).length,
+  }));
+}
+
+function nodeDurations(nodes: NodeReport[]): Sample[] {
+  const begun = nodes.filter(({ startedAt }) => startedAt !== undefined);
+  return begun.map(({ name, role, ms }) => ({ labels: { node: name, role }, value: ms / 1000 }));
+}
+
+function phaseDurations({ name, role, phases }: NodeReport): Sample[] {
+  return Object.entries(phases).map(([phase, ms]) => ({
+    labels: { node: name, role, phase: chosenName('phase', phase) },
+    value: ms / 1000,
+  }));
+}
+
+/** Empty without samples. */
+function gauge({ stack, command }: RunReport, name: string, help: string, samples: Sample[]): string {
   const lines = samples.map(({ labels, value }) => {
-    const pairs = Object.entries(labels).map(([key, text]) => `${key}="${escaped(text).replaceAll('"', '\\"')}"`);
-    return `${name}{${pairs.join(',')}} ${value}`;
+    const pairs = Object.entries({ stack, command, ...labels }).map(([key, text]) => `${key}="${escaped(text)}"`);
+    return `${name}{${pairs.join(',')}} ${value}\n`;
   });
-  return `# HELP ${name} ${escaped(help)}\n# TYPE ${name} gauge\n${lines.join('\n')}\n`;
+  return lines.length === 0 ? '' : `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${lines.join('')}`;
 }
 
 function escaped(text: string): string {
-  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
+  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n').replaceAll('"', '\\"');
 }

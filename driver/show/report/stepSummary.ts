@@ -32,7 +32,7 @@ export function keepStepSummary(log: RunLog, file: string): void {
     } catch (error) {
       if (reported) return;
       reported = true;
-      log.emit({ type: 'notice', subject: 'step summary', message: `not written: ${(error as Error).message}` });
+      log.notice('step summary', `not written: ${(error as Error).message}`);
     }
   });
 }

@@ -18,27 +18,17 @@ export const COLUMNS: { title: string; phases: Phase[] }[] = [
   { title: 'health', phases: ['health'] },
 ];
 
-export function nodeTable(nodes: readonly NodeReport[]): string {
-  const rows = nodes.map((report) => {
-    const total = report.ms > 0 ? duration(report.ms) : '';
-    return [
-      report.name,
-      report.role,
-      fromTo(report.from, report.to),
-      total,
-      report.outcome === 'refused' ? 'not changed' : report.outcome,
-    ];
+function nodeTable(nodes: readonly NodeReport[]): string {
+  const rows = nodes.map(({ name, role, from, to, ms, outcome }) => {
+    return [name, role, fromTo(from, to), ms > 0 ? duration(ms) : '', outcome === 'refused' ? 'not changed' : outcome];
   });
-  const outcomes = textTable(['node', 'role', 'release', 'total', 'outcome'], rows);
-  const times = nodes.flatMap((report) => {
-    const cells = COLUMNS.map(({ title, phases }) => [title, phaseCell(report, phases)]).filter(
-      ([, time]) => time !== '',
-    );
-    return cells.length === 0
-      ? []
-      : [wrapped(`${report.name}: ${cells.map((cell) => cell.join(' ')).join(', ')}`, undefined, 2)];
-  });
-  return [outcomes, ...times].join('\n');
+  return [textTable(['node', 'role', 'release', 'total', 'outcome'], rows), ...nodes.flatMap(timeLines)].join('\n');
+}
+
+function timeLines(node: NodeReport): string[] {
+  const used = COLUMNS.filter(({ phases }) => phaseCell(node, phases) !== '');
+  const times = used.map(({ title, phases }) => `${title} ${phaseCell(node, phases)}`);
+  return times.length === 0 ? [] : [wrapped(`${node.name}: ${times.join(', ')}`, undefined, 2)];
 }
 
 export function phaseCell(report: NodeReport, phases: Phase[]): string {

@@ -15,15 +15,10 @@ export interface Bar {
   ms: number;
 }
 
-export interface Row {
-  name: string;
-  bars: Bar[];
-}
-
-export interface Tick {
-  left: number;
-  /** Milliseconds from the start of the run. */
-  ms: number;
+export interface Timeline {
+  rows: { name: string; bars: Bar[] }[];
+  /** `ms` counts from the start of the axis. */
+  ticks: { left: number; ms: number }[];
 }
 
 /** Minimum width of a visible bar, in percent. */
@@ -35,7 +30,7 @@ const MOST_TICKS = 10;
 const SHORTEST_GAP = 100;
 
 /** The phases of each node on the time axis of the run, in the order in which the nodes started. */
-export function runTimeline(report: RunReport, events: readonly Recorded[]): { rows: Row[]; ticks: Tick[] } {
+export function runTimeline(report: RunReport, events: readonly Recorded[]): Timeline {
   const start = Date.parse(report.startedAt);
   const length = Math.max(1, report.ms);
   const begun = report.nodes.filter(({ startedAt }) => startedAt !== undefined);
@@ -44,15 +39,12 @@ export function runTimeline(report: RunReport, events: readonly Recorded[]): { r
   const planned = Date.parse(events.find(({ type }) => type === 'run.started')?.at ?? report.startedAt);
   const busy = nodes.flatMap(({ spans }) => spans);
   const rest = [...gaps([start, planned], busy, 'plan'), ...gaps([planned, start + length], busy, 'Pulumi')];
-  const rows = [{ name: 'cluster', spans: rest }, ...nodes].map(({ name, spans }) => ({
-    name,
-    bars: spans.map((span) => bar(span, start, length)),
-  }));
-  return { rows, ticks: ticks(length) };
+  const lanes = [{ name: 'cluster', spans: rest }, ...nodes].map((lane) => ({ ...lane, start }));
+  return timeline(lanes, length);
 }
 
 /** The phases of each node from its own start, on one axis, to compare the nodes. */
-export function nodeTimelines(report: RunReport, events: readonly Recorded[]): { rows: Row[]; ticks: Tick[] } {
+export function nodeTimelines(report: RunReport, events: readonly Recorded[]): Timeline {
   const begun = report.nodes
     .filter(({ spans }) => spans.length > 0)
     .map((node) => ({
@@ -61,7 +53,11 @@ export function nodeTimelines(report: RunReport, events: readonly Recorded[]): {
       spans: spansOf(node, report, events),
     }));
   const length = Math.max(1, ...begun.flatMap(({ start, spans }) => spans.map((span) => intervalOf(span)[1] - start)));
-  const rows = begun.map(({ name, start, spans }) => ({ name, bars: spans.map((span) => bar(span, start, length)) }));
+  return timeline(begun, length);
+}
+
+function timeline(lanes: { name: string; start: number; spans: Timed[] }[], length: number): Timeline {
+  const rows = lanes.map(({ name, start, spans }) => ({ name, bars: spans.map((span) => bar(span, start, length)) }));
   return { rows, ticks: ticks(length) };
 }
 
@@ -102,7 +98,7 @@ function bar({ phase, state, ms, startedAt }: Timed, start: number, length: numb
   return { left: Math.min(left, 100 - width), width, phase, state, ms };
 }
 
-function ticks(length: number): Tick[] {
+function ticks(length: number): Timeline['ticks'] {
   const step = (STEPS.find((seconds) => length / (seconds * 1000) <= MOST_TICKS) ?? length / 10_000) * 1000;
   const count = Math.floor(length / step);
   return Array.from({ length: count + 1 }, (_, index) => ({ ms: index * step, left: ((index * step) / length) * 100 }));

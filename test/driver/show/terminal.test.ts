@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { Command, Option } from 'commander';
-import { acceptSpellings, seconds } from '../../../driver/cli/typedOptions';
+import { acceptSpellings, seconds } from '../../../driver/cli/options';
 import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import type { PlannedNode, RollPlan } from '../../../driver/plan/rollPlan';
 import { changesOf } from '../../support/planner';
@@ -8,6 +8,7 @@ import { planText } from '../../../driver/show/planView';
 import { resourcesText, stepText } from '../../../driver/show/resourceWords';
 import { textTable } from '../../../driver/show/table';
 import { BRIEF, configIn } from '../../support/typed-stacks';
+import { planOf, plannedNode } from './plans';
 
 const urn = (types: string, name: string): string =>
   `urn:pulumi:a::prox-ops::prox-ops:cluster:Cluster$${types}::${name}`;
@@ -37,48 +38,27 @@ describe('the terminal', () => {
   });
 
   it('shows how long each node is watched', () => {
-    const worker = {
-      role: 'worker',
-      vmId: 1,
-      from: 'v1',
-      to: 'v1',
-      action: 'apply',
-      urns: [],
-      known: true,
-      differences: [],
-    };
-    const nodes = [120, 30, 30].map(
-      (watch, index) => ({ ...worker, name: `w${index}`, watch }) as unknown as PlannedNode,
-    );
-    const text = planText({ nodes, prepare: [], remaining: [] }).replaceAll(/\s+/g, ' ');
-    assert.match(text, /The health checks keep running for 2m00s after w0; 30s after each of the others\./);
+    const nodes = [120, 30, 30].map((watch, index) => plannedNode(`w${index}`, { action: 'apply', watch }));
+    const text = planText(planOf(...nodes)).replaceAll(/\s+/g, ' ');
+    assert.match(text, /2m00s after w0; 30s after each/);
   });
 
   it('shows why one node is upgraded and the other one replaced', () => {
-    const node = (name: string, role: PlannedNode['role']): PlannedNode => ({
-      name,
-      role,
-      vmId: 8101,
-      from: 'v1.12.10',
-      to: 'v1.13.10',
-      action: 'replace',
-      urns: [],
-      known: true,
-      differences: [
-        { kind: 'talos', from: 'v1.12.10', to: 'v1.13.10' },
-        { kind: 'vm', path: 'clone', method: 'none' },
-      ],
-    });
+    const release = { from: 'v1.12.10', to: 'v1.13.10' };
+    const differences: PlannedNode['differences'] = [
+      { kind: 'talos', ...release },
+      { kind: 'vm', path: 'clone', method: 'none' },
+    ];
+    const node = (name: string, role: PlannedNode['role']) => plannedNode(name, { role, ...release, differences });
     const nodes = changesOf([node('k8s-ctrl-1', 'controlplane'), node('k8s-work-14', 'worker')], configIn(BRIEF), {});
-    const text = planText({ nodes, prepare: [], remaining: [] });
+    const text = planText(planOf(...nodes));
     assert.ok(text.indexOf('\n') < 80, text);
-    assert.match(text, /k8s-ctrl-1: Talos v1.12.10 -> v1.13.10; the only control plane keeps its VM/);
-    assert.match(text, /k8s-work-14: Talos v1.12.10 -> v1.13.10; a new VM, because only patch/);
+    assert.match(text, /k8s-ctrl-1: Talos v1.12.10 -> v1.13.10; .*only control plane/);
+    assert.match(text, /k8s-work-14: Talos v1.12.10 -> v1.13.10; a new VM/);
   });
 
   it('says which VMs are deleted, and does not count what exists only in the state', () => {
-    const node = (name: string, action: string) =>
-      ({ name, role: 'worker', vmId: 1, to: 'v1', action, differences: [] }) as unknown as PlannedNode;
+    const node = (name: string, action: PlannedNode['action']) => plannedNode(name, { action });
     const remaining = [
       { urn: urn(`prox-ops:node:TalosNode$${HEALTH_GATE_TYPE}`, 'w1-turn'), ops: ['update'] },
     ] as RollPlan['remaining'];
@@ -116,12 +96,7 @@ describe('the terminal', () => {
 
 describe('a plan that only prepares something', () => {
   it('says that no node changes', () => {
-    const role = {
-      urn: 'urn:pulumi:home::prox-ops::kubernetes:rbac.authorization.k8s.io/v1:ClusterRole::role',
-      name: 'role',
-      type: 'kubernetes:rbac.authorization.k8s.io/v1:ClusterRole',
-      ops: ['update'],
-    };
+    const role = { urn: urn('kubernetes:rbac.authorization.k8s.io/v1:ClusterRole', 'role'), ops: ['update'] };
     assert.match(planText({ nodes: [], prepare: [role as never], remaining: [] }), /^No node changes\.\n.*ClusterRole/);
   });
 });

@@ -4,6 +4,7 @@ import {
   clusterJob,
   credentials,
   expression,
+  hostedJob,
   inProject,
   install,
   preamble,
@@ -47,11 +48,7 @@ ${preamble(facts)}
     name: report
     needs: run
     if: always() && needs.run.result != 'skipped'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    permissions:
-      contents: read
-      issues: write # To open and close issues.
+    ${hostedJob('contents: read', 'issues: write # To open and close issues.')}
     steps:
       ${install(facts)}
       - if: needs.run.result == 'success'

@@ -3,23 +3,21 @@ import { relative } from 'node:path';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { Project } from '../../../engine/project';
 import { savedAccess } from '../../../engine/savedAccess';
+import { TARGET_VARIABLES } from '../../../show/notify/targets';
 import { TRUST_BRANCHES } from '../guard';
 import { renovateFile } from './files';
 import { PRESET, presetName } from './renovatePreset';
-import { NOTIFICATIONS, ROLLOUT_MINUTES } from './rolloutWorkflow';
+import { ROLLOUT_MINUTES } from './rolloutWorkflow';
 import { isPrivate, packageOutside, STATE_CA, type CiFacts, type RepositoryFacts } from './facts';
 import { ENVIRONMENTS, sessionSeconds } from './steps';
 
 /** What the user must set up, one step each. Names files with secrets, never their content. */
 export function instructions(facts: RepositoryFacts, project: Project): string[] {
+  const steps = isPrivate(facts) ? privateSteps(facts, project) : publicSteps(facts);
   const outside = packageOutside(facts);
-  const tarball =
-    outside === undefined
-      ? []
-      : [
-          `Jobs cannot install prox-ops from ${outside}. Copy it into the repository, and run npm install with the copy.`,
-        ];
-  return [...tarball, ...(isPrivate(facts) ? privateSteps(facts, project) : publicSteps(facts))];
+  if (outside === undefined) return steps;
+  const copy = 'Copy it into the repository, and run npm install with the copy.';
+  return [`Jobs cannot install prox-ops from ${outside}. ${copy}`, ...steps];
 }
 
 function publicSteps(facts: RepositoryFacts): string[] {
@@ -71,7 +69,7 @@ function secretsStep({ branch, hasEncryptedPatches }: CiFacts, { directory, stac
     gh secret set AWS_SECRET_ACCESS_KEY --env "$name"${sops}
   done
 
-Optional, in production: ${NOTIFICATIONS.join(', ')}.
+Optional, in production: ${TARGET_VARIABLES.join(', ')}.
 On GitHub Free, a private repository has no environments. Set the secrets without --env, and accept that everyone who can push a branch can read them: gh variable set ${TRUST_BRANCHES} --body true`;
 }
 
@@ -95,10 +93,7 @@ function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: CiFacts): str
 function renovateStep(facts: RepositoryFacts): string {
   const file = renovateFile(facts);
   const install = 'Enable Renovate for the repository.';
-  if (file?.text.includes(PRESET) !== true)
-    return (
-      `${install} In ${file?.path ?? 'renovate.json'}, add this to the end of "extends":\n  "${presetName(facts)}"` +
-      (file?.text.includes('enabledManagers') === true ? '\nAdd "custom.jsonata" to "enabledManagers".' : '')
-    );
-  return install;
+  if (file?.text.includes(PRESET)) return install;
+  const managers = file?.text.includes('enabledManagers') ? '\nAdd "custom.jsonata" to "enabledManagers".' : '';
+  return `${install} In ${file?.path ?? 'renovate.json'}, add this to the end of "extends":\n  "${presetName(facts)}"${managers}`;
 }

@@ -4,6 +4,7 @@ import {
   clusterJob,
   credentials,
   expression,
+  hostedJob,
   inProject,
   install,
   lines,
@@ -80,11 +81,7 @@ ${preamble(facts)}
     name: comment
     needs: plan
     if: ${expression("!cancelled() && needs.plan.outputs.reports != ''")}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    permissions:
-      contents: read
-      pull-requests: write # To write the comment.
+    ${hostedJob('contents: read', 'pull-requests: write # To write the comment.')}
     steps:
       ${install(facts)}
       - uses: ${ACTIONS.download}
@@ -113,10 +110,7 @@ export function releaseJob(facts: RepositoryFacts, condition?: string): string {
     name: release
     if: >-
       ${lines(6, condition !== undefined && `${condition} &&`, OWN_BRANCH)}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    permissions:
-      contents: write # To add a commit to the pull request.
+    ${hostedJob('contents: write # To add a commit to the pull request.')}
     outputs:
       commit: ${expression('steps.push.outputs.commit || github.event.pull_request.head.sha')}
       changes-plan: ${expression('steps.release.outputs.changes-plan')}

@@ -1,6 +1,6 @@
 import type { RepositoryFacts } from './facts';
 import { releaseJob } from './planWorkflow';
-import { ACTIONS, defaults, expression, NODE, projectPaths, PROX_OPS } from './steps';
+import { ACTIONS, defaults, expression, hostedJob, NODE, projectPaths, PROX_OPS } from './steps';
 
 export const PUBLIC_WORKFLOW = '.github/workflows/prox-ops-pull-request.yaml';
 
@@ -25,10 +25,7 @@ jobs:
     name: check
     needs: release
     if: ${expression('!cancelled()')}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    permissions:
-      contents: read
+    ${hostedJob('contents: read')}
     steps:
       - uses: ${ACTIONS.checkout}
         with:

@@ -1,3 +1,4 @@
+import { TARGET_VARIABLES } from '../../../show/notify/targets';
 import type { CiFacts } from './facts';
 import {
   ACTIONS,
@@ -16,14 +17,6 @@ import {
 /** No node starts after the time limit. The rest of the job is for one that takes longer than expected. */
 const TIME_LIMIT = '4h';
 export const ROLLOUT_MINUTES = 350;
-
-/** Optional secrets with the addresses that a run reports to. */
-export const NOTIFICATIONS = [
-  'PROX_OPS_DISCORD_WEBHOOK',
-  'PROX_OPS_SLACK_WEBHOOK',
-  'PROX_OPS_NTFY_TOPIC',
-  'PROX_OPS_WEBHOOK',
-];
 
 /** Rolls out what was merged. */
 export function rolloutWorkflow(facts: CiFacts): string {
@@ -92,7 +85,7 @@ function rollJob(facts: CiFacts, canHandOver: boolean): string {
           ROLL_STRATEGY: ${expression("inputs.strategy != 'as in the stack file' && inputs.strategy || ''")}
           ROLL_APPROVE_MAJOR: ${expression('inputs.approve-major')}
           ROLL_REASON: ${expression('inputs.reason')}
-          ${credentials(facts, ...NOTIFICATIONS)}
+          ${credentials(facts, ...TARGET_VARIABLES)}
       # GitHub kills a cancelled step after ten seconds, which is too short to restore a node. So this step does it.
       - if: cancelled() && steps.roll.outcome != 'skipped'
         run: exec ${PROX_OPS} ci stopped

@@ -80,6 +80,17 @@ export function clusterJob(facts: CiFacts, environment: Environment, minutes: nu
   );
 }
 
+/** The keys of a job on GitHub's runners, which cannot reach the cluster. */
+export function hostedJob(...permissions: string[]): string {
+  return lines(
+    4,
+    'runs-on: ubuntu-24.04',
+    'timeout-minutes: 15',
+    'permissions:',
+    ...permissions.map((one) => `  ${one}`),
+  );
+}
+
 /** Steps that install the packages of the checkout. A self-hosted runner need not have Node. */
 export const NODE = `- uses: ${ACTIONS.node}
         with:

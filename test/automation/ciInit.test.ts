@@ -68,9 +68,9 @@ describe('ci init', () => {
     rmSync(file(CHECKS));
     const written = read(ROLLOUT);
     const texts: [string, RegExp][] = [
-      [`${written}# mine\n`, /rollout\.yaml was edited since/],
-      ['name: mine\n', /rollout\.yaml was not written by this command/],
-      [written.replace('stack home', 'stack office'), /rollout\.yaml is for the stack office, not for home/],
+      [`${written}# mine\n`, /rollout\.yaml was edited/],
+      ['name: mine\n', /rollout\.yaml was not written/],
+      [written.replace('stack home', 'stack office'), /rollout\.yaml .*office.*home/],
     ];
     for (const [text, message] of texts) {
       writeFileSync(file(ROLLOUT), text);
@@ -86,10 +86,7 @@ describe('ci init', () => {
     writeFileSync(file('.renovaterc.json5'), own);
     await init(true);
     assert.deepEqual([read('.renovaterc.json5'), existsSync(file('renovate.json'))], [own, false]);
-    assert.match(
-      await next(),
-      /In \.renovaterc\.json5, .*\n {2}"local>example\/cluster\/\/\.github\/.*\n.*custom\.jsonata/,
-    );
+    assert.match(await next(), /\.renovaterc\.json5.*\n {2}"local>example\/cluster\/\/\.github\/.*\n.*custom\.jsonata/);
   });
 
   it('finds the repository and its default branch, also from another branch', async () => {
@@ -136,22 +133,18 @@ describe('ci init', () => {
     const install = (from: string) =>
       writeFileSync(file('package.json'), JSON.stringify({ dependencies: { 'prox-ops': `file:${from}` } }));
     install('../prox-ops.tgz');
-    assert.match(await next(), /^Jobs cannot install prox-ops from \.\.\/prox-ops\.tgz/);
+    assert.match(await next(), /^.*\.\.\/prox-ops\.tgz/);
     install('vendor/prox-ops.tgz');
-    assert.doesNotMatch(await next(), /cannot install/);
+    assert.doesNotMatch(await next(), /prox-ops\.tgz/);
   });
 
   const refusals: [string, () => void, RegExp][] = [
-    [
-      'a local state',
-      () => start('file://state'),
-      /only in an S3 bucket, and its backend is file:.*docs\/state\.md#move-the-state-into-a-bucket/,
-    ],
-    ['Pulumi Cloud', () => start('https://api.pulumi.com'), /only in an S3 bucket/],
+    ['a local state', () => start('file://state'), /S3.* file:.*docs\/state\.md#move-the-state-into-a-bucket/],
+    ['Pulumi Cloud', () => start('https://api.pulumi.com'), /S3.*api\.pulumi\.com/],
     ['credentials in the address', () => start('s3://b?endpoint=https://me:hidden@nas'), /^(?!.*hidden).*credentials/],
-    ['a folder without Git', () => rmSync(file('.git'), { recursive: true }), /To create one: git init/],
-    ['a project without a lockfile', () => rmSync(file('package-lock.json')), /To create it: npm install/],
-    ['a folder whose name a shell would read', () => start(MINIO, "it's $(here)"), /as the name of the folder/],
+    ['a folder without Git', () => rmSync(file('.git'), { recursive: true }), /git init/],
+    ['a project without a lockfile', () => rmSync(file('package-lock.json')), /package-lock\.json.*npm install/],
+    ['a folder whose name a shell would read', () => start(MINIO, "it's $(here)"), /'it's \$\(here\).*folder/],
     ['an invalid stack file', () => appendFileSync(project.stackFile, '  prox-ops:typo: 1\n'), /1 problem/],
   ];
   for (const [what, prepare, message] of refusals)

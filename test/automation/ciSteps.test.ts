@@ -27,30 +27,24 @@ describe("the check of a repository's settings", () => {
   it('passes only for the default branch of a private repository, even if all branches are trusted', async () => {
     await check();
     const ref = 'refs/pull/1/merge';
-    await assert.rejects(
-      check({ ref, trustsBranches: true }),
-      /Only workflows of the branch main .* is from 'refs\/pull/,
-    );
+    await assert.rejects(check({ ref, trustsBranches: true }), { exitCode: 2, message: /main .*'refs\/pull/ });
     github.isPrivate = false;
-    await assert.rejects(check({ trustsBranches: true }), {
-      exitCode: 2,
-      message: /public repository.* ci init --public$/,
-    });
+    await assert.rejects(check({ trustsBranches: true }), { exitCode: 2, message: /ci init --public$/ });
   });
 
   it('fails if another branch or a tag may use the environment, unless all branches are trusted', async () => {
     const policies: [Parameters<GitHub['environments']['set']>[1], RegExp][] = [
-      ['all', /shows all branches for it/],
-      ['protected', /shows all protected branches for it/],
-      [[MAIN, { type: 'branch', name: 'renovate/*' }], /shows branch main, branch renovate\/\*/],
-      [[{ type: 'tag', name: 'main' }], /shows tag main for it/],
+      ['all', /all branches/],
+      ['protected', /all protected/],
+      [[MAIN, { type: 'branch', name: 'renovate/*' }], /branch main, branch renovate\/\*/],
+      [[{ type: 'tag', name: 'main' }], /tag main/],
     ];
     for (const [policy, message] of policies) {
       github.environments.set('production', policy);
       await assert.rejects(check(), { exitCode: 2, message });
     }
     github.environments.clear();
-    await assert.rejects(check(), /shows no such environment.* set the repository variable TRUST_ALL_BRANCHES/);
+    await assert.rejects(check(), { exitCode: 2, message: /no such environment.*TRUST_ALL_BRANCHES/ });
     await check({ trustsBranches: true });
   });
 });

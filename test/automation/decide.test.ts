@@ -14,16 +14,8 @@ describe('a change that starts a rollout automatically', () => {
   const decided = (after: StackConfig, before = production()) => decide(before, after);
 
   it('is a new release of the control planes', () => {
-    const { roll, why, difference, major } = decided(released('v1.12.4'));
-    assert.deepEqual(
-      { roll, why, difference, major },
-      {
-        roll: true,
-        why: 'Talos v1.11.3 -> v1.12.4',
-        difference: 'minor',
-        major: false,
-      },
-    );
+    const why = 'Talos v1.11.3 -> v1.12.4';
+    assert.deepEqual(decided(released('v1.12.4')), { roll: true, why, difference: 'minor', major: false });
     assert.equal(decided(released('v1.11.4')).difference, 'patch');
     assert.equal(decided(released('v1.11.3', 'v1.34.2')).why, 'Kubernetes v1.34.1 -> v1.34.2');
     assert.equal(decided(released('v1.10.9')).difference, 'older');
@@ -31,9 +23,7 @@ describe('a change that starts a rollout automatically', () => {
 
   it('needs approval if it has a new major release', () => {
     const after = released('v2.0.0');
-    const held = after.nodes['k8s-ctrl-2'];
-    assert.ok(held);
-    held.release = 'a';
+    after.nodes['k8s-ctrl-2']!.release = 'a';
     assert.deepEqual([decided(after).major, decided(after).difference], [true, 'major']);
   });
 

@@ -10,12 +10,9 @@ describe('a scheduled rollout whose merge is reverted', () => {
   const project = emptyProject();
   beforeEach(() => describeCluster(project));
 
-  const ending = (outcome: 'done' | 'paused' | 'stopped', exitCode: ExitCode = ExitCode.ok): RunEvent => ({
-    type: 'run.finished',
-    outcome,
-    exitCode,
-    ms: 1,
-  });
+  function ending(outcome: 'done' | 'paused' | 'stopped', exitCode: ExitCode = ExitCode.ok): RunEvent {
+    return { type: 'run.finished', outcome, exitCode, ms: 1 };
+  }
   const NODE: RunEvent = { type: 'node.started', node: 'work-1', index: 0, of: 2, to: 'v1.13.9' };
 
   /** A job that logs these events. @returns the reason for which it rolled. */

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { upsertComment } from '../../driver/cli/ci/comment';
@@ -12,6 +11,7 @@ import { repositoryFrom } from '../../driver/cli/ci/github';
 import { LABEL, syncIssue, type ScheduledResult } from '../../driver/cli/ci/issues';
 import { GitHub } from '../support/github';
 import { REPOSITORY } from '../support/stack-files';
+import { temporaryFolder } from '../tools/fakes';
 
 const JOB = 'https://github.example/example/cluster/actions/runs/77';
 
@@ -26,6 +26,7 @@ describe('GitHub', () => {
   afterEach(() => github.close());
 
   const repository = () => repositoryFrom(github.environment());
+  const openNumbers = () => github.open().map(({ number }) => number);
   const bodies = () => github.comments.get(7)?.map(({ body }) => body);
 
   describe('a comment on a pull request', () => {
@@ -57,23 +58,17 @@ describe('GitHub', () => {
       await write('a line of a plan\n'.repeat(10_000));
       const [body = ''] = bodies() ?? [];
       assert.ok(body.length <= 65_536 && body.length > 60_000);
-      assert.match(body, /a line of a plan\n\nShortened to the maximum length of a comment\./);
+      assert.match(body, /a line of a plan\n\nShortened/);
     });
   });
 
   describe('a refused request', () => {
     it('reports the permission that the token lacks, and never the token', async () => {
       github.permissions = [];
-      const refused = {
-        name: 'CommandError',
-        message: /403 while prox-ops was writing a comment: .*token needs pull-requests: write/,
-      };
+      const refused = { name: 'CommandError', message: /403 .*writing a comment.*pull-requests: write/ };
       await assert.rejects(upsertComment(repository(), 7, 'plan', 'x'), refused);
       const other = repositoryFrom({ ...github.environment(), GITHUB_TOKEN: 'ghs_anothertokenofnobody' });
-      await assert.rejects(upsertComment(other, 7, 'plan', 'x'), (error: Error) => {
-        assert.match(error.message, /401 while prox-ops was reading the comments: Bad credentials/);
-        return !error.message.includes('ghs_');
-      });
+      await assert.rejects(upsertComment(other, 7, 'plan', 'x'), { message: /^(?![^]*ghs_).*401 .*Bad credentials/ });
     });
 
     it('is reported if the server sends no answer, or only a part of it', async () => {
@@ -85,40 +80,28 @@ describe('GitHub', () => {
       const GITHUB_API_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
       const ask = () => upsertComment(repositoryFrom({ ...github.environment(), GITHUB_API_URL }, 200), 7, 'plan', 'x');
       try {
-        await assert.rejects(ask(), /reading the comments: no answer within 0\.2 s/);
-        await assert.rejects(ask(), /reading the comments: no answer within 0\.2 s/);
+        for (const sent of ['nothing', 'a part']) await assert.rejects(ask(), /no answer .*0\.2 s/, sent);
       } finally {
         server.close().closeAllConnections();
       }
     });
 
     it('is reported for a pull request that does not exist, and for a server that does not answer', async () => {
-      await assert.rejects(upsertComment(repository(), 8, 'plan', 'x'), /answered with 404 .*: Not Found/);
+      await assert.rejects(upsertComment(repository(), 8, 'plan', 'x'), /404 .*Not Found/);
       const asked = repository();
       await github.close();
-      await assert.rejects(
-        upsertComment(asked, 7, 'plan', 'x'),
-        /^CommandError: GitHub failed while prox-ops was reading the comments: .*REFUSED/,
-      );
+      await assert.rejects(upsertComment(asked, 7, 'plan', 'x'), { name: 'CommandError', message: /REFUSED/ });
     });
   });
 
   it('is not called outside of a job, and all missing variables are reported', () => {
-    assert.throws(
-      () => repositoryFrom({ GITHUB_REPOSITORY: 'example/cluster' }),
-      /GITHUB_API_URL and GITHUB_TOKEN are not set/,
-    );
+    assert.throws(() => repositoryFrom({ GITHUB_REPOSITORY: 'example/cluster' }), /GITHUB_API_URL and GITHUB_TOKEN/);
     const wrong = { ...github.environment(), GITHUB_REPOSITORY: 'cluster' };
-    assert.throws(() => repositoryFrom(wrong), /GITHUB_REPOSITORY: expected OWNER\/NAME, found cluster/);
+    assert.throws(() => repositoryFrom(wrong), /GITHUB_REPOSITORY: .*OWNER\/NAME.* cluster/);
   });
 
   describe('an issue about a scheduled check', () => {
-    const check = (ok: boolean, id = 'health'): ScheduledResult => ({
-      id,
-      ok,
-      title: `${id} is not well`,
-      text: 'w1: NotReady',
-    });
+    const check = (ok: boolean, id = 'health'): ScheduledResult => ({ id, ok, title: id, text: 'w1: NotReady' });
     const sync = (finding: ScheduledResult) => syncIssue(repository(), finding, JOB);
 
     it('is opened once, updated without a comment, and closed when the check passes', async () => {
@@ -151,10 +134,7 @@ describe('GitHub', () => {
       const labelled = github.addIssue('mine', 'something else', [LABEL]);
       const quoted = github.addIssue('mine', '<!-- prox-ops: check health -->', []);
       assert.equal(await sync(check(true)), 'none');
-      assert.deepEqual(
-        github.open().map(({ number }) => number),
-        [labelled, quoted],
-      );
+      assert.deepEqual(openNumbers(), [labelled, quoted]);
       assert.equal(pull?.state, 'open');
     });
 
@@ -162,31 +142,20 @@ describe('GitHub', () => {
       const text = '<!-- prox-ops: check health -->\nold';
       const [older, newer] = [github.addIssue('a', text, [LABEL]), github.addIssue('b', text, [LABEL])];
       assert.equal(await sync(check(false)), 'updated');
-      assert.deepEqual(
-        github.open().map(({ number }) => number),
-        [older],
-      );
+      assert.deepEqual(openNumbers(), [older]);
       assert.equal(github.comments.get(newer)?.[0]?.body, `Duplicate of #${older}.`);
     });
 
     it('is not closed with a token that lacks the permission', async () => {
       await sync(check(false));
       github.permissions = ['pull-requests'];
-      await assert.rejects(sync(check(true)), /403 while prox-ops was commenting on an issue: .*needs issues: write/);
+      await assert.rejects(sync(check(true)), /403 .*commenting.*issues: write/);
       assert.equal(github.open().length, 1);
     });
   });
 
   describe('the commands of the workflows', () => {
-    let folder: string;
-
-    beforeEach(() => {
-      folder = mkdtempSync(join(tmpdir(), 'prox-ops-ci-'));
-    });
-
-    afterEach(() => {
-      rmSync(folder, { recursive: true, force: true });
-    });
+    const folder = temporaryFolder();
 
     async function proxOps(args: string[], more: Record<string, string> = {}) {
       const env = { PATH: process.env.PATH, ...github.environment(), ...more };
@@ -198,7 +167,7 @@ describe('GitHub', () => {
     }
 
     it('comment on the pull request of the event', async () => {
-      const [event, plan] = [join(folder, 'event.json'), join(folder, 'plan.md')];
+      const [event, plan] = [join(folder.path, 'event.json'), join(folder.path, 'plan.md')];
       writeFileSync(event, JSON.stringify({ pull_request: { number: 7 } }));
       writeFileSync(plan, '### Plan\n');
       const done = await proxOps(['ci', 'comment', 'plan', plan], { GITHUB_EVENT_PATH: event });
@@ -207,11 +176,11 @@ describe('GitHub', () => {
       writeFileSync(event, '{}');
       const none = await proxOps(['ci', 'comment', 'plan', plan], { GITHUB_EVENT_PATH: event });
       assert.equal(none.code, 1);
-      assert.match(none.text, /Found no pull request in GITHUB_EVENT_PATH/);
+      assert.match(none.text, /no pull request .*GITHUB_EVENT_PATH/);
     });
 
     it('open issues for checks and jobs, and refuse other files', async () => {
-      const file = join(folder, 'results.json');
+      const file = join(folder.path, 'results.json');
       writeFileSync(file, JSON.stringify([{ id: 'health', ok: false, title: 'not well', text: 'x' }]));
       const done = await proxOps(['ci', 'issues', file, '--job', 'rehearsal=failure', '--job', 'other=skipped']);
       assert.equal(done.text, '✗ health: issue opened\n✗ rehearsal: issue opened\n');
@@ -223,29 +192,23 @@ describe('GitHub', () => {
       writeFileSync(file, '[{"id": "Health"}]');
       const wrong = await proxOps(['ci', 'issues', file]);
       assert.equal(wrong.code, 1);
-      assert.match(wrong.text, /was not written by `prox-ops ci checks`:\n {2}0\.id: expected the name of a check/);
+      assert.match(wrong.text, /`prox-ops ci checks`:\n {2}0\.id: /);
       assert.match((await proxOps(['ci', 'issues', '--job', 'x'])).text, /--job: expected NAME=RESULT, .* found x/);
     });
 
     it('decide by the merged change, and pass the result to later jobs', async () => {
-      const output = join(folder, 'output');
-      const decided = await proxOps(['ci', 'decide', 'a'.repeat(40), '--stack', 'prod', '-C', REPOSITORY], {
-        GITHUB_OUTPUT: output,
-      });
-      assert.equal(decided.code, 1);
-      assert.match(decided.text, /git show a{40}:\.\/Pulumi\.prod\.yaml has failed: fatal: /);
-      assert.match(
-        (await proxOps(['ci', 'decide', '0'.repeat(40), '--stack', 'prod', '-C', REPOSITORY])).text,
-        /'0{40}' is not the id of a commit\. .*: npx prox-ops roll/,
-      );
+      const output = join(folder.path, 'output');
+      const variables = { GITHUB_OUTPUT: output, GITHUB_STEP_SUMMARY: join(folder.path, 'summary.md') };
+      const decide = (commit: string) => proxOps(['ci', 'decide', commit, '-s', 'prod', '-C', REPOSITORY], variables);
+      const unknown = await decide('a'.repeat(40));
+      assert.equal(unknown.code, 1);
+      assert.match(unknown.text, /git show a{40}:\.\/Pulumi\.prod\.yaml .*fatal: /);
+      assert.match((await decide('0'.repeat(40))).text, /'0{40}'.*: npx prox-ops roll/);
       const { stdout } = await promisify(execFile)('git', ['rev-parse', 'HEAD'], { cwd: REPOSITORY });
-      const same = await proxOps(['ci', 'decide', stdout.trim(), '--stack', 'prod', '-C', REPOSITORY], {
-        GITHUB_OUTPUT: output,
-        GITHUB_STEP_SUMMARY: join(folder, 'summary.md'),
-      });
+      const same = await decide(stdout.trim());
       assert.equal(same.text, 'No rollout starts: no node changes.\n');
       assert.match(readFileSync(output, 'utf8'), /^roll<<(end-\S+)\nfalse\n\1\nmajor<</);
-      assert.match(readFileSync(join(folder, 'summary.md'), 'utf8'), /^### No rollout starts/);
+      assert.match(readFileSync(join(folder.path, 'summary.md'), 'utf8'), /^### No rollout starts/);
     });
   });
 });

@@ -7,29 +7,16 @@ import { production } from '../support/stack-files';
 describe("a job's inputs of a rollout", () => {
   it('become options of roll, except for empty ones', () => {
     assert.deepEqual(rollInputs({}), { yes: true });
-    assert.deepEqual(
-      rollInputs({ ROLL_NODES: '', ROLL_STRATEGY: ' ', ROLL_MAX_NODES: '', ROLL_APPROVE_MAJOR: 'false' }),
-      {
-        yes: true,
-      },
-    );
-    assert.deepEqual(
-      rollInputs({
-        ROLL_NODES: 'k8s-work-1, k8s-work-2',
-        ROLL_STRATEGY: 'replace',
-        ROLL_MAX_NODES: '3',
-        ROLL_APPROVE_MAJOR: 'true',
-        ROLL_REASON: 'CVE of the week',
-      }),
-      {
-        yes: true,
-        strategy: 'replace',
-        nodes: ['k8s-work-1', 'k8s-work-2'],
-        maxNodes: 3,
-        approveMajor: true,
-        reason: 'CVE of the week',
-      },
-    );
+    const empty = { ROLL_NODES: '', ROLL_STRATEGY: ' ', ROLL_MAX_NODES: '', ROLL_APPROVE_MAJOR: 'false' };
+    assert.deepEqual(rollInputs(empty), { yes: true });
+    const inputs: [variables: Record<string, string>, options: object][] = [
+      [{ ROLL_NODES: 'k8s-work-1, k8s-work-2' }, { nodes: ['k8s-work-1', 'k8s-work-2'] }],
+      [{ ROLL_STRATEGY: 'replace' }, { strategy: 'replace' }],
+      [{ ROLL_MAX_NODES: '3' }, { maxNodes: 3 }],
+      [{ ROLL_APPROVE_MAJOR: 'true' }, { approveMajor: true }],
+      [{ ROLL_REASON: 'CVE of the week' }, { reason: 'CVE of the week' }],
+    ];
+    for (const [variables, options] of inputs) assert.deepEqual(rollInputs(variables), { yes: true, ...options });
   });
 
   it('refuse a time limit without a number, instead of running without one', () => {
@@ -73,19 +60,10 @@ describe('a proposed stack file that is planned with credentials', () => {
 
   it('must not change where tokens are sent', () => {
     const changes: [RegExp, (side: Side) => void][] = [
-      [
-        /proxmox\.endpoint: must not change in a pull request \(from "https.*" to "https:\/\/evil/,
-        ({ config }) => void (config.proxmox.endpoint = 'https://evil.example'),
-      ],
+      [/proxmox\.endpoint: .*"https.*"https:\/\/evil/, ({ config }) => void (config.proxmox.endpoint = 'https://evil')],
       [/talos\.imageFactory/, ({ config }) => void (config.talos.imageFactory = 'https://evil.example')],
-      [
-        /talos\.importSecrets: must not change in a pull request \(from none to "\/etc/,
-        ({ config }) => void (config.talos.importSecrets = '/etc/x'),
-      ],
-      [
-        /linstor\.url: must not change in a pull request \(from none/,
-        ({ config }) => Object.assign(config.linstor ?? {}, { url: 'http://evil.example' }),
-      ],
+      [/talos\.importSecrets: .*none.*"\/etc/, ({ config }) => void (config.talos.importSecrets = '/etc/x')],
+      [/linstor\.url: .*none/, ({ config }) => Object.assign(config.linstor ?? {}, { url: 'http://evil.example' })],
       [/linstor\.namespace/, ({ config }) => Object.assign(config.linstor ?? {}, { namespace: 'evil' })],
       [/cluster\.vip/, ({ config }) => void (config.cluster.vip = '10.20.67.99')],
       [/cluster\.name/, ({ config }) => void (config.cluster.name = 'other')],

@@ -1,23 +1,28 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { REPOSITORY } from '../support/stack-files';
+import { temporaryFolder } from '../tools/fakes';
 
 const PROGRAM = join(REPOSITORY, 'driver/bin/prox-ops-project');
 
 describe('prox-ops-project', () => {
-  let folder: string;
+  const folder = temporaryFolder();
 
   function write(path: string, text: string): void {
-    mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), text, { mode: 0o755 });
+    mkdirSync(dirname(join(folder.path, path)), { recursive: true });
+    writeFileSync(join(folder.path, path), text, { mode: 0o755 });
   }
 
-  function run(command: string[], variables: object = {}, cwd = folder) {
-    const env = { ...process.env, npm_config_offline: 'true', npm_config_cache: join(folder, 'cache'), ...variables };
+  function run(command: string[], variables: object = {}, cwd = folder.path) {
+    const env = {
+      ...process.env,
+      npm_config_offline: 'true',
+      npm_config_cache: join(folder.path, 'cache'),
+      ...variables,
+    };
     return spawnSync(command[0]!, command.slice(1), { cwd, env, encoding: 'utf8' });
   }
 
@@ -29,14 +34,15 @@ describe('prox-ops-project', () => {
     write('package/main', '#!/bin/sh\necho release 9');
     write('git/package.json', '{}');
     run(['tar', 'czf', 'git/prox-ops.tgz', 'package']);
-    assert.equal(run(['npm', 'install', '--package-lock-only', './prox-ops.tgz'], {}, join(folder, 'git')).status, 0);
+    assert.equal(
+      run(['npm', 'install', '--package-lock-only', './prox-ops.tgz'], {}, join(folder.path, 'git')).status,
+      0,
+    );
   }
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-project-'));
     write('git/Pulumi.home.yaml', 'config: {}');
   });
-  afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   it('runs the prox-ops of the project’s lockfile, not its own', () => {
     installOtherRelease();
@@ -46,14 +52,14 @@ describe('prox-ops-project', () => {
 
   it('runs nothing if a package of the lockfile is missing', () => {
     installOtherRelease();
-    rmSync(join(folder, 'git/prox-ops.tgz'));
-    const { status, stdout, stderr } = inProject(['echo', 'ran'], { npm_config_cache: join(folder, 'empty') });
+    rmSync(join(folder.path, 'git/prox-ops.tgz'));
+    const { status, stdout, stderr } = inProject(['echo', 'ran'], { npm_config_cache: join(folder.path, 'empty') });
     assert.deepEqual([status, stdout], [1, '']);
     assert.match(stderr, /npm ci failed/);
   });
 
   it('refuses a checkout without a stack file', () => {
-    rmSync(join(folder, 'git/Pulumi.home.yaml'));
+    rmSync(join(folder.path, 'git/Pulumi.home.yaml'));
     assert.match(inProject(['true']).stderr, /git: expected a stack file/);
   });
 
@@ -61,8 +67,8 @@ describe('prox-ops-project', () => {
     write('plugins/resource-talos-v1/plugin', 'echo talos');
     const script =
       'cd "$PULUMI_HOME/plugins" && mkdir newer && ! test -L resource-talos-v1 && sh resource-talos-v1/plugin';
-    assert.equal(inProject(['sh', '-c', script], { PROX_OPS_PLUGINS: join(folder, 'plugins') }).stdout, 'talos\n');
-    assert.deepEqual(readdirSync(join(folder, 'plugins')), ['resource-talos-v1']);
+    assert.equal(inProject(['sh', '-c', script], { PROX_OPS_PLUGINS: join(folder.path, 'plugins') }).stdout, 'talos\n');
+    assert.deepEqual(readdirSync(join(folder.path, 'plugins')), ['resource-talos-v1']);
   });
 
   describe('in a pod', () => {
@@ -79,7 +85,7 @@ describe('prox-ops-project', () => {
         process.stdin.resume().on('end', () => setTimeout(() => process.exit(40 + signals), 200));
         console.log('started');`;
       const env = { ...process.env, ...POD };
-      const child = spawn(PROGRAM, ['git', 'run', 'node', '-e', script], { cwd: folder, env, detached: true });
+      const child = spawn(PROGRAM, ['git', 'run', 'node', '-e', script], { cwd: folder.path, env, detached: true });
       const ended = once(child, 'exit');
       await once(child.stdout, 'data');
       process.kill(-child.pid!, 'SIGTERM');

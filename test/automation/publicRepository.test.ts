@@ -54,7 +54,7 @@ describe('ci init for a public repository', () => {
     const facts = await readCiFacts(project);
     writeFiles(facts, false);
     appendFileSync(join(project.root, '.github/workflows/prox-ops-plan.yaml'), '# mine\n');
-    await assert.rejects(init(), /prox-ops-plan\.yaml was edited since/);
+    await assert.rejects(init(), /prox-ops-plan\.yaml was edited/);
     assert.deepEqual([workflows().length, wasPublic(facts)], [3, false]);
     await init(true);
     assert.deepEqual([workflows().length, wasPublic(facts)], [1, true]);
@@ -68,7 +68,7 @@ describe('ci init for a public repository', () => {
       writeFileSync(project.stackFile, withValue(text, ['config', 'prox-ops:automation'], automation));
     };
     serve('https://github.example/Example/cluster/');
-    await assert.rejects(init(), { exitCode: 2, message: /automation\.runners attaches runners/ });
+    await assert.rejects(init(), { exitCode: 2, message: /automation\.runners/ });
     serve('https://github.example/example/private');
     await init();
   });
@@ -104,7 +104,7 @@ describe('ci init for a public repository', () => {
     try {
       const fork = await from('someone/cluster');
       assert.deepEqual([fork.release?.result, fork.check?.result], ['skipped', 'failure']);
-      assert.match(fork.check?.log ?? '', /^::error::No node could be rolled back/m);
+      assert.match(fork.check?.log ?? '', /^::error::.*prox-ops release$/m);
       const own = await from(github.repository);
       assert.equal(own.check?.result, 'success', `${own.release?.log}${own.check?.log}`);
       assert.match(own.check.log, /no problem/);

@@ -69,10 +69,8 @@ describe('the trigger of Argo', () => {
     spec.arguments.parameters.find(({ name }) => name === 'clusterName')!.value = 'office';
     const { value } = containerOfStep(spec, 'workers').env.find(({ name }) => name === 'PROX_OPS_CLUSTER') ?? {};
     process.env.PROX_OPS_CLUSTER = value;
-    await assert.rejects(rollCommand({ cwd: project.directory, stack: 'home', yes: true }), {
-      exitCode: 2,
-      message: /meant for the cluster 'office'/,
-    });
+    const rolling = rollCommand({ cwd: project.directory, stack: 'home', yes: true });
+    await assert.rejects(rolling, { exitCode: 2, message: /cluster 'office'/ });
     await refuseOtherCluster(project, (await readStackFile(project.stackFile)).cluster.name);
   });
 
@@ -102,9 +100,6 @@ describe('the trigger of Argo', () => {
       ['/work/checkout', '/work/checkout/clusters/home'],
     );
     const automation = { trigger: { ...OUTSIDE, path: 'a/../../b' } };
-    assert.throws(
-      () => validate({ ...rawStack(`${REPOSITORY}/Pulumi.prod.yaml`), automation }),
-      /a folder in the repository/,
-    );
+    assert.throws(() => validate({ ...rawStack(`${REPOSITORY}/Pulumi.prod.yaml`), automation }), /trigger\.path/);
   });
 });

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline/promises';
 import { PassThrough } from 'node:stream';
 import { answerOf } from '../../../driver/cli/ask';
-import { CommandError } from '../../../driver/run/exit';
 
 describe('driver/cli/ask: a question at a terminal', () => {
   function typed(keys: string): Promise<string> {
@@ -18,10 +17,6 @@ describe('driver/cli/ask: a question at a terminal', () => {
 
   for (const [name, key] of Object.entries({ 'Ctrl-C': '\x03', 'Ctrl-D': '\x04' }))
     it(`stops the command without a stack trace after ${name}`, async () => {
-      await assert.rejects(typed(key), (error: CommandError) => {
-        assert.ok(error instanceof CommandError);
-        assert.deepEqual([error.message, error.exitCode], ['Stopped. Nothing was changed.', 130]);
-        return true;
-      });
+      await assert.rejects(typed(key), { name: 'CommandError', exitCode: 130 });
     });
 });

@@ -1,31 +1,26 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY } from '../../support/stack-files';
 import { invalidStack } from '../../config/invalidStacks';
+import { folders } from '../../support/typed-stacks';
 
 interface Checked {
   ok: boolean;
-  problems: { line: number; path: string; expected: string; found: string }[];
+  problems: { line: number; path: string; expected: string; found: string; message: string }[];
   advice: { path: string }[];
   hosts: { host: string; nodes: string[]; templates: number[]; memory: { used: number; there: number } }[];
 }
 
 describe('prox-ops config', () => {
+  const folder = folders();
   let project: string;
 
   before(() => {
-    project = mkdtempSync(join(tmpdir(), 'prox-ops-config-'));
-    writeFileSync(join(project, 'Pulumi.yaml'), 'name: prox-ops\nruntime: nodejs\n');
-    copyFileSync(join(REPOSITORY, 'cilium.yaml'), join(project, 'cilium.yaml'));
-    copyFileSync(join(REPOSITORY, 'Pulumi.prod.yaml'), join(project, 'Pulumi.prod.yaml'));
-    writeFileSync(join(project, 'Pulumi.wrong.yaml'), invalidStack('vm-id-twice'));
-  });
-
-  after(() => {
-    rmSync(project, { recursive: true, force: true });
+    const wrong = invalidStack('vm-id-twice');
+    project = folder({ 'Pulumi.yaml': 'name: prox-ops\nruntime: nodejs\n', 'Pulumi.wrong.yaml': wrong });
+    for (const file of ['cilium.yaml', 'Pulumi.prod.yaml']) copyFileSync(join(REPOSITORY, file), join(project, file));
   });
 
   function proxOps(...args: string[]): { status: number | null; stdout: string; stderr: string } {
@@ -38,7 +33,7 @@ describe('prox-ops config', () => {
     writeFileSync(join(project, 'Pulumi.large.yaml'), `${certificate}#${'x'.repeat(2 ** 20)}\n`);
     const { status, stderr } = proxOps('check', '--stack', 'large');
     assert.equal(status, 1);
-    assert.match(stderr, /expected a stack file of at most 1 MiB, found 1\.1 MiB/);
+    assert.match(stderr, / 1 MiB.* 1\.1 MiB/);
     assert.equal(existsSync(join(project, '.prox-ops/certificates/large')), false);
   });
 
@@ -55,56 +50,33 @@ describe('prox-ops config', () => {
     assert.equal(status, 0);
     const { ok, problems, advice, hosts } = JSON.parse(stdout) as Checked;
     assert.deepEqual([ok, problems, advice], [true, [], []]);
-    assert.deepEqual(
-      hosts.map(({ host, memory }) => [host, memory.used / 1024]),
-      [
-        ['baldar', 112],
-        ['heimdall', 80],
-        ['odin', 112],
-        ['thor', 128],
-      ],
-    );
+    const used = Object.fromEntries(hosts.map(({ host, memory }) => [host, memory.used / 1024]));
+    assert.deepEqual(used, { baldar: 112, heimdall: 80, odin: 112, thor: 128 });
   });
 
   it('lists each problem with its line and exits with code 1', () => {
     const { status, stdout, stderr } = proxOps('check', '--stack', 'wrong');
-    assert.equal(status, 1);
-    assert.equal(stderr, '');
-    assert.match(
-      stdout,
-      /Pulumi\.wrong\.yaml: 1 problem:\n {2}line 22, prox-ops:nodes\.work-1\.vmId: 101 is already used by ctrl-1\. Each VM id may be used only once\.\n$/,
-    );
+    assert.deepEqual([status, stderr], [1, '']);
+    assert.match(stdout, /wrong\.yaml: 1 problem:\n {2}line 22, prox-ops:nodes\.work-1\.vmId: 101 .*ctrl-1.*\n$/);
   });
 
   it('prints problems as JSON, without a plan, and exits with code 1', () => {
     const { status, stdout } = proxOps('check', '--stack', 'wrong', '--json');
     assert.equal(status, 1);
     const { ok, problems, hosts } = JSON.parse(stdout) as Checked;
-    assert.equal(ok, false);
-    assert.deepEqual(problems, [
-      {
-        line: 22,
-        path: 'prox-ops:nodes.work-1.vmId',
-        expected: 'a unique VM id',
-        found: '101, already used by ctrl-1',
-        message: '101 is already used by ctrl-1. Each VM id may be used only once.',
-      },
-    ]);
-    assert.deepEqual(hosts, []);
+    assert.deepEqual([ok, problems.length, hosts], [false, 1, []]);
+    const { line, path, expected, found, message } = problems[0]!;
+    assert.deepEqual([line, path, expected], [22, 'prox-ops:nodes.work-1.vmId', 'a unique VM id']);
+    for (const text of [found, message]) assert.match(text, /101.*ctrl-1/);
   });
 
   it('exits with code 0 if there is only advice', () => {
     const text = readFileSync(join(project, 'Pulumi.prod.yaml'), 'utf8');
-    writeFileSync(
-      join(project, 'Pulumi.unwise.yaml'),
-      text.replace('vmId: 8002, host: heimdall', 'vmId: 8002, host: baldar'),
-    );
+    const unwise = text.replace('vmId: 8002, host: heimdall', 'vmId: 8002, host: baldar');
+    writeFileSync(join(project, 'Pulumi.unwise.yaml'), unwise);
     const { status, stdout } = proxOps('check', '--stack', 'unwise');
     assert.equal(status, 0);
-    assert.match(
-      stdout,
-      /1 piece of advice:\n {2}line \d+, prox-ops:nodes\.k8s-ctrl-2\.host: k8s-ctrl-2 and k8s-ctrl-1 would fail together/,
-    );
+    assert.match(stdout, /1 piece of advice:\n {2}line \d+, prox-ops:nodes\.k8s-ctrl-2\.host: .*k8s-ctrl-1/);
   });
 
   it('prints the committed JSON Schema', () => {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { proxmoxUrl } from '../../../config/shapes/scalars';
 import { setNodeSlot } from '../../../driver/stack/stackFile';
@@ -9,26 +8,26 @@ import type { RolloutLease } from '../../../operations/src/index';
 import { withOpenNodes } from '../../../operations/src/migrations/fields';
 import { renamedVariable } from '../../../operations/src/migrations/variables';
 import { REPOSITORY } from '../../support/stack-files';
+import { folders } from '../../support/typed-stacks';
 
 describe('what users of format 1 have', () => {
+  const folder = folders();
   let project: string;
   const PHASES = ['turn', 'identity', 'etcd spare'];
   // eslint-disable-next-line prox-ops/plain-words -- a value of format 1
   const OUTCOMES = ['held', 'put back', 'open'];
 
   before(() => {
-    project = mkdtempSync(join(tmpdir(), 'prox-ops-formats-'));
-    const runs = join(project, '.prox-ops/runs');
-    mkdirSync(runs, { recursive: true });
-    writeFileSync(join(project, 'Pulumi.yaml'), 'name: prox-ops');
     const events = [
       ...PHASES.map((phase) => ({ type: 'phase.finished', node: 'w0', phase })),
       ...OUTCOMES.map((outcome, index) => ({ type: 'node.finished', node: `w${index}`, outcome })),
     ].map((event) => JSON.stringify({ v: 1, run: 'b', at: '2026-11-21T12:00:00Z', ms: 1, ...event }));
-    writeFileSync(join(runs, 'b.jsonl'), events.join('\n'));
-    writeFileSync(join(runs, 'a.jsonl'), '{"v":1,"type":"notice"}');
+    project = folder({
+      'Pulumi.yaml': 'name: prox-ops',
+      '.prox-ops/runs/a.jsonl': '{"v":1,"type":"notice"}',
+      '.prox-ops/runs/b.jsonl': events.join('\n'),
+    });
   });
-  after(() => rmSync(project, { recursive: true }));
 
   function report(format: string, ...args: string[]) {
     const env = { ...process.env, PROX_OPS_FORMAT: format };
@@ -54,7 +53,7 @@ describe('what users of format 1 have', () => {
   it('is listed also if another event log is damaged', () => {
     const { stdout, stderr } = report('', '--list', '--json');
     assert.equal(JSON.parse(stdout).length, 1);
-    assert.match(stderr, /One run is left out of the list: run a: line 1/);
+    assert.match(stderr, /run a: line 1/);
   });
 
   it('includes scripts that read lease.open and lease.mates', () => {

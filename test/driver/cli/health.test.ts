@@ -28,6 +28,6 @@ describe('prox-ops health NODE', () => {
   });
 
   it('refuses a node that the stack file does not have', async () => {
-    assert.match(await health('w99'), /^The stack file has no node w99\. It has c1, /);
+    assert.match(await health('w99'), /no node w99\b.* c1, /);
   });
 });

@@ -1,17 +1,18 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { knownPins } from '../../../driver/stack/pins';
 import { readStackFile } from '../../../driver/stack/stackFile';
 import { REPOSITORY } from '../../support/stack-files';
 import { atTerminal } from '../../support/terminal';
+import { temporaryFolder } from '../../tools/fakes';
 
 const COMMAND = [join(REPOSITORY, 'driver/bin/prox-ops.js'), 'release', '--stack', 'lab', '--kubernetes', 'v1.36.4'];
 
 describe('release with only --kubernetes', function () {
   this.timeout(120_000);
+  const folder = temporaryFolder();
   let cwd: string;
   let current: string | undefined;
 
@@ -21,13 +22,12 @@ describe('release with only --kubernetes', function () {
   }
 
   beforeEach(async () => {
-    cwd = mkdtempSync(join(tmpdir(), 'prox-ops-release-'));
+    cwd = folder.path;
     for (const file of ['Pulumi.yaml', 'Pulumi.lab.yaml', 'cilium.yaml', 'lab/charts'])
       cpSync(join(REPOSITORY, file), join(cwd, file), { recursive: true });
     current = (await active())?.talos;
     assert.notEqual(current, knownPins().release.talos);
   });
-  afterEach(() => rmSync(cwd, { recursive: true }));
 
   it('also sets the pinned Talos in a script, and names both versions', async () => {
     const output = execFileSync(process.execPath, COMMAND, { cwd, encoding: 'utf8' });

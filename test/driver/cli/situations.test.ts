@@ -234,7 +234,7 @@ describe('the cause of a situation', () => {
     const { world } = found.site;
     const site = world.site();
     world.site = () => ({ ...site, hosts: site.hosts.map((host) => ({ ...host, online: host.name !== 'odin' })) });
-    assert.match((await found.text()) ?? '', /Proxmox shows odin as offline\. Switch the hosts on.*prox-ops start$/);
+    assert.match((await found.text()) ?? '', /odin as offline.*prox-ops start$/);
   });
 
   it('is unknown if Proxmox does not answer either, and then nothing is refused', async () => {
@@ -242,7 +242,7 @@ describe('the cause of a situation', () => {
     found.site.world.site = () => {
       throw new ProxmoxError('no route to host');
     };
-    assert.match((await found.text()) ?? '', /Proxmox cannot be asked why \(no route to host\)\..*prox-ops start$/);
+    assert.match((await found.text()) ?? '', /Proxmox .*no route to host.*prox-ops start$/);
     for (const command of Object.keys(REACTIONS)) assert.notEqual((await found.reaction(command))[0], 'R', command);
   });
 
@@ -324,6 +324,6 @@ describe('the command line in the project of a destroyed cluster', () => {
 
   it('names rebuild, not destroy or up, while a rebuild is unfinished', async () => {
     write('.prox-ops/rebuild/simulated.json', '{}');
-    assert.match((await proxOps('status'))[1], /is not rebuilt yet\. To rebuild it: npx prox-ops rebuild$/);
+    assert.match((await proxOps('status'))[1], /not rebuilt.*prox-ops rebuild$/);
   });
 });

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { UnattendedRun } from '../../../driver/cli/unattended';
-import type { RunEvent } from '../../../driver/run/events';
+import type { Finished } from '../../../driver/run/events';
 import { RunLog } from '../../../driver/run/runLog';
 import type { Session } from '../../../driver/run/session';
 import { Notifier } from '../../../driver/show/notify/notifier';
@@ -17,13 +17,11 @@ const windows = (cron: string) => `  prox-ops:rollout: { windows: [{ cron: ${cro
 describe('roll --unattended', () => {
   const project = emptyProject();
 
-  const describeWith = (section: string) => describeCluster(project, section);
-
   const sessionOf = (runId: string) => ({ runId, log: new RunLog(project.directory, runId) }) as Session;
   const at = (time: string) => UnattendedRun.read(project, Date.parse(`2026-11-${time}Z`));
 
   /** A run that changes no node. @returns how many notifications it sent. */
-  async function sent(time: string, outcome: Ending['outcome'], exitCode: number, status = 200) {
+  async function sent(time: string, outcome: Finished['outcome'], exitCode: number, status = 200) {
     const [run, session] = [await at(time), sessionOf('run')];
     let requests = 0;
     const fetch = () => Promise.resolve(new Response(String(++requests), { status }));
@@ -34,27 +32,23 @@ describe('roll --unattended', () => {
     await run.end(session);
     return requests;
   }
-  type Ending = Extract<RunEvent, { type: 'run.finished' }>;
 
   it('only names the next window while none is open, and writes no event log and no metrics', async () => {
     const month = ((new Date().getUTCMonth() + 6) % 12) + 1;
-    describeWith(windows(`0 2 1 ${month} *`));
+    describeCluster(project, windows(`0 2 1 ${month} *`));
     assert.equal((await readStackFile(project.stackFile)).rollout.windows.length, 1);
     const command = [join(REPOSITORY, 'driver/bin/prox-ops.js'), 'roll', '--unattended', '-s', 'home'];
     const roll = (...options: string[]) =>
       execFileSync(process.execPath, [...command, ...options], { cwd: project.directory, encoding: 'utf8' });
     const text = roll('--time-limit', '3h', '--metrics-file', 'run.prom', '--summary-file', 'summary');
-    assert.match(
-      text,
-      /^No maintenance window is open, so nothing was changed\. Next .*-01 02:00 to 06:00 \(UTC\)\.\n$/,
-    );
+    assert.match(text, /^No maintenance window .*-01 02:00 to 06:00 \(UTC\)\.\n$/);
     assert.equal(readFileSync(join(project.directory, 'summary'), 'utf8'), text);
     assert.equal(JSON.parse(roll('--json')).outcome, 'paused');
     assert.deepEqual(readdirSync(project.directory).sort(), ['Pulumi.home.yaml', 'Pulumi.yaml', 'summary']);
   });
 
   it('sends the same ending once in each window', async () => {
-    describeWith(windows('0 2 * * SUN'));
+    describeCluster(project, windows('0 2 * * SUN'));
     assert.equal(await sent('22T02:00', 'stopped', 2), 1);
     assert.equal(await sent('22T03:00', 'stopped', 2), 0);
     assert.equal(await sent('22T04:00', 'paused', 0), 1);
@@ -63,7 +57,7 @@ describe('roll --unattended', () => {
   });
 
   it('sends it once a day without windows, and again if it did not arrive or was fixed in between', async () => {
-    describeWith('');
+    describeCluster(project, '');
     assert.equal(await sent('22T02:00', 'stopped', 2, 404), 1);
     assert.equal(await sent('22T03:00', 'stopped', 2), 1);
     assert.equal(await sent('23T02:00', 'stopped', 2), 0);
@@ -73,7 +67,7 @@ describe('roll --unattended', () => {
   });
 
   it('starts outside a window only after a run that has not ended its rollout', async () => {
-    describeWith(windows('0 2 * * SUN'));
+    describeCluster(project, windows('0 2 * * SUN'));
     // Its cluster does not answer, so no lease is known.
     const open = () => Promise.resolve({ name: 'home', workspace: { workDir: project.directory } } as Stack);
     const starts = async () => (await (await at('23T12:00')).whyNotNow(open)) === undefined;

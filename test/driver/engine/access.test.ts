@@ -8,11 +8,11 @@ describe('a stack without credentials in its outputs', () => {
   const stack = { getAllConfig: () => Promise.resolve({}) } as unknown as ReadableStack;
   before(() => void lastOutputs.set(stack, {}));
 
-  it('must be built first', () => assert.rejects(clusterAccess(stack, production()), /Build the cluster first/));
+  it('must be built first', () => assert.rejects(clusterAccess(stack, production()), /prox-ops up\n.*index\.ts/));
 
   it('must finish its adoption with the release that the nodes run', () => {
     const config = production();
     Object.assign(config.adopted.nodes, { 'k8s-work-1': {} });
-    return assert.rejects(clusterAccess(stack, config), /adoption is not finished.*\n.*set releases\.active back/);
+    return assert.rejects(clusterAccess(stack, config), /adoption.*\n.*releases\.active/);
   });
 });

@@ -1,19 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { memorySettings } from '../../../driver/engine/cliEnvironment';
 import { runPulumi } from '../../../driver/engine/pulumiCli';
+import { script, temporaryFolder } from '../../tools/fakes';
 
 describe('the environment of the Pulumi CLI', () => {
-  let folder: string;
-  before(() => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-cli-'));
-    writeFileSync(join(folder, 'pulumi'), '#!/bin/sh\nprintf %s "$PULUMI_SKIP_CHECKPOINTS"\n', { mode: 0o755 });
-  });
-  after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
+  beforeEach(() => script(folder.path, 'pulumi', 'printf %s "$PULUMI_SKIP_CHECKPOINTS"'));
 
-  const skips = (...args: string[]) => runPulumi(args, folder, { PATH: folder });
+  const skips = (...args: string[]) => runPulumi(args, folder.path, { PATH: folder.path });
 
   it('has no checkpoints in a preview', async () => assert.equal(await skips('preview', '--json'), 'true'));
 

@@ -1,31 +1,26 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { decryptedConfig } from '../../../driver/engine/stackSecrets';
 import { configWithoutCli, stateWithoutCli, type ReadableStack } from '../../../driver/engine/directRead';
+import { temporaryFolder } from '../../tools/fakes';
 
 /** Files that the Pulumi CLI wrote, and what it printed for them with --show-secrets. */
 const FIXTURE = join(__dirname, '../../fixtures/encrypted-stack');
 const printed = (name: string): unknown => JSON.parse(readFileSync(join(FIXTURE, name), 'utf8'));
 
 describe('driver/engine/directRead', () => {
-  let directory: string;
+  const folder = temporaryFolder();
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'prox-ops-direct-read-'));
-    for (const file of ['Pulumi.yaml', 'Pulumi.lab.yaml']) cpSync(join(FIXTURE, file), join(directory, file));
-    cpSync(join(FIXTURE, 'state.json'), join(directory, '.pulumi/stacks/example/lab.json'));
-  });
-
-  afterEach(() => {
-    rmSync(directory, { recursive: true, force: true });
+    for (const file of ['Pulumi.yaml', 'Pulumi.lab.yaml']) cpSync(join(FIXTURE, file), join(folder.path, file));
+    cpSync(join(FIXTURE, 'state.json'), join(folder.path, '.pulumi/stacks/example/lab.json'));
   });
 
   function stack(variables: Record<string, string> = {}): ReadableStack {
     const unused = () => Promise.reject(new Error('expected no call of the CLI'));
     const envVars = { PULUMI_BACKEND_URL: 'file://.', PULUMI_CONFIG_PASSPHRASE: 'public passphrase', ...variables };
-    return { name: 'lab', workspace: { workDir: directory, envVars }, exportStack: unused, getAllConfig: unused };
+    return { name: 'lab', workspace: { workDir: folder.path, envVars }, exportStack: unused, getAllConfig: unused };
   }
 
   it('reads the same state as the CLI, also secrets inside of secrets', async () => {
@@ -44,23 +39,17 @@ describe('driver/engine/directRead', () => {
   });
 
   it('lists the problems of an invalid stack file instead of the error of the CLI', async () => {
-    writeFileSync(join(directory, 'Pulumi.lab.yaml'), 'config:\n  prox-ops:cluster:\n\tname: home\n');
-    await assert.rejects(decryptedConfig(stack()), (error: Error) => {
-      assert.equal(error.name, 'CommandError');
-      assert.match(
-        error.message,
-        /Pulumi\.lab\.yaml: [^]*line 3: This is not valid YAML: Tabs are not allowed as indentation/,
-      );
-      return true;
-    });
+    writeFileSync(join(folder.path, 'Pulumi.lab.yaml'), 'config:\n  prox-ops:cluster:\n\tname: home\n');
+    const problem = { name: 'CommandError', message: /Pulumi\.lab\.yaml: [^]*line 3: .*Tabs/ };
+    await assert.rejects(decryptedConfig(stack()), problem);
   });
 
   it('leaves other backends, newer states and configuration from elsewhere to the CLI', async () => {
     assert.equal(await stateWithoutCli(stack({ PULUMI_BACKEND_URL: 'https://api.pulumi.com' })), undefined);
-    const file = join(directory, '.pulumi/stacks/example/lab.json');
+    const file = join(folder.path, '.pulumi/stacks/example/lab.json');
     writeFileSync(file, readFileSync(file, 'utf8').replace('"version": 3', '"version": 5'));
     assert.equal(await stateWithoutCli(stack()), undefined);
-    writeFileSync(join(directory, 'Pulumi.yaml'), 'name: example\nruntime: nodejs\nconfig: { size: 4 }\n');
+    writeFileSync(join(folder.path, 'Pulumi.yaml'), 'name: example\nruntime: nodejs\nconfig: { size: 4 }\n');
     assert.equal(await configWithoutCli(stack()), undefined);
   });
 });

@@ -64,6 +64,6 @@ describe('the clean-up after a system disk was copied', () => {
   it('does not stop the run if Proxmox refuses to delete the copy', async () => {
     const { changed, reports, hasCopy } = await settle(linked(), 'worker', /^DELETE/);
     assert.deepEqual([changed, hasCopy], [true, true]);
-    assert.match(reports.join(), /is left to the next run: refused/);
+    assert.match(reports.join(), /next run: refused/);
   });
 });

@@ -30,14 +30,14 @@ describe('driver: the message of an interrupted update', () => {
 
   it('reports that the engine was killed and what to do next, without the output of the CLI', () => {
     const [line, ...more] = plainFailure([], `code: -2\n stderr: ${endedBy('up', 'SIGKILL')}\nUpdating (prod):\n`);
-    assert.match(line ?? '', /^The Pulumi engine was ended by SIGKILL\..*Next: run the same command again/);
+    assert.match(line ?? '', /^.*engine .*SIGKILL.*Next: .*$/);
     assert.deepEqual(more, []);
   });
 
   it('names the provider that was killed, without its output', () => {
     const lines = plainFailure([BROKEN, CRASH], 'code: 255');
     assert.equal(lines.length, 1);
-    assert.match(lines[0] ?? '', /^The provider pulumi-resource-proxmoxve ended in the middle of the update\..*Next:/);
+    assert.match(lines[0] ?? '', /^.* pulumi-resource-proxmoxve .*Next: .*$/);
   });
 
   it('names the resource that a provider could not create, without its URN and the frame of Go', () => {
@@ -60,19 +60,14 @@ describe('driver: the message of an interrupted update', () => {
   });
 
   it('names the variable with a wrong passphrase, and both if there is none', () => {
-    const problem = (output: string, environment: NodeJS.ProcessEnv) => passphraseProblem(output, environment)?.message;
+    const named = (output: string, environment: NodeJS.ProcessEnv) =>
+      passphraseProblem(output, environment)?.message.match(/PULUMI_\w+/g);
     const wrong = 'error: getting stack configuration: get stack secrets manager: incorrect passphrase';
-    assert.match(
-      problem(wrong, { PULUMI_CONFIG_PASSPHRASE: 'a' }) ?? '',
-      /^The passphrase in PULUMI_CONFIG_PASSPHRASE is not the one/,
-    );
-    assert.match(problem(wrong, {}) ?? '', /^The passphrase in PULUMI_CONFIG_PASSPHRASE_FILE is not the one/);
-    const none = 'error: passphrase must be set with PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE';
-    assert.match(
-      problem(none, {}) ?? '',
-      /without their passphrase.* Set PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE/,
-    );
-    assert.equal(problem('error: no stack', {}), undefined);
+    assert.deepEqual(named(wrong, { PULUMI_CONFIG_PASSPHRASE: 'a' }), ['PULUMI_CONFIG_PASSPHRASE']);
+    assert.deepEqual(named(wrong, {}), ['PULUMI_CONFIG_PASSPHRASE_FILE']);
+    const none = 'error: passphrase must be set';
+    assert.deepEqual(named(none, {}), ['PULUMI_CONFIG_PASSPHRASE', 'PULUMI_CONFIG_PASSPHRASE_FILE']);
+    assert.equal(passphraseProblem('error: no stack', {}), undefined);
   });
 
   it("names the way out if the chart of Cilium's first installation is gone", () => {

@@ -1,12 +1,23 @@
 import assert from 'node:assert/strict';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { halfMadeVms } from '../../../driver/engine/halfMade';
+import { type HalfMade, halfMadeFindings, halfMadeVms, refuseInUse } from '../../../driver/engine/halfMade';
 import { StackState, VM_TYPE } from '../../../driver/engine/state';
 import { production } from '../../support/stack-files';
 
 const TEMPLATES = 'prox-ops:cluster:Cluster$prox-ops:template:NodeTemplates';
 const COMPLETE = { name: 'talos-a', template: 1, scsi0: 'local-lvm:base-9000-disk-0,size=10G' };
+
+describe('a VM that the state has as half made', () => {
+  it('blocks if it may be in use, and is only a warning otherwise', () => {
+    const unused = { urn: 'vm', vm: { vmId: 101, name: 'w1' } } as HalfMade;
+    const used = { ...unused, inUse: 'its node is Ready' };
+    const [warning, blocker] = halfMadeFindings([unused, used]);
+    assert.deepEqual([warning?.severity, blocker?.severity, blocker?.code], ['warning', 'blocker', 'half-made-vm']);
+    refuseInUse([unused]);
+    assert.throws(() => refuseInUse([unused, used]), { exitCode: 2, message: /VM 101 .*its node is Ready/ });
+  });
+});
 
 describe('a template whose creation has failed', () => {
   async function halfMade(config: { name: string } | Error, initErrors = ['resize failed']): Promise<unknown[]> {

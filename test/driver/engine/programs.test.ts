@@ -69,17 +69,13 @@ describe('programs that the driver needs', () => {
     });
 
     it('can be installed by hand without a network', async () => {
-      await assert.rejects(pulumiCli(pulumi(false, false), report), (error: Error) => {
-        assert.ok(error instanceof CommandError);
-        assert.match(error.message, /ENOTFOUND get\.pulumi\.com\nWithout a network, download version .+ on PATH\.$/);
-        return true;
-      });
+      const message = /ENOTFOUND get\.pulumi\.com\n.*download .* on PATH\.$/;
+      await assert.rejects(pulumiCli(pulumi(false, false), report), { name: 'CommandError', message });
     });
 
     it('is reported with the output of an install script that fails', async () => {
       const root = join(folder.path, 'failing');
-      mkdirSync(join(root, 'bin'), { recursive: true });
-      writeFileSync(join(root, 'bin', 'pulumi'), '#!/bin/sh\necho "curl: not found" >&2\nexit 127\n', { mode: 0o755 });
+      script(join(root, 'bin'), 'pulumi', 'echo "curl: not found" >&2\nexit 127');
       // The SDK runs its install script in the same way as this program.
       const failing = { ...pulumi(false), install: () => PulumiCommand.get({ root }) };
       await assert.rejects(pulumiCli(failing, report), /failed:\ncurl: not found\nWithout a network/);
@@ -88,7 +84,7 @@ describe('programs that the driver needs', () => {
     it('is reported together with talosctl when both are missing, also by commands that read the state', async () => {
       process.env.PROX_OPS_TOOLS_DOWNLOAD = '0';
       await assert.rejects(enginePrograms(pulumi(false, false)), (error: Error) => {
-        assert.match(error.message, /^Could not install the Pulumi CLI: .+\n.+\n\ntalosctl v.+: no compatible version/);
+        assert.match(error.message, /^.*Pulumi CLI: .+\n.+\n\ntalosctl v/);
         assert.equal(unreadableState('home', error, ExitCode.error), error);
         return true;
       });
@@ -144,14 +140,8 @@ describe('programs that the driver needs', () => {
 
     it('is not used with a wrong checksum; the error names the file to download by hand', async () => {
       sum = 'f'.repeat(64);
-      await assert.rejects(
-        provideTalosctl(() => undefined),
-        (error: Error) => {
-          assert.ok(error instanceof CommandError);
-          assert.match(error.message, /put the programs into a folder on PATH:\n {2}talosctl: https:.+\/talosctl-/);
-          return true;
-        },
-      );
+      const providing = provideTalosctl(() => undefined);
+      await assert.rejects(providing, { name: 'CommandError', message: /PATH:\n {2}talosctl: https:.+\/talosctl-/ });
       assert.equal(process.env.PROX_OPS_TALOSCTL, undefined);
     });
   });

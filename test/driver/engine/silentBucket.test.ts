@@ -52,9 +52,7 @@ describe('the bucket of the state during a preview or an update', () => {
   });
 
   it('is not asked for a state in a folder', async () => {
-    assert.equal(
-      await fallsSilent('/nowhere', { PULUMI_BACKEND_URL: 'file://.' }, 1, new AbortController().signal),
-      false,
-    );
+    const { signal } = new AbortController();
+    assert.equal(await fallsSilent('/nowhere', { PULUMI_BACKEND_URL: 'file://.' }, 1, signal), false);
   });
 });

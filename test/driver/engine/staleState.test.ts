@@ -15,11 +15,9 @@ const USUAL = { talos: 'v1.13.9', kubernetes: 'v1.34.3', memory: 6144, cores: 2,
 
 /** Each side has the usual machine, with these differences. */
 async function found(sides: { vm?: Machine; state?: Machine; file?: Machine }, entry = {}, config = {}) {
-  const [vm, state, file] = [
-    { ...USUAL, ...sides.vm },
-    { ...USUAL, ...sides.state },
-    { ...USUAL, ...sides.file },
-  ];
+  const vm = { ...USUAL, ...sides.vm };
+  const state = { ...USUAL, ...sides.state };
+  const file = { ...USUAL, ...sides.file };
   const inputs = {
     ...{ vmId: 101, name: 'w1', description: describeMachine(state, 's', undefined) },
     ...{ cpu: { cores: state.cores }, memory: { dedicated: state.memory } },
@@ -39,19 +37,15 @@ async function found(sides: { vm?: Machine; state?: Machine; file?: Machine }, e
     [node as unknown as NodePlan],
     { vm: () => Promise.resolve({ vmid: 101, name: 'w1', host: 'pve', uuid: '', config: live }) },
   );
-  return findings.map(({ severity, code, node, expected, found }) =>
-    code === 'stale-state'
-      ? `${severity}: ${node} has ${found}, but the state has ${expected}`
-      : `${severity}: ${found}`,
-  );
+  return findings.map(({ severity, code, node, expected, found }) => [severity, code, node, expected, found]);
 }
 
 describe('a state that is older than the cluster', () => {
   it('blocks if another folder has upgraded a node', async () => {
     assert.deepEqual(await found({}), []);
     assert.deepEqual(await found({ vm: { talos: 'v1.13.10', kubernetes: 'v1.35.0' } }), [
-      'blocker: w1 has Talos v1.13.10, but the state has v1.13.9',
-      'blocker: w1 has Kubernetes v1.35.0, but the state has v1.34.3',
+      ['blocker', 'stale-state', 'w1', 'v1.13.9', 'Talos v1.13.10'],
+      ['blocker', 'stale-state', 'w1', 'v1.34.3', 'Kubernetes v1.35.0'],
     ]);
   });
 
@@ -60,9 +54,7 @@ describe('a state that is older than the cluster', () => {
   });
 
   it('names a data disk that has grown', async () => {
-    assert.deepEqual(await found({ vm: { dataDisk: 40 } }), [
-      'warning: the data disk scsi1 of w1 has 40 GiB, but the stack file has 20',
-    ]);
+    assert.match((await found({ vm: { dataDisk: 40 } })).join('\n'), /^warning,data-disk-grown,w1,.*scsi1.* 40 .* 20$/);
     assert.deepEqual(await found({ file: { dataDisk: 40 } }), []);
   });
 

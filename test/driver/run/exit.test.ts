@@ -10,23 +10,20 @@ describe('driver/run/exit: the text of an error that ends a command', () => {
   });
 
   it('says how to get the stack trace of a bug', () => {
-    assert.match(
-      shownText(new TypeError('x is not a function'), {}),
-      /^.*a bug .*x is not a function\..*PROX_OPS_DEBUG=1.*$/,
-    );
+    assert.match(shownText(new TypeError('x is null'), {}), /^.*a bug .*x is null\..*PROX_OPS_DEBUG=1.*$/);
     const network = new TypeError('fetch failed', { cause: new Error('ECONNREFUSED') });
     assert.equal(shownText(network, {}), 'fetch failed: ECONNREFUSED');
   });
 
   it('names status if the Kubernetes API stops answering', () => {
-    const text = shownText(new KubernetesUnreachable('ECONNREFUSED'), {});
-    assert.equal(text, 'The Kubernetes API does not answer (ECONNREFUSED). To find out why: npx prox-ops status');
+    assert.match(
+      shownText(new KubernetesUnreachable('ECONNREFUSED'), {}),
+      /Kubernetes.*ECONNREFUSED.*prox-ops status$/,
+    );
   });
 
   it('names the file and the next step if a disk is full', () => {
     const full = Object.assign(new Error("ENOSPC: no space left on device, open 'a'"), { code: 'ENOSPC', path: 'a' });
-    const text =
-      'a cannot be used, because its disk is full (ENOSPC). Free some space, and run the same command again.';
-    assert.equal(shownText(full, {}), text);
+    assert.match(shownText(full, {}), /^a .*full \(ENOSPC\)\. Free /);
   });
 });

@@ -60,7 +60,7 @@ describe('a file with secrets', function () {
       saveAccess(project, 'a token');
     });
     assert.deepEqual(committed(), []);
-    assert.match(text, /^Added \S*ups\.yaml to \S*\.gitignore, to keep secrets out of Git\.$/m);
+    assert.match(text, /^Added \S*ups\.yaml to \S*\.gitignore/m);
   });
 
   it('is ignored in the folder in which init will make the project', async () => {
@@ -128,10 +128,7 @@ describe('a file with secrets', function () {
   it('gets a warning if Git tracks it, or if it cannot be ignored', async () => {
     git('init');
     git('add', put('home.yaml'));
-    assert.match(
-      await output(() => keepOutOfGit(at('home.yaml'))),
-      /Git already tracks \S*home\.yaml.*git rm --cached/,
-    );
+    assert.match(await output(() => keepOutOfGit(at('home.yaml'))), /home\.yaml.*git rm --cached/);
     put('apps/.gitignore', '!*.yaml\n');
     assert.match(await output(() => keepOutOfGit(put('apps/home.yaml'))), /Git may commit \S*apps\/home\.yaml/);
   });

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import type { RunEvent } from '../../../driver/run/events';
 import { postFor } from '../../../driver/show/notify/bodies';
@@ -16,6 +14,7 @@ import { SecretFilter } from '../../../driver/run/secretFilter';
 import { Picture } from '../../../driver/show/picture';
 import { eventText } from '../../../driver/show/text';
 import { OPENED, started } from '../../support/events';
+import { temporaryFolder } from '../../tools/fakes';
 
 const secret = fc.string({
   unit: fc.constantFrom(...'ABCDEFGHabcdefgh0123456789+/=-_.!'),
@@ -50,6 +49,8 @@ function decoded(text: string): string {
 }
 
 describe('driver/run/secretFilter', () => {
+  const folder = temporaryFolder();
+
   it('hides the keys of a secret manifest, but not its other words', () => {
     const filter = new SecretFilter();
     filter.addText('role: controlplane\npassword: correct-horse-battery\nother: c2VjcmV0IG9mIGEgbWFuaWZlc3Q9\n');
@@ -60,23 +61,18 @@ describe('driver/run/secretFilter', () => {
   });
 
   it('I7 removes secrets from all output of a run, also parts of them and encoded ones', () => {
-    const directory = mkdtempSync(join(tmpdir(), 'prox-ops-secrets-'));
-    try {
-      let count = 0;
-      fc.assert(
-        fc.property(secret, encoding, fc.nat(20), (value, encode, cut) => {
-          const filter = new SecretFilter();
-          filter.add(value);
-          const message = `found ${encode(value).slice(0, encode(value).length - cut)} there`;
-          count += 1;
-          for (const output of outputs(directory, `run-${count}`, filter, message))
-            assert.ok(!reveals(output, value), output);
-        }),
-        { numRuns: 150 },
-      );
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
-    }
+    let count = 0;
+    fc.assert(
+      fc.property(secret, encoding, fc.nat(20), (value, encode, cut) => {
+        const filter = new SecretFilter();
+        filter.add(value);
+        const message = `found ${encode(value).slice(0, encode(value).length - cut)} there`;
+        count += 1;
+        for (const output of outputs(folder.path, `run-${count}`, filter, message))
+          assert.ok(!reveals(output, value), output);
+      }),
+      { numRuns: 150 },
+    );
   });
 
   it('does not change text that is not secret', () => {

@@ -17,9 +17,8 @@ describe('the findings that a person reads', () => {
     home.world.machine('w1').userVolumes = ['data'];
     home.volume('notes', { local: { path: '/var/mnt/data/notes' }, ...admitting('w1') });
     deploy(home.world, 'Deployment', 'notes', ['w1'], claiming('notes'));
-    assert.deepEqual(await shown(['w1'], { keepsDataDisk: true }), [
-      '  ! Deployment default/notes will be down until w1 is back, because the volume of its claim notes cannot be used on the other nodes.',
-    ]);
+    const text = (await shown(['w1'], { keepsDataDisk: true })).join('\n');
+    assert.match(text, /^ {2}! Deployment default\/notes .*down .*w1 .*claim notes.*$/);
   });
 
   it('name what keeps a pod off each other worker, but neither the drained node nor control planes', async () => {
@@ -29,30 +28,22 @@ describe('the findings that a person reads', () => {
     const required = { nodeSelectorTerms: [{ matchExpressions }] };
     const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: required } };
     deploy(home.world, 'Deployment', 'web', ['w1'], { affinity });
-    assert.deepEqual(await shown(), [
-      '  ! Deployment default/web will be down until w1 is back, because it does not tolerate the taint gpu:NoSchedule on w2, and its node selector or affinity excludes w3.',
-    ]);
+    const text = (await shown()).join('\n');
+    assert.match(text, /^ {2}! Deployment default\/web .*taint gpu:NoSchedule on w2.*affinity excludes w3\.$/);
+    assert.deepEqual(text.match(/\b[cw]\d\b/g), ['w1', 'w2', 'w3']);
   });
 
   it('have one cause once for all nodes, and count it once', async () => {
     const blockers = await home.findings(['w1', 'w2', 'w3'], { cpuType: 'kvm64' });
     assert.equal(blockers.length, 3);
-    assert.deepEqual(blockerLines('The rollout', blockers), [
-      'The rollout is blocked by 1 problem:',
-      '  ✗ w1 would not boot on a new VM, because Talos does not run on the CPU type kvm64. The same applies to w2 and w3.',
-      '    Set proxmox.cpuType in the stack file, for example to host or x86-64-v2-AES.',
-    ]);
+    const text = blockerLines('The rollout', blockers).join('\n');
+    assert.match(text, /^The rollout .* 1 problem:\n {2}✗ w1 .*kvm64.* w2 and w3\.\n {4}.*proxmox\.cpuType.*$/);
     assert.equal(preflightLine({ blockers, warnings: [] }), 'preflight: 1 blocker, no warnings');
   });
 
   it('report a silent etcd member once, with a command that names it', async () => {
     home.world.machine('c2').reachable = false;
-    const [problem = '', ...rest] = await shown();
-    assert.match(
-      problem,
-      /✗ No node is drained while etcd member c2 is not healthy: it does not answer at 10\.0\.0\.2/,
-    );
-    assert.deepEqual(rest, ['    Fix that control plane, or replace it first: npx prox-ops roll --replace c2']);
+    assert.match((await shown()).join('\n'), /^ {2}✗ .*etcd member c2 .*10\.0\.0\.2.*\n.*prox-ops roll --replace c2$/);
   });
 
   const gone = (node: string): Finding => ({

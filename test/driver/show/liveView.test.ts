@@ -1,19 +1,18 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import type { Finding } from '@prox-ops/operations';
 import { RunLog } from '../../../driver/run/runLog';
 import { liveView } from '../../../driver/show/live';
 import { nodesOf, OPENED, started } from '../../support/events';
+import { temporaryFolder } from '../../tools/fakes';
 
-/** Runs a view on a terminal of this size. @returns its output. */
-function outputFor(size: { columns: number; rows: number }, warnings: Finding[] = [], message?: string): string {
-  const directory = mkdtempSync(join(tmpdir(), 'prox-ops-live-'));
-  try {
-    const log = new RunLog(directory, 'run');
+describe('driver/show/live', () => {
+  const folder = temporaryFolder();
+
+  /** Runs a view on a terminal of this size. @returns its output. */
+  function outputFor(size: { columns: number; rows: number }, warnings: Finding[] = [], message?: string): string {
+    const log = new RunLog(folder.path, 'run');
     const screen = Object.assign(new PassThrough(), size, { isTTY: true });
     const view = liveView(log, screen as unknown as NodeJS.WriteStream);
     log.emit(OPENED);
@@ -22,12 +21,8 @@ function outputFor(size: { columns: number; rows: number }, warnings: Finding[] 
     if (message !== undefined) log.emit({ type: 'run.finished', outcome: 'stopped', ms: 1, exitCode: 2, message });
     view.close();
     return stripVTControlCharacters(String(screen.read()));
-  } finally {
-    rmSync(directory, { recursive: true });
   }
-}
 
-describe('driver/show/live', () => {
   it('leaves a command that is wider than the terminal in one piece at the end', () => {
     const command = 'npx prox-ops roll --set rollout.acceptMissing=shop/database --stack home';
     assert.ok(outputFor({ columns: 40, rows: 30 }, [], `To continue: ${command}`).includes(`\n  ${command}\n`));

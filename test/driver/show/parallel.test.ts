@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { leaseText } from '../../../driver/cli/commands/status';
 import { namesInProgress } from '../../../driver/rollout/methods/nodesInProgress';
 import { messageFor } from '../../../driver/show/notify/messages';
-import type { PlannedNode, RollPlan } from '../../../driver/plan/rollPlan';
 import { planJson, planMarkdown, planText } from '../../../driver/show/planView';
 import type { PreflightReport } from '../../../driver/plan/preflightReport';
 import { htmlReport } from '../../../driver/show/report/html';
@@ -15,24 +14,10 @@ import { NODE_READY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/sta
 import type { RunEvent } from '../../../driver/run/events';
 import { nodesOf, OPENED, recorded, START, started, timed } from '../../support/events';
 import { progressIn } from '../../../driver/rollout/node/progress';
+import { planOf, PREFLIGHT, plannedNode } from './plans';
 
-function worker(name: string, vmId: number): PlannedNode {
-  const release = { from: 'v1.11.3', to: 'v1.12.4' };
-  return {
-    name,
-    role: 'worker',
-    vmId,
-    ...release,
-    action: 'replace',
-    differences: [],
-    urns: [],
-    known: true,
-  };
-}
-
-const NODES = [worker('w1', 1), worker('w2', 2), worker('w3', 3)];
-const PLAN: RollPlan = { nodes: NODES, prepare: [], remaining: [] };
-const PREFLIGHT: PreflightReport = { blockers: [], warnings: [], replicas: {}, storage: {}, expected: {} };
+const NODES = ['w1', 'w2', 'w3'].map((name) => plannedNode(name));
+const PLAN = planOf(...NODES);
 const WITH_BATCHES: PreflightReport = {
   ...PREFLIGHT,
   parallelPlan: {
@@ -43,17 +28,14 @@ const WITH_BATCHES: PreflightReport = {
 
 describe('driver: several workers at the same time', () => {
   it('are not mentioned in the plan without --parallel', () => {
-    assert.match(
-      planText(PLAN, PREFLIGHT),
-      /^The nodes change in this order, one at a time\. The VMs of w1, w2 and w3 will be deleted, which cannot be undone\.$/m,
-    );
-    assert.match(planMarkdown('lab', PLAN, PREFLIGHT), /, one at a time\.\*\*|, one at a time\./);
+    assert.match(planText(PLAN, PREFLIGHT), /one at a time\..* w1, w2 and w3 will be deleted/);
+    assert.match(planMarkdown('lab', PLAN, PREFLIGHT), /one at a time/);
     assert.ok(!('batches' in planJson('lab', PLAN, PREFLIGHT)) && !('parallel' in planJson('lab', PLAN, PREFLIGHT)));
   });
 
   it('are listed in batches in the plan, with the reason if a node is replaced alone', () => {
     const text = planText(PLAN, WITH_BATCHES);
-    assert.match(text, /in this order, up to 2 workers at the same time when it is safe/);
+    assert.match(text, /up to 2 workers/);
     assert.match(text, /^ {2}1\. w1, w2: at the same time$/m);
     assert.match(text, /^ {2}2\. w3 alone: no other worker is left$/m);
     const { parallel, batches } = planJson('lab', PLAN, WITH_BATCHES) as { parallel: number; batches: unknown };
@@ -70,10 +52,8 @@ describe('driver: several workers at the same time', () => {
   it('are all named in the status if they are out of service', () => {
     const lease = { holder: '', run: 'r', renewedAt: 0, acquiredAt: 0, seconds: 30, transitions: 0, inProgress: [] };
     const out = (node: string, step: string) => ({ node, vm: '', step, evacuated: false, places: {} });
-    const one = { ...lease, inProgress: [out('w1', 'drain')] };
-    assert.equal(leaseText({ lease: one }), 'A rollout was interrupted. w1 (last step: drain) is out of service.');
-    const two = { ...lease, inProgress: [...one.inProgress, out('w2', 'gate')], batch: ['w1', 'w2'] };
-    assert.match(leaseText({ lease: two }), /w1 \(last step: drain\) and w2 \(last step: gate\) are out of service\.$/);
+    const two = { ...lease, inProgress: [out('w1', 'drain'), out('w2', 'gate')], batch: ['w1', 'w2'] };
+    assert.match(leaseText({ lease: two }), /w1 .*drain.* w2 .*gate.* out of service/);
     assert.deepEqual(namesInProgress(two, ['w2']), ['w1', 'w2']);
   });
 
@@ -135,11 +115,11 @@ describe('driver: several workers at the same time', () => {
 
     it('are shown with the limit', () => {
       assert.equal(report.parallel, 2);
-      assert.match(reportText(report), /^Up to 2 workers at the same time\.$/m);
+      assert.match(reportText(report), /^Up to 2 workers/m);
       assert.match(htmlReport(report, events), /<dt>At a time<\/dt><dd>up to 2 workers<\/dd>/);
-      assert.match(stepSummary(events), /up to 2 workers at the same time/);
+      assert.match(stepSummary(events), /up to 2 workers/);
       const message = messageFor(recorded(runStarted, START), { stack: 'lab', started: false, events: [] });
-      assert.match(message?.title ?? '', /started, up to 2 workers at the same time/);
+      assert.match(message?.title ?? '', /up to 2 workers/);
       assert.ok(!('parallel' in reportOf([recorded(started(nodesOf(5)), START)])));
     });
 

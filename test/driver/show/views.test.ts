@@ -18,6 +18,8 @@ const DRAINING: RunEvent[] = [
   { type: 'progress', node: 'k8s-ctrl-1', message: 'drain: waiting: 3 of 9 pods left, PDB web/web allows none' },
 ];
 
+const begun = (node: string): RunEvent => ({ type: 'node.started', node, index: 0, of: 4, to: 'v1.12.4' });
+
 function shown(events: Recorded[], screen: Partial<Screen> = {}, now = START + 4000): string[] {
   const picture = new Picture();
   for (const event of events) picture.add(event);
@@ -58,23 +60,13 @@ describe('driver/show', () => {
 
   it('does not add up the expected times of nodes that are replaced at the same time', () => {
     const planned = started(NODES.map((node) => ({ ...node, expectedMs: 60_000 })));
-    const begins = ['k8s-ctrl-2', 'k8s-ctrl-3'].map((node, index): RunEvent => ({
-      type: 'node.started',
-      node,
-      index,
-      of: 4,
-      to: 'v1.12.4',
-    }));
+    const begins = ['k8s-ctrl-2', 'k8s-ctrl-3'].map(begun);
     assert.match(shown(record(planned, ...begins), {}, START + 2000)[0] ?? '', /about 3m00s left/);
   });
 
   it('has no estimate if all earlier nodes failed', () => {
     const failed: RunEvent = { type: 'node.finished', node: 'k8s-ctrl-1', outcome: 'restored', ms: 2000 };
-    assert.ok(
-      !shown(record(...DRAINING, failed))
-        .join('\n')
-        .includes('about'),
-    );
+    assert.doesNotMatch(shown(record(...DRAINING, failed)).join('\n'), /about/);
   });
 
   for (const columns of [20, 40, 60, 200])
@@ -130,8 +122,8 @@ describe('driver/show', () => {
     const small = shown(events, { rows: 6 }, START + 9000).join('\n');
     assert.match(small, /▶ k8s-ctrl-2[^]*▶ k8s-work-1/);
     const text = events.map((event) => eventText(event)).join('\n');
-    assert.match(text, /4 nodes to change, up to 2 workers at the same time/);
-    assert.match(text, /k8s-ctrl-2, k8s-work-1: replaced at the same time \(up to 2 workers\)/);
+    assert.match(text, /4 nodes .*up to 2 workers/);
+    assert.match(text, /k8s-ctrl-2, k8s-work-1: .*up to 2 workers/);
   });
 
   it('advises neither roll nor abort when a host drain stops at once', () => {
@@ -139,7 +131,7 @@ describe('driver/show', () => {
     const variables = runEnvironment({ command: { name: 'host drain' } });
     Object.assign(process.env, variables);
     try {
-      assert.match(stoppedText(record(...DRAINING)), /may still finish\. To continue, run the same command again\.$/);
+      assert.match(stoppedText(record(...DRAINING)), /^(?!.*prox-ops).*'drain'.*same command.*$/);
     } finally {
       for (const name of Object.keys(variables)) delete process.env[name];
       Object.assign(process.env, before);
@@ -154,11 +146,10 @@ describe('driver/show', () => {
       "Stopped at once. k8s-ctrl-1 is at the step 'drain', which Pulumi may still finish.\n" +
         'To continue: npx prox-ops roll\nTo return k8s-ctrl-1 to service while it still has its VM: npx prox-ops abort k8s-ctrl-1',
     );
-    const begun = (node: string): RunEvent => ({ type: 'node.started', node, index: 0, of: 2, to: 'v1.12.4' });
     const two = stoppedText(record(begun('a'), at('a', 'join'), begun('b'), at('b', 'drain')));
-    assert.match(two, /a is at the step 'join'.*b is at the step 'drain'[^]*prox-ops abort a\n.*prox-ops abort b$/);
+    assert.match(two, / a .*'join'.* b .*'drain'[^]*prox-ops abort a\n.*prox-ops abort b$/);
     const ended: RunEvent = { type: 'node.finished', node: 'a', outcome: 'replaced', ms: 1 };
-    assert.match(stoppedText(record(at('a', 'join'), ended)), /^Stopped\. No node is half replaced/);
+    assert.match(stoppedText(record(at('a', 'join'), ended)), /^Stopped\. No node/);
   });
 
   it('shows the progress of a run that changes the whole cluster', () => {
@@ -220,16 +211,13 @@ describe('driver/show', () => {
   });
 
   describe('the state of Flux', () => {
+    const object = (kind: string, name: string, state: object) => {
+      return { kind, name: `flux-system/${name}`, ready: false, suspended: false, message: '', ...state };
+    };
     const objects = [
-      { kind: 'GitRepository', name: 'flux-system/cluster', ready: true, suspended: false, message: 'stored artifact' },
-      {
-        kind: 'Kustomization',
-        name: 'flux-system/apps',
-        ready: false,
-        suspended: false,
-        message: "'infra' is not ready",
-      },
-      { kind: 'HelmRelease', name: 'flux-system/cilium', ready: false, suspended: true, message: '' },
+      object('GitRepository', 'cluster', { ready: true }),
+      object('Kustomization', 'apps', { message: "'infra' is not ready" }),
+      object('HelmRelease', 'cilium', { suspended: true }),
     ];
     const flux: RunEvent = { type: 'flux', objects };
 

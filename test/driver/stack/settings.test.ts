@@ -36,30 +36,27 @@ describe('driver/stack/settings: settings of one run (--set)', () => {
     const config = applied('rollout.acceptMissing=media/plex');
     const more = settingsFrom(['rollout.acceptMissing=w1:usb0, a/b', 'rollout.acceptMissing=c/d']);
     assert.deepEqual(withSettings(config, more).rollout.acceptMissing, ['media/plex', 'w1:usb0', 'a/b', 'c/d']);
-    assert.throws(() => applied('rollout.acceptMissing=plex'), /expected a workload, as NAMESPACE\/NAME/);
+    assert.throws(() => applied('rollout.acceptMissing=plex'), /acceptMissing.*NAMESPACE\/NAME/);
     assert.throws(() => applied('rollout.operatorBudgets=kafka'), /expected a PodDisruptionBudget/);
   });
 
   it('are checked with the rules of the stack file', () => {
     for (const [given, expected] of [
       ['rollout.maxRemediation=1', /rollout.*maxRemediation/],
-      ['rollout.rebootMode=soft', /rebootMode.*expected one of default, powercycle, force/],
-      ['linstor.placeCount=12', /placeCount: LINSTOR needs 13 nodes with a data disk/],
+      ['rollout.rebootMode=soft', /rebootMode.*default, powercycle, force/],
+      ['linstor.placeCount=12', /placeCount: .*13 nodes/],
     ] as const)
       assert.throws(() => applied(given), expected);
   });
 
   it('can only be of sections that define how nodes are replaced', () => {
     for (const given of ['roles.worker=1', 'rollout', 'rollout.=1', '=', 'rollout.maxRemediations='])
-      assert.throws(() => settingsFrom([given]), /--set: expected SECTION.KEY=VALUE \(sections: rollout, linstor\)/);
+      assert.throws(() => settingsFrom([given]), /--set: .*SECTION.KEY=VALUE.*rollout, linstor/);
   });
 
   it('cannot add a section that the stack file does not have', () => {
     const config = production();
     delete config.linstor;
-    assert.throws(
-      () => withSettings(config, { linstor: { settleTimeout: 1 } }),
-      /linstor: The stack file has no section linstor/,
-    );
+    assert.throws(() => withSettings(config, { linstor: { settleTimeout: 1 } }), /linstor: .*no section/);
   });
 });

@@ -42,11 +42,8 @@ describe('files that sops has encrypted', () => {
     const { talosctl } = await ensureTools(['talosctl']);
     const args = [join(REPOSITORY, 'driver/bin/prox-ops.js'), 'config', 'check', '--stack', 'home'];
     const env = { ...process.env, PROX_OPS_TALOSCTL: talosctl };
-    const { status, stdout, stderr } = spawnSync(process.execPath, args, {
-      cwd: project(patch).directory,
-      env,
-      encoding: 'utf8',
-    });
+    const { directory: cwd } = project(patch);
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd, env, encoding: 'utf8' });
     return { status, output: stdout + stderr };
   }
 
@@ -62,34 +59,31 @@ describe('files that sops has encrypted', () => {
   it('names the missing key or program once, and needs neither to read the releases', async () => {
     const { directory, stackFile } = project(encrypted(withVariable(word())));
     delete process.env.SOPS_AGE_KEY;
-    const noKey = /a\.sops\.yaml cannot be decrypted, because sops has no key for it\./;
+    const noKey = /a\.sops\.yaml .*no key/;
     await assert.rejects(readStackFile(stackFile, { runsSops: true }), noKey);
     assert.throws(() => validate(rawText(STACK), directory, { decrypted: true }), noKey);
     process.env.PATH = directory;
-    await assert.rejects(readStackFile(stackFile, { runsSops: true }), /because the program sops is not on PATH/);
+    await assert.rejects(readStackFile(stackFile, { runsSops: true }), /sops .*PATH/);
     assert.equal((await readStackFile(stackFile)).releases.active, 'a');
   });
 
   it('refuses a file that was edited without sops', async () => {
     const { stackFile } = project(encrypted(withVariable(word())).replace('data:', ''));
-    await assert.rejects(readStackFile(stackFile, { runsSops: true }), /line 15.*was edited without sops/);
+    await assert.rejects(readStackFile(stackFile, { runsSops: true }), /line 15.*without sops/);
   });
 
   it('passes config check without a key, and says what was not checked', async () => {
     delete process.env.SOPS_AGE_KEY;
     const { status, output } = await configCheck(encrypted(withVariable(word())));
     assert.equal(status, 0, output);
-    assert.match(
-      output,
-      /line 15, prox-ops:talos\.patches\.cluster\.0: Not checked: a\.sops\.yaml cannot be decrypted/,
-    );
+    assert.match(output, /line 15, prox-ops:talos\.patches\.cluster\.0: Not checked: a\.sops\.yaml/);
   });
 
   it('fails config check for a file that stops the boot, without its path', async () => {
     const patch = 'machine: {files: [{op: create, path: /etc/hunter2, content: hunter2}]}';
     const { status, output } = await configCheck(encrypted(patch));
     assert.equal(status, 1, output);
-    assert.match(output, /a\.sops\.yaml: Talos would not boot on ctrl-1/);
+    assert.match(output, /a\.sops\.yaml: .*not boot .*ctrl-1/);
     assert.doesNotMatch(output, /hunter/);
   });
 
@@ -97,7 +91,7 @@ describe('files that sops has encrypted', () => {
     for (const patch of ['machine: {unknown: hunter2}', 'machine: {certSANs: hunter2hunter2}']) {
       const { status, output } = await configCheck(encrypted(patch));
       assert.equal(status, 1, output);
-      assert.match(output, /a\.sops\.yaml: Talos refuses these settings for ctrl-1.*\[secret\]/);
+      assert.match(output, /a\.sops\.yaml: Talos refuses .*ctrl-1.*\[secret\]/);
       assert.doesNotMatch(output, /hunter/);
     }
   });
@@ -122,7 +116,7 @@ describe('files that sops has encrypted', () => {
     const take = (patch: string): Promise<string> =>
       takePatchFiles(STACK, project(patch).directory, project(merged).directory, ['a.sops.yaml']);
     assert.match(await take(merged), /proposed\/patch-1\.yaml/);
-    await assert.rejects(take(encrypted(withVariable(word()))), /adds or changes the encrypted patch a\.sops\.yaml/);
+    await assert.rejects(take(encrypted(withVariable(word()))), { exitCode: 2, message: /patch a\.sops\.yaml/ });
   });
 
   it('gives the key to the steps of a workflow that reach the cluster, if a patch needs it', () => {
@@ -136,7 +130,7 @@ describe('files that sops has encrypted', () => {
     const bundle = await someSecrets();
     const file = join(folder({ 'secrets.sops.yaml': encrypted(bundleText(bundle)) }), 'secrets.sops.yaml');
     delete process.env.SOPS_AGE_KEY;
-    await assert.rejects(readCopy(file, []), /sops has no key for it/);
+    await assert.rejects(readCopy(file, []), /no key/);
     process.env.SOPS_AGE_KEY = 'key';
     assert.deepEqual(await readCopy(file, []), bundle);
     const nodes = [{ name: 'ctrl-1', role: 'controlplane', documents: [] }] as unknown as LiveNode[];

@@ -1,21 +1,18 @@
 import assert from 'node:assert/strict';
-import { copyFile, mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { copyFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readStackFile, setRelease } from '../../../driver/stack/stackFile';
 import { REPOSITORY } from '../../support/stack-files';
+import { emptyProject } from '../features/backup/sample';
 
 describe('setRelease', () => {
-  let directory: string;
+  const project = emptyProject();
   let file: string;
 
   beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'stack-file-test-'));
-    file = join(directory, 'Pulumi.home.yaml');
+    file = project.stackFile;
     await copyFile(join(REPOSITORY, 'test/fixtures/valid/small.yaml'), file);
   });
-
-  afterEach(() => rm(directory, { recursive: true }));
 
   it('fixes the contract of the machine configurations, which later releases do not change', async () => {
     const before = await readStackFile(file);
@@ -28,10 +25,7 @@ describe('setRelease', () => {
 
   it('reports an incomplete version as a problem of the stack file, which it does not change', async () => {
     const before = await readFile(file, 'utf8');
-    await assert.rejects(
-      setRelease(file, { talos: '1.13' }),
-      /talos: expected a pinned version like v1\.12\.0, found "1\.13"/,
-    );
+    await assert.rejects(setRelease(file, { talos: '1.13' }), /1 problem:\n.*talos: .*"1\.13"/);
     assert.equal(await readFile(file, 'utf8'), before);
   });
 });

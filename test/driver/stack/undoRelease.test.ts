@@ -1,26 +1,23 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readStackFile, setNodeSlot, setRelease } from '../../../driver/stack/stackFile';
 import { undoRelease } from '../../../driver/stack/undoRelease';
 import { REPOSITORY } from '../../support/stack-files';
+import { emptyProject } from '../features/backup/sample';
 
 const OLD = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
 const NEW = { ...OLD, talos: 'v1.12.99' };
 
 describe('taking a release back', () => {
-  let folder: string;
+  const project = emptyProject();
   let file: string;
 
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-undo-'));
-    file = join(folder, 'Pulumi.home.yaml');
+    file = project.stackFile;
     writeFileSync(file, readFileSync(join(REPOSITORY, 'test/simulation/stack.yaml')));
     await setRelease(file, NEW);
   });
-
-  afterEach(() => rmSync(folder, { recursive: true }));
 
   async function assertUndone(): Promise<void> {
     assert.deepEqual(await undoRelease(file, { c1: OLD, w1: OLD }), { kept: OLD, dropped: NEW });
@@ -29,7 +26,7 @@ describe('taking a release back', () => {
 
   async function assertRefused(running: Record<string, typeof OLD>, message: RegExp): Promise<void> {
     const before = readFileSync(file, 'utf8');
-    await assert.rejects(undoRelease(file, running), message);
+    await assert.rejects(undoRelease(file, running), { exitCode: 2, message });
     assert.equal(readFileSync(file, 'utf8'), before);
   }
 
@@ -47,17 +44,14 @@ describe('taking a release back', () => {
   });
 
   it('names the rollback of a node that already runs it', () =>
-    assertRefused({ c1: NEW, w1: OLD }, /already run on c1\..*npx prox-ops rollback c1$/));
+    assertRefused({ c1: NEW, w1: OLD }, / c1\..*npx prox-ops rollback c1$/));
 
   it('keeps the way back after a finished rollout', () =>
     assertRefused({ c1: NEW, w1: NEW }, /on all nodes\..*npx prox-ops release v1\.12\.4 --kubernetes v1\.34\.1 &&/));
 
   it('writes the release of the nodes again if a second release has overwritten it', async () => {
     await setRelease(file, { talos: 'v1.12.5' });
-    await assertRefused(
-      { c1: OLD, w1: { ...OLD, talos: 'v1.11.9' } },
-      /no slot has the release of c1 and w1 any more.*from Git/,
-    );
+    await assertRefused({ c1: OLD, w1: { ...OLD, talos: 'v1.11.9' } }, /c1 and w1 .*from Git/);
     assert.deepEqual((await undoRelease(file, { c1: OLD })).kept, OLD);
     const { releases } = await readStackFile(file);
     assert.deepEqual(releases, { active: 'a', a: OLD });

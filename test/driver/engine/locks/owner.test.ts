@@ -8,15 +8,18 @@ describe("a lock's owner", () => {
   const here = { host: hostname(), since: new Date() };
   const [machine, container] = ['pid:[4026531836]', 'pid:[4026532277]'];
 
+  async function endedPid(): Promise<number> {
+    const child = spawn(process.execPath, ['-e', '']);
+    await once(child, 'exit');
+    return child.pid ?? assert.fail();
+  }
+
   it('is at work while its process lives', () => {
     assert.equal(ownership({ ...here, pid: process.pid }), 'at work');
   });
 
   it('is gone once its process has ended', async () => {
-    const child = spawn(process.execPath, ['-e', '']);
-    assert.ok(child.pid);
-    await once(child, 'exit');
-    assert.equal(ownership({ ...here, pid: child.pid }, machine), 'gone');
+    assert.equal(ownership({ ...here, pid: await endedPid() }, machine), 'gone');
   });
 
   it('is gone when another process has its pid', () => {
@@ -42,12 +45,9 @@ describe("a lock's owner", () => {
   });
 
   it('may be in another container with the same host name, which sees no process of this one', async () => {
-    const child = spawn(process.execPath, ['-e', '']);
-    assert.ok(child.pid);
-    await once(child, 'exit');
-    const lock = { ...here, pid: child.pid };
+    const lock = { ...here, pid: await endedPid() };
     assert.equal(ownership(lock, container), 'elsewhere');
-    ownEngines.add(child.pid);
+    ownEngines.add(lock.pid);
     assert.equal(ownership(lock, container), 'gone');
   });
 

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { stateLocation } from '../../../../driver/engine/locks/location';
-import { S3Files } from '../../../../driver/engine/locks/s3Files';
+import { S3Files, SilentBucket } from '../../../../driver/engine/locks/s3Files';
 
 describe('the files in a bucket', () => {
   const own = process.env;
@@ -38,13 +38,13 @@ describe('the files in a bucket', () => {
     answer = () => undefined;
     const silent = files('', 50);
     const calls = [silent.list('locks'), silent.read('one'), silent.write('one', 'text'), silent.remove('one')];
-    const message = /The bucket states at 127\.0\.0\.1:\d+ has not answered for 0\.05 s/;
+    const message = /states at 127\.0\.0\.1:\d+ .* 0\.05 s/;
     await Promise.all(calls.map((call) => assert.rejects(call, message)));
   });
 
   it('gives up on a server that stops in the middle of a file', async () => {
     answer = (_request, response) => response.writeHead(200, { 'content-length': 100 }).write('half');
-    await assert.rejects(buffer(files('', 200).readStream('one')), /has not answered/);
+    await assert.rejects(buffer(files('', 200).readStream('one')), SilentBucket);
   });
 
   it('sends a CRC32 to another server than AWS only if the address or the environment asks for it', async () => {

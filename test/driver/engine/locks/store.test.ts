@@ -1,31 +1,25 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import os, { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import os from 'node:os';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 import { ownership } from '../../../../driver/engine/locks/owner';
 import { filesAt } from '../../../../driver/engine/locks/files';
 import { StackLocks } from '../../../../driver/engine/locks/store';
 import { holder } from '../../../../driver/run/actor';
+import { temporaryFolder } from '../../../tools/fakes';
 
 describe('locks in a folder', () => {
-  let directory: string;
+  const root = temporaryFolder();
   const folder = '.pulumi/locks/organization/demo/prod';
 
-  beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'prox-ops-locks-'));
-  });
-  afterEach(() => {
-    rmSync(directory, { recursive: true, force: true });
-  });
-
   function write(name: string, content: object | string): void {
-    mkdirSync(join(directory, folder), { recursive: true });
+    mkdirSync(join(root.path, folder), { recursive: true });
     const text = typeof content === 'string' ? content : JSON.stringify(content);
-    writeFileSync(join(directory, folder, name), text);
+    writeFileSync(join(root.path, folder, name), text);
   }
 
-  const store = () => new StackLocks(filesAt({ kind: 'file', directory }), folder);
+  const store = () => new StackLocks(filesAt({ kind: 'file', directory: root.path }), folder);
   const owner = { pid: 7, username: 'ops', hostname: 'desk' };
 
   it('are none when the folder does not exist', async () => {
@@ -52,7 +46,7 @@ describe('locks in a folder', () => {
     const [first] = await store().list();
     assert.ok(first);
     await store().remove(first);
-    assert.deepEqual(readdirSync(join(directory, folder)), ['b.json']);
+    assert.deepEqual(readdirSync(join(root.path, folder)), ['b.json']);
   });
 
   it('can be taken by this process, in the format of the CLI', async () => {
@@ -78,6 +72,6 @@ describe('locks in a folder', () => {
 
   it('are reported by name when damaged', async () => {
     write('a.json', '{"pid":');
-    await assert.rejects(store().list(), /a\.json is not a lock of the Pulumi CLI/);
+    await assert.rejects(store().list(), { name: 'CommandError', message: /a\.json is not a lock/ });
   });
 });

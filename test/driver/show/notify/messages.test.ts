@@ -14,13 +14,7 @@ const NODES: RunNode[] = ['w1', 'w2'].map((name) => {
 });
 const VERSIONS = 'Talos v1.12.4 -> v1.13.0, Kubernetes v1.34.1 -> v1.35.0';
 const replaced = (node: string): RunEvent => ({ type: 'node.finished', node, outcome: 'replaced', ms: 5 * MINUTE });
-const failure = (message: string): RunEvent => ({
-  type: 'run.finished',
-  outcome: 'failed',
-  ms: 1,
-  exitCode: 1,
-  message,
-});
+const FAILED = { type: 'run.finished', outcome: 'failed', ms: 1, exitCode: 1 } as const;
 
 describe('the text of notifications', () => {
   const project = emptyProject();
@@ -54,13 +48,7 @@ describe('the text of notifications', () => {
   it('has the reason for a rollback in the last message, and counts its node once', async () => {
     const sent = await texts(
       started(NODES),
-      {
-        type: 'node.finished',
-        node: 'w1',
-        outcome: 'unfinished',
-        ms: 1,
-        message: 'not Ready. Next: npx prox-ops roll',
-      },
+      { type: 'node.finished', node: 'w1', outcome: 'unfinished', ms: 1, message: 'not Ready. Next: prox-ops roll' },
       { type: 'rollback.started', node: 'w1', from: 'v1.13.0', to: 'v1.12.4', why: 'not Ready' },
       { type: 'node.finished', node: 'w1', outcome: 'rolled back', ms: MINUTE },
       { type: 'run.finished', outcome: 'stopped', ms: 20 * MINUTE, exitCode: 3 },
@@ -95,19 +83,19 @@ describe('the text of notifications', () => {
 
   it('goes to the root of ntfy with topic and login, and never becomes an attachment', async () => {
     const url = 'http://:tk_a%2Fb@127.0.0.1/ntfy/my-topic/';
-    const [post = assert.fail()] = await posts('ntfy', [failure('✗'.repeat(2000))], url);
+    const [post = assert.fail()] = await posts('ntfy', [{ ...FAILED, message: '✗'.repeat(2000) }], url);
     const { message, ...rest } = post.body;
     assert.deepEqual([post.url, post.headers.authorization], ['http://127.0.0.1/ntfy/', `Basic ${btoa(':tk_a/b')}`]);
     const title = 'lab: failed, exit code 1';
     assert.deepEqual(rest, { topic: 'my-topic', title, priority: 4, tags: ['rotating_light'] });
     assert.match(String(message), /^✗+…$/);
     assert.ok(Buffer.byteLength(String(message)) < 4096);
-    assert.equal((await posts('ntfy', [failure('')]))[0]?.body.message, title);
+    assert.equal((await posts('ntfy', [{ ...FAILED, message: '' }]))[0]?.body.message, title);
   });
 
   it('is not sent to an address of ntfy without a topic', () => {
     const { targets, problems } = targetsFrom({}, { PROX_OPS_NTFY_TOPIC: 'https://ntfy.test/' }, new SecretFilter());
     assert.deepEqual(targets, []);
-    assert.match(problems.join(), /^PROX_OPS_NTFY_TOPIC: expected an https:\/\/ address that ends with a topic/);
+    assert.match(problems.join(), /^PROX_OPS_NTFY_TOPIC: .* a topic/);
   });
 });

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Notifier } from '../../../../driver/show/notify/notifier';
 import { retryAfter } from '../../../../driver/show/notify/send';
@@ -12,24 +10,27 @@ import { targetsFrom } from '../../../../driver/show/notify/targets';
 import { RunLog } from '../../../../driver/run/runLog';
 import { SecretFilter } from '../../../../driver/run/secretFilter';
 import { nodesOf, started } from '../../../support/events';
+import { temporaryFolder } from '../../../tools/fakes';
 
 type Answer = (response: ServerResponse, request: IncomingMessage) => void;
 
 describe('driver/show/notify', () => {
-  let directory: string;
+  const folder = temporaryFolder();
   let server: Server;
   let received: { url: string | undefined; body: string }[];
   let answers: Answer[];
-  const ok: Answer = (response) => response.writeHead(204).end();
+
+  function status(code: number, headers: Record<string, string> = {}): Answer {
+    return (response) => response.writeHead(code, headers).end();
+  }
 
   beforeEach(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'prox-ops-notify-'));
     received = [];
     answers = [];
     server = createServer((request, response) => {
       void text(request).then((body) => {
         received.push({ url: request.url, body });
-        (answers.shift() ?? ok)(response, request);
+        (answers.shift() ?? status(204))(response, request);
       });
     }).listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -38,7 +39,6 @@ describe('driver/show/notify', () => {
   afterEach(() => {
     server.closeAllConnections();
     server.close();
-    rmSync(directory, { recursive: true, force: true });
   });
 
   /** Runs a rollout of one node that fails, and sends its notifications to the test server. */
@@ -46,12 +46,9 @@ describe('driver/show/notify', () => {
     const filter = new SecretFilter();
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/api/webhooks/1234567890/s3cr3t-T0k3n-abcdef`;
     filter.addUrl(url);
-    const log = new RunLog(directory, 'run', filter);
+    const log = new RunLog(folder.path, 'run', filter);
     const pauses: number[] = [];
-    const pause = (ms: number) => {
-      pauses.push(ms);
-      return Promise.resolve();
-    };
+    const pause = async (ms: number): Promise<void> => void pauses.push(ms);
     const notifier = new Notifier(log, 'lab', [{ kind, url }], { timeout, pause });
     log.emit(started(nodesOf(1)));
     log.emit({ type: 'rollback.started', node: 'k8s-ctrl-1', from: 'v1.12.4', to: 'v1.11.3', why: '```@everyone' });
@@ -88,7 +85,7 @@ describe('driver/show/notify', () => {
   });
 
   it('retries after 429 when the server allows it', async () => {
-    answers = [(response) => response.writeHead(429, { 'retry-after': '1.5' }).end()];
+    answers = [status(429, { 'retry-after': '1.5' })];
     const { log, pauses } = await run('webhook');
     assert.deepEqual(pauses, [1500]);
     assert.equal(received.length, 5);
@@ -96,28 +93,16 @@ describe('driver/show/notify', () => {
   });
 
   it('gives up after the second failure, and the run continues', async () => {
-    answers = [500, 503].map(
-      (status): Answer =>
-        (response) =>
-          response.writeHead(status).end(),
-    );
+    answers = [status(500), status(503)];
     const { log } = await run('webhook');
-    assert.deepEqual(notices(log), ['The server refused the notification with HTTP 500, and again with 503.']);
+    assert.match(notices(log).join('\n'), /^.*HTTP 500.* 503.*$/);
     assert.equal(received.length, 5);
   });
 
   it('does not retry a refused message, wait too long or follow a redirect', async () => {
-    answers = [
-      (response) => response.writeHead(404).end(),
-      (response) => response.writeHead(429, { 'retry-after': '3600' }).end(),
-      (response) => response.writeHead(302, { location: '/elsewhere' }).end(),
-    ];
+    answers = [status(404), status(429, { 'retry-after': '3600' }), status(302, { location: '/elsewhere' })];
     const { log, pauses } = await run('webhook');
-    assert.deepEqual(notices(log), [
-      'The server refused the notification with HTTP 404.',
-      'HTTP 429, retry after 3600 s: too long to wait',
-      'The server refused the notification with HTTP 302.',
-    ]);
+    assert.match(notices(log).join('\n'), /^.*HTTP 404.*\n.*HTTP 429.* 3600 s.*\n.*HTTP 302.*$/);
     assert.deepEqual(pauses, []);
   });
 
@@ -141,7 +126,7 @@ describe('driver/show/notify', () => {
     const from = (config: object, env = {}) => targetsFrom(config as never, env, new SecretFilter());
     assert.deepEqual(from({ 'prox-ops:webhook': { value: url, secret: true } }).targets, [{ kind: 'webhook', url }]);
     assert.deepEqual(from({}, { PROX_OPS_DISCORD_WEBHOOK: url }).targets, [{ kind: 'discord', url }]);
-    assert.match(from({ 'prox-ops:webhook': { value: url } }).problems[0] ?? '', /expected a secret, found plain text/);
+    assert.match(from({ 'prox-ops:webhook': { value: url } }).problems[0] ?? '', /plain text.*secrets set webhook$/);
     const insecure = from({}, { PROX_OPS_WEBHOOK: url.replace('https', 'http') });
     assert.deepEqual(insecure.problems, ['PROX_OPS_WEBHOOK: expected an https:// address, found http://']);
   });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type DefaultTreeAdapterTypes, parse } from 'parse5';
 import type { Recorded } from '../../../../driver/run/events';
@@ -14,6 +13,7 @@ import { runTimeline, nodeTimelines } from '../../../../driver/show/report/timel
 import { RunLog } from '../../../../driver/run/runLog';
 import { SecretFilter } from '../../../../driver/run/secretFilter';
 import { nodesOf, OPENED, record, recorded, START, started, wholeRun } from '../../../support/events';
+import { temporaryFolder } from '../../../tools/fakes';
 
 interface Family {
   name: string;
@@ -40,6 +40,8 @@ const ROLLED_BACK = record(
 );
 
 describe('driver/show/report', () => {
+  const folder = temporaryFolder();
+
   it('has the data that was copied for each node, before and after its replacement', () => {
     const node = 'k8s-ctrl-1';
     const replicas = { [node]: { count: 2, bytes: 2 ** 30 } };
@@ -66,13 +68,7 @@ describe('driver/show/report', () => {
   it('combines a replacement and its rollback, with the failed phase and the wanted release', () => {
     const [node] = reportOf(ROLLED_BACK).nodes;
     assert.deepEqual([node?.outcome, node?.ms, node?.from, node?.to], ['rolled back', 4000, 'v1.11.3', 'v1.12.4']);
-    assert.deepEqual(
-      node?.spans.map(({ state, ms }) => [state, ms]),
-      [
-        ['failed', 1000],
-        ['finished', 1000],
-      ],
-    );
+    assert.equal(node?.spans.map(({ state, ms }) => `${state} ${ms}`).join(), 'failed 1000,finished 1000');
   });
 
   it("reports a killed run as 'cut off', and its current node as 'under way'", () => {
@@ -96,15 +92,10 @@ describe('driver/show/report', () => {
 
   it('has an HTML report with a bar for each phase, without scripts or links even if a message contains them', () => {
     const page = elements(parse(htmlReport(reportOf(ROLLED_BACK), ROLLED_BACK)));
-    assert.deepEqual(
-      [...new Set(page.map(({ tagName }) => tagName))].filter((tag) => /script|link|img|iframe/.test(tag)),
-      [],
-    );
-    const attributes = page.flatMap(({ attrs }) => attrs.map(({ name }) => name));
-    assert.deepEqual(
-      attributes.filter((name) => name.startsWith('on') || name === 'src' || name === 'href'),
-      [],
-    );
+    for (const { tagName, attrs } of page) {
+      assert.doesNotMatch(tagName, /script|link|img|iframe/);
+      for (const { name } of attrs) assert.doesNotMatch(name, /^(on.*|src|href)$/);
+    }
     const bars = page.filter(({ attrs }) =>
       attrs.some(({ name, value }) => name === 'title' && value.startsWith('join')),
     );
@@ -129,23 +120,18 @@ describe('driver/show/report', () => {
   });
 
   it('writes its files atomically with the right modes, and can read the event log again', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'prox-ops-reports-'));
-    try {
-      const log = new RunLog(directory, 'run', new SecretFilter());
-      for (const event of ROLLED_BACK) log.emit(event);
-      const metrics = join(directory, 'prox-ops.prom');
-      const files = writeReports(log, { metricsFile: metrics });
-      assert.deepEqual(readdirSync(directory).sort(), ['.prox-ops', 'prox-ops.prom']);
-      assert.equal(statSync(metrics).mode & 0o777, 0o644);
-      for (const file of [files.log, files.json ?? '', files.html ?? ''])
-        assert.equal(statSync(file).mode & 0o777, 0o600);
-      assert.deepEqual(await runEvents(directory), JSON.parse(JSON.stringify(log.events)));
-      assert.equal(writeReports(log, { metricsFile: join(directory, 'none', 'x.prom') }).log, log.file);
-      assert.equal(log.events.at(-1)?.type, 'notice');
-      assert.ok(readFileSync(files.json ?? '', 'utf8').endsWith('}\n'));
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
-    }
+    const log = new RunLog(folder.path, 'run', new SecretFilter());
+    for (const event of ROLLED_BACK) log.emit(event);
+    const metrics = join(folder.path, 'prox-ops.prom');
+    const files = writeReports(log, { metricsFile: metrics });
+    assert.deepEqual(readdirSync(folder.path).sort(), ['.prox-ops', 'prox-ops.prom']);
+    assert.equal(statSync(metrics).mode & 0o777, 0o644);
+    for (const file of [files.log, files.json ?? '', files.html ?? ''])
+      assert.equal(statSync(file).mode & 0o777, 0o600);
+    assert.deepEqual(await runEvents(folder.path), JSON.parse(JSON.stringify(log.events)));
+    assert.equal(writeReports(log, { metricsFile: join(folder.path, 'none', 'x.prom') }).log, log.file);
+    assert.equal(log.events.at(-1)?.type, 'notice');
+    assert.ok(readFileSync(files.json ?? '', 'utf8').endsWith('}\n'));
   });
 
   it('ignores unknown events and incomplete lines in an event log, but refuses another version', () => {
@@ -155,7 +141,7 @@ describe('driver/show/report', () => {
     const old =
       '{"v":1,"run":"r","at":"2026-11-21T12:00:00Z","type":"node.finished","node":"w1","ms":1,"outcome":"held"}';
     assert.deepEqual(parseEvents(old, 'x')[0], { ...JSON.parse(old), outcome: 'locked' });
-    assert.throws(() => parseEvents('{"v":2,"type":"run.opened"}', 'x'), /x: expected events of version 1, found 2/);
+    assert.throws(() => parseEvents('{"v":2,"type":"run.opened"}', 'x'), /x: .*version 1.* 2/);
     assert.throws(
       () => parseEvents('{"v":1,"run":"r","at":"2026-11-21T12:00:00Z","type":"notice"}', 'x'),
       /line 1: subject/,

@@ -108,7 +108,6 @@ export {
 export { clusterState, type ClusterState, type NodeState } from './node/status.js';
 export { readCluster, type Preflight } from './preflight/findProblems.js';
 export * from './migrations/preflight.js';
-export { findProblems as assess, type NodeChange as TurnRequest } from './migrations/preflight.js';
 export type { Batch } from './preflight/batches.js';
 export { TOPICS, type Finding } from './runtime/finding.js';
 export { isHeld } from './preflight/lease.js';

@@ -23,7 +23,7 @@ import { applyWithoutDrain, NeedsRollout, planUp } from '../../rollout/commands/
 import { openToChange } from '../../engine/project';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
-import { refuseFailures, refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/guards/blockers';
+import { refuseFailures, refuseMissingPrivileges } from '../../rollout/guards/blockers';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { RecordFile } from '../../features/rebuild/record';
 import { importEncryptedSecrets } from '../../features/secrets/importing';
@@ -64,7 +64,6 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     });
     if (!planned) return { continues: ExitCode.blocked };
     const { plan, changes } = planned;
-    await refuseUsedAddresses(plan, config);
     await enforceChangePolicies(run, plan);
     await applyWithoutDrain(run, config, { plan, changes });
     const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(run);

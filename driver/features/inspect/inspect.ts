@@ -72,9 +72,9 @@ export async function inspectCluster(clients: Clients, target: Target, clock: Cl
 function requestOf(live: LiveCluster, target: Target, keepsVm: boolean): PreflightRequest {
   const { nodes, settings, linstorController } = live;
   const changes = nodes.map(({ name, role, address, talos, kubernetes }): NodeChange => ({
-    ...{ name, role, address, action: 'replace' },
+    ...{ name, role, address, action: keepsVm ? 'upgrade' : 'replace' },
     ...((target.talos ?? target.kubernetes) !== undefined && { release: { talos, kubernetes, ...target } }),
-    ...(keepsVm && { keepsVm }),
+
     ...(hasDataDisk(name, live) && { keepsDataDisk: true }),
     // Only the checks of Proxmox read these.
     ...{ vmId: 0, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] },

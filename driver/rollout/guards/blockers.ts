@@ -5,12 +5,10 @@ import type { StackConfig } from '../../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { machineReport } from '../../plan/machines/report';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
-import { preflightRequest } from '../../plan/preflightRequest';
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../../plan/privileges';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import type { RollPlan } from '../../plan/rollPlan';
 import { failureFindings } from '../../plan/failures';
-import { usedAddresses } from '../../plan/usedAddresses';
 import { Blocked, type CommandError } from '../../run/exit';
 import type { ChangeOptions } from '../common/update';
 import { refusalText } from '../../show/findings';
@@ -48,11 +46,6 @@ export async function refuseMissingPrivileges(token: string, config: StackConfig
     throw noAccess(error, token, config.proxmox.endpoint);
   });
   refuse(missingPrivileges(access, neededPrivileges(config)));
-}
-
-/** @throws CommandError if another device has the address of a new node. */
-export async function refuseUsedAddresses(plan: RollPlan, config: StackConfig): Promise<void> {
-  refuse(await usedAddresses(preflightRequest(plan, config).changes, config));
 }
 
 /** Unlike `actionBlockers`, it reads the cluster. @throws CommandError if `up` would take a setting from a node. */

@@ -32,8 +32,8 @@ export {
 export { drainMember as takeOut } from './inPlace.js';
 export type { InPlacePhase } from '../runtime/table.js';
 export { KUBERNETES_PARTS } from '../cluster/kubernetesParts.js';
-export { findProblems as assess } from '../preflight/findProblems.js';
-export type { NodeChange as TurnRequest } from '../preflight/request.js';
+export { findProblems as assess } from './preflight.js';
+export type { NodeChange as TurnRequest } from './preflight.js';
 export {
   allowDrivers as turnsTaken,
   AWAITS_REPLACEMENT as AWAITS_TURN,

@@ -13,7 +13,7 @@ export type Action = 'replace' | 'roll back' | 'finish' | 'upgrade' | 'kubernete
 
 export interface WithAction {
   action: Action;
-  /** Only for a caller without a plan, such as `inspect`: the node keeps its VM, whatever the action says. */
+  /** Only in the form that the package exports (migrations/preflight.ts): the node keeps its VM, whatever the action says. */
   keepsVm?: true;
 }
 

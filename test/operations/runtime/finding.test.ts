@@ -10,20 +10,37 @@ const ABOUT = { object: 'node w1', message: 'w1 is off.' };
 const CODE =
   /(?:\b(?:blocker|warning|finding|make|stop|refuse)\)?\(\s*(?:\S+ \? '([^']+)' : )?|warningAbout\([\w.()]+, |\bcode: )'([^']+)',/g;
 
-function codesIn(folder: string): string[] {
+function textsIn(folder: string): string[] {
   const root = join(__dirname, '../../..', folder);
   return readdirSync(root, { recursive: true, encoding: 'utf8' })
     .filter((file) => /(?<!\.d)\.ts$/.test(file))
-    .map((file) => readFileSync(join(root, file), 'utf8'))
+    .map((file) => readFileSync(join(root, file), 'utf8'));
+}
+
+function codesIn(folder: string): { code: string; mayBlock: boolean }[] {
+  return textsIn(folder)
     .filter((text) => /\b(findingsAbout|Obstacle)\b/.test(text))
-    .flatMap((text) => [...text.matchAll(CODE)].flatMap((match) => match.slice(1).filter(Boolean)));
+    .flatMap((text) => [...text.matchAll(CODE)])
+    .flatMap(([call, ...codes]) =>
+      codes.filter(Boolean).map((code) => ({ code, mayBlock: !/^warning(About)?\(/.test(call) })),
+    );
 }
 
 describe('a finding', () => {
+  const found = ['operations/src', 'driver'].flatMap(codesIn);
+
   it('keeps its code, and shares it with no other kind', () => {
     const pinned = readFileSync(join(__dirname, 'findingCodes.txt'), 'utf8').trim().split('\n');
-    assert.deepEqual(['operations/src', 'driver'].flatMap(codesIn).sort(), [...new Set(pinned)]);
+    assert.deepEqual(found.map(({ code }) => code).sort(), [...new Set(pinned)]);
     for (const code of pinned) assert.match(code, /^[a-z]+(-[a-z]+)*$/);
+  });
+
+  it('that can block has a quick test that names its code', () => {
+    const tests = ['test/operations', 'test/driver', 'test/config', 'test/simulation'].flatMap(textsIn).join('\n');
+    const untested = found.filter(
+      ({ code, mayBlock }) => mayBlock && !new RegExp(`(?<![\\w-])${code}(?![\\w-])`).test(tests),
+    );
+    assert.deepEqual(untested, []);
   });
 
   it('derives the fields of earlier releases from its sentence and its advice', () => {

@@ -144,6 +144,10 @@ describe('on a real Kubernetes API', () => {
   });
 
   it('the safety monitor reports a pod that was deleted around the eviction API, with the user', async () => {
+    // While the evicted pod has no successor, the deletion would break the budget, too.
+    type Budget = { status: { disruptionsAllowed: number } };
+    const budget = () => api.get<Budget>('/apis/policy/v1/namespaces/shop/poddisruptionbudgets/web');
+    while ((await budget()).status.disruptionsAllowed === 0) await sleep(20);
     const { name } = (await webPod()).metadata ?? {};
     await api.delete(`/api/v1/namespaces/shop/pods/${name}`);
     // The API server may write its audit log after it has answered.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { REPOSITORY } from '../support/stack-files';
@@ -19,8 +19,8 @@ describe('npm run test:slow', () => {
 
   before(() => {
     root = mkdtempSync(join(tmpdir(), 'prox-ops-slow-'));
-    cpSync(join(REPOSITORY, '.ci/slow'), join(root, '.ci/slow'));
-    for (const folder of ['test/e2e', 'test/real'])
+
+    for (const folder of ['.ci', 'test/e2e', 'test/real', 'test/compat'])
       cpSync(join(REPOSITORY, folder), join(root, folder), { recursive: true });
     mkdirSync(join(root, 'bin'));
     for (const [name, script] of Object.entries({ npm: SUITE, npx: SUITE, id: 'echo "${USER_ID:-0}"' }))
@@ -36,9 +36,8 @@ describe('npm run test:slow', () => {
 
   it('runs every suite once, and only one with real machines at a time', () => {
     const { status, stdout } = slow({});
-    const { scripts } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'));
-    const notInGate = /\{(.*)\}/.exec(scripts['test:compat:ends'])![1]!.split(',');
-    const all = [...suites, ...notInGate.map((name) => `compat/${name}`), 'vm', 'mutations', 'proxmox'];
+    const releases = files.flatMap((file) => /^(compat\/(?:format|release).+)\.test\.ts$/.exec(file)?.[1] ?? []);
+    const all = [...suites, ...releases, 'lab', 'vm', 'mutations', 'proxmox'];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);

@@ -38,8 +38,8 @@ describe('the workflows of this repository', () => {
   it('run the gate and all other tests with the commands of a contributor', () => {
     const scripts = (job?: Job) => job?.steps.map(({ run }) => run).join('\n') ?? '';
     assert.match(scripts(workflows().ci?.jobs.gate), / bash \.ci\/run "\$PART"$/m);
-    const [, parts = ''] = /\$\{\*:-(.*?)\}/.exec(readFileSync(join(REPOSITORY, '.ci/run'), 'utf8')) ?? [];
-    assert.deepEqual(valueAt(workflows().ci?.jobs.gate, ['strategy', 'matrix', 'part']), parts.split(' '));
+    const parts = readFileSync(join(REPOSITORY, '.ci/run'), 'utf8').match(/(?<=^ {2}\[)\w+(?=\]=)/gm);
+    assert.deepEqual(valueAt(workflows().ci?.jobs.gate, ['strategy', 'matrix', 'part']), parts);
     assert.match(scripts(workflows().nightly?.jobs.slow), / npm run test:slow$/m);
   });
 

@@ -25,9 +25,10 @@ export function testStaleFolder(engine: EngineLab): void {
         await engine.exits(0, 'roll', '--yes', '--nodes', NODE);
       });
       const before = generations(engine);
-      for (const command of [['plan'], ['roll', '--yes', '--replace', NODE]])
-        assert.match(await assertBlocked(engine, 'stale-state', ...command), /k8s-work-1.*v1\.12\.5.*catch-up/);
-      assert.match(await engine.exits(2, 'up', '--yes'), /k8s-work-1.*v1\.12\.5[^]*catch-up/);
+
+      assert.match(await assertBlocked(engine, 'stale-state', 'plan'), /k8s-work-1.*v1\.12\.5.*catch-up/);
+      for (const command of [['up'], ['roll', '--replace', NODE]])
+        assert.match(await engine.exits(2, ...command, '--yes'), /k8s-work-1.*v1\.12\.5[^]*catch-up/);
       assert.deepEqual(generations(engine), before);
     });
 

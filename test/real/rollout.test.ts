@@ -34,6 +34,7 @@ describe('a cluster of real Talos nodes', function () {
   it('is built from what init has written, and runs an application on a data disk', async () => {
     lab.set('nodes.lab-work-1.hardware.dataDisk', 10);
     await lab.proxOps('up');
+    await lab.succeeds('monitor', '--wait');
     await startPhotos(lab, 'lab-work-1');
     assert.deepEqual(await lab.apiServers(), ['ok', 'ok', 'ok']);
   });

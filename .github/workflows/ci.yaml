@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [unit, lint, real, package, compat]
+        part: [unit, lint, real, package, data, compat]
     permissions:
       contents: read
     steps:

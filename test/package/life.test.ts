@@ -24,7 +24,7 @@ import { GitSource } from './gitSource';
 
 const BASE = 191;
 const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
-const PROJECT = ['.gitignore', 'Pulumi.home.yaml', 'Pulumi.yaml', 'index.ts', 'package-lock.json', 'package.json'];
+const PROJECT = ['.gitignore', 'Pulumi.yaml', 'index.ts', 'package-lock.json', 'package.json'];
 
 /** Each test continues the one before. */
 describe('the life of a cluster with the installed package', () => {
@@ -55,10 +55,22 @@ describe('the life of a cluster with the installed package', () => {
     mkdirSync(folder);
   }
 
-  async function assertProject(): Promise<void> {
+  /** Enters a new folder in which only `npm install` has run. */
+  function moveInstallation(name: string): void {
+    const from = folder;
+    enter(name);
+    for (const file of ['node_modules', 'package.json', 'package-lock.json'])
+      renameSync(join(from, file), join(folder, file));
+  }
+
+  async function assertProject(stack: string): Promise<void> {
+    const stackFile = `Pulumi.${stack}.yaml`;
     await run('git', 'init', '--quiet');
-    assert.deepEqual((await run('git', 'ls-files', '--others', '--exclude-standard')).split('\n'), PROJECT);
-    const text = ['Pulumi.home.yaml', 'index.ts'].map((name) => readFileSync(join(folder, name), 'utf8')).join('');
+    assert.deepEqual(
+      (await run('git', 'ls-files', '--others', '--exclude-standard')).split('\n'),
+      [...PROJECT, stackFile].sort(),
+    );
+    const text = [stackFile, 'index.ts'].map((name) => readFileSync(join(folder, name), 'utf8')).join('');
     assert.match(text, /^# yaml-language-server: \$schema=/m);
     for (const [file] of text.matchAll(/[\w./-]+\.(md|schema\.json)/g)) assert.ok(existsSync(join(folder, file)), file);
   }
@@ -75,13 +87,13 @@ describe('the life of a cluster with the installed package', () => {
     assert.equal((await proxOps('--version')).replace(/-dev\+[\da-f]{8}$/, '+'), version.replace(/-dev$/, '+'));
   }
 
-  async function init(): Promise<void> {
+  async function init(...options: string[]): Promise<void> {
     const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = engine.lab.processEnvironment();
     const { fingerprint256 } = (await readCertificate(new URL(endpoint).origin)).certificate;
     writeFileSync(join(folder, 'token'), token, { mode: 0o600 });
     const site = ['--proxmox', endpoint, '--fingerprint', fingerprint256, '--token-file', 'token'];
     const cluster = ['--control-planes', '1', '--workers', '1', '--talos', OLD];
-    await proxOps('init', ...site, ...cluster, '--image-factory', engine.lab.world.network.imageFactoryUrl);
+    await proxOps('init', ...site, ...cluster, ...options, '--image-factory', engine.lab.world.network.imageFactoryUrl);
   }
 
   before(async () => {
@@ -90,30 +102,11 @@ describe('the life of a cluster with the installed package', () => {
     const nodes = ['a node that is never built'];
     engine = await EngineLab.start({ base: BASE, nodes, withoutStackFile: true, inventory: { hosts } });
     source = new GitSource(join(dirname(engine.project), 'prox-ops.git'));
-    enter('packed');
   });
 
   after(() => engine?.close());
 
-  it('installs one Pulumi SDK and no AWS provider, on this version of Node', async () => {
-    await installPackage(folder);
-    await assertInstalled();
-  });
-
-  it('has every package that its commands and components import', async () => {
-    const build = join(folder, 'node_modules/prox-ops/build');
-    const files = readdirSync(build, { recursive: true, encoding: 'utf8' });
-    const modules = files.filter((file) => /^(components|driver)\/.*(?<!main)\.js$/.test(file));
-    assert.ok(modules.includes('driver/cli/commands/ci.js'));
-    await run('node', '-e', 'for (const file of process.argv.slice(1)) require(`prox-ops/build/${file}`)', ...modules);
-  });
-
-  it('makes a project with init, and keeps the credentials out of Git', async () => {
-    await init();
-    await assertProject();
-  });
-
-  it('installs the last release from Git in another folder', async () => {
+  it('installs the last release from Git', async () => {
     enter('home');
     source.publishCommit(Object.values(RELEASES).at(-1)!.commit);
     await installPackage(folder, `git+${source.url}`);
@@ -153,6 +146,14 @@ describe('the life of a cluster with the installed package', () => {
     assert.deepEqual(await boots(), before);
   });
 
+  it('has every package that its commands and components import', async () => {
+    const build = join(folder, 'node_modules/prox-ops/build');
+    const files = readdirSync(build, { recursive: true, encoding: 'utf8' });
+    const modules = files.filter((file) => /^(components|driver)\/.*(?<!main)\.js$/.test(file));
+    assert.ok(modules.includes('driver/cli/commands/ci.js'));
+    await run('node', '-e', 'for (const file of process.argv.slice(1)) require(`prox-ops/build/${file}`)', ...modules);
+  });
+
   it('plans a new release', async () => {
     await proxOps('release', NEW);
     assert.match(await proxOps('plan'), /home-ctrl-1[^]*home-work-1/);
@@ -177,26 +178,15 @@ describe('the life of a cluster with the installed package', () => {
     assert.equal(await get('configmap/nodes', '.metadata.uid'), uid);
   });
 
-  it('destroys the cluster and rebuilds it from its last snapshot, for the same kubeconfig', async () => {
-    const uid = await get('configmap/nodes', '.metadata.uid');
-    assert.match(await proxOps('destroy', '--yes'), /kept the data disk of home-work-1 /);
-    assert.deepEqual(machines(), {});
-    const snapshots = join(folder, '.prox-ops', 'snapshots');
-    const last = join(snapshots, readdirSync(snapshots).sort().at(-1)!);
-    assert.match(await proxOps('rebuild', '--yes', '--snapshot', last), /found the data disk of home-work-1 \S+ again/);
-    assert.equal(await get('configmap/nodes', '.metadata.uid'), uid);
-  });
-
   it('adopts the cluster in another empty folder, and changes no machine', async () => {
     await proxOps('talosconfig', 'talosconfig');
     const [first, before] = [folder, machines()];
-    enter('adopted');
+    moveInstallation('adopted');
     renameSync(join(first, 'talosconfig'), join(folder, 'talosconfig'));
-    for (const name of ['node_modules', 'package.json', 'package-lock.json'])
-      renameSync(join(folder, '../packed', name), join(folder, name));
+
     unset = STATE;
     await proxOps('adopt', '--talosconfig', 'talosconfig', '--image-factory', engine.lab.world.network.imageFactoryUrl);
-    await assertProject();
+    await assertProject('home');
     await proxOps('up', '--yes');
     assert.deepEqual(machines(), before);
   });
@@ -208,5 +198,12 @@ describe('the life of a cluster with the installed package', () => {
     const { code, output } = await attempt('node_modules/.bin/prox-ops', 'check');
     assert.equal(code, 2, output);
     assert.match(output, /rbac-without-wildcards/);
+  });
+
+  it('makes a project with init in an empty folder, and keeps the credentials out of Git', async () => {
+    moveInstallation('new');
+    unset = [...STATE, ...PROXMOX];
+    await init('--stack', 'second');
+    await assertProject('second');
   });
 });

@@ -21,9 +21,6 @@ describe('a cluster of real Talos nodes', function () {
   const host = hostState();
   let lab: RealLab;
 
-  const kubelets = () =>
-    processesOf(lab).flatMap(({ command, pid }) => (command.startsWith('/usr/libexec/kubelet') ? pid : []));
-
   before(async function () {
     // A new machine compiles Talos first.
     this.timeout(45 * MINUTE);
@@ -37,24 +34,6 @@ describe('a cluster of real Talos nodes', function () {
     await lab.succeeds('monitor', '--wait');
     await startPhotos(lab, 'lab-work-1');
     assert.deepEqual(await lab.apiServers(), ['ok', 'ok', 'ok']);
-  });
-
-  it('takes a typing error back from the first node, and touches no other', async () => {
-    const before = kubelets();
-    lab.set('talos.kubelet.extraArgs', { 'max-pod': '250' });
-
-    const { replaced, requests } = await lab.watching(async () => {
-      const { code, output } = await lab.command('run', 'prox-ops', 'up');
-      assert.equal(code, 3, output);
-      assert.match(output, /lab-work-1[^]*unknown flag: --max-pod/);
-    });
-
-    assert.deepEqual(replaced, []);
-    const after = kubelets();
-    assert.equal(before.filter((one) => !after.includes(one)).length, 1, 'one kubelet was restarted');
-    assert.deepEqual([requests.counts.service.failed, requests.counts.dns.failed], [0, 0]);
-
-    lab.set('talos.kubelet', undefined);
   });
 
   it('gets a release on a control plane and a worker, and loses no request and no data', async () => {

@@ -87,6 +87,24 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
     await assertWorkerIsFor('games');
   });
 
+  it('takes a typing error back from the first node, and touches no other', async () => {
+    const before = await watchers();
+    lab.set('talos.kubelet.extraArgs', { 'max-pod': '250' });
+
+    const { replaced, requests } = await lab.watching(async () => {
+      const { code, output } = await lab.command('run', 'prox-ops', 'up');
+      assert.equal(code, 3, output);
+      assert.match(output, /lab-work-1[^]*unknown flag: --max-pod/);
+    });
+
+    assert.deepEqual(replaced, []);
+    const after = await watchers();
+    assert.equal(before.filter((one) => !after.includes(one)).length, 1, 'one kubelet was restarted');
+    assert.deepEqual([requests.counts.service.failed, requests.counts.dns.failed], [0, 0]);
+
+    lab.set('talos.kubelet', undefined);
+  });
+
   it('gives a worker more memory, and keeps a file on its system disk', async () => {
     const volumes = [{ name: 'notes', hostPath: { path: '/var/notes', type: 'DirectoryOrCreate' } }];
     const mounts = { volumeMounts: [{ name: 'notes', mountPath: '/notes' }], securityContext: { privileged: true } };

@@ -161,7 +161,8 @@ export default tseslint.config(
     extends: [tseslint.configs.recommendedTypeChecked],
     languageOptions: {
       parserOptions: {
-        projectService: true,
+        // One program for all files. The project service needs more memory than Node has by default.
+        project: 'tsconfig.json',
         tsconfigRootDir: import.meta.dirname,
       },
     },

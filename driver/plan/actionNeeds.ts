@@ -44,7 +44,7 @@ export async function actionFindings(stack: Stack, request: PreflightRequest, kn
 const NO_NEXT_VM = ['vm-id-refused', 'cpu-type-unsupported'];
 
 /**
- * The preflight of `up` and `rollback`: only what blocks the actions of their own nodes. Both must work on a broken
+ * The preflight of `up` and `rollback`: only what blocks the actions of the nodes they change. Both must work on a broken
  * cluster, so it does not read that.
  * @param inProgress nodes that are out of service and must return. Undefined: the cluster is not built yet.
  */

@@ -19,7 +19,7 @@ describe('roll --parallel', () => {
     const { batches } = JSON.parse(plan) as { batches: { nodes: string[] }[] };
     const pair = batches.find(({ nodes }) => nodes.length === 2)?.nodes ?? assert.fail(plan);
     const roll = ['roll', '--yes', '--parallel', '2', '--nodes', ...pair];
-    // The driver cannot tell the safety monitor how many workers may be out of service.
+    // The safety monitor does not learn from the driver how many workers may be out of service.
     engine.lab.monitor.allowWorkersOut(2);
 
     await killAt(engine, phaseOf(pair[0]!, 'create VM'), ...roll);

@@ -37,7 +37,7 @@ export function isDrained({ action }: WithAction): boolean {
   return action !== 'kubernetes' && action !== 'apply';
 }
 
-/** Whether a node of the cluster is taken out of service. */
+/** Whether a node of the cluster goes out of service. */
 export function leaves(change: WithAction): boolean {
   return isDrained(change) && change.action !== 'add';
 }

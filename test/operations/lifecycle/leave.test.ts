@@ -50,7 +50,7 @@ describe('leave steps', () => {
 
   it('refuses a VM that was moved to another host before the drain', async () => {
     Object.assign(world.proxmox.vms.get(8011)!, { host: 'pve2' });
-    await expectStepError(leaveTurn('w1'), /moved from pve1 to pve2/, /lease was released/);
+    await expectStepError(leaveTurn('w1'), /VM 8011 .*pve1.*pve2/, /lease was released/);
   });
 
   describe('the destroy of a whole cluster', () => {

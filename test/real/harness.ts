@@ -177,16 +177,21 @@ export function dataDiskVolume(node: string) {
 }
 
 /** Runs a command in the pod of `startPhotos`. */
-export const inPhotos = (lab: RealLab, script: string) => lab.kubectl('exec', 'deployment/photos', '--', 'sh', '-c', script);
+export const inPhotos = (lab: RealLab, script: string) =>
+  lab.kubectl('exec', 'deployment/photos', '--', 'sh', '-c', script);
 
 /** Starts an application that has `beach` in /photos/first, on the data disk of the node. */
 export async function startPhotos(lab: RealLab, node: string): Promise<void> {
-const spec = { accessModes: ['ReadWriteOnce'], storageClassName: 'data', resources: { requests: { storage: '1Gi' } } };
-const volumes = [{ name: 'photos', persistentVolumeClaim: { claimName: 'photos' } }];
-await lab.apply(
-dataDiskVolume(node),
-{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'photos' }, spec },
-shellOn(node, 'photos', 'sleep 7200', { volumes }, { volumeMounts: [{ name: 'photos', mountPath: '/photos' }] }),
-);
-await eventually(() => inPhotos(lab, 'echo beach >/photos/first'));
+  const spec = {
+    accessModes: ['ReadWriteOnce'],
+    storageClassName: 'data',
+    resources: { requests: { storage: '1Gi' } },
+  };
+  const volumes = [{ name: 'photos', persistentVolumeClaim: { claimName: 'photos' } }];
+  await lab.apply(
+    dataDiskVolume(node),
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'photos' }, spec },
+    shellOn(node, 'photos', 'sleep 7200', { volumes }, { volumeMounts: [{ name: 'photos', mountPath: '/photos' }] }),
+  );
+  await eventually(() => inPhotos(lab, 'echo beach >/photos/first'));
 }

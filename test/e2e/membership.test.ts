@@ -121,16 +121,24 @@ describe('a cluster with three control planes', () => {
     return outcomesOf({ stdout });
   }
 
-  /** Kills a roll between the last check and the end of the VM. */
+  /** Kills a roll between the last check and the end of the VM. The check has shut the VM down, and its host starts it again. */
   async function killBeforeDelete(node: string): Promise<void> {
-    const { site } = engine.lab.parts.proxmox;
+    const { site, byHand } = engine.lab.parts.proxmox;
     const vmid = vm(node)?.vmid ?? assert.fail();
-    // Something else uses the VM, so Proxmox does not stop it before the kill.
-    const unlock = await site.locks.acquire(vmid, 'exclusive', 1000);
-    await killAt(engine, phaseOf(node, 'delete VM'), 'roll', '--yes');
+    // Something else uses the stopped VM, so Proxmox does not delete it before the kill.
+    let locking: ReturnType<typeof site.locks.acquire> | undefined;
+    const stop = engine.lab.world.events.on('vm.stopped', (event) => {
+      if (event.vmid === vmid) locking ??= site.locks.acquire(vmid, 'exclusive', 5000);
+    });
+    await killAt(engine, phaseOf(node, 'delete VM'), 'roll', '--yes').finally(stop);
+    const unlock = await (locking ?? assert.fail('the VM was not shut down'));
     const waits = () => site.tasks.list().some((task) => task.id === String(vmid) && task.exitstatus === undefined);
     while (waits()) await sleep(500);
     unlock();
+    byHand.start(vmid);
+    const isOnline = () =>
+      engine.lab.status().linstor.nodes.some((one) => one.name === node && one.status === 'ONLINE');
+    while (!ready(node) || !isOnline()) await sleep(200);
     const cancelled = await engine.pulumi(['cancel', '--yes']);
     assert.equal(cancelled.code, 0, cancelled.output);
   }

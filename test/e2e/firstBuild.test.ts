@@ -29,14 +29,14 @@ const FLUX_INSTANCE = { ...FLUX, metadata: { name: 'flux', namespace: 'flux-syst
 /** Values of encrypted files. */
 const HIDDEN = { key: 'AGE-KEY-OF-FLUX', patch: 'variableOfThePatch', value: 'valueOfTheChart' };
 const AGE_KEY = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'sops-age', namespace: 'flux-system' } };
-/** Its kind comes with the chart before it. Next to an application of Argo CD itself, Flux would be refused. */
+/** Its kind comes with the chart before it. */
 const APPLICATION = {
   apiVersion: 'example.org/v1alpha1',
   kind: 'Application',
   metadata: { name: 'a', namespace: 'new' },
 };
 const LATE = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'late', namespace: 'default' } };
-const CHART = { chart: './own', name: 'own', namespace: 'own' };
+const CHART = { chart: 'oci://example.org/own-kind', version: '1.2.3', name: 'own', namespace: 'own' };
 const ENTRIES = [
   { manifest: 'key.sops.yaml' },
   { ...CHART, values: 'values.sops.yaml' },
@@ -50,9 +50,6 @@ describe('the first build, with Cilium and GitOps', () => {
   async function start(gitops: object): Promise<void> {
     cpSync(join(engine.project, 'lab/charts/cilium'), join(engine.project, 'old'), { recursive: true });
     setKey(engine, 'cilium.chart', 'old');
-    cpSync(join(engine.project, 'lab/charts/argo-cd'), join(engine.project, 'own'), { recursive: true });
-    const definition = 'own/templates/crd.yaml';
-    write(definition, readFileSync(join(engine.project, definition), 'utf8').replaceAll('argoproj.io', 'example.org'));
     editStack(engine, (document) => {
       document.setIn(['config', 'prox-ops:gitops'], { repository: REPOSITORY, path: 'clusters/home', ...gitops });
     });

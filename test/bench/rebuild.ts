@@ -4,12 +4,11 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { duration } from '../../driver/run/format';
-import { clusterVms } from '../support/engine-cluster';
+import { clusterVms, coreApi } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { generatedPart, withGeneratedPart } from '../support/generated-part';
 import {
   armedAgain,
-  coreApi,
   exportCredentials,
   buildCluster,
   kubectl,

@@ -10,7 +10,7 @@ import { openingsFrom } from '../../config/releases/windows';
 import { generatedFiles } from '../../driver/cli/ci/init/files';
 import { runEvents, runIds } from '../../driver/run/eventLog';
 import { AUTOMATION } from '../components/support/automation';
-import { editStack, release, setKey, talosVersions } from '../support/engine-cluster';
+import { release, setKey, talosVersions } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { REPOSITORY } from '../support/stack-files';
 import { expressions, type Workflow } from '../support/workflows';
@@ -74,13 +74,10 @@ describe('merges', function () {
   let server: Server;
   const moods: string[] = [];
 
-  const merge = (path: string, value: unknown): void =>
-    editStack(engine, (document) => document.setIn(['config', ...`prox-ops:${path}`.split('.')], value));
-
   /** It opens that many hours from now, for four hours. */
   function moveWindow(hours: number): void {
     const cron = `0 ${(new Date().getUTCHours() + hours) % 24} * * *`;
-    merge('rollout.windows', [{ cron, duration: '4h', timeZone: 'UTC' }]);
+    setKey(engine, 'rollout.windows', [{ cron, duration: '4h', timeZone: 'UTC' }]);
   }
 
   /** Runs once. @returns the nodes that it has changed, and why it was blocked. */
@@ -109,14 +106,14 @@ describe('merges', function () {
       void json(request).then((body) => response.end(String(moods.push((body as { mood: string }).mood))));
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
-    merge('releases.a', { talos: 'v1.14.6', kubernetes: 'v1.36.3' });
-    merge('talos.extensions.work', EXTENSIONS);
-    merge('roles.controlplane.dataDisk', 100);
-    merge('cluster.allowSchedulingOnControlPlanes', true);
-    merge('proxmox.templateIds.work', 9100);
-    merge(`nodes.${WORKER}.variant`, 'work');
-    merge(`nodes.${WORKER}.bios`, 'ovmf');
-    merge('automation', { trigger: { ...AUTOMATION.trigger, stack: 'lab', managementCluster: true } });
+    setKey(engine, 'releases.a', { talos: 'v1.14.6', kubernetes: 'v1.36.3' });
+    setKey(engine, 'talos.extensions.work', EXTENSIONS);
+    setKey(engine, 'roles.controlplane.dataDisk', 100);
+    setKey(engine, 'cluster.allowSchedulingOnControlPlanes', true);
+    setKey(engine, 'proxmox.templateIds.work', 9100);
+    setKey(engine, `nodes.${WORKER}.variant`, 'work');
+    setKey(engine, `nodes.${WORKER}.bios`, 'ovmf');
+    setKey(engine, 'automation', { trigger: { ...AUTOMATION.trigger, stack: 'lab', managementCluster: true } });
     moveWindow(12);
     const policies = JSON.parse(readFileSync(join(REPOSITORY, 'policies/config.json'), 'utf8')) as object;
     const withoutGuard = JSON.stringify({ ...policies, 'no-disabled-guard': 'advisory' });
@@ -145,7 +142,7 @@ describe('merges', function () {
     by(way, 'a patch waits for its window, in silence', async () => {
       moods.length = 0;
       moveWindow(12);
-      merge(`nodes.${WORKER}.patches`, [{ machine: { sysctls: { 'vm.swappiness': `1${index}` } } }]);
+      setKey(engine, `nodes.${WORKER}.patches`, [{ machine: { sysctls: { 'vm.swappiness': `1${index}` } } }]);
       assert.deepEqual([await ends(0), moods], [[], []]);
     });
 
@@ -157,8 +154,8 @@ describe('merges', function () {
 
   for (const way of ['a timer', 'GitHub', 'Argo'] as const)
     by(way, 'a guard that is switched on stops the next change', async () => {
-      merge('linstor.guardEnabled', true);
-      merge('roles.worker.memory', 40_960);
+      setKey(engine, 'linstor.guardEnabled', true);
+      setKey(engine, 'roles.worker.memory', 40_960);
       engine.lab.faults.set('linstor-unreachable');
       assert.ok((await ends(2)).includes('reachability'));
       engine.lab.faults.clear();
@@ -167,7 +164,7 @@ describe('merges', function () {
   // From here on the planner decides, so each change needs only one way.
   by('a timer', 'a broken stack file is reported once', async () => {
     moods.length = 0;
-    merge('rollout.drainTimout', 1);
+    setKey(engine, 'rollout.drainTimout', 1);
     for (const hour of [1, 2]) assert.notEqual((await tick()).code, 0, `hour ${hour}`);
     assert.deepEqual(moods, ['bad']);
     setKey(engine, 'rollout.drainTimout', undefined);
@@ -176,12 +173,12 @@ describe('merges', function () {
   by('GitHub', 'more memory', () => reaches(WORKER));
 
   by('Argo', "a worker's extension", async () => {
-    merge('talos.extensions.work', [...EXTENSIONS, 'siderolabs/iscsi-tools']);
+    setKey(engine, 'talos.extensions.work', [...EXTENSIONS, 'siderolabs/iscsi-tools']);
     await reaches(WORKER);
   });
 
   by('GitHub', 'Secure Boot', async () => {
-    merge('talos.secureBoot', { work: true });
+    setKey(engine, 'talos.secureBoot', { work: true });
     await reaches(WORKER);
   });
 
@@ -193,9 +190,9 @@ describe('merges', function () {
 
   by('a timer', 'a revert before the window changes nothing', async () => {
     moveWindow(12);
-    merge('roles.worker.memory', 49_152);
+    setKey(engine, 'roles.worker.memory', 49_152);
     assert.deepEqual(await ends(0), []);
-    merge('roles.worker.memory', 40_960);
+    setKey(engine, 'roles.worker.memory', 40_960);
     moveWindow(0);
     await reaches();
   });

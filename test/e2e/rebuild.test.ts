@@ -149,6 +149,7 @@ describe('a cluster of six nodes', () => {
         stagesOf({ stdout }).map(({ stage }) => stage),
         ['cluster', 'identity', 'workloads'],
       );
+      for (const file of ['kubeconfig', 'talosconfig']) assert.match(stdout, new RegExp(`old ${file}: works`));
       await assertCredentialsWork(engine, old, NODES);
       assert.equal(existsSync(record), false);
       await assertInvariants(engine);

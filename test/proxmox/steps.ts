@@ -9,7 +9,8 @@ import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { installerImage } from '../../config/plan';
 import { knownPins } from '../../driver/stack/pins';
 import { SHORT_WATCH } from '../../lab/inventory/project';
-import { powerCut, waitForOutput } from '../support/engine-cluster';
+import { powerCut } from '../support/engine-cluster';
+import { untilEvent } from '../support/run-events';
 import { type Cluster, CONTROL_PLANE, WORKER } from './cluster';
 import type { Project } from './project';
 
@@ -132,7 +133,7 @@ function killAndResume(cluster: Cluster): Promise<void> {
 async function killAtSwap(cluster: Cluster): Promise<boolean> {
   const node = cluster.node();
   const { child, finished } = cluster.project.begin('roll', '--yes', '--json', '--replace', WORKER);
-  await waitForOutput(child, /"phase\.finished".*"phase":"create VM"/);
+  await untilEvent(child, { type: 'phase.finished', phase: 'create VM' });
   while (child.exitCode === null && child.signalCode === null) {
     const config = await readConfig(cluster.api, node).catch(() => undefined);
     if (config && !tagsIn(config.tags).includes(AWAITS_DISK)) break;

@@ -105,7 +105,7 @@ export async function runPod(engine: EngineLab, name: string, node: string): Pro
   await (await coreApi(engine)).createNamespacedPod({ namespace: 'default', body: { metadata: { name }, spec } });
 }
 
-async function coreApi({ lab }: EngineLab): Promise<CoreV1Api> {
+export async function coreApi({ lab }: EngineLab): Promise<CoreV1Api> {
   const config = new KubeConfig();
   config.loadFromString(await lab.parts.kubernetes.adminKubeconfig());
   return config.makeApiClient(CoreV1Api);

@@ -7,8 +7,8 @@ import { realClock } from '@prox-ops/operations/runtime/clock';
 import { EarlierCluster } from '../compat/earlierCluster';
 import { RELEASES } from '../compat/releases';
 import type { ByHand, Ended, HistorySite, Plan, Status, TrueNode } from '../simulation/histories/site';
-import { clusterVms, powerCut } from './engine-cluster';
-import { coreApi } from './rebuilding';
+import { clusterVms, coreApi, powerCut } from './engine-cluster';
+import { eventsOf } from './run-events';
 import { eventually } from '../real/harness';
 
 const WITHOUT_YES = ['release', 'start'];
@@ -65,13 +65,13 @@ export class LabHistory implements HistorySite {
       if (killedAt !== undefined && before < killedAt && phases >= killedAt) powerCut(child);
     });
     const { code, stdout, output } = await this.cluster.engine.finished(child);
-    const events = stdout.split('\n').flatMap((line) => (/^\{.*\}$/.test(line) ? [JSON.parse(line)] : []));
-    const preflights = events.filter(({ type }) => type === 'preflight');
-    const messages = events.flatMap(({ node = '', message }) => (message ? `${node} ${message}` : []));
+    const events = eventsOf({ stdout });
+    const preflights = events.filter((event) => event.type === 'preflight');
+    const messages = events.flatMap((event) => ('message' in event ? JSON.stringify(event) : []));
     return {
       exitCode: code ?? 'killed',
       ...(preflights.length > 0 && { blockers: preflights.flatMap(({ blockers }) => blockers) }),
-      begun: events.flatMap(({ type, node }) => (type === 'node.started' ? node : [])),
+      begun: events.flatMap((event) => (event.type === 'node.started' ? event.node : [])),
       output: [...messages.slice(-12), ...output.split('\n').filter((line) => !line.startsWith('{'))].join('\n'),
     };
   }

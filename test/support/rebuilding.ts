@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
+
 import { seedResources } from '../../lab/linstor/index';
 import { completeSync } from '../../lab/linstor/model/sync';
 import type { EngineLab } from './engine-lab';
@@ -68,12 +68,6 @@ export async function assertCredentialsWork(
   const arguments_ = ['--talosconfig', credentials.talosconfig, 'etcd', 'members', '--nodes', first?.address ?? ''];
   const members = await run('talosctl', arguments_, { env: engine.lab.processEnvironment() });
   for (const name of nodes.filter((node) => node.includes('ctrl'))) assert.match(members.stdout, new RegExp(name));
-}
-
-export async function coreApi({ lab }: EngineLab): Promise<CoreV1Api> {
-  const config = new KubeConfig();
-  config.loadFromString(await lab.parts.kubernetes.adminKubeconfig());
-  return config.makeApiClient(CoreV1Api);
 }
 
 /** Does what `drbdadm primary --force` does to volumes whose best replica is Outdated, as docs/backup.md describes. */

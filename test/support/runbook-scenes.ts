@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import type { Phase } from '../../driver/run/phases';
 import { FAULTS, type FaultName } from '../../lab/world/faults';
-import { planMove, powerCut, release, waitForOutput } from './engine-cluster';
+import { killAt, planMove, release } from './engine-cluster';
 import type { EngineLab } from './engine-lab';
+import { phaseOf } from './run-events';
 
 /** The node in the runbooks' commands. */
 export const NODE = 'k8s-work-2';
@@ -25,9 +27,9 @@ export class Scenes {
   private stay = (): void => undefined;
   private readonly scenes: Record<string, Scene> = {
     '': { begin: () => undefined },
-    'killed before the VM was deleted': { begin: () => this.killed('"phase":"evacuate"') },
-    'killed after the VM was deleted': { begin: () => this.killed('"phase":"create VM"') },
-    'killed while it held the state lock': { begin: () => this.killed('"phase":"preflight"') },
+    'killed before the VM was deleted': { begin: () => this.killed('evacuate') },
+    'killed after the VM was deleted': { begin: () => this.killed('create VM') },
+    'killed while it held the state lock': { begin: () => this.killed('preflight') },
     'on a release with a problem': { begin: () => this.replaced() },
     'two control planes are off': { begin: () => this.power('stop'), end: () => this.power('start') },
     'replicas must move, and the pools are full': { begin: () => this.noRoom(), end: () => this.endNoRoom() },
@@ -102,12 +104,10 @@ export class Scenes {
     return replicas.find(({ diskful }) => diskful)?.node;
   }
 
-  /** Starts a replacement of the node and kills it when the mark appears in its events. */
-  private async killed(mark: string): Promise<void> {
+  /** Starts a replacement of the node and kills it when the phase begins. */
+  private async killed(phase: Phase): Promise<void> {
     await this.makeStale();
-    const driver = this.engine.begin('roll', '--yes', '--json', '--strategy', 'replace', '--nodes', NODE);
-    await waitForOutput(driver, new RegExp(`"phase\\.started","node":"${NODE}",${mark}`));
-    powerCut(driver);
+    await killAt(this.engine, phaseOf(NODE, phase), 'roll', '--yes', '--strategy', 'replace', '--nodes', NODE);
   }
 
   private async replaced(): Promise<void> {

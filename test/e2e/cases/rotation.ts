@@ -218,6 +218,7 @@ export function testRotation(engine: EngineLab): void {
         await assertNoSecretIn(output);
         assert.equal(readFileSync(engine.stackFile, 'utf8').includes(token.split('=')[1] ?? ''), false);
         byHand.removeToken('prox-ops@pve!lab');
+        await engine.exits(0, 'verify');
 
         assert.deepEqual(await tokenAge(), [false, false]);
       });

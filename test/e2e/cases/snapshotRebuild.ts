@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoordinationV1Api, KubeConfig } from '@kubernetes/client-node';
 import { readBundle } from '../../../driver/features/secrets/bundle';
-import { clusterVms, cordoned, killAfter, powerCut } from '../../support/engine-cluster';
+import { clusterVms, cordoned, coreApi, killAfter, powerCut } from '../../support/engine-cluster';
 import type { EngineLab, Finished } from '../../support/engine-lab';
 import { snapshotOf } from '../../support/foreign-snapshot';
 import { assertInvariants } from '../../support/invariants';
@@ -12,7 +12,6 @@ import {
   acceptOutdated,
   armedAgain,
   assertCredentialsWork,
-  coreApi,
   type Credentials,
   kubectl,
   loseDataDisks,

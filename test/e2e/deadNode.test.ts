@@ -53,7 +53,7 @@ describe('a worker whose machine is dead', () => {
     await waitUntilUnknown();
     const { code, output } = await engine.proxOps('roll', '--yes', '--nodes', NODE);
     assert.equal(code, 0, output);
-    assert.equal((await engine.proxOps('health')).code, 0);
+    await engine.exits(0, 'health');
     await assertInvariants(engine);
   });
 
@@ -73,11 +73,17 @@ describe('a worker whose machine is dead', () => {
     // `linstor node lost`
     const lost = await fetch(`${testNetwork(BASE).linstorUrl}/v1/nodes/${name}/lost`, { method: 'DELETE' });
     assert.equal(lost.status, 200);
-    const { code, output } = await engine.proxOps('roll', '--yes', '--nodes', name);
-    assert.equal(code, 0, output);
+    await engine.exits(0, 'roll', '--yes', '--nodes', name);
 
     assert.equal(engine.lab.status().vms.find((vm) => vm.name === name)?.host, 'odin');
-    assert.equal((await engine.proxOps('health', '--wait')).code, 0);
+    // The replicas of the lost disk are missing until the owner follows this advice.
+    const advice = (await engine.exits(2, 'health', '--json')).matchAll(/linstor resource-group adjust ([\w-]+)/g);
+    for (const group of new Set([...advice].map(([, name]) => name))) {
+      const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
+      const adjusted = await fetch(`${testNetwork(BASE).linstorUrl}/v1/resource-groups/${group}/adjust`, request);
+      assert.ok(adjusted.ok, await adjusted.text());
+    }
+    await engine.exits(0, 'health', '--wait');
     assert.doesNotMatch((await engine.pulumi(['stack', 'export'])).stdout, /"nodeName": "thor"/);
   });
 });

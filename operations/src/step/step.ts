@@ -19,7 +19,7 @@ import { ended } from '../runtime/words.js';
 export interface StepDeps {
   connect: (access: LifecycleInputs['access'], clock: Clock) => Promise<Session>;
   /** Proxmox only: during a destroy the rest of the cluster may be down. */
-  proxmox: (access: LifecycleInputs['access']) => Pick<Proxmox, 'vm' | 'hostState'>;
+  proxmox: (access: LifecycleInputs['access']) => Pick<Proxmox, 'vm' | 'hostState' | 'isOff'>;
   /** The machine API only: a new control plane has no Kubernetes yet. */
   talos: (access: LifecycleInputs['access']) => EtcdRecoverer;
   /** Absent: `keepSnapshot` of etcd/snapshot.ts, which writes a file. */

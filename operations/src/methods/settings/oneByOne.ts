@@ -2,7 +2,7 @@ import { TalosError } from '../../clients/talos.js';
 import { ownRecord, readRolloutLease } from '../../lease/rolloutLease.js';
 import { onError } from '../../runtime/errors.js';
 import type { StepContext } from '../../runtime/contract.js';
-import { openStep, OWN_RUN, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
+import { openStep, OWN_RUN, realDeps, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
 import { changeNodes, type Ending } from '../../procedure/changeNodes.js';
 import { unplugsNic } from '../../vmOptions/vmArguments.js';
 import { riskyChanges, takesEffect } from './differences.js';
@@ -59,9 +59,11 @@ export class OneByOne {
 
   /** Call before the engine changes the NICs of a running VM. @throws Error if it must not. */
   async beforeVm(node: GuardedNode, networkDevices: unknown, next: unknown): Promise<void> {
+    // A restart has stopped the VM. If that is the only control plane, no step can be opened.
+    const { proxmox = realDeps.proxmox } = this.deps;
+    if (await proxmox(node.inputs.access).isOff(node.inputs.node.vmId)) return;
     const step = await this.open(node);
-    // A restart has stopped the VM, and must not wait for it to boot.
-    if ((await step.session.proxmox.isOff(step.node.vmId)) || !(await this.needsGate(step))) return;
+    if (!(await this.needsGate(step))) return;
     if (unplugsNic(networkDevices, next))
       throw needsRollout(`${step.node.name} keeps its NICs, because Proxmox would unplug one under running pods.`);
     await new Promise<void>((letEngineWork, refuse) => {

@@ -56,6 +56,13 @@ describe('new settings in an update of all nodes', () => {
     assert.equal(world.clock.elapsed(), began);
   });
 
+  it('lets the NICs of a VM that is off change while no control plane answers', async () => {
+    const { ctx, deps } = world.run('run-1');
+    const connect = () => Promise.reject(new Error('No control plane gave a kubeconfig'));
+    world.proxmox.off.add(world.inputs('c1').node.vmId);
+    assert.deepEqual(await errorsOf([new OneByOne(ctx, { ...deps, connect }).beforeVm(guarded('c1'), [], [{}])]), []);
+  });
+
   async function assertStopsAtFirst(why: RegExp, nodes = WORKERS, text = KUBELET): Promise<void> {
     const [first = '', ...others] = await update(nodes, text);
     assert.match(first, why);

@@ -40,12 +40,14 @@ const REPLACED =
 export function vmDifferences(live: VmOptions, next: VmOptions, applied: VmOptions = next): VmDifference[] {
   const [inNext, inApplied] = [slotsIn(next, live), slotsIn(applied, live)];
   const added = Object.keys(next).filter((option) => ![...inNext.values()].includes(option));
+  // The last update may have put another device into the same slot.
+  const before = slotsIn(applied, next);
   return [
     ...Object.keys(live).flatMap((option) => {
       const [nextOption = '', appliedOption = ''] = [inNext.get(option), inApplied.get(option)];
       return ofOption(option, nextOption || option, live[option], next[nextOption], applied[appliedOption]);
     }),
-    ...added.flatMap((option) => ofOption(option, option, undefined, next[option], applied[option])),
+    ...added.flatMap((option) => ofOption(option, option, undefined, next[option], applied[before.get(option) ?? ''])),
   ].sort((left, right) => left.setting.localeCompare(right.setting));
 }
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { schematicText } from '../../../config/nodes/variants';
 import { planCluster, targetOf } from '../../../config/plan';
 import { SCHEMATIC_TYPE } from '../../../driver/engine/state';
@@ -51,6 +52,18 @@ describe('how a node differs from the stack file', () => {
     assert.deepEqual(byHand({}), []);
     assert.deepEqual(byHand({ talos: 'v1.99.0', row: null }, { isOut: true }), []);
   });
+
+  for (const [slot, part] of [
+    ['net1', 'macaddr'],
+    ['usb0', 'mapping'],
+  ] as const)
+    it(`tells another ${part} of ${slot} in the stack file from a device that was removed by hand`, () => {
+      const [old, next] = [{ [slot]: { [part]: 'old' } }, { [slot]: { [part]: 'new' } }];
+      const causes = (...sides: Parameters<typeof vmDifferences>) =>
+        vmDifferences(...sides).map(({ isByHand, isIntended }) => ({ isByHand, isIntended }));
+      assert.deepEqual(causes(old, next, old), Array(2).fill({ isByHand: false, isIntended: true }));
+      assert.deepEqual(causes({}, old, old), [{ isByHand: true, isIntended: false }]);
+    });
 
   it('only warns of a VM on another host', () => {
     const found = handFindings(byHand({ row: { ...ROW, node: 'elsewhere', status: 'running' } }));

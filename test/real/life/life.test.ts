@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { V1DaemonSet, V1LeaseList, V1Node, V1NodeList } from '@kubernetes/client-node';
+import type { V1DaemonSet, V1LeaseList, V1Node, V1NodeList, V1PodList } from '@kubernetes/client-node';
 import { RELEASES } from '../../../lab/real/site';
 import { keptServing } from '../../../lab/real/tally';
 import { eventually, inPhotos, MINUTE, RealLab, shellOn, startPhotos } from '../harness';
@@ -74,6 +74,17 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
     return [...kubelets.map(({ pid }) => `kubelet ${pid}`), ...proxies.trim().split('\n')];
   }
 
+  /** Both pods may have started on one node. After a restart of its kubelet, they would be unready together. */
+  async function spreadDns() {
+    const pods = async () => (await lab.get<V1PodList>('pods', '-n', 'kube-system', '-l', 'k8s-app=kube-dns')).items;
+    const [first, second] = await pods();
+    if (first?.spec?.nodeName !== second?.spec?.nodeName) return;
+    console.log(`      Both pods of CoreDNS ran on ${first?.spec?.nodeName}.`);
+    await lab.kubectl('delete', 'pod', '-n', 'kube-system', first!.metadata!.name!);
+    await lab.kubectl('rollout', 'status', '--timeout=3m', '-n', 'kube-system', 'deployment/coredns');
+    assert.equal(new Set((await pods()).map(({ spec }) => spec?.nodeName)).size, 2);
+  }
+
   it('is built from what init has written, with the taints and labels of a worker', async () => {
     // Leaves room on the hosts for two more control planes.
     lab.set('roles.worker.memory', 8192);
@@ -88,6 +99,7 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
   });
 
   it('takes a typing error back from the first node, and touches no other', async () => {
+    await spreadDns();
     const before = await watchers();
     lab.set('talos.kubelet.extraArgs', { 'max-pod': '250' });
 

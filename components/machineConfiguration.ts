@@ -33,8 +33,9 @@ export function schematicOf({ node, templates }: MachineConfigurationArgs): pulu
 /** A node's machine configuration, validated by talosctl. Secret. All changes of the node must depend on it. */
 export function machineConfiguration(args: MachineConfigurationArgs, parent: pulumi.Resource): pulumi.Output<string> {
   const { config, endpoint, node, secrets, talos: provider } = args;
-  const inputs = pulumi.all([secrets.machineSecrets, schematicOf(args)]);
-  const text = inputs.apply(async ([machineSecrets, schematic]) => {
+  // Secret first. When this throws, Node 20 walks every path to each later promise, and each output multiplies the paths.
+  const inputs = pulumi.secret(pulumi.all([secrets.machineSecrets, schematicOf(args)]));
+  return inputs.apply(async ([machineSecrets, schematic]) => {
     // An update of only other resources may run before the secrets exist (prox-ops adopt). No node changes in it.
     const { cluster } = (machineSecrets as Partial<talos.types.MachineSecrets> | undefined) ?? {};
     if (typeof cluster?.id !== 'string') return '';
@@ -61,7 +62,6 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
       throw invalid(node.name, error);
     }
   });
-  return pulumi.secret(text);
 }
 
 /** For each cluster, by the machine configuration without the values of its node. */

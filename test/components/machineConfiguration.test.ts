@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { validate } from '../../config/validate';
+
 import { MachineConfigs } from '../support/machine-config';
 import { kindsOfNodes, SHIPPED, shippedStack, TALOS_RELEASES } from '../support/shipped-stacks';
 import { rawStack, REPOSITORY } from '../support/stack-files';
@@ -21,6 +24,12 @@ describe('machine configurations, rendered and validated by talosctl', () => {
         const config = shippedStack(file, talos);
         for (const name of kindsOfNodes(config)) assert.match(await machines.of(config, name), /kind: HostnameConfig/);
       });
+
+  it('end the program with their error if Talos refuses them', async () => {
+    const program = ['--require', 'tsx/cjs', join(__dirname, 'support/refusedConfiguration.ts')];
+    const { stdout } = await promisify(execFile)(process.execPath, program, { timeout: 90_000, killSignal: 'SIGKILL' });
+    assert.match(stdout, /Talos refuses the machine configuration of k8s-work-1/);
+  });
 
   describe('of a cluster at home', () => {
     const home = (change: object = {}) => {

@@ -50,11 +50,12 @@ export class Recording {
   /**
    * @param unknownSchematic records a preview in which the schematic is not known yet, because an extension was added.
    * @param slowValidation no validation ends while other resources are still created.
+   * @param refusal every validation fails with this text.
    */
   static async of(
     config: StackConfig,
     plan = planCluster(config),
-    { beforeKubernetes = false, unknownSchematic = false, slowValidation = false } = {},
+    { beforeKubernetes = false, unknownSchematic = false, slowValidation = false, refusal = '' } = {},
   ): Promise<Recording> {
     const inputs = new Map<string, Record<string, any>>();
     const calls: Recording['calls'] = [];
@@ -70,6 +71,7 @@ export class Recording {
       call: async ({ token, inputs: given }) => {
         calls.push({ token, inputs: given });
         if (token === VALIDATION) {
+          if (refusal !== '') throw new Error(refusal);
           created.push('validating');
           let before: number;
           do {

@@ -124,16 +124,22 @@ describe('the changes of docs/config-changes.md that keep the VM', () => {
     }
   });
 
-  it('reboots and restarts one node at a time, and keeps all VMs', async () => {
-    const before = generations(engine);
-    for (const group of groupsWith(/^(reboots|restarts) /)) {
-      change(...group);
-      await engine.exits(0, 'roll', '--yes');
-      assert.deepEqual(generations(engine), before);
-      await assertInvariants(engine);
-      await assertApplied(group);
-    }
-  });
-
   testKubernetesUpgrade(engine);
+
+  describe('with an outage of its only etcd member', () => {
+    before(() => void (unchanged = readFileSync(engine.stackFile, 'utf8')));
+
+    it('reboots and restarts one node at a time, and keeps all VMs', async () => {
+      const before = generations(engine);
+      for (const group of groupsWith(/^(reboots|restarts) /)) {
+        change(...group);
+        await engine.exits(0, 'roll', '--yes');
+        assert.deepEqual(generations(engine), before);
+        await assertApplied(group);
+      }
+      const { invariants } = await engine.lab.monitor.judgement();
+      const violated = invariants.flatMap(({ violations }) => violations.map(({ what }) => what));
+      assert.deepEqual(new Set(violated), new Set(['etcd lost its quorum: 0 of 1 voters run']));
+    });
+  });
 });

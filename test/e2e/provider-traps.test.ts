@@ -11,7 +11,7 @@ import { LAB_STACK } from '../../lab/inventory/project';
 import { reportFigures } from '../../lab/proxmox/reporting';
 import { FASTEST } from '../../lab/world/durations';
 import { ensureTools, TOOL_NAMES } from '../../tools/index';
-import { editStack, generations, powerCut, release, talosVersions } from '../support/engine-cluster';
+import { editStack, generations, powerCut, release, setKey, talosVersions, withEdits } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
 import { type ExportedResource, privateValues, resourcesOf } from '../support/state-secrets';
@@ -229,22 +229,18 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     const writes = () =>
       engine.lab.world.events.all().filter((event) => event.type === 'api.write' && event.api === 'talos');
     const writesBefore = writes().length;
-    const patches = ['config', 'prox-ops:talos', 'patches'];
-    editStack(engine, (document) => {
+    await withEdits(engine, async () => {
       const wrong = { machine: { kubelet: { nodeIP: { validSubnets: ['10.20.300.0/24'] } } } };
-      document.setIn(patches, document.createNode({ worker: [wrong] }));
+      setKey(engine, 'talos.patches', { worker: [wrong] });
+      const up = await engine.proxOps('up');
+      assert.notEqual(up.code, 0);
+      assert.match(up.output, /10\.20\.300\.0\/24/);
+      await release(engine, 'v1.12.4');
+      // Exit code of an invalid stack file.
+      assert.match(await engine.exits(1, 'roll', '--yes'), /k8s-work-1[^]*10\.20\.300\.0\/24/);
     });
-    const up = await engine.proxOps('up');
-    assert.notEqual(up.code, 0);
-    assert.match(up.output, /10\.20\.300\.0\/24/);
-    await release(engine, 'v1.12.4');
-    const roll = await engine.proxOps('roll', '--yes');
-    // Exit code of an invalid stack file.
-    assert.equal(roll.code, 1, roll.output);
-    assert.match(roll.output, /k8s-work-1[^]*10\.20\.300\.0\/24/);
     assert.deepEqual(generations(engine), before);
     assert.equal(writes().length, writesBefore);
-    editStack(engine, (document) => document.deleteIn(patches));
     await assertInvariants(engine);
   });
 
@@ -257,6 +253,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     engine.lab.faults.clear('host-offline');
     assert.notEqual(refresh.code, 0, refresh.output);
     assert.deepEqual(kept, known);
+    await release(engine, 'v1.12.4');
     const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
     assert.equal(roll.code, 0, roll.output);
     assert.equal(talosVersions(engine)['k8s-work-1'], 'v1.12.4');

@@ -9,19 +9,19 @@ const NODES = ['lab-ctrl-1', 'lab-ctrl-2', 'lab-ctrl-3', WORKER, 'lab-work-2'];
 
 /** Needs three control planes and two workers. lab-work-1 has the photos, and shares its host with a control plane. */
 export function testPower(started: () => RealLab): void {
-  describe('a host reboot and a power cut ', function () {
+  describe('a host reboot and a power cut', function () {
     this.bail(true);
     let lab: RealLab;
     let host: string;
     let onHost: string[];
-    const running = async () => (await lab.machines()).map(({ node }) => node);
+    const running = async () => (await lab.machines()).map(({ node }) => node).sort();
 
     before(async () => {
       lab = started();
       const machines = await lab.machines();
       host = machines.find(({ node }) => node === WORKER)!.host;
       onHost = machines.filter((machine) => machine.host === host).map(({ node }) => node);
-      assert.match(onHost.join(), /^lab-ctrl-\d,lab-work-1$/);
+      assert.match(onHost.toSorted().join(), /^lab-ctrl-\d,lab-work-1$/);
     });
 
     async function assertInService() {

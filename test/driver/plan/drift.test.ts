@@ -57,7 +57,7 @@ describe('how a node differs from the stack file', () => {
     ['net1', 'macaddr'],
     ['usb0', 'mapping'],
   ] as const)
-    it(`tells another ${part} of ${slot} in the stack file from a device that was removed by hand`, () => {
+    it(`has no change by hand for another ${part} of ${slot} in the stack file, but for a removed device`, () => {
       const [old, next] = [{ [slot]: { [part]: 'old' } }, { [slot]: { [part]: 'new' } }];
       const causes = (...sides: Parameters<typeof vmDifferences>) =>
         vmDifferences(...sides).map(({ isByHand, isIntended }) => ({ isByHand, isIntended }));

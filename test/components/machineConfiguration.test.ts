@@ -4,7 +4,6 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { validate } from '../../config/validate';
-
 import { MachineConfigs } from '../support/machine-config';
 import { kindsOfNodes, SHIPPED, shippedStack, TALOS_RELEASES } from '../support/shipped-stacks';
 import { rawStack, REPOSITORY } from '../support/stack-files';

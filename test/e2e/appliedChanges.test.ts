@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { parseDocument } from 'yaml';
 import { effectOnPage } from '../support/change-table';
 import {
@@ -12,7 +11,7 @@ import {
   GPU_WORKER,
   WORKER,
 } from '../support/config-changes';
-import { generations, setKey } from '../support/engine-cluster';
+import { coreApi, generations, setKey } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
 import { assertNoChange, SMALL, useCluster } from '../support/lab-suite';
 import { testNetwork } from '../support/network';
@@ -78,9 +77,7 @@ describe('the changes of docs/config-changes.md that keep the VM', () => {
   }
 
   async function labelsOf(node: string): Promise<Record<string, string>> {
-    const config = new KubeConfig();
-    config.loadFromString(await engine.lab.parts.kubernetes.adminKubeconfig());
-    return (await config.makeApiClient(CoreV1Api).readNode({ name: node })).metadata?.labels ?? {};
+    return (await (await coreApi(engine)).readNode({ name: node })).metadata?.labels ?? {};
   }
 
   /** Asserts that some of the changes reached the machines. */

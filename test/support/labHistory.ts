@@ -67,7 +67,9 @@ export class LabHistory implements HistorySite {
     const { code, stdout, output } = await this.cluster.engine.finished(child);
     const events = eventsOf({ stdout });
     const preflights = events.filter((event) => event.type === 'preflight');
-    const messages = events.flatMap((event) => ('message' in event ? JSON.stringify(event) : []));
+    const messages = (events as { node?: string; message?: string }[]).flatMap(({ node = '', message }) =>
+      message ? `${node} ${message}` : [],
+    );
     return {
       exitCode: code ?? 'killed',
       ...(preflights.length > 0 && { blockers: preflights.flatMap(({ blockers }) => blockers) }),

@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-
 import { seedResources } from '../../lab/linstor/index';
 import { completeSync } from '../../lab/linstor/model/sync';
 import type { EngineLab } from './engine-lab';

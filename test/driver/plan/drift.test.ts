@@ -57,7 +57,7 @@ describe('how a node differs from the stack file', () => {
     ['net1', 'macaddr'],
     ['usb0', 'mapping'],
   ] as const)
-    it(`has no change by hand for another ${part} of ${slot} in the stack file, but for a removed device`, () => {
+    it(`takes a new ${part} of ${slot} for an edit, and a missing ${slot} for a change by hand`, () => {
       const [old, next] = [{ [slot]: { [part]: 'old' } }, { [slot]: { [part]: 'new' } }];
       const causes = (...sides: Parameters<typeof vmDifferences>) =>
         vmDifferences(...sides).map(({ isByHand, isIntended }) => ({ isByHand, isIntended }));

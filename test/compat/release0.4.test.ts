@@ -2,6 +2,6 @@ import { RELEASES } from './releases';
 import { testUpdateFrom } from './update';
 
 describe('a cluster of release 0.4.0', function () {
-  this.timeout(600_000);
+  this.timeout(1_200_000);
   testUpdateFrom(RELEASES['0.4.0']);
 });

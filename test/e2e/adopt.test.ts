@@ -21,8 +21,7 @@ import { rawStack } from '../support/stack-files';
 
 const CEPH_HOSTS = ['baldar', 'heimdall', 'odin', 'thor'];
 
-describe('adopting and rolling a cluster that was made without prox-ops', function () {
-  this.timeout(10 * 60_000);
+describe('adopting and rolling a cluster that was made without prox-ops', () => {
   let lab: HandmadeLab;
 
   const stack = (): StackConfig => validate(rawStack(lab.engine.stackFile));

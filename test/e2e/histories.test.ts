@@ -8,7 +8,6 @@ import { LabHistory } from '../support/labHistory';
 const [seed = '1', steps = '4', controlPlanes = '1', builtBy] = process.env['PROX_OPS_HISTORY']?.split(',') ?? [];
 
 describe(`the history ${seed}, on a cluster that ${builtBy ? 'this' : 'the last'} release has built`, function () {
-  this.timeout(900_000);
   this.bail(true);
   let site: LabHistory;
   let owner: Owner;

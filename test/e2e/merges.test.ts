@@ -66,8 +66,7 @@ const argo: Way = async (engine) => {
 const WAYS = { 'a timer': timer, GitHub: gitHub, Argo: argo };
 
 /** Each test continues the one before. */
-describe('merges', function () {
-  this.timeout(900_000);
+describe('merges', () => {
   let engine: EngineLab;
   const ticks = new Map<string, () => Promise<Finished>>();
   let tick: () => Promise<Finished>;

@@ -12,8 +12,7 @@ import { findingsOf } from '../support/run-events';
 
 const NODE = 'k8s-ctrl-1';
 
-describe('a cluster with Cilium that gets older', function () {
-  this.timeout(900_000);
+describe('a cluster with Cilium that gets older', () => {
   const engine = useLab({ base: 197, nodes: [NODE] });
 
   before(async () => {

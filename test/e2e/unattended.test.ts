@@ -16,8 +16,7 @@ const [OLD, NEW] = ['v1.11.3', 'v1.12.4'];
 const ROLL = ['roll', '--unattended', '--nodes', 'k8s-work-1', 'k8s-work-2'];
 
 /** Each run has a fresh checkout. They share only the bucket with the state. */
-describe('unattended rollouts', function () {
-  this.timeout(900_000);
+describe('unattended rollouts', () => {
   const timeouts = { nodeReadyTimeout: 40, healthTimeout: 30, healthCheckTimeout: 10 };
   const engine = useLab({ ...SMALL, base: 187, rollout: { ...timeouts, maxRemediations: 0 } });
   let alertmanager: RealAlertmanager;

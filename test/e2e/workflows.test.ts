@@ -28,8 +28,7 @@ const STACK_FILE = 'cluster/Pulumi.home.yaml';
 const UNSET = /^(PULUMI_(STACK|BACKEND_URL|CONFIG_PASSPHRASE)|PROXMOX_|SSL_CERT_FILE|NODE_EXTRA_CA_CERTS|AWS_)/;
 
 /** Each test continues the one before. The project is a folder of its repository, and the S3 server has a private CA. */
-describe('the workflows of `ci init`, in a project that `init` made', function () {
-  this.timeout(900_000);
+describe('the workflows of `ci init`, in a project that `init` made', () => {
   let engine: EngineLab;
   let github: GitHub;
   let bucket: S3Server;

@@ -7,7 +7,7 @@ import { REPOSITORY } from './stack-files';
 const TIME = /^\d\d:\d\d:\d\d /;
 
 /** Whether these lines of a log appear depends on the speed of the machine, or on where the scheduler has put pods. */
-const VARIES = /\bwaiting\b|Watching it|pods? to evict|^ *Flux: /i;
+const VARIES = /\bwaiting\b|Watching it|pods? to evict|^ *Flux: |out-of-service/i;
 
 /** What prox-ops and kubectl print if a command takes a while. */
 const SLOW = /^[A-Z].* …$|^Waiting for /;

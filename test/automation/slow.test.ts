@@ -37,7 +37,7 @@ describe('npm run test:slow', () => {
   it('runs every suite once, and only one with real machines at a time', () => {
     const { status, stdout } = slow({});
     const releases = files.flatMap((file) => /^(compat\/(?:format|release).+)\.test\.ts$/.exec(file)?.[1] ?? []);
-    const all = [...suites, ...releases, 'lab', 'vm', 'mutations', 'proxmox'];
+    const all = [...suites, ...releases, 'lab', 'vm', 'mutations', 'proxmox', 'renovate'];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);
@@ -45,7 +45,7 @@ describe('npm run test:slow', () => {
 
   for (const [what, NTFY, end] of [
     ['has failing tests', "echo '  1 passing'; echo '  3 failing'; exit 3", /3 failing\n[^]*\n3 passed, 3 failed\n$/],
-    ['reaches its time limit', 'exit 124', /stopped after 60 minutes[^]*\n2 passed, 1 failed\n$/],
+    ['reaches its time limit', 'exit 124', /stopped after 90 minutes[^]*\n2 passed, 1 failed\n$/],
     ['runs no test', 'exit 0', /\n2 passed, 1 failed\n$/],
   ] as const)
     it(`fails if a suite ${what}, and still runs the others`, () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { patchLayers } from '../../config/machines/machinePatches';
 import { installerImage, type NodePlan, planCluster, targetOf } from '../../config/plan';
@@ -80,8 +80,10 @@ export class VmNode {
     const { disks = [], networkDevices = [], memory, smbios } = vmHardware(config, plan, volumes);
     await command('cp', ['--sparse=always', join(parts.disk, 'disk.raw'), this.file(disks[0]!.interface)]);
     for (const disk of disks) {
-      writeFileSync(this.file(disk.interface), '', { flag: 'a' });
-      truncateSync(this.file(disk.interface), disk.size! * GIB);
+      const file = this.file(disk.interface);
+      writeFileSync(file, '', { flag: 'a' });
+      // As in Proxmox, a kept disk that has grown does not shrink.
+      truncateSync(file, Math.max(statSync(file).size, disk.size! * GIB));
     }
     const macs = networkDevices.map(({ macAddress }) => macAddress!);
     const ip = firstAddress(config, plan).ipv4 as { address: string; gateway: string };

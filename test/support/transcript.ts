@@ -7,7 +7,7 @@ import { REPOSITORY } from './stack-files';
 const TIME = /^\d\d:\d\d:\d\d /;
 
 /** Whether these lines of a log appear depends on the speed of the machine, or on where the scheduler has put pods. */
-const VARIES = /\bwaiting\b|Watching it|pods? to evict|^ *Flux: |out-of-service/i;
+const VARIES = /\bwaiting\b|Watching it|pods? to evict|^ *Flux: /i;
 
 /** What prox-ops and kubectl print if a command takes a while. */
 const SLOW = /^[A-Z].* …$|^Waiting for /;
@@ -33,7 +33,11 @@ const MASKS: [RegExp, string][] = [
 export class Transcript {
   private text = '';
 
-  constructor(private readonly name: string) {}
+  /** @param racy further lines of the log that may or may not appear. */
+  constructor(
+    private readonly name: string,
+    private readonly racy?: RegExp,
+  ) {}
 
   /** @param folder in which the commands ran. */
   add(heading: string, { code, output }: { code: number | null; output: string }, folder: string): void {
@@ -55,15 +59,15 @@ export class Transcript {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, `${this.text.trimEnd()}\n`);
     assert.deepEqual(
-      wordingOf(this.text),
-      wordingOf(existsSync(kept!) ? readFileSync(kept!, 'utf8') : ''),
+      wordingOf(this.text, this.racy),
+      wordingOf(existsSync(kept!) ? readFileSync(kept!, 'utf8') : '', this.racy),
       `The output has changed. Read ${actual}, and copy it to ${kept} if it is right.`,
     );
   }
 }
 
 /** For each command: its sentences in order, and the lines of its log in any order, because steps run in parallel. */
-export function wordingOf(transcript: string): { text: string[]; log: string[] }[] {
+export function wordingOf(transcript: string, racy?: RegExp): { text: string[]; log: string[] }[] {
   return transcript.split(/^(?=\$ )/m).map((output) => {
     // A terminal breaks a line at another word if a value is longer.
     const joined = output.replaceAll(/\n {9,}/g, ' ');
@@ -71,7 +75,7 @@ export function wordingOf(transcript: string): { text: string[]; log: string[] }
     const log = lines.filter((line) => TIME.test(line)).map((line) => masked(line.replace(TIME, '')));
     return {
       text: masked(lines.filter((line) => !TIME.test(line)).join(' ')).split('. '),
-      log: [...new Set(log.filter((line) => !VARIES.test(line)))].sort(),
+      log: [...new Set(log.filter((line) => !VARIES.test(line) && !racy?.test(line)))].sort(),
     };
   });
 }

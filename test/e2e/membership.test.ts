@@ -125,22 +125,22 @@ describe('a cluster with three control planes', () => {
   async function killBeforeDelete(node: string): Promise<void> {
     const { site, byHand } = engine.lab.parts.proxmox;
     const vmid = vm(node)?.vmid ?? assert.fail();
-    // Something else uses the stopped VM, so Proxmox does not delete it before the kill.
-    let locking: ReturnType<typeof site.locks.acquire> | undefined;
-    const stop = engine.lab.world.events.on('vm.stopped', (event) => {
-      if (event.vmid === vmid) locking ??= site.locks.acquire(vmid, 'exclusive', 5000);
-    });
-    await killAt(engine, phaseOf(node, 'delete VM'), 'roll', '--yes').finally(stop);
-    const unlock = await (locking ?? assert.fail('the VM was not shut down'));
-    const waits = () => site.tasks.list().some((task) => task.id === String(vmid) && task.exitstatus === undefined);
-    while (waits()) await sleep(500);
-    unlock();
+    const { durations } = engine.lab.world;
+    const usual = durations.destroy;
+    // If Proxmox begins to delete the VM before the kill, its task is interrupted before it has done anything.
+    durations.destroy = 3_600_000;
+    try {
+      await killAt(engine, phaseOf(node, 'delete VM'), 'roll', '--yes');
+      await engine.pulumiSucceeds('cancel', '--yes');
+    } finally {
+      durations.destroy = usual;
+      for (const { upid } of site.tasks.active('qmdestroy', vmid)) site.tasks.stop(upid);
+    }
+    assert.equal(vm(node)?.running, false);
     byHand.start(vmid);
     const isOnline = () =>
       engine.lab.status().linstor.nodes.some((one) => one.name === node && one.status === 'ONLINE');
     while (!ready(node) || !isOnline()) await sleep(200);
-    const cancelled = await engine.pulumi(['cancel', '--yes']);
-    assert.equal(cancelled.code, 0, cancelled.output);
   }
 
   /** Runs a roll whose connection to Proxmox fails while the VM is being deleted. */

@@ -20,7 +20,7 @@ const MASKS: [RegExp, string][] = [
   [/-[bcdfghj-np-tv-z2-9]{5}\b/g, '-POD'],
   [/\b[0-9a-f]{8,}\b|(?<=-)[bcdf4-9]{7,10}(?=-POD)/g, '0'],
   [/\b(\d+m\d+s|\d+(\.\d+)?(ms|s|m| s| ms| min))\b/g, 'TIME'],
-  [/\d+(\.\d+)? [KM]iB/g, 'SIZE'],
+  [/\d+(\.\d+)? ([KM]i|[kM])B/g, 'SIZE'],
   // Where the scheduler has put pods.
   [/(?<=pod network )(to \S+|not probed: no CoreDNS pod on another node)| The same applies to [^.]+\./g, ''],
   [/\d+ warnings?:|! The pod shop\/debug has no controller[^.]+\.\s+Recreate it afterwards\./g, ''],

@@ -218,6 +218,8 @@ export function testRotation(engine: EngineLab): void {
         await assertNoSecretIn(output);
         assert.equal(readFileSync(engine.stackFile, 'utf8').includes(token.split('=')[1] ?? ''), false);
         byHand.removeToken('prox-ops@pve!lab');
+        // verify fails in a project without a snapshot.
+        await engine.exits(0, 'snapshot');
         await engine.exits(0, 'verify');
 
         assert.deepEqual(await tokenAge(), [false, false]);

@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readCertificate } from '../../driver/features/init/certificate';
+import { withValue } from '../../driver/stack/yamlEdit';
 import { productionInventory } from '../../lab/inventory/production';
 import { version } from '../../package.json';
 import { RELEASES } from '../compat/releases';
@@ -154,27 +155,20 @@ describe('the life of a cluster with the installed package', () => {
     await run('node', '-e', 'for (const file of process.argv.slice(1)) require(`prox-ops/build/${file}`)', ...modules);
   });
 
-  it('plans a new release', async () => {
+  // test/e2e/tutorial.test.ts has `plan` and an upgrade in place, also with the installed package.
+  it("replaces the worker for a new release, and updates the user's resource", async () => {
     await proxOps('release', NEW);
-    assert.match(await proxOps('plan'), /home-ctrl-1[^]*home-work-1/);
-  });
-
-  it('upgrades the control plane in place', async () => {
-    const before = machines();
-    await proxOps('upgrade', 'home-ctrl-1', '--yes');
-    assert.equal(await get('nodes', '..osImage'), `Talos (${NEW}) Talos (${OLD})`);
-    assert.deepEqual(machines(), before);
-  });
-
-  it("replaces the worker, and updates the user's resource", async () => {
+    const file = join(folder, 'Pulumi.home.yaml');
+    const slotOfControlPlane = ['config', 'prox-ops:nodes', 'home-ctrl-1', 'release'];
+    writeFileSync(file, withValue(readFileSync(file, 'utf8'), slotOfControlPlane, 'a'));
     const [before, uid] = [machines(), await get('configmap/nodes', '.metadata.uid')];
     await proxOps('roll', '--strategy', 'replace', '--yes');
-    assert.equal(await get('nodes', '..osImage'), `Talos (${NEW}) Talos (${NEW})`);
+    assert.equal(await get('nodes', '..osImage'), `Talos (${OLD}) Talos (${NEW})`);
     assert.deepEqual(
       Object.keys(before).filter((name) => machines()[name] !== before[name]),
       ['home-work-1'],
     );
-    assert.equal(await get('configmap/nodes', '.data.*'), `${NEW} ${NEW}`);
+    assert.deepEqual(JSON.parse(await get('configmap/nodes', '.data')), { 'home-ctrl-1': OLD, 'home-work-1': NEW });
     assert.equal(await get('configmap/nodes', '.metadata.uid'), uid);
   });
 

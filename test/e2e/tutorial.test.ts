@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { withValue } from '../../driver/stack/yamlEdit';
 import { homeInventory } from '../../lab/inventory/home';
 import { encryptedVolume } from '../support/encryption';
 import { generations, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
-import { addDataDisk, installPackage, PROXMOX, STATE } from '../support/installedPackage';
+import { addDataDisk, installPackage, PROXMOX, setKey, STATE } from '../support/installedPackage';
 import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
 import { atTerminal, type Reply } from '../support/terminal';
@@ -33,11 +32,15 @@ describe('what a new user reads at a terminal of 80 columns', () => {
   let folder: string;
   let transcript: Transcript;
 
-  async function type(command: string, exit = 0, replies: Reply[] = []): Promise<void> {
+  function run(command: string, replies: Reply[] = []): ReturnType<typeof atTerminal> {
     const env: NodeJS.ProcessEnv = { ...engine.lab.processEnvironment(), KUBECONFIG: join(folder, 'home.kubeconfig') };
     for (const name of [...STATE, ...PROXMOX]) delete env[name];
     // npm would draw its own spinner.
-    const finished = await atTerminal(command, { cwd: folder, env: { ...env, npm_config_progress: 'false' } }, replies);
+    return atTerminal(command, { cwd: folder, env: { ...env, npm_config_progress: 'false' } }, replies);
+  }
+
+  async function type(command: string, exit = 0, replies: Reply[] = []): Promise<void> {
+    const finished = await run(command, replies);
     transcript.add(`$ ${command}`, finished, folder);
     assert.equal(finished.code, exit, `${command}\n${finished.output}`);
   }
@@ -48,11 +51,6 @@ describe('what a new user reads at a terminal of 80 columns', () => {
       await commands();
       transcript.assertUnchanged();
     });
-  }
-
-  function set(path: string, value: unknown): void {
-    const file = join(folder, 'Pulumi.home.yaml');
-    writeFileSync(file, withValue(readFileSync(file, 'utf8'), ['config', ...`prox-ops:${path}`.split('.')], value));
   }
 
   async function init(command: string): Promise<void> {
@@ -89,11 +87,11 @@ describe('what a new user reads at a terminal of 80 columns', () => {
   });
 
   reads('sees a wrong setting taken back, and gives the nodes more memory', 'settings', async () => {
-    set('talos.kubelet', { extraArgs: { 'max-pod': '250' } });
+    setKey(folder, 'talos.kubelet', { extraArgs: { 'max-pod': '250' } });
     await type('npx prox-ops up', 3);
-    set('talos.kubelet', undefined);
-    set('roles.controlplane.memory', 6144);
-    set('roles.worker.memory', 20_480);
+    setKey(folder, 'talos.kubelet', undefined);
+    setKey(folder, 'roles.controlplane.memory', 6144);
+    setKey(folder, 'roles.worker.memory', 20_480);
     await type('npx prox-ops roll', 0, [YES]);
   });
 
@@ -104,9 +102,17 @@ describe('what a new user reads at a terminal of 80 columns', () => {
     await type('kubectl delete poddisruptionbudget notes');
   });
 
+  it('gets a plan for both nodes once nothing blocks it', async () => {
+    const { code, output } = await run('npx prox-ops plan');
+    assert.equal(code, 0, output);
+    assert.match(output, /home-ctrl-1[^]*home-work-1/);
+  });
+
   reads('sees a node rolled back when its new VM does not start', 'rolled-back-rollout', async () => {
     const { faults } = engine.lab;
+    const before = generations(engine);
     await type('npx prox-ops upgrade home-ctrl-1', 0, [YES]);
+    assert.deepEqual([talosVersions(engine)['home-ctrl-1'], generations(engine)], [NEW, before]);
     faults.set('start-fails', WORKER);
     await type('npx prox-ops roll --strategy replace', 3, [YES, [/rolling back/, () => faults.clear()]]);
     await type('npx prox-ops status');

@@ -11,13 +11,12 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readCertificate } from '../../driver/features/init/certificate';
-import { withValue } from '../../driver/stack/yamlEdit';
 import { productionInventory } from '../../lab/inventory/production';
 import { version } from '../../package.json';
 import { RELEASES } from '../compat/releases';
 import { generations } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
-import { addDataDisk, installPackage, npmIn, PROXMOX, STATE } from '../support/installedPackage';
+import { addDataDisk, installPackage, npmIn, PROXMOX, setKey, STATE } from '../support/installedPackage';
 import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
@@ -158,9 +157,7 @@ describe('the life of a cluster with the installed package', () => {
   // test/e2e/tutorial.test.ts has `plan` and an upgrade in place, also with the installed package.
   it("replaces the worker for a new release, and updates the user's resource", async () => {
     await proxOps('release', NEW);
-    const file = join(folder, 'Pulumi.home.yaml');
-    const slotOfControlPlane = ['config', 'prox-ops:nodes', 'home-ctrl-1', 'release'];
-    writeFileSync(file, withValue(readFileSync(file, 'utf8'), slotOfControlPlane, 'a'));
+    setKey(folder, 'nodes.home-ctrl-1.release', 'a');
     const [before, uid] = [machines(), await get('configmap/nodes', '.metadata.uid')];
     await proxOps('roll', '--strategy', 'replace', '--yes');
     assert.equal(await get('nodes', '..osImage'), `Talos (${OLD}) Talos (${NEW})`);

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { parse, parseDocument } from 'yaml';
+import { withValue } from '../../driver/stack/yamlEdit';
 import { SHORT_WATCH } from '../../lab/inventory/project';
 import { readPage } from './manual';
 import { REPOSITORY } from './stack-files';
@@ -22,6 +23,12 @@ export async function installPackage(folder: string, source?: string): Promise<v
   source ??= `../${await npmIn(folder, 'pack', REPOSITORY, '--silent', '--pack-destination', '..')}`;
   await npmIn(folder, 'init', '--yes');
   await npmIn(folder, 'install', source, '--engine-strict');
+}
+
+/** Sets a key of the stack file, such as `roles.worker.memory`; `undefined` removes it. */
+export function setKey(folder: string, path: string, value: unknown): void {
+  const file = join(folder, 'Pulumi.home.yaml');
+  writeFileSync(file, withValue(readFileSync(file, 'utf8'), ['config', ...`prox-ops:${path}`.split('.')], value));
 }
 
 /** Edits the stack file as the tutorial does, and shortens the watch times. */

@@ -41,10 +41,14 @@ export class Scenes {
 
   constructor(private readonly engine: EngineLab) {}
 
-  /** Ends the current scene and begins another. '' is a healthy lab. */
+  /** Ends the current scene, waits until the cluster has recovered from it, and begins another. '' is a healthy lab. */
   async change(name: string): Promise<void> {
     if (name === this.name) return;
-    await this.scene(this.name).end?.();
+    const { end } = this.scene(this.name);
+    if (end) {
+      await end();
+      await this.engine.exits(0, 'health', '--wait');
+    }
     this.name = name;
     await this.scene(name).begin();
   }

@@ -26,6 +26,8 @@ const ORDER: Runbook[] = [
 const WITHOUT_MONITOR: Runbook[] = ['break-glass', 'rebuild'];
 /** The last part of the tutorial, and the bad days. */
 const WITH_TRANSCRIPT: Runbook[] = ['build', 'rollback', 'troubleshooting', 'break-glass', 'rebuild'];
+/** A kill may come just before Pulumi records its next step as pending, or just after. */
+const RACY = /^cleared \d+ pending operation/;
 const DRIVER = `"${process.execPath}" "${join(REPOSITORY, 'driver/bin/prox-ops.js')}"`;
 /** Makes `npx prox-ops` run the driver of this repository, confirms its question, and shows each command before its output. */
 const PROLOGUE = `set -euo pipefail
@@ -64,7 +66,7 @@ describe('the commands of the runbooks, in the lab', () => {
 
   for (const runbook of ORDER) {
     describe(runbook, () => {
-      const transcript = new Transcript(`runbook-${runbook}`);
+      const transcript = new Transcript(`runbook-${runbook}`, RACY);
 
       before(() => {
         if (WITHOUT_MONITOR.includes(runbook)) engine.lab.monitor.disarm();

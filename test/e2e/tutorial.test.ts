@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { homeInventory } from '../../lab/inventory/home';
 import { encryptedVolume } from '../support/encryption';
-import { generations, talosVersions } from '../support/engine-cluster';
+import { generations, setKey, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
-import { addDataDisk, installPackage, PROXMOX, setKey, STATE } from '../support/installedPackage';
+import { addDataDisk, installPackage, PROXMOX, stackIn, STATE } from '../support/installedPackage';
 import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
 import { atTerminal, type Reply } from '../support/terminal';
@@ -87,11 +87,11 @@ describe('what a new user reads at a terminal of 80 columns', () => {
   });
 
   reads('sees a wrong setting taken back, and gives the nodes more memory', 'settings', async () => {
-    setKey(folder, 'talos.kubelet', { extraArgs: { 'max-pod': '250' } });
+    setKey(stackIn(folder), 'talos.kubelet', { extraArgs: { 'max-pod': '250' } });
     await type('npx prox-ops up', 3);
-    setKey(folder, 'talos.kubelet', undefined);
-    setKey(folder, 'roles.controlplane.memory', 6144);
-    setKey(folder, 'roles.worker.memory', 20_480);
+    setKey(stackIn(folder), 'talos.kubelet', undefined);
+    setKey(stackIn(folder), 'roles.controlplane.memory', 6144);
+    setKey(stackIn(folder), 'roles.worker.memory', 20_480);
     await type('npx prox-ops roll', 0, [YES]);
   });
 

@@ -14,9 +14,9 @@ import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { version } from '../../package.json';
 import { RELEASES } from '../compat/releases';
-import { generations } from '../support/engine-cluster';
+import { generations, setKey } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
-import { addDataDisk, installPackage, npmIn, PROXMOX, setKey, STATE } from '../support/installedPackage';
+import { addDataDisk, installPackage, npmIn, PROXMOX, stackIn, STATE } from '../support/installedPackage';
 import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
@@ -157,7 +157,7 @@ describe('the life of a cluster with the installed package', () => {
   // test/e2e/tutorial.test.ts has `plan` and an upgrade in place, also with the installed package.
   it("replaces the worker for a new release, and updates the user's resource", async () => {
     await proxOps('release', NEW);
-    setKey(folder, 'nodes.home-ctrl-1.release', 'a');
+    setKey(stackIn(folder), 'nodes.home-ctrl-1.release', 'a');
     const [before, uid] = [machines(), await get('configmap/nodes', '.metadata.uid')];
     await proxOps('roll', '--strategy', 'replace', '--yes');
     assert.equal(await get('nodes', '..osImage'), `Talos (${OLD}) Talos (${NEW})`);

@@ -34,7 +34,10 @@ export async function release(engine: EngineLab, talos: string): Promise<void> {
 }
 
 /** Edits the stack file. @param edit gets the document and the path of the nodes */
-export function editStack({ stackFile }: EngineLab, edit: (document: Document, nodes: string[]) => void): void {
+export function editStack(
+  { stackFile }: Pick<EngineLab, 'stackFile'>,
+  edit: (document: Document, nodes: string[]) => void,
+): void {
   const document = parseDocument(readFileSync(stackFile, 'utf8'));
   edit(document, ['config', 'prox-ops:nodes']);
   writeFileSync(stackFile, document.toString({ lineWidth: 0 }));
@@ -151,7 +154,7 @@ export function rollAt(engine: EngineLab, node: string, phase: Phase, ...flags: 
 }
 
 /** Sets a key of the stack file, such as `nodes.k8s-work-1.tags`, or deletes it. */
-export function setKey(engine: EngineLab, key: string, value: unknown): void {
+export function setKey(engine: Pick<EngineLab, 'stackFile'>, key: string, value: unknown): void {
   const path = ['config', ...`prox-ops:${key}`.split('.')];
   editStack(engine, (document) =>
     value === undefined ? document.deleteIn(path) : document.setIn(path, document.createNode(value)),

@@ -3,7 +3,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { parse, parseDocument } from 'yaml';
-import { withValue } from '../../driver/stack/yamlEdit';
 import { SHORT_WATCH } from '../../lab/inventory/project';
 import { readPage } from './manual';
 import { REPOSITORY } from './stack-files';
@@ -25,15 +24,14 @@ export async function installPackage(folder: string, source?: string): Promise<v
   await npmIn(folder, 'install', source, '--engine-strict');
 }
 
-/** Sets a key of the stack file, such as `roles.worker.memory`; `undefined` removes it. */
-export function setKey(folder: string, path: string, value: unknown): void {
-  const file = join(folder, 'Pulumi.home.yaml');
-  writeFileSync(file, withValue(readFileSync(file, 'utf8'), ['config', ...`prox-ops:${path}`.split('.')], value));
+/** The stack that `init` has created in the folder. */
+export function stackIn(folder: string): { stackFile: string } {
+  return { stackFile: join(folder, 'Pulumi.home.yaml') };
 }
 
 /** Edits the stack file as the tutorial does, and shortens the watch times. */
 export function addDataDisk(folder: string, rollout: Record<string, unknown> = {}): void {
-  const file = join(folder, 'Pulumi.home.yaml');
+  const file = stackIn(folder).stackFile;
   const tutorial = parse(/```yaml\n([^`]+)/.exec(readPage('tutorial.md'))![1]!);
   const stack = parseDocument(readFileSync(file, 'utf8'));
   stack.setIn(['config', 'prox-ops:roles', 'worker', 'dataDisk'], tutorial['prox-ops:roles'].worker.dataDisk);

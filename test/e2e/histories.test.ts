@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { RELEASES } from '../compat/releases';
 import { historyOf } from '../simulation/histories/draw';
 import { edited } from '../simulation/histories/edits';
 import { Owner } from '../simulation/histories/owner';
@@ -23,7 +24,19 @@ describe(`the history ${seed}, on a cluster that ${builtBy ? 'this' : 'the last'
   });
   after(() => site?.cluster.engine.close());
 
-  if (!builtBy) {
+  // `Owner` asserts I13 and I14 in each step.
+  for (const [index, step] of historyOf(Number(seed), Number(steps), true).entries())
+    it(`reaches no dead end in step ${index + 1}: ${step.does}`, () => owner.take(step));
+});
+
+if (!process.env['PROX_OPS_HISTORY'])
+  describe('a cluster that release 0.5.0 has built', function () {
+    this.bail(true);
+    let site: LabHistory;
+
+    before(async () => (site = await LabHistory.start('earlier', 233, 1, RELEASES['0.5.0'])));
+    after(() => site?.cluster.engine.close());
+
     const earlier = async (...args: string[]) => {
       site.cluster.install('earlier');
       return site.cluster.proxOps(...args).finally(() => site.cluster.install('current'));
@@ -46,9 +59,4 @@ describe(`the history ${seed}, on a cluster that ${builtBy ? 'this' : 'the last'
         ['lab-ctrl-1 v1.12.6', 'lab-work-1 v1.12.6'],
       );
     });
-  }
-
-  // `Owner` asserts I13 and I14 in each step.
-  for (const [index, step] of historyOf(Number(seed), Number(steps), true).entries())
-    it(`reaches no dead end in step ${index + 1}: ${step.does}`, () => owner.take(step));
-});
+  });

@@ -5,7 +5,7 @@ import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/re
 import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { EarlierCluster } from '../compat/earlierCluster';
-import { RELEASES } from '../compat/releases';
+import { type Release, RELEASES } from '../compat/releases';
 import type { ByHand, Ended, HistorySite, Plan, Status, TrueNode } from '../simulation/histories/site';
 import { clusterVms, coreApi, powerCut } from './engine-cluster';
 import { eventsOf } from './run-events';
@@ -22,8 +22,13 @@ export class LabHistory implements HistorySite {
   private constructor(readonly cluster: EarlierCluster) {}
 
   /** @param builtBy the release that builds the cluster. The current one takes over. */
-  static async start(builtBy: 'earlier' | 'current', base: number, controlPlanes = 1): Promise<LabHistory> {
-    const cluster = await EarlierCluster.start(RELEASES['0.5.0'], { base, hosts: 3 });
+  static async start(
+    builtBy: 'earlier' | 'current',
+    base: number,
+    controlPlanes = 1,
+    earlier: Release = Object.values(RELEASES).at(-1)!,
+  ): Promise<LabHistory> {
+    const cluster = await EarlierCluster.start(earlier, { base, hosts: 3 });
     try {
       cluster.install(builtBy);
       await cluster.describe({ controlPlanes, workers: 2 });

@@ -26,6 +26,7 @@ export interface NodeReport {
   from?: string | undefined;
   to: string;
   kubernetes?: RunNode['kubernetes'];
+  actions?: RunNode['actions'];
   /** What the run was to change, in words. Event logs before 0.5.0 lack it. */
   changes?: string[];
   outcome: Outcome | 'not started' | 'under way';

@@ -8,8 +8,7 @@ import { clusterPorts } from '../../engine/ports';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { refuseStaleState } from '../../engine/repairs/staleState';
 import { readState } from '../../engine/state';
-import type { ExpectedDuration } from '../../plan/history';
-import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
+import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { removedNodes } from '../../plan/renamedNodes';
@@ -104,10 +103,10 @@ async function planAndRun(request: Request): Promise<Result> {
     const result = await stage(planning);
     if (result) return result;
   }
-  const { options, context, digest, plan, estimates, urgent } = planning;
+  const { options, context, digest, plan, urgent } = planning;
   const { nodes } = plan;
   const { config, snapshot } = context;
-  logStart(options, nodes, estimates.expected);
+  logStart(planning);
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
@@ -264,18 +263,16 @@ export async function refuseWrongNodes(
   );
 }
 
-function logStart(
-  { log, runId, holder, stack, parallel, command = 'roll' }: RollOptions,
-  nodes: PlannedNode[],
-  expected: Record<string, ExpectedDuration>,
-): void {
+function logStart({ options, plan: { nodes }, estimates: { expected }, inProgress }: Planning): void {
+  const { log, runId, holder, stack, parallel, command = 'roll' } = options;
   const planned = nodes.map(({ name, role, from, to, kubernetes, watch }) => {
     const ms = expected[name]?.ms;
     const versions = kubernetes && { kubernetes };
-    return { name, role, from, to, watch, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
+    const actions = nodes.filter((node) => node.name === name).map(({ action }) => action);
+    return { name, role, from, to, actions, watch, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
   });
   // A node may have several changes. The last one has its final release.
   const unique = [...new Map(planned.map((node) => [node.name, node])).values()];
   const atOnce = parallel !== undefined && parallel > 1 && { parallel };
-  log.emit({ type: 'run.started', runId, command, stack: stack.name, holder, nodes: unique, ...atOnce });
+  log.emit({ type: 'run.started', runId, command, stack: stack.name, holder, nodes: unique, inProgress, ...atOnce });
 }

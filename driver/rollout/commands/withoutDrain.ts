@@ -120,7 +120,14 @@ export async function applyWithoutDrain(
   const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
   const ordered = ORDER.flatMap((wanted) => nodes.filter((_, index) => conditions[index] === wanted));
   const watched = firstOfEachKind(ordered, config);
-  const planned = watched.map(({ name, role, from, to, watch }) => ({ name, role, from, to, watch }));
+  const planned = watched.map(({ name, role, from, to, action, watch }) => ({
+    name,
+    role,
+    from,
+    to,
+    actions: [action],
+    watch,
+  }));
   log.emit({ type: 'run.started', runId, command: 'up', stack: stack.name, holder, nodes: planned });
   await prepareFor(options, { ...templatesOf(plan), nodes }, 'up');
   for (const [index, node] of watched.entries()) {

@@ -12,13 +12,14 @@ export type Settings = NonNullable<RunContext['overrides']>;
  * it is stored or created in the cluster, and would outlast the run. @throws ConfigError
  */
 export function inRun(config: StackConfig, run: RunContext): StackConfig {
-  const { slots, releases, importSecrets, replacedVms } = run;
-  const changed = withNewVms(withSlots(config, slots, releases), replacedVms);
+  const { nodes = {}, importSecrets } = run;
+  const replaced = Object.keys(nodes).filter((name) => nodes[name]?.isReplaced);
+  const changed = withNewVms(withSlots(config, run), replaced);
   return importSecrets === undefined ? changed : { ...changed, talos: { ...changed.talos, importSecrets } };
 }
 
 /** The next VM of an adopted node is that of the stack file, also if it is replaced without a new release. */
-function withNewVms(config: StackConfig, replaced: readonly string[] = []): StackConfig {
+function withNewVms(config: StackConfig, replaced: readonly string[]): StackConfig {
   if (!replaced.some((name) => name in config.adopted.nodes)) return config;
   const nodes = Object.entries(config.adopted.nodes).filter(([name]) => !replaced.includes(name));
   return { ...config, adopted: { ...config.adopted, nodes: Object.fromEntries(nodes) } };
@@ -60,22 +61,21 @@ function overridden(section: Record<string, unknown>, given: Record<string, unkn
 }
 
 /**
- * Overrides the release slot of single nodes. @param releases what these slots have instead.
+ * Overrides the release slot of single nodes. `releases` has what these slots have instead.
  * @throws ConfigError for an unknown node or an empty slot.
  */
-export function withSlots(
-  config: StackConfig,
-  slots: RunContext['slots'],
-  releases: RunContext['releases'] = {},
-): StackConfig {
-  if (slots === undefined) return config;
+export function withSlots(config: StackConfig, run: Pick<RunContext, 'nodes' | 'releases'>): StackConfig {
+  const slots = Object.entries(run.nodes ?? {}).flatMap(([name, { slot }]) => (slot ? [[name, slot] as const] : []));
+  if (slots.length === 0) return config;
   const nodes = { ...config.nodes };
-  for (const [name, release] of Object.entries(slots)) {
+  for (const [name, release] of slots) {
     const node = nodes[name];
     const sentence = `This run changes ${name}, but the stack file has no such node. Add it again.`;
     if (!node)
       throw new ConfigError([new Problem(['nodes', name], 'a node, because this run changes it', 'none', sentence)]);
     nodes[name] = { ...node, release };
   }
-  return validate({ ...config, nodes, releases: { ...config.releases, ...releases } }, undefined, { decrypted: true });
+  return validate({ ...config, nodes, releases: { ...config.releases, ...run.releases } }, undefined, {
+    decrypted: true,
+  });
 }

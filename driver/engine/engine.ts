@@ -1,4 +1,4 @@
-import { runContext, runEnvironment, type RunContext } from '@prox-ops/operations/runtime/runContext';
+import { mergedContext, runContext, runEnvironment, type RunContext } from '@prox-ops/operations/runtime/runContext';
 import { TEARDOWN } from '@prox-ops/operations/runtime/teardown';
 import type { StepError } from '@prox-ops/operations/runtime/errors';
 import { runningCommand } from '@prox-ops/operations/runtime/remedy';
@@ -118,7 +118,7 @@ type Act = (given: Pick<UpOptions, keyof ReturnType<typeof common> | 'signal' | 
 async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
   await backendPorts(stack).installPlugins(stack.workspace.workDir);
   const memory = memorySettings(await describedNodes(stack, options), process.env);
-  const placed = { ...options, run: { ...migrationsIn(await readState(stack)), ...options.run } };
+  const placed = { ...options, run: mergedContext(migrationsIn(await readState(stack)), options.run ?? {}) };
   await withNeededPlugins((more) => runOnce(stack, placed, act, { ...memory, ...variables, ...more }));
 }
 
@@ -137,7 +137,7 @@ async function runOnce(
   const failure = new FailureCollector();
   const environment = stack.workspace.envVars;
   const command = runningCommand(clusterPorts(stack).deps.env);
-  const context = runEnvironment({ command, ...runContext(environment), ...options.run });
+  const context = runEnvironment(mergedContext({ command }, runContext(environment), options.run ?? {}));
   stack.workspace.envVars = { ...environment, ...variables, ...context };
   // The Automation API never removes its listener from a signal, so each update gets a new one.
   const controller = new AbortController();

@@ -271,9 +271,11 @@ export class StackState {
 }
 
 /** Keeps the VMs that Proxmox has migrated on their hosts. */
-export function migrationsIn(state: Pick<StackState, 'migratedNodes'>): Pick<RunContext, 'migrated'> {
-  const hosts = state.migratedNodes().map(({ name, host, home = host }) => [name, { host, home }] as const);
-  return hosts.length > 0 ? { migrated: Object.fromEntries(hosts) } : {};
+export function migrationsIn(state: Pick<StackState, 'migratedNodes'>): Pick<RunContext, 'nodes'> {
+  const hosts = state
+    .migratedNodes()
+    .map(({ name, host, home = host }) => [name, { migrated: { host, home } }] as const);
+  return hosts.length > 0 ? { nodes: Object.fromEntries(hosts) } : {};
 }
 
 function withInputs(resource: RawResource): StateResource {

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { replacesVm } from '@prox-ops/operations/preflight/action';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
-import type { RunContext } from '@prox-ops/operations/runtime/runContext';
+import type { NodeInRun, RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { counted, named } from '@prox-ops/operations/runtime/words';
@@ -148,15 +147,9 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   return { nodes: nodes.sort(replacementOrder), prepare, remaining };
 }
 
-/** Names of those nodes whose update replaces their VM. */
-export function replacedVms(nodes: PlannedNode[]): string[] {
-  return nodes.filter(replacesVm).map(({ name }) => name);
-}
-
-/** Lets the state remember which releases these nodes leave. A release that is rolled back is no way back. */
-export function ranBefore(nodes: PlannedNode[]): Pick<RunContext, 'ranBefore'> {
-  const all = nodes.flatMap(({ name, action, ran }) => (ran && action !== 'roll back' ? [[name, ran] as const] : []));
-  return all.length > 0 ? { ranBefore: Object.fromEntries(all) } : {};
+/** Lets the state remember which release the node leaves. A release that is rolled back is no way back. */
+export function ranBefore({ action, ran }: PlannedNode): Pick<NodeInRun, 'ranBefore'> {
+  return ran && action !== 'roll back' ? { ranBefore: ran } : {};
 }
 
 function withForced(node: PlannedNode, forced: string[]): PlannedNode {

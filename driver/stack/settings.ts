@@ -1,4 +1,4 @@
-import { runContext, type RunContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
+import { mergedContext, runContext, type RunContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { FROM_STACK_FILE } from '../../config/automation/rolloutWorkflow';
 import { SETTABLE, type Settings } from '../../config/run/overrides';
@@ -41,13 +41,13 @@ export function overrideSettings(stack: Pick<StackPlace, 'workspace'>, overrides
 /** The same for the release slots of single nodes. */
 export function overrideSlots(
   stack: Pick<StackPlace, 'workspace'>,
-  kept: Pick<RunContext, 'slots' | 'releases'>,
+  kept: Pick<RunContext, 'nodes' | 'releases'>,
 ): void {
   addToContext(stack, kept);
 }
 
 function addToContext({ workspace }: Pick<StackPlace, 'workspace'>, more: RunContext): void {
-  workspace.envVars = { ...workspace.envVars, ...runEnvironment({ ...runContext(workspace.envVars), ...more }) };
+  workspace.envVars = { ...workspace.envVars, ...runEnvironment(mergedContext(runContext(workspace.envVars), more)) };
 }
 
 function isList(key: string): boolean {

@@ -83,8 +83,8 @@ export type FilePorts = ReturnType<typeof filePorts>;
 /** The configuration of a stack, with the settings of this run. @throws CommandError that lists all problems. */
 export async function stackConfig(stack: StackPlace, reading: Reading = { runsSops: true }): Promise<StackConfig> {
   const config = await filePorts(stack).readStackFile(stackFileOf(stack), reading);
-  const { overrides, slots, releases } = runContext(stack.workspace.envVars);
-  return orFail(ConfigError, () => withSlots(withSettings(config, overrides), slots, releases), '--set: ');
+  const run = runContext(stack.workspace.envVars);
+  return orFail(ConfigError, () => withSlots(withSettings(config, run.overrides), run), '--set: ');
 }
 
 export function stackFileOf(stack: StackPlace): string {

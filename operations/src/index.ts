@@ -51,7 +51,7 @@ export { storageReport, type NewDisks, type StorageReport } from './checks/stora
 export { isDiskful, lastCopies, sameName } from './storage/linstor/rules.js';
 export { fromLease, readLeaseRecord, type RolloutLease } from './lease/leaseRecord.js';
 export { TEARDOWN, teardownLeftBehind } from './runtime/teardown.js';
-export { runContext, runEnvironment, type RunContext } from './runtime/runContext.js';
+export { runContext, runEnvironment, type RunContext } from './migrations/runContext.js';
 export { repeatLeave } from './lifecycle/interrupted.js';
 export { KubernetesClient, KubernetesError, KubernetesUnreachable, type Kubernetes } from './clients/kubernetes.js';
 export { LinstorClient, LinstorError, LinstorUnreachable, type Linstor } from './clients/linstor/client.js';

@@ -1,4 +1,4 @@
-import { runContext } from '@prox-ops/operations/runtime/runContext';
+import { nodeInRun } from '@prox-ops/operations/runtime/runContext';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import type * as pulumi from '@pulumi/pulumi';
 import type { PolicyResource, StackValidationArgs } from '@pulumi/policy';
@@ -42,7 +42,7 @@ export function nodeVms(stack: StackValidationArgs): Vm[] {
 
 /** The host that the stack file gives a VM. A rollout must not be refused because Proxmox has migrated it. */
 export function plannedHost({ name, props: { nodeName = '' } }: Vm): string {
-  const { host, home = nodeName } = runContext().migrated?.[name] ?? {};
+  const { host, home = nodeName } = nodeInRun(name).migrated ?? {};
   return host === nodeName && stackFacts()?.nodes[name]?.host === home ? home : nodeName;
 }
 

@@ -214,7 +214,7 @@ describe('the resources of the production cluster', () => {
       const config = configuration();
       const running = { ...targetOf(planCluster(config).nodes[3]!), address: '10.20.67.99', host: 'odin' };
       assert.equal(running.name, 'k8s-work-1');
-      const run = { restored: { 'k8s-work-1': running } };
+      const run = { nodes: { 'k8s-work-1': { restored: running } } };
       const marked = await Recording.of(config, markNodes(planCluster(config), run));
       for (const name of ['k8s-work-1-gate', 'k8s-work-1-turn', 'k8s-work-1-identity'])
         assert.deepEqual(marked.get(name).inputs.node, running);
@@ -238,7 +238,7 @@ describe('the resources of the production cluster', () => {
 
     it("set the kubelet's image only if the kubelet keeps its version", () => {
       const config = configuration();
-      const kept = { keptKubelets: { 'k8s-ctrl-1': 'v1.34.0' } };
+      const kept = { nodes: { 'k8s-ctrl-1': { kubelet: 'v1.34.0' } } };
       const images = markNodes(planCluster(config), kept).nodes.map((node) =>
         machinePatches(config, node, 'installer').filter((patch) => patch.includes('siderolabs/kubelet')),
       );
@@ -250,7 +250,9 @@ describe('the resources of the production cluster', () => {
       const config = configuration();
       const marked = await Recording.of(
         config,
-        markNodes(planCluster(config), { upgradedInPlace: ['k8s-work-1', 'k8s-work-2'] }),
+        markNodes(planCluster(config), {
+          nodes: { 'k8s-work-1': { isUpgraded: true }, 'k8s-work-2': { isUpgraded: true } },
+        }),
       );
       const pathsOf = (name: string) => marked.get(`${name}-vm`).opts.replaceOnChanges ?? [];
       assert.ok(!pathsOf('k8s-work-1').includes('description'));

@@ -6,7 +6,10 @@ import { configuration, Recording } from './support/recording';
 describe('the components of a node', () => {
   it('create a VM that awaits a copied disk as a stopped linked clone, and never stop an existing one for that', async () => {
     const config = configuration();
-    const marked = await Recording.of(config, markNodes(planCluster(config), { copiedDisks: ['k8s-work-1'] }));
+    const marked = await Recording.of(
+      config,
+      markNodes(planCluster(config), { nodes: { 'k8s-work-1': { hasCopiedDisk: true } } }),
+    );
     const facts = (name: string): unknown[] => {
       const { inputs, opts } = marked.get(name);
       const ignored = ['started', 'tags'].filter((path) => opts.ignoreChanges?.includes(path));

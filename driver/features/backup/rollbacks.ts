@@ -48,7 +48,8 @@ export async function previewRollbacks(project: Project, stack: StackPlace, repo
   const kept = Object.entries(slotsIn(noted, config)).filter(([node]) => isFree(config, node));
   for (const [node, slot] of kept) report(staysOn(node, slot));
   const releases = noted.previous && { releases: { [oppositeOf(config.releases.active)]: noted.previous } };
-  if (kept.length > 0) overrideSlots(stack, { slots: Object.fromEntries(kept), ...releases });
+  const nodes = Object.fromEntries(kept.map(([node, slot]) => [node, { slot }]));
+  if (kept.length > 0) overrideSlots(stack, { nodes, ...releases });
 }
 
 /**

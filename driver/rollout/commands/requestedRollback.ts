@@ -164,8 +164,8 @@ async function inPlace(
   const previous = { ...joined, talos: to, schematic };
   const method: Method = talosRollback(options, { ...running, joined: previous }, release);
   // The state gets the schematic that was installed, not a newer one of the stack file.
-  const run = { slots: { [name]: slot }, changedInPlace: { [name]: { release: previous } } };
-  const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), run };
+  const inRun = { slot, inPlace: { release: previous } };
+  const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), inRun };
   method.record = () => recordInState(options, planned, { ...node, action: 'roll back' }, recorded);
   return { method, from: release.talos };
 }

@@ -44,7 +44,7 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
     await recordInState(options, planned, node, {
       what: `Talos ${node.to}`,
       again: proxOps(`upgrade ${name}`),
-      run: keepsRelease ? { changedInPlace: { [name]: { release } } } : { upgradedInPlace: [name] },
+      inRun: keepsRelease ? { inPlace: { release } } : { isUpgraded: true },
     });
     await filePorts(stack).forgetAdopted(stackFileOf(stack), name);
   };
@@ -62,7 +62,7 @@ export async function kubernetesUpdate(options: ChangeOptions, node: PlannedNode
   const running = await runningNode(options.stack, name);
   const method = kubernetesPart(options, node, running);
   const what = `Kubernetes ${running.planned.release.kubernetes}`;
-  const recorded = { what, again: proxOps(`roll --nodes ${name}`), run: { upgradedInPlace: [name] } };
+  const recorded = { what, again: proxOps(`roll --nodes ${name}`), inRun: { isUpgraded: true } };
   if (part === 'kubelet') method.record = () => recordInState(options, running.planned, node, recorded);
   return withRollback(method, options, node, (run, back) =>
     (back.withoutApi && part === 'control plane') || (kubernetes && stepOf(kubernetes) === 'patch')
@@ -79,14 +79,14 @@ function kubernetesPart(
   back?: { slot: Slot; release: Release; withoutApi: boolean },
 ): Method {
   const { kubernetes } = back?.release ?? planned.release;
+  const inRun = {
+    ...(part === 'control plane' && { kubelet: inputs.release.kubernetes }),
+    ...(back && { slot: back.slot }),
+  };
   const apply = (): Promise<void> =>
     applyUpdate(options, {
       targets: urns.filter((urn) => splitUrn(urn).type === CONFIGURATION_TYPE),
-      run: {
-        onlyNodes: [name],
-        ...(part === 'control plane' && { keptKubelets: { [name]: inputs.release.kubernetes } }),
-        ...(back && { slots: { [name]: back.slot } }),
-      },
+      run: { onlyNodes: [name], nodes: { [name]: inRun } },
       message: `prox-ops roll: Kubernetes of ${name}, ${part}`,
       signal: undefined,
       isBetweenChanges: true,

@@ -20,7 +20,7 @@ export function wayBackTo(config: StackConfig, node: string, release: Running): 
   const choice = slotFor(config, node, release);
   if (typeof choice === 'string') return choice;
   const { slot, write } = choice;
-  const run = { slots: { [node]: slot }, ...(write && { releases: { [slot]: write } }) };
+  const run = { nodes: { [node]: { slot } }, ...(write && { releases: { [slot]: write } }) };
   try {
     return { ...choice, release, run, config: inRun(config, run) };
   } catch (error) {

@@ -1,4 +1,4 @@
-import type { RunContext } from '@prox-ops/operations/runtime/runContext';
+import type { NodeInRun } from '@prox-ops/operations/runtime/runContext';
 import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
@@ -11,7 +11,7 @@ interface Recorded {
   what: string;
   /** The command that repeats the change. */
   again: string;
-  run: RunContext;
+  inRun: NodeInRun;
   /** The update itself makes the change, so the node may not have it after a failure. */
   isChange?: boolean;
 }
@@ -21,7 +21,7 @@ export async function recordInState(
   options: ChangeOptions,
   planned: NodePlan,
   node: PlannedNode,
-  { what, again, run, isChange }: Recorded,
+  { what, again, inRun, isChange }: Recorded,
 ): Promise<void> {
   const { name, urns, keepsRelease, newTemplate } = node;
   const report = (message: string): void => options.log.progress(message, name);
@@ -31,7 +31,7 @@ export async function recordInState(
     if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
     await applyUpdate(options, {
       targets: urns,
-      run: { onlyNodes: [name], ...ranBefore([node]), ...run },
+      run: { onlyNodes: [name], nodes: { [name]: { ...ranBefore(node), ...inRun } } },
       message: `prox-ops: ${name} runs ${what}`,
       signal: undefined,
       policyPacks,

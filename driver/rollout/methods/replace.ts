@@ -1,10 +1,12 @@
 import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
+import { replacesVm } from '@prox-ops/operations/preflight/action';
+import type { NodeInRun } from '@prox-ops/operations/runtime/runContext';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import { driverSteps, entryOf } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { readState } from '../../engine/state';
-import { ranBefore, replacedVms, type PlannedNode } from '../../plan/rollPlan';
+import { ranBefore, type PlannedNode } from '../../plan/rollPlan';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { readProgress } from '../node/progress';
@@ -83,7 +85,7 @@ export class Replacement extends Restorable {
 
   private async repeatLeave(options: ChangeOptions): Promise<void> {
     const { node, tracker } = this;
-    if (replacedVms([node]).length > 0 && !this.hasNoOldVm()) await repeatLeftSteps(options, node, tracker);
+    if (replacesVm(node) && !this.hasNoOldVm()) await repeatLeftSteps(options, node, tracker);
   }
 
   private hasNoOldVm(): boolean {
@@ -101,21 +103,21 @@ export class Replacement extends Restorable {
     const forced = members.flatMap((one) =>
       state?.hasVm(one.name) && !one.hasNoOldVm() ? (one.node.forced ?? []) : [],
     );
-    // A rollback is a clone of another template.
-    const copied = nodes.flatMap(({ name, action }) =>
-      action === 'replace' && options.copied?.includes(name) ? name : [],
-    );
+    const inRun = (node: PlannedNode): NodeInRun => ({
+      ...ranBefore(node),
+      isReplaced: replacesVm(node),
+      isRequested: forced.includes(node.forced ?? ''),
+      isLinked: options.linkable?.includes(node.name) === true,
+      // A rollback is a clone of another template.
+      hasCopiedDisk: node.action === 'replace' && options.copied?.includes(node.name) === true,
+    });
     try {
       await applyUpdate(options, {
         targets: nodes.flatMap(({ urns }) => urns),
         ...(forced.length > 0 && { replace: forced }),
         run: {
           onlyNodes: names,
-          replacedVms: replacedVms(nodes),
-          ...ranBefore(nodes),
-          requestedVms: nodes.filter((node) => forced.includes(node.forced ?? '')).map(({ name }) => name),
-          linkedClones: names.filter((name) => options.linkable?.includes(name)),
-          ...(copied.length > 0 && { copiedDisks: copied }),
+          nodes: Object.fromEntries(nodes.map((node) => [node.name, inRun(node)])),
           ...(options.batch && { wholeBatch: true }),
           ...(options.watch && { watch: options.watch }),
         },

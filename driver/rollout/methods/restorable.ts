@@ -8,7 +8,7 @@ import type { StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
-import type { RunContext } from '@prox-ops/operations/runtime/runContext';
+import type { NodeInRun } from '@prox-ops/operations/runtime/runContext';
 import { readDescription } from '../../../config/plan';
 import { slotWith } from '../../../config/releases/slots';
 import type { StackConfig } from '../../../config/schema';
@@ -104,13 +104,11 @@ export class Restorable implements Method {
     const { options, name } = this;
     const release = keptRelease(await stackConfig(options.stack), progress);
     const joined = (progress.ready?.inputs.node as NodeTarget | undefined) ?? progress.identity;
-    const restored = joined && { restored: { [name]: joined } };
     return {
       targets: progress.resources.map(({ urn }) => urn),
       run: {
         ...contextOf(options),
-        ...release,
-        ...restored,
+        nodes: { [name]: { ...release, ...(joined && { restored: joined }) } },
         onlyNodes: [name],
         wholeBatch: options.batch !== undefined,
       },
@@ -166,7 +164,7 @@ function runningOf({ vm, ready }: NodeProgress): Described | undefined {
 }
 
 /** Keeps the release that the node's VM runs, whichever the stack file has by now. @throws CommandError if it has no VM. */
-function keptRelease(config: StackConfig, progress: NodeProgress): RunContext {
+function keptRelease(config: StackConfig, progress: NodeProgress): NodeInRun {
   const node = progress.name;
   const running = runningOf(progress);
   if (running === undefined)
@@ -178,5 +176,5 @@ function keptRelease(config: StackConfig, progress: NodeProgress): RunContext {
   const { talos, kubernetes = joined?.kubernetes, schematic = joined?.schematic } = running;
   const slot = kubernetes === undefined ? undefined : slotWith(config, node, { talos, kubernetes, schematic });
   const release = kubernetes !== undefined && schematic !== undefined && { talos, kubernetes, schematic };
-  return { ...(slot && { slots: { [node]: slot } }), ...(release && { changedInPlace: { [node]: { release } } }) };
+  return { ...(slot && { slot }), ...(release && { inPlace: { release } }) };
 }

@@ -35,7 +35,7 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
       what: 'its new settings',
       again: proxOps(`roll --nodes ${name}`),
       isChange,
-      run: { changedInPlace: { [name]: node.keepsRelease && joined ? { release: joined } : {} } },
+      inRun: { inPlace: node.keepsRelease && joined ? { release: joined } : {} },
     });
   if (differences.length === 0) return recording(name, record);
   const method = node.action as NewSettings['method'];
@@ -150,7 +150,7 @@ async function updateVm(
     { ...options, beforeUpdate: nothing },
     {
       targets: resources.map(({ urn }) => urn),
-      run: { onlyNodes: [name], changedInPlace: { [name]: { vm, ...(release && { release }) } } },
+      run: { onlyNodes: [name], nodes: { [name]: { inPlace: { vm, ...(release && { release }) } } } },
       message: `prox-ops: settings of the VM of ${name}`,
       signal: undefined,
       isBetweenChanges: true,

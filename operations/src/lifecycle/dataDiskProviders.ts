@@ -2,7 +2,7 @@ import type { LifecycleDiff } from './diff.js';
 import { type ProxmoxAccess } from '../vm/vmGuard.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { withoutTrace } from './providers.js';
-import { runContext } from '../runtime/runContext.js';
+import { nodeInRun } from '../runtime/runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses } from '../runtime/processes.js';
 import { noteDataDisk } from './successors.js';
@@ -59,7 +59,7 @@ function noteOrder(order: DataDiskOrder): void {
 }
 
 function isReplaced({ node }: DataDiskOrder): boolean {
-  return runContext().replacedVms?.includes(node) === true;
+  return nodeInRun(node).isReplaced === true;
 }
 
 /** Grows the disk. It never shrinks. */

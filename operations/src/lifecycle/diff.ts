@@ -9,7 +9,7 @@ import {
   refuseUnguarded,
   refuseUnplanned,
 } from '../step/planRefusal.js';
-import { type Environment, runContext } from '../runtime/runContext.js';
+import { type Environment, nodeInRun, runContext } from '../runtime/runContext.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { deviceId } from '../vmOptions/vmDifferences.js';
 import type { VmOptions } from '../vmOptions/vmOptions.js';
@@ -46,7 +46,7 @@ export function formerReleasesOf(
   { node, formerReleases }: IdentityInputs,
   env: Environment = process.env,
 ): ReleaseTarget[] | undefined {
-  const ran = runContext(env).ranBefore?.[node.name];
+  const ran = nodeInRun(node.name, env).ranBefore;
   if (!ran) return formerReleases;
   return [...(formerReleases ?? []).filter((one) => !isDeepStrictEqual(one, ran)), ran].slice(-2);
 }
@@ -107,8 +107,8 @@ function addAgain(name: string, change: string): string {
 function refuseChangeOfMachine(olds: LifecycleInputs, news: LifecycleInputs, env: Environment): void {
   const { name, address } = olds.node;
   if (address !== news.node.address) throw new Error(addAgain(name, 'get another address, because it has no VM,'));
-  const { planOnly, upgradedInPlace = [] } = runContext(env);
-  if (planOnly === true || upgradedInPlace.includes(name) || runContext(env).changedInPlace?.[name]) return;
+  const { isUpgraded, inPlace } = nodeInRun(name, env);
+  if (runContext(env).planOnly === true || isUpgraded || inPlace) return;
   if (isDeepStrictEqual(olds.release, news.release)) return;
   throw new Error(
     `${name} has no VM, so an update cannot give it another release or image. To install it in place, run ${proxOps('roll')}`,

@@ -43,7 +43,7 @@ import {
 } from '../lease/rolloutLease.js';
 import { isDeferredToRun } from '../step/batch.js';
 import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/contract.js';
-import { runContext } from '../runtime/runContext.js';
+import { nodeInRun, runContext } from '../runtime/runContext.js';
 import { stepError } from '../step/stepError.js';
 import { entryOf, STEP, stepsFor, stepsOf } from '../runtime/table.js';
 import { LeaseLost, messageOf, PreconditionFailed, onError } from '../runtime/errors.js';
@@ -141,7 +141,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
     const lease = await acquireLease(step);
     let steps = [ACTIONS[lease.wasInService ? STEP.HealthGate : stepName]];
     const act = async (): Promise<void> => {
-      const { wantsNewVm = runContext(step.deps.env).requestedVms?.includes(step.node.name) } = step.ctx;
+      const { wantsNewVm = nodeInRun(step.node.name, step.deps.env).isRequested } = step.ctx;
       if (wantsNewVm && !lease.progress.wantsNewVm) await recordProgress(step, { wantsNewVm });
       if (lease.wasInService) steps = await stepsUpTo(step, stepName);
       for (const { leave: next } of steps) await next(step, lease);

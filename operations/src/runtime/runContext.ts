@@ -1,5 +1,6 @@
 import type { LinstorAccess, NodeTarget, ReleaseTarget, Settings } from './contract.js';
 import { isMapping } from './values.js';
+import { withNodeRecords } from './nodeLists.js';
 
 /**
  * Settings that a `prox-ops` command passes to the engines that it starts: the program (index.ts), its lifecycle steps
@@ -33,40 +34,48 @@ export interface RunContext {
   /** One update replaces the whole batch. The run then restores pods, storage and the lease, one node at a time. */
   wholeBatch?: boolean;
 
-  /** Release slots of single nodes, to roll a node back without a change of the stack file. */
-  slots?: Record<string, 'a' | 'b'>;
   /** The release that a rollback writes into a slot, for a preview before it has done so. */
   releases?: Partial<Record<'a' | 'b', Pick<ReleaseTarget, 'talos' | 'kubernetes'>>>;
-  /** The releases on which nodes were in service before this update gives them another one. The state keeps them. */
-  ranBefore?: Record<string, ReleaseTarget>;
-  /** Nodes whose VM Proxmox has migrated. It stays on that host, unless it is replaced or `home` was edited. */
-  migrated?: Record<string, Pick<NodeTarget, 'host' | 'home'>>;
   /** The only nodes that the program describes. Empty: none, for an update of the templates. */
   onlyNodes?: readonly string[];
-  /** Nodes whose VMs this update replaces. A VM that owns its data disk gives it to a holder first. */
-  replacedVms?: readonly string[];
-  /** Those of them that get a new VM only because the user has asked for it. */
-  requestedVms?: readonly string[];
-  /** Nodes whose new VM, if they get one, is a linked clone of its template. All others get a copy. */
-  linkedClones?: readonly string[];
-  /** Nodes whose template was copied before the drain. Their new VM takes that disk before it starts. */
-  copiedDisks?: readonly string[];
-  /** Nodes that were upgraded in place: their VMs get a new description and are not replaced. */
-  upgradedInPlace?: readonly string[];
-  /** Nodes that the run changes in place. Their VMs get new settings without a replacement. */
-  changedInPlace?: Record<string, ChangedInPlace>;
-  /**
-   * Nodes whose replacement stopped before their VM was deleted, as they last joined. They return to service unchanged,
-   * although the stack file already has the change that would replace them.
-   */
-  restored?: Record<string, NodeTarget>;
-  /** Versions of kubelets that are not upgraded yet: all API servers must be upgraded before the first kubelet. */
-  keptKubelets?: Record<string, string>;
+  /** The nodes that this update treats differently, by name. */
+  nodes?: NodesInRun;
   /** Path of a secrets.yaml whose Talos secrets go into a state without any. */
   importSecrets?: string;
   /** Create and configure the machines, but do not bootstrap etcd. Only for a state without a cluster. */
   beforeKubernetes?: boolean;
 }
+
+/** How one update treats one node. */
+export interface NodeInRun {
+  /** Its release slot, to roll it back without a change of the stack file. */
+  slot?: 'a' | 'b';
+  /** The release on which it was in service before this update gives it another one. The state keeps that. */
+  ranBefore?: ReleaseTarget;
+  /** Proxmox has migrated its VM. It stays on that host, unless it is replaced or `home` was edited. */
+  migrated?: Pick<NodeTarget, 'host' | 'home'>;
+  /** This update replaces its VM. A VM that owns its data disk gives it to a holder first. */
+  isReplaced?: boolean;
+  /** It gets a new VM only because the user has asked for it. */
+  isRequested?: boolean;
+  /** Its new VM, if it gets one, is a linked clone of its template instead of a copy. */
+  isLinked?: boolean;
+  /** Its template was copied before the drain. Its new VM takes that disk before it starts. */
+  hasCopiedDisk?: boolean;
+  /** It was upgraded in place: its VM gets a new description and is not replaced. */
+  isUpgraded?: boolean;
+  /** The run changes it in place. Its VM gets new settings without a replacement. */
+  inPlace?: ChangedInPlace;
+  /**
+   * The node as it last joined, if its replacement stopped before its VM was deleted. It returns to service unchanged,
+   * although the stack file already has the change that would replace it.
+   */
+  restored?: NodeTarget;
+  /** The version of its kubelet, which is not upgraded yet: all API servers must be upgraded before the first kubelet. */
+  kubelet?: string;
+}
+
+export type NodesInRun = Record<string, NodeInRun>;
 
 /** Its name, like `host drain`, and the user's `--stack` and `--cwd`, quoted for a shell. */
 export type RunningCommand = Partial<{ name: string; stackFlags: string[] }>;
@@ -99,6 +108,19 @@ export function runContext(env: Environment = process.env): Readonly<RunContext>
   return last.context;
 }
 
+/** How the current update treats this node. */
+export function nodeInRun(name: string, env: Environment = process.env): Readonly<NodeInRun> {
+  return runContext(env).nodes?.[name] ?? {};
+}
+
+/** Later contexts win, also for each field of a node. */
+export function mergedContext(...contexts: RunContext[]): RunContext {
+  const nodes: NodesInRun = {};
+  for (const [name, node] of contexts.flatMap((context) => Object.entries(context.nodes ?? {})))
+    nodes[name] = { ...nodes[name], ...node };
+  return Object.assign({}, ...contexts, Object.keys(nodes).length > 0 && { nodes }) as RunContext;
+}
+
 type Form = [expected: string, matches: (value: unknown) => boolean];
 
 const isText = (value: unknown): boolean => typeof value === 'string';
@@ -122,21 +144,25 @@ const FORMS: Record<keyof RunContext, Form> = {
   watch: ['seconds', Number.isInteger],
   batch: NAMES,
   wholeBatch: FLAG,
-  slots: byName('a or b', (slot) => slot === 'a' || slot === 'b'),
   releases: byName('a release', isMapping),
-  ranBefore: byName('a release', isMapping),
-  migrated: byName('its hosts', isMapping),
   onlyNodes: NAMES,
-  replacedVms: NAMES,
-  requestedVms: NAMES,
-  linkedClones: NAMES,
-  copiedDisks: NAMES,
-  upgradedInPlace: NAMES,
-  changedInPlace: byName('what it keeps', isMapping),
-  restored: byName('a node', (node) => isMapping(node) && isText(node['name']) && Number.isInteger(node['vmId'])),
-  keptKubelets: byName('a version', isText),
+  nodes: byName('a record', isMapping),
   importSecrets: TEXT,
   beforeKubernetes: FLAG,
+};
+
+const NODE_FORMS: Record<keyof NodeInRun, Form> = {
+  slot: ['a or b', (slot) => slot === 'a' || slot === 'b'],
+  ranBefore: ['a release', isMapping],
+  migrated: ['its hosts', isMapping],
+  isReplaced: FLAG,
+  isRequested: FLAG,
+  isLinked: FLAG,
+  hasCopiedDisk: FLAG,
+  isUpgraded: FLAG,
+  inPlace: ['what it keeps', isMapping],
+  restored: ['a node', (node) => isMapping(node) && isText(node['name']) && Number.isInteger(node['vmId'])],
+  kubelet: TEXT,
 };
 
 /** An unknown key is refused: it may be all that keeps the engine from replacing a node. */
@@ -148,12 +174,19 @@ function parsed(text: string): RunContext {
     context = text;
   }
   if (!isMapping(context)) throw invalid(VARIABLE, 'the JSON that prox-ops sets', 'other text');
-  for (const [key, value] of Object.entries(context)) {
-    if (!Object.hasOwn(FORMS, key)) throw invalid(VARIABLE, 'only keys of this release', key);
-    const [expected, matches] = FORMS[key as keyof RunContext];
-    if (!matches(value)) throw invalid(`${VARIABLE}.${key}`, expected, JSON.stringify(value).slice(0, 80));
+  const current: RunContext = withNodeRecords(context);
+  checkForms(VARIABLE, current, FORMS);
+  for (const [name, node] of Object.entries(current.nodes ?? {}))
+    checkForms(`${VARIABLE}.nodes.${name}`, node, NODE_FORMS);
+  return current;
+}
+
+function checkForms(where: string, fields: object, forms: Record<string, Form>): void {
+  for (const [key, value] of Object.entries(fields)) {
+    if (!Object.hasOwn(forms, key)) throw invalid(where, 'only keys of this release', key);
+    const [expected, matches] = forms[key] as Form;
+    if (!matches(value)) throw invalid(`${where}.${key}`, expected, JSON.stringify(value).slice(0, 80));
   }
-  return context;
 }
 
 function invalid(where: string, expected: string, found: string): Error {

@@ -1,5 +1,5 @@
 import type { LifecycleInputs } from '../runtime/contract.js';
-import { type Environment, runContext } from '../runtime/runContext.js';
+import { type Environment, nodeInRun, runContext } from '../runtime/runContext.js';
 import type { Settled } from './step.js';
 import { named } from '../runtime/words.js';
 import { proxOps } from '../runtime/remedy.js';
@@ -27,7 +27,7 @@ export function announceReplacement(node: string, env: Environment = process.env
 
 /** Call for each node that is replaced. @throws Error if the run has planned to keep its VM. */
 export function refuseUnplanned(node: string, env: Environment = process.env): void {
-  if (runContext(env).changedInPlace?.[node] === undefined) return;
+  if (nodeInRun(node, env).inPlace === undefined) return;
   throw new Error(
     `${node} keeps its VM, as planned, although the stack file now asks for a new one. To see why, run ${proxOps('plan')}`,
   );

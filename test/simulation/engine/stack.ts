@@ -84,28 +84,8 @@ export class SimulatedStack {
   private describe(process: Process, replace: string[] = []): Map<string, Goal[]> {
     const { world, file } = this.site;
     const env = { ...this.driver.env, ...this.workspace.envVars };
-    const {
-      slots = {},
-      restored = {},
-      upgradedInPlace = [],
-      keptKubelets = {},
-      changedInPlace = {},
-      releases = {},
-      migrated = {},
-      replacedVms = [],
-      onlyNodes = this.nodes,
-    } = runContext(env);
-    const run = {
-      onlyNodes,
-      slots,
-      restored,
-      upgradedInPlace,
-      keptKubelets,
-      changedInPlace,
-      releases,
-      migrated,
-      replacedVms,
-    };
+    const { nodes = {}, releases = {}, onlyNodes = this.nodes } = runContext(env);
+    const run = { onlyNodes, nodes, releases };
     return describeNodes({ world, process, env, replace }, file.read().config, run);
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { runContext } from '@prox-ops/operations/runtime/runContext';
+import { runContext } from '@prox-ops/operations';
 import { projectFiles } from '../../../../driver/features/backup/projectFiles';
 import { followReleases } from '../../../../driver/features/backup/releases';
 import { restore } from '../../../../driver/features/backup/restore';

@@ -82,12 +82,12 @@ export const rollout = z
     expendableVolumes: z
       .array(
         form(
-          /^([a-z0-9*][a-z0-9*-]*(\/[a-z0-9*][a-z0-9*.-]*|:\/.+)|(storageClass|persistentVolume):[a-z0-9*][a-z0-9*.-]*)$/,
-          'NAMESPACE/CLAIM, NAMESPACE:/PATH, storageClass:NAME or persistentVolume:NAME, with * for any text',
+          /^([a-z0-9*][a-z0-9*-]*(\/[a-z0-9*][a-z0-9*.-]*|:\/.+)|(storageClass|persistentVolume):[a-z0-9*][a-z0-9*.-]*|snapshot:[\w-]+\/[\w-]+)$/,
+          'NAMESPACE/CLAIM, NAMESPACE:/PATH, storageClass:NAME or persistentVolume:NAME, with * for any text, or snapshot:RESOURCE/NAME',
         ),
       )
       .default([])
-      .describe("Volumes whose last copy may be deleted with a node's VM."),
+      .describe("Volumes whose last copy may be deleted with a node's VM, and LINSTOR snapshots that may be copied."),
     safeDrivers: z
       .array(form(/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/, 'the name of a CSI driver, like disk.csi.example.com'))
       .default([])

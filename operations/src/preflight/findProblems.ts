@@ -134,7 +134,7 @@ function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlP
   return [
     ...found,
     ...(state ? earlierNodeFindings(state, request, snapshot.at) : []),
-    ...evacuationFindings(waiting, snapshot, settings),
+    ...evacuationFindings(waiting, snapshot, request),
     ...storageWarnings(snapshot),
     ...ownCheckFindings(snapshot, changes),
   ];

@@ -161,12 +161,20 @@ export function directoriesOn(node: string, systems: readonly StorageSystem[]): 
 }
 
 /** What the evacuations of these nodes would meet. */
-export function evacuationFindings(changes: NodeChange[], snapshot: Snapshot, settings: Settings): Finding[] {
+export function evacuationFindings(
+  waiting: NodeChange[],
+  snapshot: Snapshot,
+  { changes, settings }: PreflightRequest,
+): Finding[] {
   return distinct(
     systemsOf(snapshot).flatMap((system) =>
-      changes.flatMap(
-        (change) => system.evacuation?.findings(change.name, settings, stays(system, change, snapshot)) ?? [],
-      ),
+      waiting.flatMap((change) => {
+        const earlier = changes
+          .slice(0, changes.indexOf(change))
+          .filter((other) => leaves(other) && !stays(system, other, snapshot))
+          .map(({ name }) => name);
+        return system.evacuation?.findings(change.name, settings, stays(system, change, snapshot), earlier) ?? [];
+      }),
     ),
   );
 }

@@ -122,8 +122,11 @@ export interface Replicas {
 /** How a system moves its copies to other nodes before a VM is deleted with its disks. */
 export interface Evacuation {
   replicas: (node: string, settings: Settings) => Replicas;
-  /** What the evacuation step would meet. @param kept the node's copies stay on its data disk. */
-  findings: (node: string, settings: Settings, kept: boolean) => Finding[];
+  /**
+   * What the evacuation step would meet.
+   * @param kept the node's copies stay on its data disk. @param earlier nodes that the same run evacuates first.
+   */
+  findings: (node: string, settings: Settings, kept: boolean, earlier?: readonly string[]) => Finding[];
   /** What must still be moved before the VM is deleted. */
   left: (node: string, settings: Settings) => string[];
 }

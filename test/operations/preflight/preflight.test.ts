@@ -242,11 +242,17 @@ describe('preflight of a rollout', () => {
   it('reports LINSTOR snapshots that only the replaced node has', async () => {
     world.linstor.snapshotsList = [{ name: 'daily', resource_name: 'db', snapshots: [{ node_name: 'w1' }] }];
     world.linstor.replica('db', 'w1', 1);
-    const severity = async (): Promise<string | undefined> =>
-      (await plan('w1')).find(({ object }) => object.includes('db/daily'))?.severity;
-    assert.equal(await severity(), 'warning');
+    assertBlocks(await plan('w1'), 'linstor-snapshot-at-risk', 'db/daily');
     world.linstor.rest = '1.26.0';
-    assert.equal(await severity(), 'blocker');
+    assertBlocks(await plan('w1'), 'linstor-only-snapshot', 'db/daily');
+  });
+
+  it('asks beforehand about a LINSTOR snapshot whose other copy the same run deletes', async () => {
+    const snapshots = [{ node_name: 'w1' }, { node_name: 'w2' }];
+    world.linstor.snapshotsList = [{ name: 'daily', resource_name: 'db', snapshots }];
+    for (const { node_name: node } of snapshots) world.linstor.replica('db', node, 1);
+    assert.ok((await plan('w2')).every(({ code }) => code !== 'linstor-snapshot-at-risk'));
+    assertBlocks(await plan('w1', 'w2'), 'linstor-snapshot-at-risk', 'w2', 'db/daily');
   });
 
   it('reports LINSTOR problems: single replica, no space, foreign flag, no answer', async () => {

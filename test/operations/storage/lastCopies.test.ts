@@ -55,13 +55,60 @@ describe('a node with LINSTOR data', () => {
 
     const holders = () => world.linstor.snapshotsList[0]?.snapshots?.map(({ node_name }) => node_name);
 
-    for (const others of [[], ['w2']])
-      it(`is copied before the replicas move, with ${others.length} other copies, and the evacuation leaves it alone`, async () => {
-        snapshot('w1', ...others);
+    const accept = (...names: string[]): void =>
+      void world.set({ expendableVolumes: names.map((name) => `snapshot:pvc-1/${name}`) });
+
+    beforeEach(() => accept('daily'));
+
+    it('is copied before the replicas move, and the evacuation leaves it alone', async () => {
+      snapshot('w1');
+      await evacuate();
+      assert.deepEqual(asked(), ['copy daily to w2', 'evacuate w1', 'delete daily on w1']);
+      assert.deepEqual([holders(), world.linstor.snapshotsList[0]?.flags], [['w2'], undefined]);
+    });
+
+    it('is not copied once another node has it', async () => {
+      snapshot('w1', 'w2');
+      await evacuate();
+      assert.deepEqual(asked(), ['evacuate w1', 'delete daily on w1']);
+      assert.deepEqual([holders(), world.linstor.snapshotsList[0]?.flags], [['w2'], undefined]);
+    });
+
+    it('is not copied without consent, which no pattern gives', async () => {
+      snapshot('w1');
+      world.set({ expendableVolumes: ['*/*', 'storageClass:*'] });
+      await w1.refuses('evacuation', 'linstor-snapshot-at-risk', /pvc-1\/daily/);
+      assert.deepEqual(asked(), []);
+    });
+
+    it('is not copied by the evacuation if it is taken after the step has begun', async () => {
+      const replica = world.linstor.replica('pvc-2', 'w1', 1, { state: { in_use: true } });
+      world.clock.after(5_000, () => {
+        snapshot('w1', 'w2');
+        replica.state = { in_use: false };
+      });
+      await evacuate();
+      assert.deepEqual([holders(), world.linstor.snapshotsList[0]?.flags], [['w2'], undefined]);
+    });
+
+    for (const isKilled of [false, true])
+      it(`is the only one that is lost until the owner agrees again${isKilled ? ', also after a kill' : ''}`, async () => {
+        snapshot('w1');
+        world.linstor.snapshotsList.push({ name: 'weekly', resource_name: 'pvc-1', snapshots: [{ node_name: 'w1' }] });
+        accept('daily', 'weekly');
+        world.linstor.shipping.status = 'Lost';
+        if (isKilled) {
+          leave('evacuation', world.inputs('w1'), w1.run.ctx, w1.run.deps).catch(() => undefined);
+          await world.clock.pass(10_000);
+          w1.nextRun();
+        }
+        await expectStepError(evacuate(), /pvc-1\/daily/);
+        await w1.refuses('evacuation', 'linstor-snapshot-gone', /pvc-1\/daily/);
+        assert.deepEqual(asked(), ['copy daily to w2']);
+        world.linstor.shipping.status = 'Success';
+        accept('weekly');
         await evacuate();
-        const target = others.length > 0 ? 'w3' : 'w2';
-        assert.deepEqual(world.linstor.writes, [`copy daily to ${target}`, 'evacuate w1', 'delete daily on w1']);
-        assert.deepEqual([holders(), world.linstor.snapshotsList[0]?.flags], [[...others, target], undefined]);
+        assert.deepEqual(holders(), ['w2']);
       });
 
     it('is not copied twice after a killed run', async () => {

@@ -165,7 +165,7 @@ export class FakeLinstor implements Linstor {
     await this.reply(undefined);
   }
 
-  /** Milliseconds for the copy of a snapshot, and how its sender then ends. */
+  /** Milliseconds for the copy of a snapshot, and how its sender then ends. `Lost`: the receiver fails. */
   shipping = { time: 30_000, status: 'Success' };
 
   async copySnapshot(
@@ -185,7 +185,9 @@ export class FakeLinstor implements Linstor {
     report('Shipping', 'Shipping');
     snapshot.snapshots?.push({ node_name: to! });
     const { time, status } = this.shipping;
-    this.clock.after(time, () => report(status, status === 'Success' ? status : 'Shipping'));
+    if (status === 'Lost')
+      this.clock.after(time, () => (this.snapshotsList = this.snapshotsList.filter((one) => one !== snapshot)));
+    else this.clock.after(time, () => report(status, status === 'Success' ? status : 'Shipping'));
     return this.reply([]);
   }
 

@@ -5,6 +5,7 @@ import type { BatchRules } from '../backend.js';
 import { type LinstorView, placementTogether } from './placement.js';
 import { diskfulOn, findNamed, guardedReplicas, isAmong, isDiskful, isInService } from './rules.js';
 import type { LinstorResource } from '../../clients/linstor/types.js';
+import { snapshotName, snapshotsOn } from './snapshots.js';
 
 export function batchRulesOf(view: LinstorView): BatchRules {
   const { nodes, resources } = view;
@@ -17,7 +18,8 @@ export function batchRulesOf(view: LinstorView): BatchRules {
       return staying.length > 0 ? `it has volumes that LINSTOR does not move: ${listed(staying)}` : undefined;
     },
     conflict: (names, kept, settings) => {
-      const shared = sharedResource(names, resources) ?? sharedQuorum(kept, names, resources);
+      const shared =
+        sharedResource(names, resources) ?? sharedQuorum(kept, names, resources) ?? sharedSnapshot(names, view);
       if (shared !== undefined) return shared;
       const evacuated = names.filter((name) => !kept.includes(name));
       const problems = placementTogether(view, evacuated, guardedPools(settings), kept).map((one) => one.join(': '));
@@ -47,6 +49,13 @@ function sharedResource(names: readonly string[], resources: LinstorResource[]):
     }
   }
   return undefined;
+}
+
+/** Each of them would count on the copy of the other. */
+function sharedSnapshot(names: readonly string[], { snapshots }: LinstorView): string | undefined {
+  const held = names.flatMap((node) => snapshotsOn(snapshots, node));
+  const shared = held.find((snapshot, index) => held.indexOf(snapshot) < index);
+  return shared && `two of them hold a copy of the snapshot ${snapshotName(shared)}`;
 }
 
 /** While a replica is away on its data disk, DRBD needs the vote of the tie breaker. A diskless client may become that. */

@@ -6,7 +6,8 @@ import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';
 import { gib, placementTogether, type LinstorView } from './placement.js';
 import { diskfulOf, faults, findNamed, hasFlag, LEAVING, nodeFaults, replicasToMove, sizeOf } from './rules.js';
-import { copyOf, isDamaged, lastSnapshots, snapshotName, snapshotsOn, WAY_OUT_OF_DAMAGE } from './snapshots.js';
+import { snapshotFindings, withoutSnapshotsOn } from './snapshotFindings.js';
+import { lastSnapshots, snapshotName } from './snapshots.js';
 import { counted, named } from '../../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -43,8 +44,10 @@ export function evacuationOf(view: LinstorView): Evacuation {
       const replicas = replicasToMove(view, node, guardedPools(settings));
       return { count: replicas.length, bytes: replicas.reduce((sum, replica) => sum + sizeOf(replica), 0) };
     },
-    findings: (node, settings, kept) =>
-      kept ? [ownFlags(view, node), autoDiskful(view)].flat() : evacuationFindings(view, node, settings),
+    findings: (node, settings, kept, earlier = []) =>
+      kept
+        ? [ownFlags(view, node), autoDiskful(view)].flat()
+        : evacuationFindings(withoutSnapshotsOn(view, earlier), node, settings),
     left: (node, settings) => [
       ...replicasToMove(view, node, guardedPools(settings)).map(({ name }) => name),
       ...lastSnapshots(view, node).map((snapshot) => `snapshot ${snapshotName(snapshot)}`),
@@ -63,7 +66,7 @@ export function evacuationFindings(
     ownFlags(view, node),
     placement(view, node, settings, apart),
     onlyCopies(view, node, settings),
-    snapshots(view, node, apart),
+    snapshotFindings(view, node, settings, apart),
   ].flat();
 }
 
@@ -148,26 +151,4 @@ function onlyCopies(view: LinstorView, node: string, settings: Settings): Findin
         advice: 'Consider a backup first.',
       }),
     );
-}
-
-function snapshots(view: LinstorView, node: string, apart: readonly string[]): Finding[] {
-  const last = lastSnapshots(view, node);
-  return snapshotsOn(view.snapshots, node).map((snapshot) => {
-    const name = snapshotName(snapshot);
-    const about = { node, object: `LINSTOR snapshot ${name}` };
-    const copy = copyOf(view, snapshot, node, apart);
-    const isLast = last.includes(snapshot);
-    const isLost = isLast && typeof copy === 'string';
-    const outcome = isLast
-      ? `would be lost, because only ${node} is known to have it, and`
-      : 'will have one copy less, because';
-    const message =
-      typeof copy === 'string'
-        ? `The LINSTOR snapshot ${name} ${outcome} ${copy}.`
-        : `The LINSTOR snapshot ${name} will be copied from ${node} to another node. If that copy is interrupted, LINSTOR deletes the snapshot on all nodes.`;
-    const wayOut = isDamaged(snapshot) ? `${WAY_OUT_OF_DAMAGE}.` : 'Remove the cause, or delete the snapshot.';
-    const details = { ...about, message, advice: isLost ? wayOut : 'Consider a backup first.' };
-    if (!isLast) return warning('linstor-snapshot-moves', details);
-    return (isLost ? blocker : warning)('linstor-only-snapshot', details);
-  });
 }

@@ -39,6 +39,11 @@ export function isDamaged(snapshot: LinstorSnapshot): boolean {
   );
 }
 
+/** LINSTOR lists it until every node has confirmed its deletion. */
+export function isDeleted(snapshot: LinstorSnapshot): boolean {
+  return !isDamaged(snapshot) && hasFlag(snapshot, 'DELETE');
+}
+
 /** Whether LINSTOR is copying it. The request is answered before the receiver is listed. */
 export function isInTransit(snapshot: LinstorSnapshot): boolean {
   const isSending = /Shipping|Uploading/.test(snapshot.props?.[`${SENT}/ShippingStatus`] ?? '');
@@ -60,12 +65,13 @@ export function snapshotsOn(snapshots: LinstorSnapshot[], node: string): Linstor
   );
 }
 
-/** Snapshots on a node of which no other online node has a complete copy. */
+/** Snapshots on a node of which no other online node has a complete copy. @param leaving nodes that do not count. */
 export function lastSnapshots(
   { nodes, snapshots }: Pick<LinstorView, 'nodes' | 'snapshots'>,
   node: string,
+  leaving: readonly string[] = [],
 ): LinstorSnapshot[] {
-  const staysOnline = (holder: string): boolean => !sameName(holder, node) && isOnline(nodes, holder);
+  const staysOnline = (holder: string): boolean => !isAmong(holder, [node, ...leaving]) && isOnline(nodes, holder);
   return snapshotsOn(snapshots, node).filter((snapshot) => !holders(snapshot).some(staysOnline));
 }
 

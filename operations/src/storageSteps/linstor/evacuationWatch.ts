@@ -22,6 +22,7 @@ import type { Step } from '../../step/step.js';
 import { refuseEvicted } from './guard.js';
 import { fenced } from '../../lease/rolloutLease.js';
 import { counted } from '../../runtime/words.js';
+import { keepSnapshotsInPlace } from './snapshots.js';
 
 /** How often the request is repeated when nothing moves. */
 const ASK_AGAIN = 2;
@@ -39,6 +40,7 @@ const PERCENT_STEP = 5;
  * request anyway, so the caller must watch the replicas.
  */
 export async function requestEvacuation(step: Step, linstor: Linstor): Promise<LinstorEntry[] | undefined> {
+  await keepSnapshotsInPlace(step, linstor);
   try {
     return await fenced(step, () => linstor.evacuate(step.node.name));
   } catch (error) {

@@ -14,6 +14,7 @@ import {
   DELETES_ONE_COPY,
   isAtLeast,
   isDamaged,
+  isDeleted,
   isInTransit,
   lastSnapshots,
   OWN_CLUSTER,
@@ -24,51 +25,70 @@ import {
   type SnapshotCopy,
 } from '../../storage/linstor/snapshots.js';
 import { holdSettings } from '../storageSettings.js';
-import { errorsOf, waitForLinstor } from './guard.js';
+import { errorsOf, reach, reachTimeout, waitForLinstor } from './guard.js';
+import { refuseBlockers } from '../../runtime/finding.js';
+import { snapshotFindings } from '../../storage/linstor/snapshotFindings.js';
 
 /*
  * LINSTOR's own evacuation copies snapshots while the new replicas still synchronise. It aborts such a copy, and then deletes
- * the snapshot on all nodes. So the snapshots are copied first, while every replica is UpToDate, and the evacuation copies none.
+ * the snapshot on all nodes. So last copies are copied first, while every replica is UpToDate, and the evacuation copies none.
  */
 
-/** Gives each snapshot of the node another copy. @throws PreconditionFailed if one would be lost with the node. */
+/** Copies the snapshots that no other node has. @throws PreconditionFailed without consent, and at the first failure. */
 export async function copySnapshots(step: Step, linstor: Linstor, before: LinstorView): Promise<void> {
   const { name: node } = step.node;
-  for (const name of snapshotsOn(before.snapshots, node).map(snapshotName)) {
+  const batch = batchOf(step);
+  for (const name of lastSnapshots(before, node, batch).map(snapshotName)) {
     const view = await atRest(step, linstor);
-    const snapshot = view.snapshots.find((one) => snapshotName(one) === name);
-    if (!snapshot || wasCopiedFrom(snapshot, node)) continue;
-    const copy = copyOf(view, snapshot, node, batchOf(step));
-    const failure = typeof copy === 'string' ? copy : await send(step, linstor, view, [snapshot, copy]);
-    if (failure === undefined) continue;
-    if (lastSnapshots(view, node).includes(snapshot)) {
-      const message = `The LINSTOR snapshot ${name} would be lost, because only ${node} has it, and ${ended(failure)}`;
-      throw new PreconditionFailed({ message, remedy: { fix: 'remove the cause, or delete the snapshot' } });
-    }
-    step.report(`the snapshot ${name} will have one copy less, because ${failure}`);
+    // A killed run may have begun its copy.
+    const snapshot = intactSnapshot(view, name);
+    if (!lastSnapshots(view, node, batch).includes(snapshot)) continue;
+    refuseBlockers(snapshotFindings(view, node, step.settings, batch), { or: 'abort' });
+    const copy = copyOf(view, snapshot, node, batch);
+    if (typeof copy !== 'string') await send(step, linstor, view, [snapshot, copy]);
   }
-  if (before.snapshots.length > 0 && isAtLeast(before.restVersion, COPIES_SNAPSHOTS))
-    await holdSettings(step, [{ system: LINSTOR, object: node, key: 'CopyAllSnapsOnEvacuate', away: 'false' }]);
 }
 
-/** @returns why LINSTOR has not begun; undefined after a complete copy. @throws PreconditionFailed after a broken one. */
+/** Call before each request to evacuate: the first snapshot may have been taken since the last one. */
+export async function keepSnapshotsInPlace(step: Step, linstor: Linstor): Promise<void> {
+  const [snapshots, restVersion] = await reach(step, reachTimeout(step), () =>
+    Promise.all([linstor.snapshots(), linstor.restVersion()]),
+  );
+  if (snapshots.length > 0 && isAtLeast(restVersion, COPIES_SNAPSHOTS))
+    await holdSettings(step, [
+      { system: LINSTOR, object: step.node.name, key: 'CopyAllSnapsOnEvacuate', away: 'false' },
+    ]);
+}
+
+/** @throws PreconditionFailed unless the copy is complete. */
 async function send(
   step: Step,
   linstor: Linstor,
   { props }: LinstorView,
   [snapshot, copy]: [LinstorSnapshot, SnapshotCopy],
-): Promise<string | undefined> {
+): Promise<void> {
   const name = snapshotName(snapshot);
   step.report(`copying the snapshot ${name} to ${copy.to}`);
   await fenced(step, () => linstor.addOwnRemote(OWN_CLUSTER, props['Cluster/LocalID'] ?? ''));
   const errors = errorsOf(await fenced(step, () => linstor.copySnapshot(OWN_CLUSTER, snapshot, copy)));
-  const after = (await atRest(step, linstor)).snapshots.find((one) => snapshotName(one) === name);
-  if (after && isDamaged(after)) {
-    const message = `LINSTOR could not copy the snapshot ${name} to ${copy.to}.`;
-    throw new PreconditionFailed({ message, remedy: { fix: WAY_OUT_OF_DAMAGE } });
-  }
-  if (!after) step.report(`the snapshot ${name} was deleted meanwhile, by its owner or after a failed copy`);
-  return !after || wasCopiedFrom(after, copy.from) ? undefined : `LINSTOR did not copy it (${describe(errors)})`;
+  if (wasCopiedFrom(intactSnapshot(await atRest(step, linstor), name), copy.from)) return;
+  const message = `The LINSTOR snapshot ${name} would be lost, because only ${step.node.name} has it, and LINSTOR did not copy it (${describe(errors)}).`;
+  throw new PreconditionFailed({ message, remedy: { fix: 'remove the cause, or delete the snapshot' } });
+}
+
+/** @throws PreconditionFailed if it is lost or damaged. */
+function intactSnapshot(view: LinstorView, name: string): LinstorSnapshot {
+  const snapshot = view.snapshots.find((one) => snapshotName(one) === name);
+  if (!snapshot || isDeleted(snapshot))
+    throw new PreconditionFailed({
+      message: `The LINSTOR snapshot ${name} is gone. Unless you have deleted it, its copy has failed, and LINSTOR has deleted it on all nodes. No further snapshot was copied.`,
+      remedy: {
+        fix: 'look for the cause with "linstor error-reports list", and remove that snapshot from rollout.expendableVolumes',
+      },
+    });
+  if (!isDamaged(snapshot)) return snapshot;
+  const message = `LINSTOR could not copy the snapshot ${name}.`;
+  throw new PreconditionFailed({ message, remedy: { fix: WAY_OUT_OF_DAMAGE } });
 }
 
 /** Deletes the node's copies of the snapshots that other nodes have. LINSTOR would list them even on an empty disk. */
@@ -76,7 +96,7 @@ export async function dropSnapshots(step: Step, linstor: Linstor): Promise<void>
   const { name: node } = step.node;
   const view = await atRest(step, linstor);
   if (!isAtLeast(view.restVersion, DELETES_ONE_COPY)) return;
-  const last = lastSnapshots(view, node);
+  const last = lastSnapshots(view, node, batchOf(step));
   for (const snapshot of snapshotsOn(view.snapshots, node).filter((one) => !last.includes(one))) {
     const errors = errorsOf(await fenced(step, () => linstor.deleteSnapshotCopy(snapshot, node)));
     if (errors.length === 0) continue;

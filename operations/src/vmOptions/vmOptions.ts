@@ -1,7 +1,7 @@
 import { optionParts, sizeInGib, tagsIn } from '../clients/proxmox/options.js';
 import { isCsiVolume } from '../dataDisk/holder.js';
 import type { Mapping } from '../runtime/values.js';
-import { type Argument, kindOf, OPTION_KINDS, SYSTEM_DISK } from './optionTable.js';
+import { type Argument, isDevice, kindOf, OPTION_KINDS, SYSTEM_DISK } from './optionTable.js';
 
 export type Parts = Record<string, string>;
 /** The options of a VM, in one spelling, and without parts that have their usual value. */
@@ -65,6 +65,8 @@ export function plannedOptions(args: object): VmOptions {
     for (const [index, given] of blocks.entries()) {
       const slot = kind === 'diskN' ? given['interface'] : /^(hostpci|numa)N/.test(kind) ? given['device'] : undefined;
       const option = String(slot ?? kind.replace(/N$/, String(index)));
+      // The provider adds such a block to the inputs of a VM that lacks the device.
+      if (isDevice(option) && given['enabled'] === false) continue;
       const texts = Object.entries(parts).map(([part, [name, , sent = '']]) => [part, textOf(given[name] ?? sent)]);
       options[option] = normal(option, { ...(Object.fromEntries(texts) as Parts), interface: '' });
     }

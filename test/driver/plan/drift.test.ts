@@ -8,6 +8,7 @@ import { editsOf } from '../../../driver/plan/drift/edits';
 import { handFindings } from '../../../driver/plan/drift/findings';
 import type { Live, Sides } from '../../../driver/plan/drift/sides';
 import { production } from '../../support/stack-files';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 
 const config = production();
 const wanted = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
@@ -64,6 +65,12 @@ describe('how a node differs from the stack file', () => {
       assert.deepEqual(causes(old, next, old), Array(2).fill({ isByHand: false, isIntended: true }));
       assert.deepEqual(causes({}, old, old), [{ isByHand: true, isIntended: false }]);
     });
+
+  it('has no device for a block that the provider has added as disabled', () => {
+    const disabled = { watchdog: { action: 'none', enabled: false }, audioDevice: { enabled: false } };
+    assert.deepEqual(plannedOptions(disabled), plannedOptions({}));
+    assert.deepEqual(plannedOptions({ watchdog: { enabled: true } })['watchdog'], { action: 'none' });
+  });
 
   it('only warns of a VM on another host', () => {
     const found = handFindings(byHand({ row: { ...ROW, node: 'elsewhere', status: 'running' } }));

@@ -29,6 +29,9 @@ const SINGLE: Record<string, [key: string, enabled: boolean, fields: Fields]> = 
   ],
 };
 
+/** As in the real provider: a VM without a watchdog has this block, in its inputs and in its outputs. */
+const ABSENT: Record<string, PropertyMap> = { watchdog: { action: 'none', enabled: false, model: 'i6300esb' } };
+
 const NUMBERED: Record<string, [prefix: string, fields: Fields]> = {
   numas: [
     'numa',
@@ -59,7 +62,7 @@ export function schemaOf(fields: Fields): Schema {
 export const DEVICE_SCHEMA: Schema = Object.fromEntries([
   ...Object.entries(SINGLE).map(([name, [, enabled, fields]]): [string, Property] => [
     name,
-    block({ ...schemaOf(fields), enabled: bool({ default: enabled }) }),
+    block({ ...schemaOf(fields), enabled: bool({ default: enabled }) }, ABSENT[name] && { default: ABSENT[name] }),
   ]),
   ...Object.entries(NUMBERED).map(([name, [, fields]]): [string, Property] => [
     name,
@@ -111,7 +114,7 @@ export function decodeDevices(config: VmConfig): Record<string, Value> {
   for (const [name, [key, , fields]] of Object.entries(SINGLE))
     read[name] = isSet(config, key)
       ? { ...propertiesOf(fields, optionMap(setting(config, key))), enabled: true }
-      : null;
+      : (ABSENT[name] ?? null);
   for (const [name, [prefix, fields]] of Object.entries(NUMBERED))
     read[name] = numbered(config, prefix).flatMap((value, index) =>
       value === undefined

@@ -120,7 +120,7 @@ function ofFurtherDisks(disks: unknown[], keys: string[]): string[] {
 
 /** Properties for which the provider always reports a difference (pulumi-proxmoxve #664), and those of adopted VMs. */
 export function ignoredPaths(node: NodePlan): string[] {
-  const { dataDisks, found, kept, inPlace } = node;
+  const { dataDisks, found, kept, inPlace, keeps = [] } = node;
   // DataDiskSize grows the data disk.
   const speeds = [
     'disks[0].speed',
@@ -130,7 +130,7 @@ export function ignoredPaths(node: NodePlan): string[] {
   const clone = inPlace?.release ? [...KIND_OF_CLONE, 'clone.vmId'] : KIND_OF_CLONE;
   // If the engine keeps the VM after all, it must neither stop nor tag it.
   const ofNewVm = node.awaitsDisk ? ['started', 'tags'] : [];
-  const seen = [...speeds, ...(found ? found.keep : clone), ...ofNewVm];
+  const seen = [...speeds, ...(found ? found.keep : clone), ...ofNewVm, ...keeps];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.
   return kept ? ['*', ...seen] : seen;
 }

@@ -105,6 +105,8 @@ export interface NodePlan {
   upgraded?: true;
   /** It is changed in place, and keeps this although the stack file has something else. */
   inPlace?: ChangedInPlace;
+  /** Properties of its VM that this update leaves as they are. */
+  keeps?: string[];
   /** A VM that this update creates is a linked clone. */
   linked?: true;
   /** That linked clone starts only when it has taken the copy of its template that the run has made. */

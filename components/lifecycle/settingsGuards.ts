@@ -4,8 +4,12 @@ import { riskyChanges } from '@prox-ops/operations/methods/settings/differences'
 import type { GuardedNode, OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
+import { withRemedy } from '@prox-ops/operations/runtime/errors';
+import { type Harmful, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { WHILE_OFF } from '../../config/planner/vmProperties';
 
-/** Hooks that let the new settings of running nodes reach one node at a time, in every update. */
+/** Hooks that let the new settings of running nodes reach one node at a time, and only as a run has planned. */
 export type SettingsGuards = Record<'beforeConfiguration' | 'beforeVm' | 'afterVm', pulumi.ResourceHook>;
 
 /** One for all nodes of an update. */
@@ -22,11 +26,13 @@ export function settingsGuards(
   });
   return {
     beforeConfiguration: new pulumi.ResourceHook(`${name}-tries-configuration`, async ({ oldInputs, newInputs }) => {
-      const configuration = await textIn(newInputs);
-      if (riskyChanges(await textIn(oldInputs), configuration).length > 0)
+      const [previous, configuration] = await Promise.all([textIn(oldInputs), textIn(newInputs)]);
+      if (previous !== configuration) refuseUnplanned(name, 'configure');
+      if (riskyChanges(previous, configuration).length > 0)
         await queue().beforeConfiguration(await guarded(), configuration);
     }),
     beforeVm: new pulumi.ResourceHook(`${name}-waits-with-nics`, async ({ oldInputs, newInputs }) => {
+      if (stopsVm(oldInputs, newInputs)) refuseUnplanned(name, 'stop');
       const [networkDevices, next] = [oldInputs, newInputs].map((inputs) =>
         withoutDefaults(inputs?.['networkDevices']),
       );
@@ -34,6 +40,21 @@ export function settingsGuards(
     }),
     afterVm: new pulumi.ResourceHook(`${name}-works-with-nics`, () => oneByOne?.afterVm(name)),
   };
+}
+
+/** The engine shows only the message of a hook's error. */
+function refuseUnplanned(node: string, harm: Harmful): void {
+  try {
+    requirePermission(node, harm, permissionIn(process.env, node));
+  } catch (error) {
+    throw new Error(withRemedy(error));
+  }
+}
+
+/** Whether the provider would power the VM off for its new inputs. */
+function stopsVm(oldInputs: object = {}, newInputs: Record<string, unknown> = {}): boolean {
+  const whileOff = Object.fromEntries(WHILE_OFF.map((property) => [property, newInputs[property]]));
+  return !isDeepStrictEqual(plannedOptions(oldInputs), plannedOptions({ ...oldInputs, ...whileOff }));
 }
 
 function queue(): OneByOne {

@@ -16,6 +16,7 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
       ...(own.hasCopiedDisk && { linked: true, awaitsDisk: true }),
       ...(kept !== undefined && { kept }),
       ...(inPlace && { inPlace, release: { ...node.release, talos, kubernetes } }),
+      ...(own.permission?.keeps && { keeps: own.permission.keeps }),
       ...(kubelet !== undefined && { kubelet }),
     };
   };

@@ -17,6 +17,10 @@ import { stackConfig } from '../stack/stackFile';
 import { linstorAccess } from '../../config/addOns/linstorAccess';
 import { backendPorts, clusterPorts } from './ports';
 import { migrationsIn, readState } from './state';
+import type { Permission } from '@prox-ops/operations/runtime/permission';
+
+/** What a run may do to each node, by its name. It may do nothing to the others. */
+export type Permissions = Record<string, Permission>;
 
 export interface UpdateOptions {
   /** Called before each attempt. Between two attempts, another run may hold the stack's lock for long. */
@@ -54,13 +58,15 @@ export async function preview(stack: Stack, options: UpdateOptions = {}): Promis
   await doing('Previewing the changes with Pulumi', () => run(stack, options, (given) => stack.preview(given)));
 }
 
-/** Runs an update. Its lifecycle steps get the stack file's current settings. */
+/** Runs an update. Its lifecycle steps get the stack file's current settings, and refuse what is not permitted. */
 export async function update(
   stack: Stack,
-  options: UpdateOptions,
+  { permissions, ...options }: UpdateOptions & { permissions: Permissions },
   onReconciled: (what: string) => void,
 ): Promise<void> {
-  const withSettings = { ...options, run: { steps: await currentSettings(stack), ...options.run } };
+  const nodes = Object.fromEntries(Object.entries(permissions).map(([name, permission]) => [name, { permission }]));
+  const own = { steps: await currentSettings(stack), isHeldToPlan: true, nodes };
+  const withSettings = { ...options, run: mergedContext(own, options.run ?? {}) };
   await withLock(stack, onReconciled, async () => {
     await options.beforeUpdate?.();
     await run(stack, withSettings, (given) => withoutExtraReads(stack).up(given));

@@ -12,14 +12,13 @@ import { connectKubernetes, proxmoxToken } from '../../engine/access';
 import { bestEffort } from '../../rollout/common/bestEffort';
 import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
-import { update } from '../../engine/engine';
 import { doing } from '../../run/activity';
 import { Blocked, ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
 import { digestOf, isUpToDate, noteFullUpdate } from '../../rollout/common/lastUpdate';
-import { contextOf, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
+import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
-import { applyWithoutDrain, NeedsRollout, planUp } from '../../rollout/commands/withoutDrain';
+import { applyWithoutDrain, NeedsRollout, permissionsOfUp, planUp } from '../../rollout/commands/withoutDrain';
 import { openToChange } from '../../engine/project';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
@@ -65,8 +64,9 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     if (!planned) return { continues: ExitCode.blocked };
     const { plan, changes } = planned;
     await enforceChangePolicies(run, plan);
-    await applyWithoutDrain(run, config, { plan, changes });
-    const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(run);
+    const confirmed = permitted(run, permissionsOfUp(plan));
+    await applyWithoutDrain(confirmed, config, { plan, changes });
+    const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(confirmed);
     const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
     const hasChanged = seen.hasChanged || changes.length > 0;
     if (seen.hasChanged && config.addons.driverAccess)
@@ -99,7 +99,7 @@ const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps:
 
 /** Updates the whole stack. @returns what the engine's events have shown. */
 async function updateAll(run: Session & ChangeOptions & { policyPacks: string[] }): Promise<typeof NOTHING_SEEN> {
-  const { stack, signal, policyPacks, log } = run;
+  const { signal, permissions = {} } = run;
   const seen = { ...NOTHING_SEEN };
   const onEvent = (event: EngineEvent): void => {
     seen.hasChanged = logProgress(run, event) || seen.hasChanged;
@@ -107,8 +107,8 @@ async function updateAll(run: Session & ChangeOptions & { policyPacks: string[] 
     seen.installsGitOps ||= isGitOps(event);
     seen.hasSkippedEntry ||= skipsEntry(event);
   };
-  const options = { run: contextOf(run), onEvent, signal, message: 'prox-ops up', policyPacks };
-  await doing('Applying the stack file with Pulumi', () => update(stack, options, log.reconciled));
+  const options = { onEvent, signal, message: 'prox-ops up', deletes: Object.keys(permissions) };
+  await doing('Applying the stack file with Pulumi', () => applyUpdate(run, options));
   await noteFullUpdate(run);
   return seen;
 }

@@ -127,7 +127,7 @@ export function recordNewToken(stack: Stack, options: ChangeOptions): Promise<vo
   return changeState(stack, options, (state) => withTokenSince(state, new Date()));
 }
 
-function changeEntries(
+export function changeEntries(
   stack: Stack,
   options: ChangeOptions,
   change: (all: StateEntry[]) => StateEntry[],

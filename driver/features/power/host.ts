@@ -28,6 +28,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { changeAsUnit, type Unit } from './unit';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
+import { permitting } from '../../plan/permissions';
 
 /** Reads the cluster, and changes nothing. @throws CommandError for an unknown host. */
 export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan> {
@@ -173,9 +174,10 @@ async function unitOf(
     node: { ...node, host: rows.find(({ vmid }) => vmid === node.vmId)?.node ?? node.host },
   });
   const known = (await Promise.all(names.map(inputsOf))).map(onItsHost);
+  const permitted = { ...run, permissions: permitting(names, 'stop') };
   const method = new HostDrain(
     host,
-    known.map((inputs) => ({ inputs, options: stepOptions(run, inputs.node.name) })),
+    known.map((inputs) => ({ inputs, options: stepOptions(permitted, inputs.node.name) })),
   );
   const nodes = known.map(({ node: { name, role } }) => ({ name, role, talos: state.releaseOf(name)?.talos ?? '' }));
   const isLocked = async (): Promise<boolean> => isInUse(run, await tryReadLease(stack));

@@ -28,6 +28,7 @@ import { recordBootstrap } from '../../engine/repairs/repairs';
 import { recoverCluster } from './recovery';
 import { type ChosenSnapshot, describeSnapshot } from './snapshot';
 import { awaitWorkloads, reportStorage } from './workloads';
+import { permitting } from '../../plan/permissions';
 
 export interface RebuildOptions {
   stack: Stack;
@@ -150,10 +151,13 @@ async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], 
   const { log, signal } = session;
   const progress = new ClusterProgress(log, nodes, 'health', kept);
   const onEvent = (event: EngineEvent): void => progress.add(event);
+  const missing = nodes.map(({ name }) => name);
+  // A correction of the stack file may replace a node that an interrupted rebuild has only begun.
+  const permissions = { ...permitting(Object.keys(config.nodes), 'configure'), ...permitting(missing, 'delete') };
   if (snapshot && nodes.length > 0)
-    await recoverCluster({ stack, config, policyPacks, snapshot: snapshot.file, onEvent }, session);
+    await recoverCluster({ stack, config, policyPacks, snapshot: snapshot.file, permissions, onEvent }, session);
   else await adoptBootstrap(options, log.reconciled);
-  const what = { run: contextOf(session), onEvent, signal, message: 'prox-ops rebuild', policyPacks };
+  const what = { run: contextOf(session), permissions, onEvent, signal, message: 'prox-ops rebuild', policyPacks };
   await stage(log, 'cluster', () => update(stack, what, log.reconciled));
 }
 

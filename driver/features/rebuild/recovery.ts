@@ -12,7 +12,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { talosAccess } from '../../engine/access';
-import { preview, update } from '../../engine/engine';
+import { type Permissions, preview, update } from '../../engine/engine';
 import { NODE_READY_TYPE, readState } from '../../engine/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { contextOf } from '../../rollout/common/update';
@@ -26,6 +26,7 @@ export interface RecoveryOptions {
   policyPacks: string[];
   /** Path of the snapshot. */
   snapshot: string;
+  permissions: Permissions;
   onEvent: (event: EngineEvent) => void;
 }
 
@@ -51,7 +52,7 @@ export async function recoverCluster(options: RecoveryOptions, session: Session)
  * Builds everything below Kubernetes. Policies check the whole cluster first: a partial one would violate some of them.
  */
 async function buildMachines(options: RecoveryOptions, session: Session): Promise<void> {
-  const { stack, policyPacks, onEvent } = options;
+  const { stack, policyPacks, permissions, onEvent } = options;
   const { signal } = session;
   const state = await readState(stack, ExitCode.blocked);
   // This update would delete existing nodes, because it leaves them out.
@@ -65,7 +66,7 @@ async function buildMachines(options: RecoveryOptions, session: Session): Promis
   // The user's own resources may need Kubernetes.
   await update(
     stack,
-    { targets: CLUSTER_TARGETS, run, onEvent, signal, message: 'prox-ops rebuild: machines' },
+    { targets: CLUSTER_TARGETS, run, permissions, onEvent, signal, message: 'prox-ops rebuild: machines' },
     session.log.reconciled,
   );
 }

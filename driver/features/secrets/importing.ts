@@ -19,7 +19,7 @@ export async function importSecrets(
   const targets = await secretsUrns(stack);
   await withSecretPipe(bundleText(bundle), (path) => {
     const run = { importSecrets: path, beforeKubernetes: true };
-    return update(stack, { targets, run, message: 'prox-ops secrets import' }, onReconciled);
+    return update(stack, { targets, run, permissions: {}, message: 'prox-ops secrets import' }, onReconciled);
   });
 }
 

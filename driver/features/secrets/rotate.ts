@@ -98,7 +98,7 @@ export async function rotate(rotation: Rotation, interrupted: boolean, session: 
 async function updateUsers(stack: Stack, session: Session): Promise<void> {
   const options = { run: contextOf(session), signal: session.signal, message: 'prox-ops secrets rotate' };
   try {
-    await update(stack, options, session.log.reconciled);
+    await update(stack, { ...options, permissions: {} }, session.log.reconciled);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     const next = `The old credentials are still valid. To continue: ${proxOps('secrets rotate')}`;

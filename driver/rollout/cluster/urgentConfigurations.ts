@@ -8,7 +8,8 @@ import { CONFIGURATION_TYPE } from '../../engine/state';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { RolloutContext } from '../../plan/rolloutContext';
 import { isActive, leaseIn } from '../common/lease';
-import { applyUpdate, type RollOptions } from '../common/update';
+import { applyUpdate, permitted, type RollOptions } from '../common/update';
+import { permitting } from '../../plan/permissions';
 
 /**
  * Finds and logs new machine configurations of nodes that are not healthy or in progress. They may fix what blocks other
@@ -55,8 +56,9 @@ export async function configureFirst(options: RollOptions, urgent: Change[]): Pr
   const { log, signal } = options;
   const message = `prox-ops roll: configure ${namesOf(urgent)}`;
   const run = { onlyNodes: urgent.flatMap(({ node = [] }) => node) };
+  const confirmed = permitted(options, permitting(run.onlyNodes, 'configure'));
   try {
-    await applyUpdate(options, { targets: urgent.map(({ urn }) => urn), run, message, signal });
+    await applyUpdate(confirmed, { targets: urgent.map(({ urn }) => urn), run, message, signal });
     return true;
   } catch (error) {
     if (!(error instanceof UpdateError)) throw error;

@@ -6,7 +6,8 @@ import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { exitCodeOf } from '../common/outcome';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
-import type { ChangeOptions } from '../common/update';
+import { type ChangeOptions, permitted } from '../common/update';
+import { permitting } from '../../plan/permissions';
 
 export interface RebootOptions {
   mode: RebootMode;
@@ -26,7 +27,8 @@ export async function rebootNode(
   const nodes = [{ name, role, from: talos, to: talos }];
   log.emit({ type: 'run.started', runId, command: 'reboot', stack: stack.name, holder, nodes });
   const settings = { ...inputs.settings, ...(timeout !== undefined && { nodeReadyTimeout: timeout }) };
-  const reboot = new Reboot({ ...inputs, settings }, stepOptions(run, name), mode);
+  const steps = stepOptions(permitted(run, permitting([name], 'stop')), name);
+  const reboot = new Reboot({ ...inputs, settings }, steps, mode);
   const ending = await changeNodes([reboot], procedureRun(run, nodes, 'rebooted'));
   // A rollout that has found the lease held leaves Flux to its holder.
   await cleanUpAfterCrash(run, config);

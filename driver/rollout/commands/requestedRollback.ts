@@ -26,10 +26,11 @@ import { exitCodeOf } from '../common/outcome';
 import { readProgress } from '../node/progress';
 import { forRollback, rollBack } from '../methods/rollback';
 import { runningNode } from '../node/runningNode';
-import type { ChangeOptions } from '../common/update';
+import { type ChangeOptions, permitted } from '../common/update';
 import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { recordInState } from '../methods/recordInState';
+import { permitting } from '../../plan/permissions';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
@@ -98,7 +99,8 @@ async function methodFor(
   const { stack, policyPacks } = given;
   const { talos: to } = way.release;
   const plan = await planRoll(stack, way.run, policyPacks, forced);
-  const options = withPreview(given, plan);
+  // The question says which of the two methods it is.
+  const options = permitted(withPreview(given, plan), permitting([name], 'stop'));
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   refuse((await readPlan(stack, plan, { config, state }, { nodes: [] })).refused ?? []);
   const node = plan.nodes.find((one) => one.name === name);
@@ -113,7 +115,8 @@ async function methodFor(
     const { prepare } = templatesOf(plan);
     const inProgress = namesInProgress(await tryReadLease(stack), state.halfReplacedNodes());
     refuse(await actionBlockers(stack, { nodes: [back], prepare }, way.config, inProgress));
-    return { method: new Replacement(options, back), from: node.from ?? '', needsTemplates: prepare.length > 0 };
+    const method = new Replacement(permitted(options, permitting([name], 'delete')), back);
+    return { method, from: node.from ?? '', needsTemplates: prepare.length > 0 };
   }
   // The state gets a change in place only when the node is healthy.
   const running = await runningNode(stack, name).catch(() => undefined);

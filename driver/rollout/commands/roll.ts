@@ -33,6 +33,8 @@ import { plannedComponents } from '../cluster/talosManifests';
 import { contextOf, type RollOptions } from '../common/update';
 import { configureBlocked, configureFirst, urgentConfigurations } from '../cluster/urgentConfigurations';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import type { Permissions } from '../../engine/engine';
+import { combined, isWithin, permissionsOf, toRestore } from '../../plan/permissions';
 
 /** `began`: the time limit counts from there, also if the run plans again. */
 type Request = RollOptions & { began: number };
@@ -111,8 +113,14 @@ async function planAndRun(request: Request): Promise<Result> {
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
   const clones = { linkable: linkableNodes(config, snapshot), copyable: copyableNodes(config, snapshot) };
-  const run = { ...options, ...flux, ...clones, planDigest: digest };
+  const run = { ...options, ...flux, ...clones, planDigest: digest, permissions: permissionsFor(planning) };
   return rollOut(run, config, { plan, nodes, deadline: deadlineOf(planning) });
+}
+
+/** Every run first returns what earlier runs have left out of service, and finishes a batch that has lost VMs. */
+function permissionsFor({ plan, inProgress, context }: Planning): Permissions {
+  const ofBatch = leaseIn(context)?.batch ? plan.pending.filter(({ name }) => inProgress.includes(name)) : [];
+  return combined(permissionsOf({ ...plan, nodes: [...plan.nodes, ...ofBatch] }), toRestore(inProgress));
 }
 
 /** The plan was made with the half changed node, so a new one follows. */
@@ -152,7 +160,9 @@ async function removeHalfMade({ options, plan, halfMade }: Planning): Ending {
   const removed = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`);
   if (!(await options.confirm({ ...plan, removed }))) return NOT_CONFIRMED;
   await reconcile(options);
-  return planAndRun({ ...options, confirm: () => Promise.resolve(true) });
+  const confirmIfMore: Request['confirm'] = async (next, ...more) =>
+    isWithin(permissionsOf(next), permissionsOf(plan)) || options.confirm(next, ...more);
+  return planAndRun({ ...options, confirm: confirmIfMore });
 }
 
 async function endIfDone({ options, context, plan }: Planning): Ending {

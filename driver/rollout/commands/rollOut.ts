@@ -123,7 +123,7 @@ async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout
   const message = 'prox-ops roll: apply remaining changes';
   // The state may have forgotten dependencies because of a removed node.
   if (plan.remaining.length > 0 || nodes.some(({ action }) => action === 'remove'))
-    await applyUpdate(options, { message, signal });
+    await applyUpdate(options, { message, signal, deletes: plan.remaining.flatMap(({ node }) => node ?? []) });
   await options.afterLastUpdate?.(options);
   const failure = await updateComponents(options);
   return failure === undefined ? undefined : stopped(signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);

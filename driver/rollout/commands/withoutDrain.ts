@@ -25,6 +25,8 @@ import { nodeInputs } from '../node/runningNode';
 import { firstOfEachKind } from '../../../config/planner/order';
 import { prepareFor, templatesOf, withPreview } from '../common/prepare';
 import { contextOf, type ChangeOptions } from '../common/update';
+import type { Permissions } from '../../engine/engine';
+import { permissionsOf } from '../../plan/permissions';
 
 // What `prox-ops up` does to running nodes before its update.
 
@@ -68,6 +70,12 @@ export async function planUp(
   await refuseLostSettings(stack, { ...plan, nodes });
   refuse(await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease)));
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
+}
+
+/** A node whose disk grows has a reboot in its plan, which `up` leaves to the user. */
+export function permissionsOfUp(plan: RollPlan): Permissions {
+  const nodes = plan.nodes.map((node): PlannedNode => (changesSettings(node) ? { ...node, action: 'apply' } : node));
+  return permissionsOf({ ...plan, nodes });
 }
 
 /** A new node has its VM already if it is adopted, or if its first join was interrupted. */

@@ -3,7 +3,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { narrowsTo } from '../../../config/run/narrowing';
 import type { StateEntry } from '../../engine/deployment';
-import { update, type UpdateOptions } from '../../engine/engine';
+import { type Permissions, update, type UpdateOptions } from '../../engine/engine';
 import { loosenDependencies } from '../../engine/repairs/repairs';
 import { readState, type StackState } from '../../engine/state';
 import { targetedUpdate } from '../../engine/targets';
@@ -15,6 +15,11 @@ import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import type { RunLog } from '../../run/runLog';
 import type { FailedRelease } from './failedReleases';
 import type { PlanOptions } from '../../../config/planner/planner';
+import { allows, NOTHING } from '@prox-ops/operations/runtime/permission';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { withoutReadBack } from '../../engine/repairs/readBack';
+import { combined, eachPermission } from '../../plan/permissions';
+import { Blocked } from '../../run/exit';
 
 export interface ChangeOptions {
   stack: Stack;
@@ -23,6 +28,8 @@ export interface ChangeOptions {
   holder: string;
   /** Aborted by Ctrl-C: the current node is finished or restored, and no other one is started. */
   signal: AbortSignal;
+  /** What the confirmed plan allows. Undefined: nothing is confirmed yet, so no node may be touched. */
+  permissions?: Permissions;
   policyPacks?: string[];
   /** Digest of the program and the stack's files when the plan was made (see `planDigest`). */
   planDigest?: string;
@@ -72,6 +79,11 @@ export function contextOf({ runId, batch }: Pick<ChangeOptions, 'runId' | 'batch
   return { runId, ...(batch && { batch }) };
 }
 
+/** The options of a run that may also do this. */
+export function permitted<T extends ChangeOptions>(options: T, permissions: Permissions): T {
+  return { ...options, permissions: combined(options.permissions, permissions) };
+}
+
 /** For what must finish once it has begun: Ctrl-C does not interrupt it. */
 export function unstoppable(options: ChangeOptions): ChangeOptions {
   return { ...options, signal: new AbortController().signal };
@@ -92,6 +104,8 @@ interface RollUpdate extends Omit<UpdateOptions, 'signal'> {
   message: string;
   /** Undefined: Ctrl-C does not interrupt this update. */
   signal: AbortSignal | undefined;
+  /** The nodes whose planned deletion of a VM is this update's work. No other update of the run can repeat it. */
+  deletes?: readonly string[];
   /** The node is between two changes, which our own policies would refuse. They have checked the plan. */
   isBetweenChanges?: boolean | undefined;
 }
@@ -99,20 +113,36 @@ interface RollUpdate extends Omit<UpdateOptions, 'signal'> {
 /** Runs one engine update with the run's id, policies and log. All updates of single nodes and templates start here. */
 export async function applyUpdate(options: ChangeOptions, rollUpdate: RollUpdate): Promise<void> {
   const { stack, log } = options;
-  const { signal, policyPacks = options.policyPacks, isBetweenChanges, ...rest } = rollUpdate;
-  const state = rest.targets && (await readState(stack));
-  const targets = state && (await acceptedTargets(options, state, rest));
-  await update(
-    stack,
-    {
-      ...rest,
-      ...(targets && { targets }),
-      ...(signal && { signal }),
-      ...(options.beforeUpdate && { beforeUpdate: options.beforeUpdate }),
-      run: { ...contextOf(options), ...(state && { controlPlanes: state.members() }), ...rollUpdate.run },
-      ...(policyPacks && { policyPacks: policyPacks.filter((pack) => !isBetweenChanges || pack !== OWN_PACK) }),
-    },
-    log.reconciled,
+  const { signal, policyPacks = options.policyPacks, isBetweenChanges, deletes = [], ...rest } = rollUpdate;
+  const permissions = eachPermission(options.permissions, (own, node) =>
+    own.upTo === 'delete' && !deletes.includes(node) ? { ...own, upTo: 'stop' } : own,
+  );
+  const state = await readState(stack);
+  const targets = rest.targets && (await acceptedTargets(options, state, rest));
+  if (!targets) await refuseUnplannedRemoval(stack, state, permissions);
+  const given = {
+    ...rest,
+    permissions,
+    ...(targets && { targets }),
+    ...(signal && { signal }),
+    ...(options.beforeUpdate && { beforeUpdate: options.beforeUpdate }),
+    run: { ...contextOf(options), ...(targets && { controlPlanes: state.members() }), ...rollUpdate.run },
+    ...(policyPacks && { policyPacks: policyPacks.filter((pack) => !isBetweenChanges || pack !== OWN_PACK) }),
+  };
+  await withoutReadBack(stack, state, { report: log.reconciled, onEvent: rest.onEvent }, (onEvent) =>
+    update(stack, { ...given, onEvent }, log.reconciled),
+  );
+}
+
+/** Another run may have added a node since the plan. Until that node has joined, it has no step that could refuse. */
+async function refuseUnplannedRemoval(stack: Stack, state: StackState, permissions: Permissions): Promise<void> {
+  const added = removedNodes(await stackConfig(stack), state).find(
+    ({ name }) => state.hasVm(name) && !allows(permissions[name] ?? NOTHING, 'delete'),
+  );
+  if (!added) return;
+  throw new Blocked(
+    `The run stopped before its last update, which would delete ${added.name}. The stack file of this run lacks that ` +
+      `node, but its plan did not remove it.\nTo see what differs now: ${proxOps('plan')}`,
   );
 }
 
@@ -123,7 +153,7 @@ async function acceptedTargets(
   { targets = [], run: { onlyNodes } = {} }: UpdateOptions,
 ): Promise<string[]> {
   const config = await stackConfig(stack);
-  // The stack file may have been edited since the preview.
+  // Another run may have added a node since the preview.
   const removed = removedNodes(config, state).flatMap(({ name }) => state.ofNode(name).map(({ urn }) => urn));
   const { loosened, ...accepted } = targetedUpdate(state.resources() as StateEntry[], {
     targets,

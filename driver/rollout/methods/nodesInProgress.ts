@@ -18,7 +18,8 @@ import { Restorable, removedNode } from './restorable';
 import { exitCodeOf, type Result } from '../common/outcome';
 import { progressIn, type NodeProgress } from '../node/progress';
 import { runningNode } from '../node/runningNode';
-import type { ChangeOptions } from '../common/update';
+import { type ChangeOptions, permitted } from '../common/update';
+import { toRestore } from '../../plan/permissions';
 
 /** What earlier runs have left out of service. Only the lease shows a change in place. */
 export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: string[] = []): string[] {
@@ -36,7 +37,8 @@ export async function abortRollout(options: ChangeOptions, node?: string): Promi
   const lease = await tryReadLease(stack);
   const names = node === undefined ? namesInProgress(lease, (await readState(stack)).halfReplacedNodes()) : [node];
   if (names.length === 0) log.progress('nothing to abort: no node is out of service');
-  const methods = names.map((name) => new Restorable(inBatchOf(lease, name, options), name));
+  const run = permitted(options, toRestore(names));
+  const methods = names.map((name) => new Restorable(inBatchOf(lease, name, run), name));
   const { ending, problems } = await recover(options, methods, 'abort');
   if (ending === 'unfinished') throw await unfinished(options, problems);
   const result: Result = { outcome: 'done', exitCode: ExitCode.ok, message: 'aborted' };
@@ -116,7 +118,7 @@ export function interruptedSettings(options: Asker, lease: RolloutLease | undefi
  */
 export async function takeBackInterrupted(options: ChangeOptions, names: string[]): Promise<void> {
   options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: taking it back first`);
-  const methods = names.map((name) => new Restorable(options, name));
+  const methods = names.map((name) => new Restorable(permitted(options, toRestore([name])), name));
   const { ending, problems } = await recover(options, methods, 'resume');
   if (ending === 'unfinished') throw await unfinished(options, [...problems, noOther()]);
 }

@@ -13,12 +13,11 @@ import { CONFIGURATION_TYPE, DATA_DISK_TYPE } from '../../engine/state';
 import { recordLeft } from '../../engine/repairs/repairs';
 import { CommandError, ExitCode } from '../../run/exit';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { stepReport, type PhaseTracker } from '../node/phaseTracker';
+import type { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import { readProgress, type NodeProgress } from '../node/progress';
 import { inputsFromState, nodeInputs } from '../node/runningNode';
 import type { ChangeOptions } from '../common/update';
-import { clusterPorts } from '../../engine/ports';
 
 /**
  * Call before an update that replaces a VM. The engine skips the leave steps that an earlier update has deleted and not
@@ -69,15 +68,14 @@ function ownerOfVm({ vm, ready, identity }: NodeProgress): NodeTarget | undefine
  * @throws CommandError when the node must not leave now.
  */
 export async function repeatAllSteps(run: ChangeOptions, { name, action }: PlannedNode): Promise<void> {
-  const { stack, log, runId, signal } = run;
+  const { stack, log, signal } = run;
   const { state, identity, isLeaving, ready, isPastLastCheck, vm } = await readProgress(stack, name);
   const isRemoved = action === 'remove';
   if (!(isRemoved ? identity && isLeaving : ready && !isPastLastCheck && !vm)) return;
 
-  const report = stepReport(log, name);
-  const { clock, deps } = clusterPorts(stack);
+  const { ctx, deps = {} } = stepOptions(run, name);
   await repeatLeave(await inputsFromState(stack, state, identity as NodeTarget), {
-    ctx: { runId, clock, signal, report, reportDetail: report, successor: isRemoved ? null : (identity ?? null) },
+    ctx: { ...ctx, successor: isRemoved ? null : (identity ?? null) },
     deps,
   }).catch((error: unknown) => {
     throw error instanceof StepError ? new CommandError(error.message, ExitCode.outOfService) : error;

@@ -114,6 +114,7 @@ export class Replacement extends Restorable {
     try {
       await applyUpdate(options, {
         targets: nodes.flatMap(({ urns }) => urns),
+        deletes: names,
         ...(forced.length > 0 && { replace: forced }),
         run: {
           onlyNodes: names,

@@ -20,6 +20,8 @@ import { procedureRun, stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { unstoppable, type ChangeOptions } from '../common/update';
 import { noWayBack } from './wayBack';
+import { afterFailure } from '@prox-ops/operations/runtime/permission';
+import { eachPermission } from '../../plan/permissions';
 
 /** The method that gives a node its previous release back, or why there is none. @param way.slot has it by then. */
 type Reverse = (
@@ -40,7 +42,7 @@ export function forRollback(options: ChangeOptions): ChangeOptions {
   const alone = unstoppable(options);
   delete alone.batch;
   delete alone.watch;
-  return alone;
+  return { ...alone, permissions: eachPermission(options.permissions, afterFailure) };
 }
 
 export function withRollback(method: Method, options: ChangeOptions, node: PlannedNode, reverse: Reverse): Method {

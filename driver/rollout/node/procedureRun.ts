@@ -6,6 +6,7 @@ import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { PhaseTracker, stepReport } from './phaseTracker';
 import type { ChangeOptions } from '../common/update';
 import { clusterPorts } from '../../engine/ports';
+import { NOTHING } from '@prox-ops/operations/runtime/permission';
 
 /** The position of a batch's first node in the run, and the number of all nodes. */
 export type Place = [index: number, of: number];
@@ -36,20 +37,24 @@ export function procedureRun(
   };
 }
 
-type StepRun = Pick<ChangeOptions, 'runId' | 'log' | 'batch' | 'watch'> & { stack: object; signal?: AbortSignal };
+type StepRun = Pick<ChangeOptions, 'runId' | 'log' | 'batch' | 'watch' | 'permissions'> & {
+  stack: object;
+  signal?: AbortSignal;
+};
 
 /** For lifecycle steps that the driver runs itself. */
 export function stepOptions(
-  { stack, runId, signal, batch, log, watch }: StepRun,
+  { stack, runId, signal, batch, log, watch, permissions }: StepRun,
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
   const report = stepReport(log, node);
   const { clock, deps } = clusterPorts(stack);
+  const permission = permissions?.[node] ?? NOTHING;
   return {
     deps,
     watch,
-    ctx: { runId, clock, report, reportDetail: report, ...(signal && { signal }), ...(batch && { batch }) },
+    ctx: { runId, clock, permission, report, reportDetail: report, ...(signal && { signal }), ...(batch && { batch }) },
     onPhase: (phase, state) => tracker.note({ phase, state }),
   };
 }

@@ -16,6 +16,7 @@ import type { VmOptions } from '../vmOptions/vmOptions.js';
 import { isTornDown } from '../runtime/teardown.js';
 import { STEP } from '../runtime/table.js';
 import { proxOps } from '../runtime/remedy.js';
+import { permissionIn, requirePermission } from '../step/permitted.js';
 
 export interface LifecycleDiff {
   changes: boolean;
@@ -139,6 +140,8 @@ export function diffStep(
   const replaced = { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
   // The engine asks this in a destroy, too, to find what depends on a deleted VM. Then all nodes go.
   if (isTornDown(olds.access.clusterName, env, processes)) return replaced;
+  // The engine asks before it deletes anything, also for steps that an interrupted update has run and it would skip.
+  if (news.vm === UNKNOWN) requirePermission(olds.node.name, 'delete', permissionIn(env, olds.node.name));
   if (step === STEP.HealthGate) {
     refuseUnplanned(olds.node.name, env);
     announceReplacement(olds.node.name, env);

@@ -64,6 +64,7 @@ import { nodeSubject } from '../workloads/accepted.js';
 import { FIX, type NextAction, proxOps } from '../runtime/remedy.js';
 import type { Look } from '../runtime/waiting.js';
 import { sentence } from '../runtime/words.js';
+import { type Harmful, requirePermitted } from '../step/permitted.js';
 
 /** What a join found; plain JSON, stored with the resource. */
 export type JoinResult = Record<string, string>;
@@ -136,6 +137,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
       `[${inputs.node.name}] ${entryOf(stepName).leaving}: skipped, its VM was deleted and its etcd is saved`,
     );
   await withStepError(entryOf(stepName).leaving, inputs, run, { fix: FIX, or: 'abort' }, async (opened) => {
+    requirePermitted(opened, harmOf(stepName, opened.ctx));
     const step = await ofPresentDisk(opened);
     await assertNotRestored(step);
     const lease = await acquireLease(step);
@@ -148,6 +150,13 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
     };
     return { act, undo: () => undoAll(steps, step, lease) };
   });
+}
+
+/** What this leave leads to. Only the first step is told whether a VM that stays will boot. */
+function harmOf(stepName: LifecycleStep, ctx: StepContext): Harmful {
+  if (!ctx.keepsVm) return 'delete';
+  if (ctx.keepsRunning) return 'configure';
+  return stepName === STEP.HealthGate && ctx.nextConfiguration !== null ? 'stop' : 'drain';
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Report } from './progress.js';
 import type { OwnCheck } from './ownCheckDefinition.js';
+import type { Permission } from './permission.js';
 
 /**
  * Inputs of the leave and join steps. All of it is plain data, stored in the stack's state: it must be enough to drain
@@ -190,6 +191,8 @@ export interface StepContext {
   host?: string;
   /** The command for which remedies are worded. Absent: as the run context says. */
   command?: string;
+  /** What the confirmed plan allows for the node. Absent: as the run context says. */
+  permission?: Permission | undefined;
   /** The machine is changed in place: its VM and everything on its disks stay. */
   keepsVm?: true;
   /** The node with the next VM of the same name; null if the node leaves for good. Absent: the same node. */

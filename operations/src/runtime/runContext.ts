@@ -1,6 +1,7 @@
 import type { LinstorAccess, NodeTarget, ReleaseTarget, Settings } from './contract.js';
 import { isMapping } from './values.js';
 import { withNodeRecords } from './nodeLists.js';
+import { HARMS, type Permission } from './permission.js';
 
 /**
  * Settings that a `prox-ops` command passes to the engines that it starts: the program (index.ts), its lifecycle steps
@@ -13,6 +14,10 @@ export interface RunContext {
   command?: RunningCommand;
   /** A preview for a plan, which may replace several nodes. An update must never do that. */
   planOnly?: boolean;
+  /** An update may do to each node only what its `permission` allows, and nothing to a node without one. */
+  isHeldToPlan?: boolean;
+  /** The folder with the run's copies of the stack file and the files that it names. The driver has it, too. */
+  keptFiles?: string | undefined;
   /** The state does not have all existing VMs, so a preview accepts VM ids that are in use. */
   acceptUsedIds?: boolean;
   /** The planned inputs of lifecycle resources keep the credentials, because state entries are made from them. */
@@ -48,6 +53,7 @@ export interface RunContext {
 
 /** How one update treats one node. */
 export interface NodeInRun {
+  permission?: Permission;
   /** Its release slot, to roll it back without a change of the stack file. */
   slot?: 'a' | 'b';
   /** The release on which it was in service before this update gives it another one. The state keeps that. */
@@ -136,6 +142,8 @@ const FORMS: Record<keyof RunContext, Form> = {
   runId: TEXT,
   command: ['a command', isMapping],
   planOnly: FLAG,
+  isHeldToPlan: FLAG,
+  keptFiles: TEXT,
   acceptUsedIds: FLAG,
   keepsAccessInInputs: FLAG,
   overrides: byName('settings', isMapping),
@@ -152,6 +160,7 @@ const FORMS: Record<keyof RunContext, Form> = {
 };
 
 const NODE_FORMS: Record<keyof NodeInRun, Form> = {
+  permission: ['what the plan allows', (value) => isMapping(value) && HARMS.some((harm) => harm === value['upTo'])],
   slot: ['a or b', (slot) => slot === 'a' || slot === 'b'],
   ranBefore: ['a release', isMapping],
   migrated: ['its hosts', isMapping],

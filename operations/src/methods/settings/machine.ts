@@ -10,6 +10,7 @@ import { messageOf } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import { waitForVmLock } from '../../vm/vmLock.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
+import { requirePermitted } from '../../step/permitted.js';
 
 /** Milliseconds for a drained machine to shut down. Then Proxmox cuts its power. */
 const SHUTS_DOWN_WITHIN = 180_000;
@@ -52,6 +53,7 @@ export async function restartVm(step: Step, change: () => Promise<void>): Promis
   const { talos, proxmox } = session;
   const write = <T>(act: () => Promise<T>): Promise<T> => whileHeld(step, act);
   const power = { node, talos, proxmox, clock: ctx.clock, report, write };
+  requirePermitted(step, 'stop');
   await powerOff(power, ctx.clock.elapsed() + SHUTS_DOWN_WITHIN);
   try {
     await write(change);
@@ -65,6 +67,7 @@ export async function restartVm(step: Step, change: () => Promise<void>): Promis
 
 /** Reboots the machine. @param configuration is in effect afterwards. */
 export async function rebootWith(step: Step, configuration: string | undefined): Promise<void> {
+  requirePermitted(step, 'stop');
   if (configuration !== undefined)
     await whileHeld(step, () => step.session.talos.applyConfiguration(step.node.address, configuration, 'staged'));
   await rebootMachine(step, 'default', whileHeld);

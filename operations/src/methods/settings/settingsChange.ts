@@ -21,6 +21,8 @@ import { restartsApiServer, tryConfiguration, type Recorded } from './trial.js';
 import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { named } from '../../runtime/words.js';
+import { afterFailure } from '../../runtime/permission.js';
+import { requirePermitted } from '../../step/permitted.js';
 
 /** From the gentlest on. apply: the node keeps its pods. All others drain it first. A restart also stops its VM. */
 export type SettingsMethod = 'apply' | 'drain' | 'reboot' | 'restart';
@@ -147,8 +149,9 @@ export class SettingsChange extends InPlace {
 
   override async restore(): Promise<void> {
     const { undo, before, settings } = this;
+    const permission = this.stepOptions.ctx?.permission && afterFailure(this.stepOptions.ctx.permission);
     // Ctrl-C must not skip a step of the way back.
-    const ctx = { ...this.stepOptions.ctx, signal: new AbortController().signal };
+    const ctx = { ...this.stepOptions.ctx, permission, signal: new AbortController().signal };
     const steps = new NodeSteps(this.steps.inputs, { ...this.stepOptions, ctx });
     if (!undo) return this.isDrained ? steps.undoDrain() : this.step(releaseLease);
     const previous = {
@@ -198,6 +201,7 @@ export class SettingsChange extends InPlace {
         message: `A change of ${named(later)} needs a drain, which this run has not planned.`,
         remedy: { fix: 'if the machine was changed with talosctl, add that change to the stack file' },
       });
+    requirePermitted(step, changes.some(takesEffect('next boot')) ? 'stop' : 'configure');
     if (restartsApiServer(step, configuration, next)) {
       const etcd = await readEtcd(session.talos, controlPlanes);
       await handOverApi(step, etcd, { timeout: settings.healthTimeout });

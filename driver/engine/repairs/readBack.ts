@@ -1,0 +1,73 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import { isFromGuest, propertyOf } from '../../../config/planner/vmProperties';
+import { messageOf } from '../../run/exit';
+import { ChangeSet } from '../changes';
+import { editedOutputs, type StateEntry } from '../deployment';
+import { readState, type StackState, VM_TYPE } from '../state';
+import { changeEntries } from './repairs';
+
+type Listener = (event: EngineEvent) => void;
+
+/**
+ * Runs an update. After the provider has changed one property of a VM, it reads all of them into the state, also those that
+ * were changed by hand. Its next diff would undo them, or replace the VM. So the state gets its previous values back.
+ * @param before the state right before the update.
+ */
+export async function withoutReadBack(
+  stack: Stack,
+  before: StackState,
+  { report, onEvent }: { report: (what: string) => void; onEvent: Listener | undefined },
+  update: (onEvent: Listener) => Promise<void>,
+): Promise<void> {
+  const changes = new ChangeSet();
+  try {
+    await update((event) => {
+      changes.add(event);
+      onEvent?.(event);
+    });
+  } finally {
+    // The permission of the run still protects the VM, and the update may have left a node to finish.
+    await restoreOutputs(stack, before, changes, report).catch((error: unknown) =>
+      report(`the state may keep what was changed by hand in Proxmox: ${messageOf(error)}`),
+    );
+  }
+}
+
+async function restoreOutputs(
+  stack: Stack,
+  before: StackState,
+  changes: ChangeSet,
+  report: (what: string) => void,
+): Promise<void> {
+  const updated = changes.all().filter(({ type, node, ops }) => type === VM_TYPE && node && ops.includes('update'));
+  if (updated.length === 0) return;
+  const previous = before.resources() as StateEntry[];
+  const restored = (entry: StateEntry): StateEntry => {
+    const paths = updated.find(({ urn }) => urn === entry.urn)?.paths;
+    const old = paths && previous.find(({ urn }) => urn === entry.urn);
+    return old ? withPreviousOutputs(old, entry, paths.map(propertyOf)) : entry;
+  };
+  const now = await readState(stack);
+  // A write would drop the operations of a killed engine, which the next run needs.
+  if (now.pendingOperations().length > 0) return;
+  if ((now.resources() as StateEntry[]).some((entry) => restored(entry) !== entry))
+    await changeEntries(stack, { report }, (resources) => resources.map(restored));
+}
+
+/** No stack file sets these, or the steps of a run change them without the provider. */
+const FOLLOWS_THE_VM = /^(__.*|macAddresses|started)$/;
+
+/** @param changed the properties that the update has set. @returns the same entry if the provider has read nothing else. */
+function withPreviousOutputs(old: StateEntry, entry: StateEntry, changed: string[]): StateEntry {
+  // The outputs of a half-made VM were never right.
+  if (old.initErrors?.length) return entry;
+  const differs = (side: 'inputs' | 'outputs', key: string): boolean =>
+    !isDeepStrictEqual(old[side]?.[key], entry[side]?.[key]);
+  const read = Object.keys({ ...old.outputs, ...entry.outputs })
+    .filter((key) => !FOLLOWS_THE_VM.test(key) && !isFromGuest(key) && !changed.includes(key))
+    .filter((key) => differs('outputs', key) && !differs('inputs', key));
+  if (read.length === 0) return entry;
+  const previous = Object.fromEntries(read.map((key) => [key, old.outputs?.[key]]));
+  return { ...entry, outputs: editedOutputs({ ...entry.outputs, ...previous }) };
+}

@@ -1,0 +1,25 @@
+/** What can be done to a node, from the mildest on. Each includes those before it. `stop` is also a reboot. */
+export const HARMS = ['nothing', 'configure', 'drain', 'stop', 'delete'] as const;
+export type Harm = (typeof HARMS)[number];
+
+/** What the confirmed plan of a run allows for one node. */
+export interface Permission {
+  upTo: Harm;
+  /** To take its change back after a failure, if that needs more. */
+  inRollback?: Harm;
+  /** Properties of its VM that the provider would change, and the plan does not. */
+  keeps?: string[];
+}
+
+/** For a node that the plan does not have. */
+export const NOTHING: Permission = { upTo: 'nothing' };
+
+export function allows({ upTo }: Permission, harm: Harm): boolean {
+  return HARMS.indexOf(upTo) >= HARMS.indexOf(harm);
+}
+
+/** The permission once the node's change has failed. */
+export function afterFailure(permission: Permission): Permission {
+  const { inRollback = permission.upTo } = permission;
+  return allows(permission, inRollback) ? permission : { ...permission, upTo: inRollback };
+}

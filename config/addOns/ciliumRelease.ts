@@ -6,6 +6,7 @@ import { ConfigError, Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { isMapping, valueAt, type Mapping } from '../reading/values';
 import { readOldBooleans, yamlErrorText } from '../reading/yaml';
+import { keptFile } from '../reading/keptFiles';
 
 /** Chart and values of the first Cilium. */
 export interface CiliumRelease {
@@ -106,7 +107,7 @@ function readValues(file: string, directory: string): Mapping | Problem {
   const wrong = (expected: string, found: string): Problem => new Problem(['cilium', 'values'], expected, found);
   let text: string;
   try {
-    text = readFileSync(resolve(directory, file), 'utf8');
+    text = readFileSync(keptFile(resolve(directory, file)), 'utf8');
   } catch (error) {
     return wrong('a readable file', `${file}: ${(error as NodeJS.ErrnoException).code ?? 'unreadable'}`);
   }

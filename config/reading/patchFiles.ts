@@ -1,6 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { isAbsolute, join, normalize, relative } from 'node:path';
 import { readTextFile, Unreadable } from './textFile';
+import { keptFile } from './keptFiles';
 
 /** In MiB. The API of Talos accepts no larger message. */
 const LARGEST = 32;
@@ -28,5 +29,5 @@ export function readPatchFile(directory: string, file: string, what = 'a patch f
       'This file is outside the folder of the stack file, so a backup would not contain it. ' +
         'Move it there, and use a relative path.',
     );
-  return readTextFile(path, what, LARGEST);
+  return readTextFile(keptFile(path), what, LARGEST);
 }

@@ -1,9 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { parseAllDocuments } from 'yaml';
 import { Unreadable } from './textFile';
 import { isMapping, valueAt } from './values';
+import { keptFile } from './keptFiles';
 
 /** The exit code of sops if none of its keys opens the file. */
 const NO_KEY = 128;
@@ -62,7 +64,9 @@ export function withoutDecrypted(message: string): string {
 
 /** The messages of sops are not passed on, because they can quote the file. */
 function runSops(file: string, directory: string): string {
-  const args = ['--decrypt', '--input-type', 'yaml', '--output-type', 'yaml', '--', file];
+  const path = resolve(directory, file);
+  const read = keptFile(path) === path ? file : keptFile(path);
+  const args = ['--decrypt', '--input-type', 'yaml', '--output-type', 'yaml', '--', read];
   const options = { cwd: directory, encoding: 'utf8', timeout: TIMEOUT, maxBuffer: Infinity } as const;
   const { status, stdout, error } = spawnSync('sops', args, { ...options, stdio: ['ignore', 'pipe', 'ignore'] });
   if (status === 0) return stdout;

@@ -1,5 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 
 /** The program's sources. The engine runs what `npm run build` made of them. */
 const SOURCES = ['index.ts', 'components', 'config'];
@@ -10,6 +11,8 @@ const SOURCES = ['index.ts', 'components', 'config'];
  * @param root the checkout.
  */
 export function oldBuild(root: string): string | undefined {
+  // The run has planned with this build, and must be able to finish its node.
+  if (runContext().isHeldToPlan) return undefined;
   const built = changedAt(join(root, 'build/tsconfig.product.tsbuildinfo'));
   const newer = SOURCES.flatMap((path) => files(root, path)).find((path) => changedAt(join(root, path)) > built);
   if (newer === undefined) return undefined;

@@ -1,3 +1,4 @@
+import { processDirectory } from '@prox-ops/operations/clients/secretFile';
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Command } from 'commander';
 import { warn } from '../../tools/print';
@@ -34,12 +35,18 @@ export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args:
   };
 }
 
+/** These change nodes, so they keep the project's files as they first read them. */
+const KEEPS_FILES =
+  /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|host .*|secrets rotate|ci (roll|stopped))$/;
+
 /** Remedies are worded for the running command, in this process and in the engines that it starts. */
 function announce(command: Command): void {
   const stackFlags = Object.entries(command.opts<Record<string, string>>())
     .filter(([key]) => key === 'stack' || key === 'cwd')
     .map(([key, value]) => `--${key} ${shellWord(value)}`);
-  Object.assign(process.env, runEnvironment({ command: { name: pathOf(command), stackFlags } }));
+  const name = pathOf(command);
+  const keptFiles = KEEPS_FILES.test(name) ? processDirectory() : undefined;
+  Object.assign(process.env, runEnvironment({ command: { name, stackFlags }, keptFiles }));
 }
 
 /** Prints the error that ends a command, and sets the exit code. */

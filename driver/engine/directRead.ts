@@ -9,6 +9,7 @@ import { stateLocation } from './locks/location';
 import { SilentBucket } from './locks/s3Files';
 import type { StackPlace } from '../stack/settings';
 import { passphraseDecrypter, type Decrypt } from './passphrase';
+import { keptFile } from '../../config/reading/keptFiles';
 
 /*
  * Each call of the Pulumi CLI takes half a second, most of it to start and to derive the key. So what a file or a bucket
@@ -66,7 +67,7 @@ interface StackFile {
 export async function configWithoutCli(stack: ReadableStack): Promise<ConfigMap | undefined> {
   return orUndefined(async () => {
     const path = join(stack.workspace.workDir, `Pulumi.${stack.name}.yaml`);
-    const file = yamlValue(await readFile(path, 'utf8')) as StackFile;
+    const file = yamlValue(await readFile(keptFile(path), 'utf8')) as StackFile;
     const { config = {}, encryptionsalt, secretsprovider = 'passphrase', environment } = file;
     const elsewhere = environment !== undefined || (await projectFile(stack)).config !== undefined;
     if (elsewhere || secretsprovider !== 'passphrase') return undefined;

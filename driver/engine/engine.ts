@@ -13,11 +13,12 @@ import { withNeededPlugins } from './pluginDownloads';
 import { doing } from '../run/activity';
 import { CommandError, ExitCode } from '../run/exit';
 import { waitForFreeLock } from './locks/wait';
-import { stackConfig } from '../stack/stackFile';
+import { stackConfig, stackFileOf } from '../stack/stackFile';
 import { linstorAccess } from '../../config/addOns/linstorAccess';
 import { backendPorts, clusterPorts } from './ports';
 import { migrationsIn, readState } from './state';
 import type { Permission } from '@prox-ops/operations/runtime/permission';
+import { keptFile } from '../../config/reading/keptFiles';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
 export type Permissions = Record<string, Permission>;
@@ -109,6 +110,7 @@ function common(stack: Stack, options: UpdateOptions) {
   const { policyPacks } = options;
   return {
     color: 'never' as const,
+    ...(runContext().keptFiles !== undefined && { configFile: keptFile(stackFileOf(stack)) }),
     ...(options.targets && { target: options.targets }),
     ...(options.replace && { replace: options.replace }),
     ...(options.message !== undefined && { message: options.message }),
@@ -143,7 +145,8 @@ async function runOnce(
   const failure = new FailureCollector();
   const environment = stack.workspace.envVars;
   const command = runningCommand(clusterPorts(stack).deps.env);
-  const context = runEnvironment(mergedContext({ command }, runContext(environment), options.run ?? {}));
+  const { keptFiles } = runContext();
+  const context = runEnvironment(mergedContext({ command, keptFiles }, runContext(environment), options.run ?? {}));
   stack.workspace.envVars = { ...environment, ...variables, ...context };
   // The Automation API never removes its listener from a signal, so each update gets a new one.
   const controller = new AbortController();

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { CommandError } from '../run/exit';
 import type { RunLog } from '../run/runLog';
+import { keptFile } from '../../config/reading/keptFiles';
 
 /** Our own policy pack. It is searched upward from here, because this file runs both as source and compiled. */
 export const OWN_PACK = ownPack(__dirname);
@@ -50,7 +51,7 @@ export function checkSkipPolicies(text: string, today = new Date()): void {
 export function packConfigs(packs: string[], directory: string, stack: string): string[] {
   return packs.map((pack) => {
     const candidates = [
-      ...(pack === OWN_PACK ? [join(directory, `Pulumi.${stack}.policies.json`)] : []),
+      ...(pack === OWN_PACK ? [keptFile(join(directory, `Pulumi.${stack}.policies.json`))] : []),
       join(pack, 'config.json'),
     ];
     // The CLI requires one configuration for each pack, and ignores an empty path.

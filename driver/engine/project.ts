@@ -8,6 +8,7 @@ import { requireBackend, requireLockableBackend } from './backend';
 import { stateWithoutCli, type ReadableStack } from './directRead';
 import { savedStacks, trustStackCertificate, useSavedAccess } from './savedAccess';
 import { unreadableState } from './unreadableState';
+import { forgetKeptFile } from '../../config/reading/keptFiles';
 
 /** A project and one of its stacks. */
 export interface Project {
@@ -89,6 +90,9 @@ export async function openStack(project: Project, create = false): Promise<Stack
       : Stack.select(project.stackName, workspace));
   } catch (error) {
     throw unreadableState(project.stackName, error, ExitCode.blocked);
+  } finally {
+    // Pulumi has added the salt of its secrets.
+    if (isNew) forgetKeptFile(project.stackFile);
   }
 }
 

@@ -10,6 +10,7 @@ import { keepingLayout } from '../stack/keepLayout';
 import { stackConfig, stackFileOf } from '../stack/stackFile';
 import { CREDENTIALS, lastOutputs, readState } from './state';
 import { backendPorts } from './ports';
+import { keptFile } from '../../config/reading/keptFiles';
 
 /** Cached, because a read may start the CLI. This process changes the stack file, but never its secrets. */
 const configs = new WeakMap<ReadableStack, Promise<ConfigMap>>();
@@ -61,7 +62,10 @@ export async function nestedSecrets(stack: ReadableStack): Promise<Plaintexts> {
   };
   for (const [key, { value, secret }] of Object.entries(await decryptedConfig(stack)))
     if (secret === true && WITH_PATCHES.includes(key))
-      pair(valueAt(yamlValue(await readFile(stackFileOf(stack), 'utf8')), ['config', key]), JSON.parse(value));
+      pair(
+        valueAt(yamlValue(await readFile(keptFile(stackFileOf(stack)), 'utf8')), ['config', key]),
+        JSON.parse(value),
+      );
   return plaintexts;
 }
 
@@ -81,7 +85,17 @@ export async function learnSecrets(stack: ReadableStack): Promise<ConfigMap> {
 /** Writes a secret to the stack file, encrypted. The Automation API would pass it as a visible command-line argument. */
 export async function setSecret({ name, workspace }: Stack, key: string, value: string): Promise<void> {
   const environment = { ...process.env, ...workspace.envVars };
-  await keepingLayout(stackFileOf({ name, workspace }), () =>
-    runPulumi(['config', 'set', key, '--secret', '--stack', name], workspace.workDir, environment, value),
-  );
+  const saved = stackFileOf({ name, workspace });
+  for (const file of new Set([saved, keptFile(saved)])) {
+    const args = [
+      'config',
+      'set',
+      key,
+      '--secret',
+      '--stack',
+      name,
+      ...(file === saved ? [] : ['--config-file', file]),
+    ];
+    await keepingLayout(file, () => runPulumi(args, workspace.workDir, environment, value));
+  }
 }

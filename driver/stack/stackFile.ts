@@ -2,7 +2,7 @@ import { withCurrentSchema } from '@prox-ops/operations/migrations/stackFile';
 import { statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { mismatchText } from '@prox-ops/operations/runtime/errors';
+import { mismatchText, orUndefined } from '@prox-ops/operations/runtime/errors';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { isDeepStrictEqual } from 'node:util';
 import semver from 'semver';
@@ -24,6 +24,7 @@ import { checkStackText, type CheckedStack, type FileProblem } from './stackDocu
 import { readStackText } from './stackText';
 import { withValue } from './yamlEdit';
 import { portsOr } from './ports';
+import { keptFile } from '../../config/reading/keptFiles';
 
 /** What was last read from each file. Parsing takes up to 50 ms, and a rollout reads the stack file dozens of times. */
 const lastRead = new Map<string, { source: string; checked: CheckedStack }>();
@@ -64,7 +65,7 @@ export function encryptedFilesOf(path: string): string[] {
 function current(path: string, runsSops = false): CheckedStack {
   const text = readStackText(path);
   const sourceOf = ({ patchFiles }: CheckedStack): string => {
-    const found = patchFiles.map((file) => statSync(join(dirname(path), file), { throwIfNoEntry: false }));
+    const found = patchFiles.map((file) => statSync(keptFile(join(dirname(path), file)), { throwIfNoEntry: false }));
     return [text, ...found.flatMap((file) => [file?.size, file?.ctimeMs])].join('\0');
   };
   const key = `${runsSops} ${path}`;
@@ -223,12 +224,33 @@ export type Edit = [at: [section: keyof StackConfig, ...keys: string[]], value: 
 export async function writeIfValid(path: string, edits: Edit[]): Promise<void> {
   const before = current(path);
   if (!before.config) requireValid(before, path);
+  const [kept, planned] = [keptFile(path), readStackText(path)];
+  const text = withEdits(planned, edits, path);
+  if (kept !== path)
+    await writeSavedFile(path, edits, (saved) => (saved === planned ? text : withEdits(saved, edits, path)));
+  await writeFile(kept, text);
+}
+
+/** The owner may have edited the file since the run has read it. That must neither be lost nor stop a rollback. */
+async function writeSavedFile(path: string, edits: Edit[], edit: (saved: string) => string): Promise<void> {
+  const text = orUndefined(() => edit(readStackText(path, path)));
+  if (text !== undefined) return writeFile(path, text);
+  const advice = edits.map(([at, value]) =>
+    value === undefined ? `remove ${at.join('.')}` : `set ${at.join('.')}: ${JSON.stringify(value)}`,
+  );
+  warn(
+    `Warning: This run cannot write to ${path}, which was changed meanwhile. Before the next run, ${advice.join(', and ')}`,
+  );
+}
+
+/** @throws CommandError if the result is invalid. */
+function withEdits(before: string, edits: Edit[], path: string): string {
   const edited = edits.reduce(
     (text, [[section, ...keys], value]) => withValue(text, ['config', `prox-ops:${section}`, ...keys], value),
-    readStackText(path),
+    before,
   );
   const schema = join(root(), 'config/schemas/stack.schema.json');
   const text = withCurrentSchema(edited, path, schema);
   requireValid(checkStackText(text), path);
-  await writeFile(path, text);
+  return text;
 }

@@ -75,6 +75,7 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
 
     readHistory: () => Promise.resolve([]),
     planDigest: () => '',
+    programDigest: () => '',
     factoryList: nothing,
     readTokenAccess: () =>
       Promise.resolve({ id: 'prox-ops', granted: backend.isWhole ? EVERYTHING : GRANTED, memberships: new Map() }),

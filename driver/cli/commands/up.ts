@@ -36,6 +36,7 @@ import { stepText } from '../../show/resourceWords';
 import { say } from '../../../tools/print';
 import { ofKind } from '../../../config/planner/differences';
 import { hasProxmox } from '../../../config/nodes/metal';
+import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
 
 export type UpCommandOptions = RunOptions & PolicyOptions;
 
@@ -56,7 +57,8 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     if (isNew && hasProxmox(config)) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
     await reconcileFirst(stack, session, options.yes);
     if (isNew) await importEncryptedSecrets(stack, config, session.log.reconciled);
-    const run = { ...session, stack, policyPacks, planDigest: planPorts(stack).planDigest(stack) };
+    const { planDigest, programDigest } = planPorts(stack);
+    const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
     const planned = await planUp(run, config).catch(async (error: unknown) => {
       if (!canAsk || !(error instanceof NeedsRollout)) throw error;
       previewed = { plan: error.previewed, digest: await digestOf(run) };
@@ -91,7 +93,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   });
   if (!previewed) return exitCode;
   say(`This change needs a rollout. Here is the plan of ${proxOps('roll')}`);
-  Object.assign(process.env, runEnvironment({ command: { ...runContext().command, name: 'roll' } }));
+  Object.assign(process.env, runEnvironment({ ...runContext(), command: { ...runContext().command, name: 'roll' } }));
   return (await import('./roll.js')).rollCommand(options, 'roll', previewed);
 }
 
@@ -100,6 +102,7 @@ const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps:
 /** Updates the whole stack. @returns what the engine's events have shown. */
 async function updateAll(run: Session & ChangeOptions & { policyPacks: string[] }): Promise<typeof NOTHING_SEEN> {
   const { signal, permissions = {} } = run;
+  refuseOtherProgram(run, 'its update', 'up');
   const seen = { ...NOTHING_SEEN };
   const onEvent = (event: EngineEvent): void => {
     seen.hasChanged = logProgress(run, event) || seen.hasChanged;

@@ -61,7 +61,7 @@ const FOLLOWS_THE_VM = /^(__.*|macAddresses|started)$/;
 /** @param changed the properties that the update has set. @returns the same entry if the provider has read nothing else. */
 function withPreviousOutputs(old: StateEntry, entry: StateEntry, changed: string[]): StateEntry {
   // The outputs of a half-made VM were never right.
-  if (old.initErrors?.length) return entry;
+  if (old['initErrors'] !== undefined) return entry;
   const differs = (side: 'inputs' | 'outputs', key: string): boolean =>
     !isDeepStrictEqual(old[side]?.[key], entry[side]?.[key]);
   const read = Object.keys({ ...old.outputs, ...entry.outputs })

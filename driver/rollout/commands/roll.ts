@@ -35,6 +35,7 @@ import { configureBlocked, configureFirst, urgentConfigurations } from '../clust
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Permissions } from '../../engine/engine';
 import { combined, isWithin, permissionsOf, toRestore } from '../../plan/permissions';
+import { refuseOtherProgram } from '../guards/otherProgram';
 
 /** `began`: the time limit counts from there, also if the run plans again. */
 type Request = RollOptions & { began: number };
@@ -85,6 +86,7 @@ async function readPlanning(options: Request): Promise<Planning> {
   });
   if (halfMade.length === 0) await refuseStaleState(stack);
   const digest = planPorts(stack).planDigest(stack);
+  const run = { ...options, programDigest: planPorts(stack).programDigest(stack) };
   const { previewed: known, policyPacks = [] } = options;
   const isKnown =
     known && replace.length === 0 && known.digest === (await digestOf({ stack, planDigest: digest, policyPacks }));
@@ -96,7 +98,7 @@ async function readPlanning(options: Request): Promise<Planning> {
   ]);
   const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
   const later = { plan: { ...previewed, pending: [] }, estimates: { expected: {}, replicas: {} }, urgent: [] };
-  return { options: withPreview(options, previewed), context, inProgress, halfMade, digest, previewed, ...later };
+  return { options: withPreview(run, previewed), context, inProgress, halfMade, digest, previewed, ...later };
 }
 
 async function planAndRun(request: Request): Promise<Result> {
@@ -108,6 +110,7 @@ async function planAndRun(request: Request): Promise<Result> {
   const { options, context, digest, plan, urgent } = planning;
   const { nodes } = plan;
   const { config, snapshot } = context;
+  refuseOtherProgram(options, 'its first change', 'roll');
   logStart(planning);
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.

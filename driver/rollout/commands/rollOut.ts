@@ -9,7 +9,7 @@ import { readState } from '../../engine/state';
 import { planNextBatch } from '../../plan/batches';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { changesSettings, isDrained } from '../../../config/planner/change';
-import { CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { changeBatch } from '../methods/changeBatch';
 import type { Deadline } from '../common/deadline';
 import { pullKubernetesImages } from '../methods/kubernetesImages';
@@ -22,6 +22,7 @@ import { prepareFor } from '../common/prepare';
 import { RolloutStatus } from '../cluster/rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
 import { applyUpdate, type RollOptions } from '../common/update';
+import { refuseOtherProgram } from '../guards/otherProgram';
 
 interface Confirmed {
   plan: FullPlan;
@@ -48,6 +49,9 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
     return (result ??= { outcome: 'done', exitCode: ExitCode.ok });
+  } catch (error) {
+    if (!(error instanceof Blocked)) throw error;
+    return (result = stoppedBy(error));
   } finally {
     // Flux and the labels of nodes belong to the run that holds the lease.
     if (!(await isLeaseHeldByAnotherRun(options)))
@@ -91,6 +95,7 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
     if (options.signal.aborted)
       return stopped(ExitCode.interrupted, `The run stopped before ${first.name}. To continue: ${proxOps('roll')}`);
     if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
+    refuseOtherProgram(options, first.name, 'roll');
     if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, first.name);
     const names = batch.map(({ name }) => name).join(', ');
     const index = nodes.length - left.length;
@@ -122,8 +127,10 @@ async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout
     return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
   const message = 'prox-ops roll: apply remaining changes';
   // The state may have forgotten dependencies because of a removed node.
-  if (plan.remaining.length > 0 || nodes.some(({ action }) => action === 'remove'))
+  if (plan.remaining.length > 0 || nodes.some(({ action }) => action === 'remove')) {
+    refuseOtherProgram(options, 'its last changes', 'roll');
     await applyUpdate(options, { message, signal, deletes: plan.remaining.flatMap(({ node }) => node ?? []) });
+  }
   await options.afterLastUpdate?.(options);
   const failure = await updateComponents(options);
   return failure === undefined ? undefined : stopped(signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);

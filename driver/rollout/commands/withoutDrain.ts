@@ -27,6 +27,7 @@ import { prepareFor, templatesOf, withPreview } from '../common/prepare';
 import { contextOf, type ChangeOptions } from '../common/update';
 import type { Permissions } from '../../engine/engine';
 import { permissionsOf } from '../../plan/permissions';
+import { refuseOtherProgram } from '../guards/otherProgram';
 
 // What `prox-ops up` does to running nodes before its update.
 
@@ -141,6 +142,7 @@ export async function applyWithoutDrain(
   for (const [index, node] of watched.entries()) {
     if (options.signal.aborted)
       throw new CommandError(`Stopped before ${node.name}. To continue: ${proxOps('up')}`, ExitCode.interrupted);
+    refuseOtherProgram(options, node.name, 'up');
     // The update of the whole stack records the last node, unless it would replace its VM.
     const isReplaced = plan.changes?.some((one) => one.node === node.name && one.ops.includes('replace'));
     const run = { ...options, isRecordedNext: node === watched.at(-1) && !isReplaced };

@@ -33,6 +33,8 @@ export interface ChangeOptions {
   policyPacks?: string[];
   /** Digest of the program and the stack's files when the plan was made (see `planDigest`). */
   planDigest?: string;
+  /** The same without the stack's files. */
+  programDigest?: string;
   /** Called before each engine update. */
   beforeUpdate?: () => Promise<void>;
   /** Names of the workers that are out of service at the same time. Undefined: one node at a time. */

@@ -1,5 +1,5 @@
 import { mkdtemp, writeFile } from 'node:fs/promises';
-import { readdirSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { orUndefined } from '../runtime/errors.js';
@@ -11,6 +11,7 @@ export interface SecretFile {
 }
 
 const PREFIX = 'prox-ops-secret-';
+const OF_PROCESS = 'prox-ops-files-';
 /** No call takes this long. An older directory is a leftover, even if its PID now belongs to another process. */
 const ABANDONED = 15 * 60_000;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -43,6 +44,14 @@ export async function withSecretFile<T>(name: string, text: string, use: (path: 
   } finally {
     file.remove();
   }
+}
+
+/** A new directory (0700) that lasts as long as this process. After a kill, a later process removes it. */
+export function processDirectory(): string {
+  sweep();
+  const directory = mkdtempSync(join(tmpdir(), `${OF_PROCESS}${process.pid}-`));
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  return directory;
 }
 
 function removeDirectory(directory: string): void {
@@ -79,7 +88,7 @@ function sweep(): void {
   if (swept) return;
   swept = true;
   for (const entry of readdirSync(tmpdir())) {
-    const pid = Number(new RegExp(`^${PREFIX}(\\d+)-`).exec(entry)?.[1]);
+    const pid = Number(new RegExp(`^(?:${PREFIX}|${OF_PROCESS})(\\d+)-`).exec(entry)?.[1]);
     const directory = join(tmpdir(), entry);
     if (pid > 0 && !running(pid) && mineAndOld(directory)) rmSync(directory, { recursive: true, force: true });
   }

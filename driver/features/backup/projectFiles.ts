@@ -9,6 +9,7 @@ import type { Project } from '../../engine/project';
 import { Blocked } from '../../run/exit';
 import { patchFilesOf } from '../../stack/stackFile';
 import type { ProjectFile } from './archive';
+import { keptFile } from '../../../config/reading/keptFiles';
 
 const PROGRAM = /^(Pulumi\.yaml|package(-lock)?\.json|tsconfig\.json|\.gitignore|.*\.[cm]?[jt]s)$/;
 /** An archive in an included folder would double the size of each next one. */
@@ -29,12 +30,14 @@ export function projectFiles({ directory, stackName, stackFile }: Project, confi
   // Without this file, the program would try to import the secrets again.
   if (talos.importSecrets !== undefined && isSopsFile(resolve(directory, talos.importSecrets)))
     optional.push(talos.importSecrets);
-  const paths = [stackFile, ...patchFilesOf(stackFile), ...optional.filter(exists), ...include, ...program(directory)];
-  return [...new Set(paths.flatMap((path) => filesIn(resolve(directory, path))))].map((file) => ({
-    path: relative(directory, file),
-    content: readFileSync(file),
-    executable: (statSync(file).mode & 0o100) !== 0,
-  }));
+  // After a run, these must fit the state, even if the folder has another branch by now.
+  const planned = [stackFile, ...patchFilesOf(stackFile)].map((path) => resolve(directory, path));
+  const others = [...optional.filter(exists), ...include, ...program(directory)];
+  return [...new Set([...planned, ...others.flatMap((path) => filesIn(resolve(directory, path)))])].map((file) => {
+    const source = planned.includes(file) ? keptFile(file) : file;
+    const executable = (statSync(source).mode & 0o100) !== 0;
+    return { path: relative(directory, file), content: readFileSync(source), executable };
+  });
 }
 
 /** Nothing if the program is that of prox-ops, as in a clone or in the container image. `restore` then makes a project. */

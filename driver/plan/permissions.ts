@@ -34,7 +34,7 @@ export function permissionsOf({ nodes, remaining, changes = [], pending = nodes 
     ...nodes.map((node) => ({ [node.name]: ofChange(node, resources.get(node.name)) })),
     ...remaining.map((change) => permitting([change.node ?? []].flat(), isNewOrGone(change) ? 'delete' : 'configure')),
   );
-  for (const vm of changes.filter((change) => change.type === VM_TYPE && !remaining.includes(change))) {
+  for (const vm of changes.filter(({ type, urn }) => type === VM_TYPE && !remaining.some((one) => one.urn === urn))) {
     if (vm.node === undefined) continue;
     const own = planned[vm.node] ?? NOTHING;
     const node = pending.find(({ name }) => name === vm.node);

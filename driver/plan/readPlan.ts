@@ -46,6 +46,9 @@ export async function readPlan(
   return { ...previewed, remaining, nodes, refused, pending, byHand };
 }
 
+/** An update of Kubernetes writes these settings into the state before the node's release. */
+const KUBERNETES_IMAGES = { 'cluster.apiServer.image': 'kube-apiserver', 'machine.kubelet.image': 'kubelet' };
+
 /** The nodes that differ in a way that can hurt. A preview hides their settings, which are secret, so this adds them. */
 export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Known): Promise<PlannedNode[]> {
   if (!known.state.isBootstrapped()) return previewed.nodes;
@@ -63,9 +66,11 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
       planned || { ...plannedNode(name, resources), action: 'apply' };
     const all = [...node.differences, ...settings.map((one) => ({ kind: 'setting' as const, ...one }))];
     // In the middle of a Kubernetes update, its next part brings the settings with it.
-    const hasBegun =
-      settings.some((one) => one.name === 'cluster.apiServer.image') &&
-      appliedConfiguration(known.state, name)?.includes(`kube-apiserver:${node.kubernetes?.to}`);
+    const hasBegun = Object.entries(KUBERNETES_IMAGES).some(
+      ([setting, image]) =>
+        settings.some((one) => one.name === setting) &&
+        appliedConfiguration(known.state, name)?.includes(`${image}:${node.kubernetes?.to}`),
+    );
     const later = hasBegun ? needing(all, ...OF_SETTINGS) : [];
     const differences = all.filter((one) => !later.includes(one));
     const next = sides && hasOtherSettings(sides) ? await render(name, sides.recorded.release) : undefined;

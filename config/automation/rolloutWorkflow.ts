@@ -194,9 +194,9 @@ function roll(parameters: Parameter[], trigger: Trigger) {
   };
 }
 
-/** A shallow clone has only the newest commit of each branch and tag. */
+/** A shallow clone has only the newest commits of each branch and tag. A run needs those since the last run, to see a revert. */
 function gitDepth({ revision }: Trigger): object {
-  return /^[0-9a-f]{4,}$|[~^]/i.test(revision) ? {} : { depth: 1 };
+  return /^[0-9a-f]{4,}$|[~^]/i.test(revision) ? {} : { depth: 100 };
 }
 
 /** Argo cannot use a password with ssh, and ssh needs a key even for a public repository. */

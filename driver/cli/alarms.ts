@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
@@ -15,27 +14,38 @@ import { LIMITS } from '../show/notify/notifier';
 import { send } from '../show/notify/send';
 import { targetsFrom } from '../show/notify/targets';
 import type { Finished } from '../run/events';
+import { digestOf } from './applied/fingerprint';
 
 /* Notifications of unattended runs that have no event log: they could not start, or they only wait. */
 
-type Kind = 'cannot-start' | 'waiting';
+type Kind = 'cannot-start' | 'waiting' | 'behind';
 
 const TITLES: Record<Kind, Pick<Message, 'title' | 'mood'>> = {
   'cannot-start': { title: 'the rollout cannot start', mood: 'bad' },
   waiting: { title: 'a change is waiting', mood: 'warning' },
+  behind: { title: 'the rollout waits for a push', mood: 'warning' },
 };
 /** Milliseconds for all tries of one notification. */
 const SEND_WITHIN = 10_000;
 
-/** What makes two messages the same cause. Times, ports and ids differ from run to run. */
+/** What differs between two runs that fail for the same reason. */
+const INCIDENTAL = [
+  // Times and durations.
+  /\d{4}[-/]\d\d[-/]\d\d(T[\d:.]+)?|\b\d\d:\d\d(:[\d.]+)?|\b([\d.]+ ?(ms|s|m|min|h|(second|minute|hour|day)s?) ?)+\b/g,
+  // Ports, processes, and the pods that they run in.
+  /:\d+\b|\bpid \d+|@[\w.-]+/g,
+  // Ids of runs and requests, and temporary files.
+  /\b[\dA-Fa-fT-]{8,}\b|(?=[\w+/]*\d)[\w+/]{16,}|\/tmp\/\S+/g,
+];
+
+/** What makes two failures the same cause. Names of nodes and other values count. */
 export function causeOf(text: string): string {
-  const words = text.replaceAll(/\b(?=[\w-]*\d)[\w-]{8,}\b|(?<![\w.-])\d+/g, '');
-  return createHash('sha256').update(words).digest('hex').slice(0, 12);
+  return digestOf(INCIDENTAL.reduce((rest, pattern) => rest.replaceAll(pattern, ''), text));
 }
 
 /** Sends the message of the event to every address that can be read, unless it was the last of its kind. Never throws. */
 export async function raiseAlarm(project: Project, kind: Kind, event: Finished): Promise<void> {
-  const cause = causeOf(event.message ?? '');
+  const cause = kind === 'cannot-start' ? causeOf(event.message ?? '') : digestOf(event.message);
   if ((await lastCauses(project, kind)).includes(cause)) return;
   secrets.addEnvironment(process.env);
   const { targets } = targetsFrom(await decryptedConfig(readableStack(project)).catch(() => ({})));

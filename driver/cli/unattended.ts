@@ -8,7 +8,8 @@ import type { StackConfig } from '../../config/schema';
 import { readableStack, type Project } from '../engine/project';
 import { stackStatus } from '../plan/stackStatus';
 import { causeOf, clearAlarm, raiseAlarm } from './alarms';
-import { missedWindow, waitingText } from './waiting';
+import type { PlannedFiles } from './applied/plannedFiles';
+import { missedWindow, noteFirstSeen, waitingText } from './waiting';
 import { StackNote } from '../engine/stackNote';
 import { isActive, tryReadLease } from '../rollout/common/lease';
 import { type Pause, pauseText, readPause } from '../rollout/guards/pause';
@@ -89,6 +90,21 @@ export class UnattendedRun {
     const config = await readStackFile(project.stackFile).catch(() => undefined);
     const [memory, pause] = await Promise.all([note.read(), readPause(project)]).catch(() => []);
     return new UnattendedRun(project, note, memory ?? {}, config, now, pause, onlyInWindows);
+  }
+
+  /**
+   * Ends the run if its files are older than those that were applied, and says so once. Call it outside the windows, too: an
+   * edit may be merged and reverted between two of them.
+   */
+  async skipIfBehind(files: PlannedFiles, options: RunOptions): Promise<ExitCode | undefined> {
+    const { project, config, now } = this;
+    if (!config) return undefined;
+    await noteFirstSeen(project, config.rollout.windows, now);
+    const why = await files.whyBehind();
+    if (why === undefined) return clearAlarm(project, 'behind').then(() => undefined);
+    const message = `Nothing was changed, because ${why}`;
+    if (!this.pause) await raiseAlarm(project, 'behind', finished('paused', ExitCode.ok, message));
+    return skipRun(message, options);
   }
 
   /**

@@ -1,3 +1,5 @@
+import { basename } from 'node:path';
+import { z } from 'zod';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { type Opening, openingsFrom, openingText, type MaintenanceWindow } from '../../config/releases/windows';
 import type { Role, StackConfig } from '../../config/schema';
@@ -5,11 +7,12 @@ import type { Project } from '../engine/project';
 import { type Drift, isByHand } from '../plan/drift/drift';
 import { editLines } from '../plan/drift/findings';
 import { patchFilesOf } from '../stack/stackFile';
+import { StackNote } from '../engine/stackNote';
+import { checkoutOf } from './applied/checkout';
+import { currentFingerprint, digestOf } from './applied/fingerprint';
 import { git } from './ci/git';
 
 /* Changes that were merged, and have not reached their nodes. */
-
-type Files = Pick<Project, 'directory' | 'stackFile'>;
 
 /**
  * In a maintenance window, every change is applied. Without windows, the workflow on GitHub starts only for another release
@@ -21,18 +24,45 @@ export function startsWithoutWindow(drift: Drift, role: Role | undefined): boole
   return found !== wanted || (wanted === undefined && role === 'controlplane');
 }
 
-/** The first window that has opened and closed since the stack file was committed; undefined if Git does not show one. */
+function firstSeenNote(project: Project): StackNote<{ files: string; at: number }> {
+  return new StackNote(project, 'first-seen', z.object({ files: z.string(), at: z.number() }));
+}
+
+/** A window cannot have been missed before the stack file had it. */
+async function digestWith(project: Project, windows: readonly MaintenanceWindow[]): Promise<string> {
+  return digestOf(JSON.stringify([await currentFingerprint(project), windows]));
+}
+
+/** Notes since when unattended runs have had these files. A shallow checkout does not show that. */
+export async function noteFirstSeen(
+  project: Project,
+  windows: readonly MaintenanceWindow[],
+  now: number,
+): Promise<void> {
+  const [note, files] = [firstSeenNote(project), await digestWith(project, windows)];
+  if ((await note.read())?.files !== files) await note.write({ files, at: now });
+}
+
+/** Infinity if neither Git nor an unattended run knows these files. */
+async function mergedAt(project: Project, windows: readonly MaintenanceWindow[]): Promise<number> {
+  const files = [basename(project.stackFile), ...patchFilesOf(project.stackFile)];
+  const ask = (...args: string[]): Promise<string> =>
+    git(checkoutOf(project), '--literal-pathspecs', ...args, '--', ...files).catch(() => '');
+  const isCommitted = (await ask('status', '--porcelain')) === '';
+  const committed = isCommitted && Number(await ask('log', '-1', '--first-parent', '--format=%ct')) * 1000;
+  const seen = await firstSeenNote(project).read();
+  return Math.min(committed || Infinity, seen?.files === (await digestWith(project, windows)) ? seen.at : Infinity);
+}
+
+/** The first window that has opened and closed since the stack file was committed; undefined if none is known. */
 export async function missedWindow(
-  { directory, stackFile }: Files,
+  project: Project,
   windows: readonly MaintenanceWindow[],
   now = Date.now(),
 ): Promise<Opening | undefined> {
   if (windows.length === 0) return undefined;
-  const ask = (...args: string[]): Promise<string> =>
-    git(directory, '--literal-pathspecs', ...args, '--', stackFile, ...patchFilesOf(stackFile)).catch(() => '');
-  if ((await ask('status', '--porcelain')) !== '') return undefined;
-  const committed = Number(await ask('log', '-1', '--first-parent', '--format=%ct')) * 1000;
-  if (committed === 0) return undefined;
+  const committed = await mergedAt(project, windows);
+  if (committed === Infinity) return undefined;
   const [first] = openingsFrom(windows, committed);
   // The run of a window that was open may have planned before the commit.
   const [next] = first && first.start < committed ? openingsFrom(windows, first.end + 1000) : [first];
@@ -41,7 +71,7 @@ export async function missedWindow(
 
 /** Why the edits of the stack file wait for a person; undefined if there are none, or their window is still to come. */
 export async function whyWaiting(
-  project: Files,
+  project: Project,
   { rollout: { windows } }: StackConfig,
   drifts: readonly Drift[],
 ): Promise<string | undefined> {

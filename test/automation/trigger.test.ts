@@ -82,7 +82,7 @@ describe('the trigger of Argo', () => {
   });
 
   it('clones the history only for a revision that names a commit', () => {
-    const isShallow = (revision: string) => JSON.stringify(template({ revision })).includes('"depth":1');
+    const isShallow = (revision: string) => JSON.stringify(template({ revision })).includes('"depth":100');
     assert.deepEqual(['main', 'v1.2', '3f9c2ab', '3f9c2ab1'.repeat(5)].map(isShallow), [true, true, false, false]);
   });
 

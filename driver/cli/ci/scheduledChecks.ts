@@ -23,7 +23,7 @@ type Verdict = Pick<ScheduledResult, 'ok' | 'text'>;
 export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[]> {
   let reading: Promise<StackStatus> | undefined;
   const drifts = async (): Promise<Drift[]> => (await (reading ??= stackStatus(stack))).drifts;
-  const files = { directory: stack.workspace.workDir, stackFile: stackFileOf(stack) };
+  const files = { stackName: stack.name, directory: stack.workspace.workDir, stackFile: stackFileOf(stack) };
   return [
     await resultOf('health', `${stack.name}: the cluster is unhealthy`, async () =>
       healthVerdict(await healthOf(stack)),

@@ -14,7 +14,8 @@ import { decide } from '../ci/decide';
 import { rollIfDue } from '../ci/dueRollout';
 import { git, requireCommit, stackFileAt, withProjectAt } from '../ci/git';
 import { changedInputs, policyFileOf } from '../ci/planInputs';
-import { withAlarm } from '../unattended';
+import { PlannedFiles } from '../applied/plannedFiles';
+import { UnattendedRun, withAlarm } from '../unattended';
 import { repositoryFrom } from '../ci/github';
 import { requireSafeSettings, TRUST_BRANCHES } from '../ci/guard';
 import { wasPublic, writeFiles } from '../ci/init/files';
@@ -177,7 +178,8 @@ export async function ciRollCommand(options: RunOptions): Promise<ExitCode> {
   const unattended = async (project: Project): Promise<ExitCode | undefined> => {
     const { windows } = (await readStackFile(project.stackFile)).rollout;
     if (windows.length > 0) return rollCommand({ reason: 'maintenance window', ...asked });
-    return rollIfDue(project, (reason) => rollCommand({ reason, ...asked }));
+    const skipped = await (await UnattendedRun.read(project)).skipIfBehind(await PlannedFiles.read(project), options);
+    return skipped ?? rollIfDue(project, (reason) => rollCommand({ reason, ...asked }));
   };
   const exitCode = await (asked.unattended === true ? withAlarm(options, unattended) : rollCommand(asked));
   if (exitCode === undefined) {

@@ -10,6 +10,7 @@ import { openToChange } from '../../engine/project';
 import { keptDataDisks, missingNodes, rebuild } from '../../features/rebuild/rebuild';
 import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
+import { PlannedFiles } from '../applied/plannedFiles';
 import { inSession } from '../inSession';
 import { readState, type StackState } from '../../engine/state';
 import { refuseFailures } from '../../rollout/guards/blockers';
@@ -55,7 +56,8 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     (options.json === true ? warn : say)(warning);
   }
   if (!(await confirmed(question, name, options.yes))) return ExitCode.interrupted;
-  return inSession({ project, stack, command: 'rebuild', options }, (session) => {
+  return inSession({ project, stack, command: 'rebuild', options }, async (session) => {
+    await (await PlannedFiles.read(project)).record();
     const policyPacks = packsFor(options, session.log);
     return rebuild({ stack, config, held, policyPacks, record, snapshot }, session);
   });

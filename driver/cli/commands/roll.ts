@@ -3,7 +3,8 @@ import { confirmed, requireTerminal } from '../ask';
 import { RunBackups } from '../../features/backup/automatic';
 import { isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
-import type { ExitCode } from '../../run/exit';
+import { Blocked, type ExitCode } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { FailedRelease } from '../../rollout/common/failedReleases';
 import { noteFullUpdate } from '../../rollout/common/lastUpdate';
@@ -11,6 +12,7 @@ import { refuseOtherCluster } from '../../rollout/guards/otherCluster';
 import { watchPause } from '../../rollout/guards/pause';
 import { openToChange, type Project } from '../../engine/project';
 import { roll } from '../../rollout/commands/roll';
+import { PlannedFiles } from '../applied/plannedFiles';
 import { inSession } from '../inSession';
 import { rollQuestion } from '../questions';
 import { UnattendedRun, withAlarm } from '../unattended';
@@ -45,6 +47,8 @@ export async function rollCommand(
   return withAlarm(given, async (project) => {
     await refuseOtherCluster(project);
     const unattended = await UnattendedRun.read(project, Date.now(), given.onlyInWindows);
+    const skipped = await unattended.skipIfBehind(await PlannedFiles.read(project), own);
+    if (skipped !== undefined) return skipped;
     const notNow = await unattended.whyNotNow(() => openToChange(project));
     if (notNow !== undefined) return unattended.skip(notNow, own, isStored);
     return unattended.started(rollNow({ project, given: own, command, previewed, unattended }));
@@ -67,6 +71,9 @@ async function rollNow({ project, given, command, previewed, unattended }: Reque
   const isTemporary = unattended !== undefined || isTemporaryRun();
   return inSession({ project, stack, command, options: given, unattended }, async (session) => {
     const { log } = session;
+    const files = await PlannedFiles.read(project);
+    // Someone may apply an edit while this run plans, or waits for the lock.
+    const whyBehind = async (): Promise<string | undefined> => unattended && (await files.whyBehind());
     const whyPaused = await watchPause(project, unattended !== undefined);
     const backups = new RunBackups(project, stack, log, options.skipBackup, isTemporary);
     const rollOut = (failedReleases: FailedRelease[]) =>
@@ -77,16 +84,27 @@ async function rollNow({ project, given, command, previewed, unattended }: Reque
         command,
         previewed,
         failedReleases,
-        whyPaused,
-        afterLastUpdate: noteFullUpdate,
+        whyPaused: async () => (await whyPaused()) ?? whyBehind(),
+        afterLastUpdate: (run) => noteFullUpdate(run).then(() => files.record({ isComplete: !unattended })),
         policyPacks: packsFor(options, log),
         confirm: async (plan) => {
+          const why = await whyBehind();
+          if (why !== undefined) throw new Blocked(`Nothing was changed, because ${why}`);
           const isConfirmed = await backups.ifConfirmed(session.aside(() => confirm(plan, options)));
+          if (isConfirmed) await files.record();
+          // What an unattended run applies is in its branch already. This notes that.
+          await whyBehind();
           await unattended?.begin(session);
           return isConfirmed;
         },
       });
-    return withMemory({ project, log, isTemporary }, rollOut).finally(() => backups.afterRollout());
+    const exitCode = await withMemory({ project, log, isTemporary }, rollOut).finally(() => backups.afterRollout());
+    if (!isTemporary && log.events.some(({ type }) => type === 'rollback.started'))
+      await files.recordRollbacks(await stackConfig(stack));
+    // Such a run asks for no confirmation, but it has shown that the cluster matches its files.
+    const isCurrent = log.events.some((event) => event.type === 'run.finished' && event.outcome === 'nothing to do');
+    if (isCurrent && !unattended && !planned.nodes && !planned.role) await files.record({ isComplete: true });
+    return exitCode;
   });
 }
 

@@ -7,9 +7,10 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { CommandError, ExitCode } from '../../run/exit';
 import { refuseOwnNode } from '../../rollout/guards/ownNode';
 import { openToChange } from '../../engine/project';
+import { forgetKeptSlot, PlannedFiles } from '../applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import { rollBackOnRequest } from '../../rollout/commands/requestedRollback';
-import { setNodeSlot, stackFileOf } from '../../stack/stackFile';
+import { setNodeSlot, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { openWithConfig, type RunOptions } from './options';
 
 /** `prox-ops rollback NODE`: gives a node the release of the other slot and keeps it there. */
@@ -22,6 +23,7 @@ export async function rollbackCommand(
     throw new CommandError(`The stack file has no node ${node}. It has ${Object.keys(config.nodes).join(', ')}.`);
   if (options.clear === true) {
     await forgetFailures(project, node);
+    await forgetKeptSlot(project, node);
     await setNodeSlot(stackFileOf(stack), node, undefined);
     say(`${node} follows the active release again. To see what that changes: ${proxOps('plan')}`);
     return ExitCode.ok;
@@ -29,11 +31,14 @@ export async function rollbackCommand(
   refuseOwnNode(node, 'rollback');
   requireTerminal(options.yes);
   return inSession({ project, stack, command: 'rollback', arguments: [node], options }, async (session) => {
+    const files = await PlannedFiles.read(project);
     const run = { stack, ...session, policyPacks: packsFor(options, session.log) };
     await reconcileFirst(stack, session, options.yes);
     const rollBack = () =>
       rollBackOnRequest(run, node, (question) => session.aside(() => confirmed(question, 'yes', options.yes)));
     const exitCode = await withMemory({ project, log: session.log, isTemporary: isTemporaryRun() }, rollBack);
+    if (!isTemporaryRun() && session.log.events.some(({ type }) => type === 'node.started'))
+      await files.recordRollbacks(await stackConfig(stack));
     if (exitCode === ExitCode.ok) await new RunBackups(project, stack, session.log).after();
     return exitCode;
   });

@@ -26,6 +26,7 @@ import { refuseFailures, refuseMissingPrivileges } from '../../rollout/guards/bl
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { RecordFile } from '../../features/rebuild/record';
 import { importEncryptedSecrets } from '../../features/secrets/importing';
+import { PlannedFiles } from '../applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import type { Session } from '../../run/session';
 import { readState } from '../../engine/state';
@@ -47,6 +48,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   const canAsk = process.stdin.isTTY && process.stdout.isTTY && !options.json && !options.yes;
   let previewed: RollOptions['previewed'];
   const exitCode = await inSession({ project, stack, command: 'up', options }, async (session) => {
+    const files = await PlannedFiles.read(project);
     const policyPacks = packsFor(options, session.log);
     refuseEmptyEtcd(new RecordFile(project.directory, stack.name).pendingSnapshot());
     const isNew = !(await readState(stack)).isBootstrapped();
@@ -66,9 +68,11 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     if (!planned) return { continues: ExitCode.blocked };
     const { plan, changes } = planned;
     await enforceChangePolicies(run, plan);
+    await files.record();
     const confirmed = permitted(run, permissionsOfUp(plan));
     await applyWithoutDrain(confirmed, config, { plan, changes });
     const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(confirmed);
+    await files.record({ isComplete: true });
     const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
     const hasChanged = seen.hasChanged || changes.length > 0;
     if (seen.hasChanged && config.addons.driverAccess)

@@ -45,7 +45,7 @@ class LocalFiles implements BackendFiles {
   }
 }
 
-function unlessMissing<T>(error: NodeJS.ErrnoException): T | undefined {
+export function unlessMissing<T>(error: NodeJS.ErrnoException): T | undefined {
   if (error.code === 'ENOENT') return undefined;
   throw error;
 }

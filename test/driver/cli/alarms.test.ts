@@ -8,7 +8,9 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { areStoredSettings } from '../../../config/automation/rolloutWorkflow';
 import { changedInputs } from '../../../driver/cli/ci/planInputs';
-import { missedWindow } from '../../../driver/cli/waiting';
+import { causeOf } from '../../../driver/cli/alarms';
+import { PlannedFiles } from '../../../driver/cli/applied/plannedFiles';
+import { missedWindow, noteFirstSeen } from '../../../driver/cli/waiting';
 import { git } from '../../support/actionsRunner';
 import { REPOSITORY } from '../../support/stack-files';
 import { describeCluster, emptyProject } from '../features/backup/sample';
@@ -55,6 +57,27 @@ describe('a run that no one watches', function () {
     const lost = { PULUMI_BACKEND_URL: `file://${project.stackFile}/state` };
     for (const attempt of [1, 2]) assert.notEqual(await proxOps(['roll', '--unattended'], lost), 0, `run ${attempt}`);
     assert.equal(received.length, 1);
+  });
+
+  it('waits for an edit that was applied from other files, and says so once', async () => {
+    for (const more of ['', '  prox-ops:addons: { driverAccess: false }\n']) {
+      describeCluster(project, more);
+      await (await PlannedFiles.read(project)).record();
+    }
+    describeCluster(project);
+    assert.equal(await proxOps(['ci', 'roll'], { ROLL_UNATTENDED: 'true' }), 0);
+    assert.equal(await proxOps(['roll', '--unattended']), 0);
+    assert.equal(received.length, 1);
+    assert.match(received[0]?.text ?? '', /would undo edits of addons\.driverAccess/);
+  });
+
+  it('tells causes apart by their nodes and values, and not by times, ports or ids', () => {
+    const texts = ['home-work-1: memory 4096', 'home-ctrl-2: memory 4096', 'home-work-1: memory 8192'];
+    assert.equal(new Set(texts.map(causeOf)).size, 3);
+    assert.equal(
+      causeOf('me@pod-a (pid 7), run 20261101T020000-1a2b3c4d, 2026-11-01T02:00:00.1Z: 10.0.0.1:40001 after 3.5s'),
+      causeOf('me@pod-b (pid 81), run 20261102T031000-ffeeddcc, 2026-11-02T03:10:00.2Z: 10.0.0.1:50002 after 1m2s'),
+    );
   });
 
   it("says that Argo's schedule from an earlier release may miss the windows", async () => {
@@ -104,6 +127,15 @@ describe('the commits of a project', () => {
     );
     appendFileSync(project.stackFile, '# Not merged.\n');
     assert.equal(await missed('29T08:00'), false);
+  });
+
+  it('need not reach back to a change that has missed its window', async () => {
+    for (const day of ['23', '30']) await noteFirstSeen(project, windows, Date.parse(`2026-11-${day}T00:00Z`));
+    commit('29T07:00');
+    const now = Date.parse('2026-11-30T01:00Z');
+    assert.equal((await missedWindow(project, windows, now))?.start, Date.parse('2026-11-29T02:00Z'));
+    describeCluster(project, '  prox-ops:addons: { driverAccess: false }\n');
+    assert.equal(await missedWindow(project, windows, now), undefined);
   });
 
   it('show which files of a pull request can change the plan', async () => {

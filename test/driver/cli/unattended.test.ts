@@ -44,7 +44,7 @@ describe('roll --unattended', () => {
     assert.match(text, /^No maintenance window .*-01 02:00 to 06:00 \(UTC\)\.\n$/);
     assert.equal(readFileSync(join(project.directory, 'summary'), 'utf8'), text);
     assert.equal(JSON.parse(roll('--json')).outcome, 'paused');
-    assert.deepEqual(readdirSync(project.directory).sort(), ['Pulumi.home.yaml', 'Pulumi.yaml', 'summary']);
+    assert.deepEqual(readdirSync(project.directory).sort(), ['.pulumi', 'Pulumi.home.yaml', 'Pulumi.yaml', 'summary']);
   });
 
   it('sends the same ending once in each window', async () => {

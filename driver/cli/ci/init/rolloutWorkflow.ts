@@ -70,7 +70,7 @@ ${preamble(facts)}
 function rollJob(facts: CiFacts, canHandOver: boolean): string {
   return `${clusterJob(facts, 'production', ROLLOUT_MINUTES)}
     steps:
-      ${install(facts)}
+      ${install(facts, true)}
       ${signIn(facts, 'production', ROLLOUT_MINUTES)}
       # With exec, prox-ops gets the signal when the job is cancelled.
       - id: roll

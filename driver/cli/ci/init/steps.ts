@@ -107,7 +107,7 @@ export function install({ branch }: RepositoryFacts, withHistory = false): strin
   // The newest commit: a run that waited, or is repeated later, must not bring back an older release.
   return `- uses: ${ACTIONS.checkout}
         with:
-          ${lines(10, `ref: refs/heads/${branch}`, withHistory && 'fetch-depth: 0 # To see since when a change has waited.')}
+          ${lines(10, `ref: refs/heads/${branch}`, withHistory && 'fetch-depth: 0 # To see what was merged, and when.')}
           persist-credentials: false
       ${NODE}`;
 }

@@ -194,5 +194,6 @@ export async function reconcileFirst(stack: Stack, session: Session, yes = false
   if (!(await session.aside(() => confirmed(question, 'yes', yes))))
     throw new CommandError('Nothing was changed, because you did not confirm.', ExitCode.interrupted);
   await reconcile(run);
+  session.log.noteChange();
   await refuseStaleState(stack);
 }

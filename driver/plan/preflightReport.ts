@@ -13,7 +13,7 @@ import { etcdPathFindings } from './etcdPath';
 import { failureFindings } from './failures';
 import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
 import { leftDiskFindings } from './leftDisks';
-import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
+import { machineReport, type ComparedPlan } from './machines/report';
 import { nextBoots } from './nextBoots';
 import { preflightRequest } from './preflightRequest';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
@@ -24,6 +24,7 @@ import { planCluster } from '../../config/plan';
 import { kubernetesIn, proxmoxOf, siteIn, type RolloutContext } from './rolloutContext';
 import { endpointFindings } from './endpoint';
 import { clusterPorts } from '../engine/ports';
+import type { MachineDifference } from './rollPlan';
 import { planPorts } from './ports';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */

@@ -61,6 +61,16 @@ export interface PlannedNode extends NodeChange {
   known: boolean;
 }
 
+/** A setting that the rollout changes. It has no secret. */
+export interface MachineDifference {
+  node: string;
+  of: 'configuration' | 'image' | 'vm';
+  setting: string;
+  /** Absent: the machine does not have the setting. */
+  live?: string | undefined;
+  next?: string | undefined;
+}
+
 export interface RollPlan {
   /** Control planes first, in a stable order. */
   nodes: PlannedNode[];
@@ -72,6 +82,8 @@ export interface RollPlan {
   refused?: Finding[];
   /** Changes that were made outside of prox-ops, and that the run does not undo. */
   byHand?: Finding[];
+  /** The old and new values. Known after the preflight. */
+  differences?: MachineDifference[];
   /** Half-made VMs of a killed run. The rollout removes them first. */
   removed?: string[];
   /** Nodes whose change of settings was interrupted. The rollout takes that back first. */

@@ -128,6 +128,11 @@ export const runEvent = z.discriminatedUnion('type', [
       .record(z.string(), z.object({ count: z.number(), bytes: z.number() }))
       .describe('replicas that LINSTOR has to move, by node'),
   }),
+  event('plan.values', 'the settings that the plan changes, as in `plan --json`; secrets are hidden', {
+    differences: z.array(
+      z.object({ node, of: z.string(), setting: z.string(), live: z.string().optional(), next: z.string().optional() }),
+    ),
+  }),
   event('prepare.started', 'templates and images are being created', { resources: z.number() }),
   event('prepare.finished', 'templates and images are ready', { ms }),
   event('batch.started', 'several workers are replaced at the same time', {

@@ -26,7 +26,7 @@ export const EXIT_CODES: Record<ExitCode, string> = {
   [ExitCode.blocked]: 'something blocks the command, and no further node was changed',
   [ExitCode.restored]: 'a node could not be changed, but it was restored and is in service',
   [ExitCode.outOfService]: 'a node is not finished, and no other one is touched; the message shows how to continue',
-  [ExitCode.held]: 'another run holds the stack or the rollout lease; nothing was changed',
+  [ExitCode.held]: 'another run holds the stack or the rollout lease; no further node was changed',
   [ExitCode.handedOver]: 'the next node is the one that runs this command, so continue on another one',
   [ExitCode.interrupted]: 'it was stopped with Ctrl-C, or not confirmed',
 };

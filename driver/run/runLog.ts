@@ -23,6 +23,8 @@ export class RunLog {
   private readonly listeners: ((event: Recorded) => void)[] = [];
   /** Lines that could not be written yet. */
   private unwritten = '';
+  private hasChanged = false;
+  private hasChangedNode = false;
 
   /** @throws CommandError if the file cannot be written: no run starts without an event log. */
   constructor(
@@ -46,11 +48,26 @@ export class RunLog {
     if (event.type === 'run.finished') this.repeatLeftToDo();
     const at = new Date().toISOString();
     const recorded: Recorded = { v: EVENT_VERSION, run: this.runId, at, ...this.filter.clean(event) };
+    if ((recorded.type === 'run.finished' || recorded.type === 'node.finished') && recorded.message !== undefined)
+      recorded.message = this.afterChanges(recorded.message);
+    this.hasChangedNode ||= event.type === 'node.finished' && !['refused', 'locked'].includes(event.outcome);
+    this.hasChanged ||= this.hasChangedNode || event.type === 'prepare.finished';
     this.events.push(recorded);
     const failure = this.append(`${JSON.stringify(recorded, withChosenNames)}\n`);
     this.notify(recorded);
     if (failure !== undefined)
       this.notify({ v: EVENT_VERSION, run: this.runId, at, type: 'notice', subject: 'event log', message: failure });
+  }
+
+  /** For a change of the cluster or of Proxmox that has no event of its own. */
+  noteChange(): void {
+    this.hasChanged = true;
+  }
+
+  /** A check that refuses does not know what the run has done before it. This corrects its "Nothing was changed". */
+  afterChanges(refusal: string): string {
+    const text = this.hasChanged ? refusal.replaceAll(/(?<=\b[Nn]othing) (?=was changed)/g, ' more ') : refusal;
+    return this.hasChangedNode ? text.replaceAll(/(?<=\b[Nn]o) (?=node was changed)/g, ' further ') : text;
   }
 
   /** Logs that leftovers of an interrupted run were cleaned up. */

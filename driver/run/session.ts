@@ -1,5 +1,5 @@
 import { actor } from './actor';
-import { ExitCode, exitCodeOfError, messageOf } from './exit';
+import { CommandError, ExitCode, exitCodeOfError, messageOf } from './exit';
 import type { RunLog } from './runLog';
 
 /** The context of a running command that changes something. */
@@ -39,6 +39,7 @@ export async function withFinishedEvent(
     finish(exitCode === ExitCode.ok ? 'done' : 'stopped', exitCode, message);
     return exitCode;
   } catch (error) {
+    if (error instanceof CommandError) error.message = log.afterChanges(error.message);
     finish('failed', exitCodeOfError(error), messageOf(error));
     throw error;
   }

@@ -1,5 +1,5 @@
 import { counted } from '@prox-ops/operations/runtime/words';
-import type { MachineDifference } from '../plan/machines/report';
+import type { MachineDifference } from '../plan/rollPlan';
 import { groupedBy } from '../run/format';
 import { markdownTable } from './markdown';
 

@@ -71,7 +71,15 @@ export function planText(
   if (report && plan.refused?.length && nodes.length === 0) return verdict(report, true).join('\n').trimStart();
   const nothing = [nodes, prepare, remaining, removed, components, takenBack].every(({ length }) => length === 0);
   const lines = nothing ? [nothingText(plan)] : changes(plan, report, parallel);
-  return [...lines, ...differenceLines(report?.differences), ...(report ? verdict(report, nothing) : [])].join('\n');
+  return [...lines, ...differenceLines((report ?? plan).differences), ...(report ? verdict(report, nothing) : [])].join(
+    '\n',
+  );
+}
+
+/** What changes on the running nodes, with old and new values. For a run that asks no question. */
+export function valuesText({ nodes, differences }: RollPlan): string {
+  const running = nodes.filter(({ action }) => action !== 'add');
+  return [...reasonLines(running), ...differenceLines(differences)].join('\n');
 }
 
 function nothingText({ byHand = [] }: RollPlan): string {
@@ -258,10 +266,11 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
   return shortened(parts.join('\n'), '`npx prox-ops plan`');
 }
 
-function headline({ nodes: planned, prepare, remaining, components = [] }: RollPlan, report: PreflightReport): string {
+function headline(plan: RollPlan, report: PreflightReport): string {
+  const { nodes: planned, prepare, remaining, components = [], byHand = [] } = plan;
   const { blockers, expected } = report;
   if (planned.length + prepare.length + remaining.length + components.length + blockers.length === 0)
-    return '✅ Nothing to do: all nodes match the stack file.';
+    return `${byHand.length > 0 ? '⚠️' : '✅'} ${nothingText(plan)}`;
   const times = planned.map(({ name }) => expected[name]?.ms);
   const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;
   const methods = namesByVerb(planned).map(([verb, names]) => `${verb} ${counted(names.length, 'node')}`);

@@ -37,6 +37,7 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
       return `prepare: done in ${duration(event.ms)}`;
     case 'batch.started':
       return `${event.nodes.join(', ')}: replaced at the same time (up to ${event.limit} workers)`;
+    case 'plan.values':
     case 'stage.started':
     case 'phase.started':
     case 'data.copied':

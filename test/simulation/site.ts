@@ -366,7 +366,9 @@ export class SimulatedSite implements Site {
       if (text !== undefined) this.world.tell(`${process.name}: ${text}`);
     };
     const report = (message: string): void => emit({ type: 'progress', message } as Recorded);
-    return { emit, reconciled: report, progress: report, events: [], listen: () => undefined } as unknown as RunLog;
+    const notice = (subject: string, message: string): void => emit({ type: 'notice', subject, message } as Recorded);
+    const unused = { events: [], listen: () => undefined, noteChange: () => undefined };
+    return { emit, notice, reconciled: report, progress: report, ...unused } as unknown as RunLog;
   }
 }
 

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { keptFile } from '../../../config/reading/keptFiles';
 import { fileNamedBy, isInProject } from '../../../config/reading/patchFiles';
 import { isMapping, mapping, type Mapping } from '../../../config/reading/values';
 import { contentOf, yamlValue } from '../../../config/reading/yaml';
@@ -28,7 +29,9 @@ export function digestOf(value: unknown): string {
 }
 
 export function currentFingerprint({ directory, stackName }: Project): Promise<Fingerprint> {
-  return fingerprintOf(stackName, (file) => readFile(join(directory, file), 'utf8').catch(unlessMissing<string>));
+  return fingerprintOf(stackName, (file) =>
+    readFile(keptFile(join(directory, file)), 'utf8').catch(unlessMissing<string>),
+  );
 }
 
 /** A commit may have an invalid stack file, so nothing is validated. */

@@ -14,6 +14,7 @@ import { openToChange, type Project } from '../../engine/project';
 import { roll } from '../../rollout/commands/roll';
 import { PlannedFiles } from '../applied/plannedFiles';
 import { inSession } from '../inSession';
+import { showValues } from '../showValues';
 import { rollQuestion } from '../questions';
 import { UnattendedRun, withAlarm } from '../unattended';
 import { areStoredSettings, CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
@@ -90,6 +91,7 @@ async function rollNow({ project, given, command, previewed, unattended }: Reque
         confirm: async (plan) => {
           const why = await whyBehind();
           if (why !== undefined) throw new Blocked(`Nothing was changed, because ${why}`);
+          await showValues(session, plan, options.yes === true && !options.json);
           const isConfirmed = await backups.ifConfirmed(session.aside(() => confirm(plan, options)));
           if (isConfirmed) await files.record();
           // What an unattended run applies is in its branch already. This notes that.
@@ -108,7 +110,7 @@ async function rollNow({ project, given, command, previewed, unattended }: Reque
   });
 }
 
-/** Shows the plan and asks for confirmation. With --yes the plan is only in the event log. */
+/** Shows the plan and asks for confirmation. With --yes it does neither. */
 async function confirm(plan: RollPlan, { yes = false, parallel = 1 }: RollCommandOptions): Promise<boolean> {
   if (!yes) say(planText(plan, undefined, parallel));
   return confirmed(rollQuestion(plan, parallel), 'yes', yes);

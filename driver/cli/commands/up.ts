@@ -13,7 +13,7 @@ import { bestEffort } from '../../rollout/common/bestEffort';
 import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { doing } from '../../run/activity';
-import { Blocked, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
 import { digestOf, isUpToDate, noteFullUpdate } from '../../rollout/common/lastUpdate';
 import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
@@ -28,6 +28,9 @@ import { RecordFile } from '../../features/rebuild/record';
 import { importEncryptedSecrets } from '../../features/secrets/importing';
 import { PlannedFiles } from '../applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
+import { showValues } from '../showValues';
+import { whyNotDone } from '../../rollout/guards/inEffect';
+import type { RollPlan } from '../../plan/rollPlan';
 import type { Session } from '../../run/session';
 import { readState } from '../../engine/state';
 import { readSituation, type Situation, situationText } from '../situation/read';
@@ -67,29 +70,34 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     });
     if (!planned) return { continues: ExitCode.blocked };
     const { plan, changes } = planned;
+    requireCluster(plan);
     await enforceChangePolicies(run, plan);
+    await showValues(session, plan, !options.json);
     await files.record();
     const confirmed = permitted(run, permissionsOfUp(plan));
     await applyWithoutDrain(confirmed, config, { plan, changes });
     const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(confirmed);
     await files.record({ isComplete: true });
     const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
+    if (!(await readState(stack)).hasCredentials()) throw new CommandError(withoutExports());
     const hasChanged = seen.hasChanged || changes.length > 0;
     if (seen.hasChanged && config.addons.driverAccess)
       await bestEffort(session.log, 'condition', async () =>
         reportBuilt(await connectKubernetes(stack, config), Date.now()),
       );
     await new RunBackups(project, stack, session.log).after();
+    const why = isNew ? undefined : await whyNotDone(run, plan);
+    if (why !== undefined) throw new CommandError(why);
+    // The update has succeeded, whatever this read finds.
+    const situation = await readSituation(stack).catch(() => undefined);
     for (const { name } of plan.nodes.filter(({ differences }) => ofKind(differences, 'larger disk').length > 0))
       session.log.notice(name, `${NEXT_REBOOT}: ${proxOps(`reboot ${name}`)}`);
     // The GitOps tool is only installed once a node is Ready.
     if (withoutNetwork && !installsGitOps)
       session.log.notice('cluster', config.bootstrap?.length ? nextWithOwnCni() : nextWithoutCni());
-    else if (isNew) session.log.notice(config.cluster.name, nextUse());
+    else if (isNew && !situation) session.log.notice(config.cluster.name, nextUse());
     if (hasSkippedEntry) session.log.notice('prox-ops:bootstrap', NOT_INSTALLED);
     if (installsGitOps && config.gitops) session.log.notice('applications', NEXT_APPLICATIONS[config.gitops.tool]);
-    // The update has succeeded, whatever this read finds.
-    const situation = await readSituation(stack).catch(() => undefined);
     const { byHand: warnings = [] } = plan;
     if (warnings.length > 0) session.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
     const differing = [...new Set(warnings.flatMap(({ node }) => node ?? []))];
@@ -173,6 +181,18 @@ function skipsEntry({ resOutputsEvent }: EngineEvent): boolean {
   return op === 'create' && type === typeToken('Mark') && created?.outputs['isSet'] === false;
 }
 
+/** `init` keeps the program of an existing Pulumi project. */
+function requireCluster({ changes = [] }: RollPlan): void {
+  if (changes.some(({ urn }) => urn.includes('prox-ops:cluster:Cluster'))) return;
+  throw new Blocked(
+    `Nothing was changed, because the Pulumi program creates no cluster. Add \`new Cluster()\` to it, as ${packagePath('docs/library.md')} shows.`,
+  );
+}
+
+const withoutExports = (): string =>
+  'prox-ops cannot reach the cluster, because the Pulumi program does not export its credentials. ' +
+  `Add \`export const { kubeconfig, talosconfig } = cluster;\` to it, then run ${proxOps('up')}`;
+
 /** After an interrupted `rebuild --snapshot`, an update would bootstrap an empty etcd instead. */
 function refuseEmptyEtcd(snapshot: string | undefined): void {
   if (snapshot === undefined) return;
@@ -186,7 +206,10 @@ function refuseEmptyEtcd(snapshot: string | undefined): void {
 function logProgress(session: Session, event: EngineEvent): boolean {
   const step = event.resOutputsEvent?.metadata;
   const text = step && stepText(step);
-  if (text !== undefined) session.log.progress(text);
+  if (text !== undefined) {
+    session.log.progress(text);
+    session.log.noteChange();
+  }
   const lock = lockWaitIn(event.diagnosticEvent?.message ?? '');
   if (lock !== undefined) session.log.progress(lock);
   return text !== undefined;

@@ -5,7 +5,7 @@ import { validate } from '../../../config/validate';
 import { differenceOf } from '../../plan/machines/configuration';
 import { withPlaintexts } from '../../plan/machines/render';
 import type { Plaintexts } from '../../engine/stackSecrets';
-import type { MachineDifference } from '../../plan/machines/report';
+import type { MachineDifference } from '../../plan/rollPlan';
 import { compareVm } from '../../plan/machines/vm';
 import { changesOf, withPatches } from './keepConfiguration';
 import { withNamesAfterUpgrade, withNicOrder } from './keepNicNames';

@@ -12,23 +12,13 @@ import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
 import { clusterPorts } from '../../engine/ports';
 import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
-import type { PlannedNode, RollPlan } from '../rollPlan';
+import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
 import { kubernetesIn, proxmoxOf, type RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
 import { compareMachine, type Renewal, type Sources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
-
-/** A setting that the rollout changes. It has no secret. */
-export interface MachineDifference {
-  node: string;
-  of: Renewal;
-  setting: string;
-  /** Absent: the machine does not have the setting. */
-  live?: string | undefined;
-  next?: string | undefined;
-}
 
 interface MachineReport {
   differences: MachineDifference[];

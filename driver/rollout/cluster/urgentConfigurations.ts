@@ -59,6 +59,7 @@ export async function configureFirst(options: RollOptions, urgent: Change[]): Pr
   const confirmed = permitted(options, permitting(run.onlyNodes, 'configure'));
   try {
     await applyUpdate(confirmed, { targets: urgent.map(({ urn }) => urn), run, message, signal });
+    log.noteChange();
     return true;
   } catch (error) {
     if (!(error instanceof UpdateError)) throw error;

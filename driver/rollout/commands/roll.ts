@@ -9,6 +9,7 @@ import { reconcile } from '../../engine/repairs/reconcile';
 import { refuseStaleState } from '../../engine/repairs/staleState';
 import { readState } from '../../engine/state';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
+import { machineReport } from '../../plan/machines/report';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { removedNodes } from '../../plan/renamedNodes';
@@ -158,11 +159,13 @@ async function chooseMethods(planning: Planning): Promise<undefined> {
 }
 
 /** Half-made VMs are part of what the user confirms. A new plan follows their removal. */
-async function removeHalfMade({ options, plan, halfMade }: Planning): Ending {
+async function removeHalfMade({ options, context, plan, halfMade }: Planning): Ending {
   if (halfMade.length === 0) return undefined;
   const removed = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`);
-  if (!(await options.confirm({ ...plan, removed }))) return NOT_CONFIRMED;
+  const { differences } = await machineReport(options.stack, plan, context);
+  if (!(await options.confirm({ ...plan, removed, differences }))) return NOT_CONFIRMED;
   await reconcile(options);
+  options.log.noteChange();
   const confirmIfMore: Request['confirm'] = async (next, ...more) =>
     isWithin(permissionsOf(next), permissionsOf(plan)) || options.confirm(next, ...more);
   return planAndRun({ ...options, confirm: confirmIfMore });
@@ -189,10 +192,11 @@ async function endIfDone({ options, context, plan }: Planning): Ending {
 async function preflight(planning: Planning): Ending {
   const { options, context, inProgress, previewed, plan } = planning;
   const { unattended = false, failedReleases = [] } = options;
-  const { blocked: found, ...estimates } = await findBlockers(options, plan, context);
+  const { blocked: found, differences = [], ...estimates } = await findBlockers(options, plan, context);
   const waiting = plan.nodes.filter(({ name }) => !inProgress.includes(name));
   const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, context.config) ?? found;
   planning.estimates = estimates;
+  plan.differences = differences;
   // A node that was interrupted in the drain for its settings must still get them with checks and a way back.
   const later = plan.nodes.filter(
     ({ name, action, forced }) =>

@@ -10,6 +10,7 @@ import { planNextBatch } from '../../plan/batches';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { whyNotDone } from '../guards/inEffect';
 import { changeBatch } from '../methods/changeBatch';
 import type { Deadline } from '../common/deadline';
 import { pullKubernetesImages } from '../methods/kubernetesImages';
@@ -37,7 +38,7 @@ interface Rollout extends Confirmed {
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
-const STAGES = [prepare, resumeNodes, changeBatches, applyRemainingChanges];
+const STAGES = [prepare, resumeNodes, changeBatches, applyRemainingChanges, checkEffect];
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
 export async function rollOut(options: RollOptions, config: StackConfig, confirmed: Confirmed): Promise<Result> {
@@ -134,6 +135,11 @@ async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout
   await options.afterLastUpdate?.(options);
   const failure = await updateComponents(options);
   return failure === undefined ? undefined : stopped(signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);
+}
+
+async function checkEffect({ options, plan, nodes }: Rollout): Promise<Result | undefined> {
+  const why = await whyNotDone(options, { ...plan, nodes });
+  return why === undefined ? undefined : stopped(ExitCode.error, why);
 }
 
 function paused(before: string, why: string): Result {

@@ -68,7 +68,7 @@ export async function planUp(
   const nodes = plan.nodes.flatMap(withoutReboot);
   refuseRollout(nodes, current);
   refuse(plan.byHand?.filter(({ severity }) => severity === 'blocker') ?? []);
-  await refuseLostSettings(stack, { ...plan, nodes });
+  plan.differences = await refuseLostSettings(stack, { ...plan, nodes });
   refuse(await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease)));
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
 }

@@ -7,7 +7,7 @@ import { machineReport } from '../../plan/machines/report';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../../plan/privileges';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
-import type { RollPlan } from '../../plan/rollPlan';
+import type { MachineDifference, RollPlan } from '../../plan/rollPlan';
 import { failureFindings } from '../../plan/failures';
 import { Blocked, type CommandError } from '../../run/exit';
 import type { ChangeOptions } from '../common/update';
@@ -23,11 +23,11 @@ export async function findBlockers(
   { log, stack }: ChangeOptions,
   plan: Pick<RollPlan, 'nodes' | 'prepare' | 'remaining' | 'refused' | 'byHand'>,
   context: RolloutContext,
-): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas'>> {
-  const { blockers, warnings, replicas, expected } = await preflightReport(stack, plan, context);
+): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas' | 'differences'>> {
+  const { blockers, warnings, replicas, expected, differences = [] } = await preflightReport(stack, plan, context);
   log.emit({ type: 'preflight', blockers, warnings, replicas });
   const blocking = blockers.filter(({ topic }) => topic !== 'lock');
-  if (blocking.length === 0) return { expected, replicas };
+  if (blocking.length === 0) return { expected, replicas, differences };
   const blocked = `${refusalText(blocking)}\nTo see the whole plan, run ${proxOps('plan')}`;
   return { blocked, expected, replicas };
 }
@@ -48,13 +48,17 @@ export async function refuseMissingPrivileges(token: string, config: StackConfig
   refuse(missingPrivileges(access, neededPrivileges(config)));
 }
 
-/** Unlike `actionBlockers`, it reads the cluster. @throws CommandError if `up` would take a setting from a node. */
-export async function refuseLostSettings(stack: ChangeOptions['stack'], plan: RollPlan): Promise<void> {
+/**
+ * Unlike `actionBlockers`, it reads the cluster.
+ * @returns the values that change. @throws CommandError if `up` would take a setting from a node.
+ */
+export async function refuseLostSettings(stack: ChangeOptions['stack'], plan: RollPlan): Promise<MachineDifference[]> {
   const isConfigured = plan.remaining.some(({ type }) => type === CONFIGURATION_TYPE);
-  if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return;
-  const { findings } = await machineReport(stack, plan, await readRolloutContext(stack));
+  if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return [];
+  const { findings, differences } = await machineReport(stack, plan, await readRolloutContext(stack));
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   refuse(blockers, `\nThe command up has no --set. To let a setting go, add that flag to ${proxOps('roll')}`);
+  return differences;
 }
 
 export function refuse(findings: Finding[], more = ''): void {

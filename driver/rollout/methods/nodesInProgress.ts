@@ -118,6 +118,7 @@ export function interruptedSettings(options: Asker, lease: RolloutLease | undefi
  */
 export async function takeBackInterrupted(options: ChangeOptions, names: string[]): Promise<void> {
   options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: taking it back first`);
+  options.log.noteChange();
   const methods = names.map((name) => new Restorable(permitted(options, toRestore([name])), name));
   const { ending, problems } = await recover(options, methods, 'resume');
   if (ending === 'unfinished') throw await unfinished(options, [...problems, noOther()]);

@@ -83,7 +83,7 @@ function diffSize(olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Partial<L
   if (olds.vm !== news.vm) return { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
   if (news.size >= olds.size) return { changes: news.size !== olds.size };
   throw new Error(
-    `The data disk ${keyOf(news)} of ${olds.node} cannot shrink from ${olds.size} to ${news.size} GiB. Nothing was changed.\n` +
+    `The data disk ${keyOf(news)} of ${olds.node} cannot shrink from ${olds.size} to ${news.size} GiB.\n` +
       `Next: set nodes.${olds.node}.hardware.dataDisk or roles.*.dataDisk to ${olds.size} or more`,
   );
 }

@@ -96,7 +96,7 @@ function refuseOtherRole({ name, role }: NodeTarget, { role: wanted }: Partial<N
 
 function addAgain(name: string, change: string): string {
   return (
-    `${name} cannot ${change} while it is in the cluster. Nothing was changed.\n` +
+    `${name} cannot ${change} while it is in the cluster.\n` +
     `Next: remove the node from the stack file, and run ${proxOps('roll')}\nThen add it again, and run ${proxOps('up')}`
   );
 }

@@ -55,11 +55,9 @@ export async function refuseInterrupted(
   const [interrupted] = lease?.inProgress ?? [];
   if (!interrupted) return;
   if (lease?.host !== undefined)
-    throw new Error(
-      `Host ${lease.host} is drained. Nothing was changed. Next: ${proxOps(`host resume ${lease.host}`)}`,
-    );
+    throw new Error(`Host ${lease.host} is drained. Next: ${proxOps(`host resume ${lease.host}`)}`);
   throw new Error(
-    `Nothing was changed, because the change of ${interrupted.node} was interrupted (last step: ${interrupted.step}).\n` +
+    `The update stops, because the change of ${interrupted.node} was interrupted (last step: ${interrupted.step}).\n` +
       `To check the node again and finish it, run ${proxOps('roll')}`,
   );
 }
@@ -84,7 +82,7 @@ export async function refuseDeletedVm(
   // Without an answer, nothing is known.
   if (!(await isDeleted().catch(() => false))) return;
   throw new Error(
-    `Nothing was changed, because VM ${node.vmId} of ${node.name} was deleted in Proxmox.\n` +
+    `The update stops, because VM ${node.vmId} of ${node.name} was deleted in Proxmox.\n` +
       `To create a new one and let it join, run ${proxOps(`roll --replace ${node.name}`)}`,
   );
 }

@@ -92,7 +92,7 @@ const ACTIONS: Record<LifecycleStep, StepActions> = {
       if (!wasInService) return LEASE_HELD;
       await restoreSettings(step);
       await releaseLease(step);
-      return 'nothing was changed, and the rollout lease was released';
+      return 'the node was not changed, and the rollout lease was released';
     },
   },
   [STEP.NodeDrain]: { leave: drainNode, join: uncordonAndRegister, undo: undoDrain },

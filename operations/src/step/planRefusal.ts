@@ -20,7 +20,7 @@ export function announceReplacement(node: string, env: Environment = process.env
   if (announced.size < 2 || planOnly) return;
   if ([...announced].every((name) => batch.includes(name))) return;
   throw new Error(
-    `Nothing was changed, because one update may replace or upgrade only one node, and this one has ${named([...announced])}.\n` +
+    `The update stops, because one update may replace or upgrade only one node, and this one has ${named([...announced])}.\n` +
       `To change them one by one, run ${proxOps('roll')}`,
   );
 }
@@ -46,7 +46,7 @@ export function noteGuard(node: string, made: Settled, now: Settled): void {
 export function refuseUnguarded(node: string, env: Environment = process.env): void {
   if (isOfARun(env) || !unguarded.has(node)) return;
   throw new Error(
-    `Nothing was changed, because ${node} would be deleted without the LINSTOR guard: it joined before the stack file had ` +
+    `The update stops, because ${node} would be deleted without the LINSTOR guard: it joined before the stack file had ` +
       `that guard.\nTo replace the node with the guard, run ${proxOps('roll')}`,
   );
 }
@@ -61,7 +61,7 @@ export function refuseOldDelete(
 ): void {
   if (deletesOnlyItself === true || isOfARun(env)) return;
   throw new Error(
-    `Nothing was changed, because deleting the VM of ${node.name} could destroy other disks. An earlier version of prox-ops ` +
+    `The update stops, because deleting the VM of ${node.name} could destroy other disks. An earlier version of prox-ops ` +
       'created it, so Proxmox would also destroy unreferenced disks with its VM id, even those of another Proxmox cluster ' +
       `on shared storage.\nTo delete only its own disks, run ${proxOps('roll')}`,
   );
@@ -77,7 +77,7 @@ export function refuseOnlyControlPlane(
 ): void {
   if (node.role !== 'controlplane' || access.controlPlanes.length > 1 || isOfARun(env)) return;
   throw new Error(
-    `Nothing was changed, because ${node.name} is the only control plane, and its VM has the only copy of etcd.\n` +
+    `The update stops, because ${node.name} is the only control plane, and its VM has the only copy of etcd.\n` +
       `To save etcd and restore it on the new VM, run ${proxOps('roll')}`,
   );
 }

@@ -1,9 +1,23 @@
 import assert from 'node:assert/strict';
 import { RunLog } from '../../../driver/run/runLog';
+import { Blocked } from '../../../driver/run/exit';
+import { withFinishedEvent } from '../../../driver/run/session';
 import { temporaryFolder } from '../../tools/fakes';
 
 describe('the event log of a run', () => {
   const folder = temporaryFolder();
+
+  it('does not let a refusal deny what the run has changed before it', async () => {
+    const log = new RunLog(folder.path, 'run-1');
+    const refusal = 'Nothing was changed. No node was changed.';
+    const refuse = () => withFinishedEvent(log, () => Promise.reject(new Blocked(refusal)));
+    log.emit({ type: 'node.finished', node: 'w1', outcome: 'refused', ms: 1 });
+    await assert.rejects(refuse(), { message: refusal });
+    log.emit({ type: 'prepare.finished', ms: 1 });
+    await assert.rejects(refuse(), { message: 'Nothing more was changed. No node was changed.' });
+    log.emit({ type: 'node.finished', node: 'w1', outcome: 'replaced', ms: 1 });
+    await assert.rejects(refuse(), { message: 'Nothing more was changed. No further node was changed.' });
+  });
 
   it('repeats at its end, once, what a step has left to the operator', () => {
     const log = new RunLog(folder.path, 'run-1');

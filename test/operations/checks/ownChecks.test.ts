@@ -77,7 +77,7 @@ describe('rollout.checks', () => {
     world.set({ checks: [VELERO] });
     put(VELERO, { phase: 'InProgress' });
     assert.match(await home.plan(), /^blocker - rollout.checks.0: own-check-fails: Backup default\/one: false/);
-    await assert.rejects(home.firstStep(), /rollout\.checks\.0 .* 3600 s.*Nothing was changed/);
+    await assert.rejects(home.firstStep(), /rollout\.checks\.0 .* 3600 s.*The node was not changed/);
     world.clock.after(1_800_000, () => put(VELERO, { phase: 'Completed' }));
     await home.firstStep();
     assert.match(world.log, /rollout.checks: 1 of 1 check passed\./);

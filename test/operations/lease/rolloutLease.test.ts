@@ -179,7 +179,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
   describe('preflight', () => {
     it('releases the lease if another node is not Ready', async () => {
       world.ready('c2', false);
-      await expectStepError(leaveTurn('w1'), /while c2 is not Ready/, /Nothing was changed.* released/);
+      await expectStepError(leaveTurn('w1'), /while c2 is not Ready/, /The node was not changed.* released/);
       assert.equal(world.lease()?.spec['holderIdentity'], '');
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], undefined);
     });
@@ -233,7 +233,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
           metadata: { namespace: 'rook' },
           status: { ceph: { health: 'HEALTH_WARN', details: { OSD_DOWN: { message: '1 osds down' } } } },
         });
-        await expectStepError(leaveTurn('w1'), /rook\/rook .*HEALTH_WARN, OSD_DOWN/, /Nothing was changed/);
+        await expectStepError(leaveTurn('w1'), /rook\/rook .*HEALTH_WARN, OSD_DOWN/, /The node was not changed/);
       });
     });
 

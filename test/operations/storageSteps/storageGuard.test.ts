@@ -17,7 +17,7 @@ describe("leave steps: data on the node's own disk", () => {
     await expectStepError(
       w1.leave('turn'),
       /with its VM\. data\/db-0 \(PersistentVolume pv-db-0, no pod uses it now\): its only copy is on the disk of w1/,
-      /Nothing was changed, and the rollout lease was released/,
+      /The node was not changed, and the rollout lease was released/,
       /back it up.*add to prox-ops:rollout in the stack file: expendableVolumes: \['data\/db-0'\]\nThen run npx prox-ops roll$/,
     );
     assert.equal(world.node('w1').spec?.unschedulable, undefined);

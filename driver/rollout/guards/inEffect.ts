@@ -1,0 +1,75 @@
+import { readNodes } from '@prox-ops/operations/node/status';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { type Difference, ofKind } from '../../../config/planner/differences';
+import { connectKubernetes } from '../../engine/access';
+import { readState } from '../../engine/state';
+import { compareCluster, type Comparison } from '../../plan/drift/compare';
+import type { Drift } from '../../plan/drift/drift';
+import { unreadText } from '../../plan/drift/findings';
+import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
+import { messageOf } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import type { ChangeOptions } from '../common/update';
+
+/**
+ * Asks the machines at the end of a run, because an update can succeed without an effect. A machine that does not answer is
+ * only named: it has passed its health checks. @returns why the run is not done; undefined if no planned change is missing.
+ */
+export async function whyNotDone(
+  { stack, log }: Pick<ChangeOptions, 'stack' | 'log'>,
+  plan: RollPlan,
+): Promise<string | undefined> {
+  const { nodes } = plan;
+  if (nodes.length === 0) return undefined;
+  const unchecked = (why: string): undefined =>
+    void log.notice('cluster', `${why} To check that the changes are in effect: ${proxOps('status')}`);
+  const found = await compare(stack).catch((error: unknown) =>
+    unchecked(`The nodes could not be compared with the stack file (${messageOf(error)}).`),
+  );
+  if (!found) return undefined;
+  const unread = found.unread.filter((name) => nodes.some((node) => node.name === name));
+  if (unread.length > 0) unchecked(unreadText(unread));
+  const missing = found.drifts.filter((drift) => nodes.some((node) => wasPlanned(drift, node, plan)));
+  if (missing.length === 0) return undefined;
+  return [
+    'These planned changes are not in effect, although every step has succeeded:',
+    ...missing.map(({ node, text }) => `  ${node}: ${text}`),
+    `To see how to apply them: ${proxOps('status')}`,
+  ].join('\n');
+}
+
+async function compare(stack: ChangeOptions['stack']): Promise<Comparison> {
+  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const cluster = await readNodes(await connectKubernetes(stack, config), config.rollout);
+  return compareCluster(stack, { config, state, cluster }, 'all');
+}
+
+/** A node may also differ in what this run has left alone, like a change by hand. */
+function wasPlanned(drift: Drift, { name, action, differences }: PlannedNode, plan: RollPlan): boolean {
+  if (drift.node !== name) return false;
+  if (drift.setting === 'node') return action === 'add' || action === 'remove';
+  if (drift.of === 'configuration') return ofKind(differences, 'setting').length > 0 && wasShown(drift, plan);
+  return differences.some((difference) => isAbout(drift, difference));
+}
+
+function wasShown({ node, setting }: Drift, { differences = [], byHand = [] }: RollPlan): boolean {
+  if (byHand.some((one) => one.node === node && one.object === setting)) return false;
+  return differences.some((one) => one.node === node && one.setting === setting);
+}
+
+function isAbout({ of, setting, found, wanted }: Drift, difference: Difference): boolean {
+  // Only the state is behind.
+  if (found === wanted) return false;
+  switch (difference.kind) {
+    case 'talos':
+    case 'kubernetes':
+      return of === 'release' && wanted === difference.to;
+    case 'schematic':
+    case 'installer':
+      return of === 'image';
+    case 'vm':
+      return of === 'hardware' && (difference.sizes ?? []).some((size) => size.of === setting);
+    default:
+      return false;
+  }
+}

@@ -59,7 +59,7 @@ export class RunLog {
       this.notify({ v: EVENT_VERSION, run: this.runId, at, type: 'notice', subject: 'event log', message: failure });
   }
 
-  /** For a change of the cluster or of Proxmox that has no event of its own. */
+  /** For a change of the cluster or of Proxmox that no event shows. */
   noteChange(): void {
     this.hasChanged = true;
   }

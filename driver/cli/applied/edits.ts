@@ -13,7 +13,7 @@ const fingerprint = z.record(z.string(), z.string());
 const commitId = z.string().regex(/^[0-9a-f]+$/);
 
 const edit = z.object({
-  /** The digests of the values that it has replaced. An empty one stands for no value. */
+  /** The digests of the values that it has replaced. An empty one means that there was none. */
   replaced: z.array(z.string()),
   by: z.string(),
   at: z.number(),

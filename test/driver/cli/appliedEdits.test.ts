@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, parseDocument } from 'yaml';
 import { forgetKeptSlot, PlannedFiles } from '../../../driver/cli/applied/plannedFiles';
@@ -172,6 +172,18 @@ describe('an unattended run after edits were applied from a laptop', function ()
         push('--depth=100');
         assert.equal(await tick(), 'starts');
       });
+
+    it('reads the history of the checkout if it runs in a copy, as under Argo', async () => {
+      addWorker(laptop);
+      commit(laptop);
+      await apply(laptop);
+      reset(laptop);
+      commit(laptop);
+      rmSync(join(timer.directory, '.git'), { recursive: true });
+      assert.match(await tick(), /nodes\.new/);
+      process.env.PROX_OPS_CHECKOUT = laptop.directory;
+      assert.equal(await tick().finally(() => delete process.env.PROX_OPS_CHECKOUT), 'starts');
+    });
 
     it('does not take an old revert for that of a repeated edit', async () => {
       for (const edit of [addWorker, reset]) {

@@ -27,7 +27,7 @@ describe('what a rollout says about a new setting', () => {
   });
 
   it('is not "done" if the machine lacks the setting at the end', async () => {
-    const own = site.world.settings.of(site.world.machines.of('w1')!)!;
+    const own = site.world.settings.of(site.world.machines.of('w1'))!;
     const before = { ...own };
     await site.expect(1, rollWith({ afterLastUpdate: async () => void Object.assign(own, before) }));
     assert.match(site.message, /not in effect.*\n {2}w1: machine\.sysctls\.vm\.swappiness/);

@@ -23,7 +23,7 @@ type Sides<T> = [live: T, next: T, applied: T];
 /** Talos replaces these with the value of a patch. It merges other mappings, and appends other lists. */
 const REPLACED = /^(auditPolicy|podSubnets|serviceSubnets|ingress|ports)$/;
 /** Mappings of texts. An empty text counts, and a number means its text. */
-const TEXTS = /^(node(Labels|Annotations|Taints)|extraArgs|env|sysctls|sysfs)$/;
+const TEXTS = /^(node(Labels|Annotations|Taints)|extraArgs|env|variables|headers|sysctls|sysfs)$/;
 
 /** @param applied the configuration of the last update. */
 export function settingChanges(live: Mapping[], next: Mapping[], applied = next): SettingChange[] {

@@ -5,22 +5,43 @@ import { secretShape } from '../../../config/values/secretShapes';
 
 export const HIDDEN = '(hidden)';
 
-const SECRET_KEY = /(token|secret|password|passphrase|authorization|credentials?|[a-z_-]key|^auth)$/i;
+const SECRET_KEY =
+  /(token|secret|passw(or)?d|passphrase|authorization|credentials?|cookie|psk|[a-z_-]key|key-?data|(^|[._/-])(auth|pass|pwd))$/i;
 const KEY_OF_PAIR = /(ca|serviceAccount|clientIdentity)\.key$/i;
-/** Files, manifests, variables and arguments of pods, in which a secret has no known place. */
-const FREE_TEXT = /^(contents?|env|environment|args|command|extraManifestHeaders)$/;
+/**
+ * Files, manifests, variables, headers, tags of logs and command lines, in the older form and in documents. A secret can
+ * have any name there.
+ */
+const FREE_TEXT = /^(contents?|manifest|env|environment|variables|\w*[hH]eaders|extraTags|args|command|entrypoint)$/;
+/** What is encrypted is also removed from all messages, so the names and addresses among the free text stay readable. */
+const PUBLIC_PLACE = /\b((env|httpHeaders)\.name$|no_proxy$|env\.valueFrom\.|pluginConfig\.args\.)/i;
+const ADDRESS = /^([\w-]+=)?(\w+:\/\/[\w.-]+(:\d+)?\/?|(\d+(\.\d+){3}([:/]\d+)?,?)+)$/;
+/** Talos takes a number for its digits here. Elsewhere, an encrypted number would arrive as a text, and be refused. */
+const NUMBER_IS_TEXT = /(\benv|variables|headers|extraTags)\.[^.]+$|(password|passphrase|token)$/i;
+const ASSIGNED_SECRET = /((token|secret|passw(or)?d|passphrase|key)\w*|(?<![a-z])(pass|pwd|psk))=/i;
+/** A login without a password is a token, and a query may be a signature. */
+const URL_WITH_ACCESS = /:\/\/([^/\s]+@|\S*\?\S+=)/;
 
-/** Whether a text in a machine configuration is, or probably contains, a secret. @param path without positions in lists. */
+/**
+ * Whether a text in a machine configuration may contain a secret. No command shows such a text, and `adopt` encrypts it.
+ * @param path without positions in lists.
+ */
 export function isSecret(path: string[], text: string): boolean {
-  if (SECRET_KEY.test(path.at(-1) ?? '') || KEY_OF_PAIR.test(path.join('.')) || secretShape(text) !== undefined)
-    return true;
-  if (/(token|secret|passw(or)?d|key)\w*=/i.test(text) || /\benv\.value$|Headers\./.test(path.join('.'))) return true;
-  return path.some((key) => FREE_TEXT.test(key)) && /secret|pass|token|key|auth|^MONITOR /im.test(text);
+  if (SECRET_KEY.test(path.at(-1) ?? '') || KEY_OF_PAIR.test(path.join('.'))) return true;
+  if (secretShape(text) !== undefined || ASSIGNED_SECRET.test(text) || URL_WITH_ACCESS.test(text)) return true;
+  return isFreeText(path) && !PUBLIC_PLACE.test(path.join('.')) && !ADDRESS.test(text);
+}
+
+function isFreeText(path: string[]): boolean {
+  return path.some((key) => FREE_TEXT.test(key));
 }
 
 /** A copy with another value for each text. */
 export function mapTexts(value: unknown, path: string[], change: (text: string, path: string[]) => unknown): unknown {
-  if (typeof value === 'string') return change(value, path);
+  if (typeof value === 'string' || (typeof value === 'number' && NUMBER_IS_TEXT.test(path.join('.')))) {
+    const changed = change(String(value), path);
+    return changed === String(value) ? value : changed;
+  }
   if (Array.isArray(value)) return value.map((item) => mapTexts(item, path, change));
   if (!isMapping(value)) return value;
   return Object.fromEntries(
@@ -28,10 +49,10 @@ export function mapTexts(value: unknown, path: string[], change: (text: string, 
   );
 }
 
-/** A plan may be posted in a public pull request, so it hides all free text, too. */
+/** A plan may be posted in a public pull request, so it hides all free text and certificates, too. */
 export function withoutSecrets(value: unknown, path: string[]): unknown {
   return mapTexts(value, path, (text, at) =>
-    isSecret(at, text) || text.includes('\n') || at.some((key) => FREE_TEXT.test(key) || key === 'crt') ? HIDDEN : text,
+    isSecret(at, text) || text.includes('\n') || isFreeText(at) || at.includes('crt') ? HIDDEN : text,
   );
 }
 

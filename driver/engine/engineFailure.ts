@@ -23,7 +23,7 @@ const FAILED_TASK =
 /** Of our checks that run before or after a resource is changed. */
 const HOOK = /\b(?:before|after) hook "[^"]+" failed: /g;
 /** The engine adds this when a failure has cancelled the policies that it was still running. */
-const CANCELLED_POLICY = /failed to run remediation: .*context canceled/;
+const CANCELLED_POLICY = /failed to run (remediation|policy): .*context canceled/;
 
 /** The engine restores the inputs that it ignores, so the provider loads the chart of the first build in every preview. */
 const CILIUM_CHART = /Release resource '\S+-cilium': property chart [^]*check the chart name/;

@@ -11,6 +11,7 @@ describe('driver: the message of an interrupted update', () => {
     const cancelled = 'failed to run remediation: context canceled';
     assert.deepEqual(plainFailure(['no such image', cancelled], ''), ['no such image']);
     assert.deepEqual(plainFailure([cancelled], ''), [cancelled]);
+    assert.deepEqual(plainFailure(['failed to run policy: context canceled', 'no such image'], ''), ['no such image']);
   });
 
   it('does not pass on the advice to unprotect the Talos secrets, but keeps it for other resources', () => {

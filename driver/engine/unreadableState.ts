@@ -4,11 +4,14 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { CommandError, type ExitCode } from '../run/exit';
 import { shownBackend } from './backend';
 
+/** The backend has answered that it has no such stack. */
+export class NoState extends CommandError {}
+
 /** Replaces the CLI's error with one that names the stack and the backend. Keeps our own errors, such as a missing CLI. */
 export function unreadableState(stackName: string, error: unknown, exitCode: ExitCode): unknown {
   if (!(error instanceof Error) || error instanceof CommandError) return error;
   if (error instanceof StackNotFoundError)
-    return new CommandError(
+    return new NoState(
       `Stack '${stackName}' has no state. To build a new cluster: ${proxOps('up')}\nIf the cluster exists, its state was lost: ` +
         LOST_STATE,
     );

@@ -1,12 +1,14 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import { messageOf } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { withV } from '../../../config/reading/typed';
+import { isSameRelease, oppositeOf } from '../../../config/releases/slots';
 import type { Release } from '../../../config/schema';
 import { say } from '../../../tools/print';
 import { type Project, readableStack } from '../../engine/project';
-import { stateWithoutCli } from '../../engine/directRead';
-import { NODE_READY_TYPE, readState, StackState } from '../../engine/state';
-import { CommandError } from '../../run/exit';
+import { NoState } from '../../engine/unreadableState';
+import { NODE_READY_TYPE, readState, type StackState } from '../../engine/state';
+import { Blocked, CommandError } from '../../run/exit';
 import { knownPins } from '../../stack/pins';
 import { readStackFile, setRelease } from '../../stack/stackFile';
 import { confirmed } from '../ask';
@@ -38,9 +40,7 @@ export async function releaseCommand(talos: string | undefined, options: Release
     ...(kubernetes !== undefined && { kubernetes: withV(kubernetes) }),
   };
   if (talos === undefined && kubernetes !== undefined) release.talos = await talosToSet(project, release.talos);
-  // Without the state, the slot of the running release may be overwritten. A rollback then writes that release again.
-  const state = await stateWithoutCli(readableStack(project)).catch(() => undefined);
-  const running = state ? Object.values(runningReleases(new StackState(state))) : [];
+  const running = await releasesInUse(project, release);
   const slot = await setRelease(project.stackFile, release, undefined, running);
   const { releases } = await readStackFile(project.stackFile);
   const lines = [
@@ -50,6 +50,24 @@ export async function releaseCommand(talos: string | undefined, options: Release
     `To take a release back: ${proxOps('release --undo')}`,
   ];
   say(lines.join('\n'));
+}
+
+/** What the nodes run. The state is read only if a slot would lose its release. @throws Blocked if that fails. */
+async function releasesInUse(project: Project, release: Partial<Release>): Promise<Release[]> {
+  const { releases } = await readStackFile(project.stackFile);
+  const slot = oppositeOf(releases.active);
+  const [active, inactive] = [releases[releases.active], releases[slot]];
+  const wanted = active && { ...active, ...release };
+  if (!inactive || [active, inactive].some((one) => isSameRelease(one, wanted))) return [];
+  try {
+    return Object.values(runningReleases(await readState(readableStack(project))));
+  } catch (error) {
+    if (error instanceof NoState) return [];
+    throw new Blocked(
+      `The release was not set, because only the state shows whether nodes still run slot ${slot} (${releaseText(inactive)}). ` +
+        `If you know that none does, delete releases.${slot} from the stack file, and run this again.\n${messageOf(error)}`,
+    );
+  }
 }
 
 /** A user who names only Kubernetes may not expect another Talos. Without a terminal, the pinned one is set. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { cpSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { appendFileSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { knownPins } from '../../../driver/stack/pins';
-import { readStackFile } from '../../../driver/stack/stackFile';
+import { readStackFile, setRelease } from '../../../driver/stack/stackFile';
 import { REPOSITORY } from '../../support/stack-files';
 import { atTerminal } from '../../support/terminal';
 import { temporaryFolder } from '../../tools/fakes';
@@ -34,6 +34,19 @@ describe('release with only --kubernetes', function () {
     const { talos } = knownPins().release;
     assert.deepEqual(await active(), { talos, kubernetes: 'v1.36.4' });
     assert.ok(output.includes(talos) && output.includes('v1.36.4'), output);
+  });
+
+  it('overwrites no slot while the state cannot be read', async () => {
+    const file = join(cwd, 'Pulumi.lab.yaml');
+    await setRelease(file, { talos: 'v1.13.10' });
+    const before = await readStackFile(file);
+    appendFileSync(join(cwd, 'Pulumi.yaml'), '\nbackend:\n  url: file://.\n');
+    mkdirSync(join(cwd, '.pulumi/stacks/prox-ops'), { recursive: true });
+    writeFileSync(join(cwd, '.pulumi/stacks/prox-ops/lab.json'), '{');
+    const env = { ...process.env, PULUMI_BACKEND_URL: 'file://.' };
+    const { stderr } = spawnSync(process.execPath, COMMAND, { cwd, env, encoding: 'utf8' });
+    assert.match(stderr, /The release was not set/);
+    assert.deepEqual((await readStackFile(file)).releases, before.releases);
   });
 
   for (const answer of ['yes', 'no'])

@@ -31,7 +31,7 @@ export function permanentSettingsGuard(
     const before = await talos.machineConfiguration(address).catch(() => stored);
     if (before === '') return;
     const controlPlanes = Object.values(nodes).flatMap((node) => (node.role === 'controlplane' ? node.address : []));
-    const changes = await changesOn({ talos, address, controlPlanes }, before, next);
+    const changes = await changesOn({ name, talos, address, controlPlanes }, before, next);
     const found = refusals(name, changes, metal ? 'never' : isPreview && stored === '' ? 'now' : 'possible');
     if (found.length > 0) throw new Error(found.map((one) => `${one.message} ${adviceOf(one)}`).join('\n'));
   };

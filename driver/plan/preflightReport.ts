@@ -26,6 +26,8 @@ import { endpointFindings } from './endpoint';
 import { clusterPorts } from '../engine/ports';
 import type { MachineDifference } from './rollPlan';
 import { planPorts } from './ports';
+import { unanswered } from './unanswered';
+import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
 export interface PreflightReport {
@@ -69,7 +71,7 @@ export async function preflightReport(
   const all = [
     ...context.locks,
     ...nextBoots(plan.nodes, snapshot, request.settings),
-    ...(await staleState(stack, context, machines.findings)),
+    ...(await staleState(stack, plan, context, machines.findings)),
     ...(await unknownReleases(plan, config, planPorts(stack).factoryList)),
     ...(await failureFindings(stack, context, plan.nodes)),
     ...removedVolumes(plan.nodes, live?.storage.systems ?? []),
@@ -106,11 +108,18 @@ export async function preflightReport(
 /** @param compared what the comparison of the changing machines has found. It is not repeated as a warning. */
 async function staleState(
   stack: Stack,
-  { config, state, token }: RolloutContext,
+  plan: ComparedPlan,
+  context: RolloutContext,
   compared: Finding[],
 ): Promise<Finding[]> {
+  const { config, state, token } = context;
   if (!token) return [];
-  return (await staleFindings(state, planCluster(config).nodes, await proxmoxOf(stack, config))).filter(
+  const ifUnread = (node: string, why: string): Finding[] => {
+    const isReady = kubernetesIn(context)?.nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
+    const isChanged = plan.nodes.some(({ name }) => name === node);
+    return isReady && isChanged ? [unanswered(config, node, 'whether the state is older than the VM', why)] : [];
+  };
+  return (await staleFindings(state, planCluster(config).nodes, await proxmoxOf(stack, config), ifUnread)).filter(
     ({ severity, node, object }) =>
       severity === 'blocker' || !compared.some((other) => other.node === node && other.object === object),
   );

@@ -22,6 +22,7 @@ import { configurationsOf, type NextConfiguration } from './machines/render';
 import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './rollPlan';
 import type { RolloutContext } from './rolloutContext';
 import { systemDiskGrowth } from './vmChange';
+import { askedMachine, blockOnSilence } from './askedMachine';
 
 /** `machines`: see `compareMachines`. Without it, the state counts as right. */
 type Known = Pick<RolloutContext, 'config' | 'state'> & { machines?: Comparison | undefined };
@@ -115,7 +116,8 @@ function settingsReader(
     const getsNewForm =
       release && !readsNewForm(release.talos) && readsNewForm(releaseOf(resources, 'after')?.talos ?? '');
     await refuseInvalid(talos, state, { name, role: node.role }, getsNewForm ? await render(name) : next);
-    const changes = await changesOn({ talos, address, controlPlanes }, stored, next);
+    const machine = { ...askedMachine(stack, config, state, name), talos, address, controlPlanes };
+    const changes = await changesOn(machine, stored, next).catch(blockOnSilence);
     if (own === undefined) return changes.filter(takesEffect('new cluster'));
     // No replacement ever ends the adoption of a node without a VM. Its first new release or boot patch does.
     return !node.metal && config.adopted.nodes[name]?.keepConfiguration ? changes.filter(isPermanent) : changes;

@@ -20,7 +20,7 @@ import { halfMadeVms, type HalfMade } from '../engine/halfMade';
 import { describeLock } from '../engine/locks/owner';
 import type { StackLock } from '../engine/locks/store';
 import { readState, type StackState } from '../engine/state';
-import { CommandError } from '../run/exit';
+import { Blocked, CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { nodeState } from '@prox-ops/operations/node/status';
 import { compareCluster, type Comparison } from './drift/compare';
@@ -50,12 +50,14 @@ export async function readRolloutContext(stack: Stack): Promise<RolloutContext> 
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   // A control plane that was removed from the stack file is still an etcd member until a rollout removes it.
   const controlPlanes = [...new Set([...plannedControlPlanes(config), ...state.controlPlanes()])];
-  const [snapshot, locks, token, halfMade] = await Promise.all([
+  const [snapshot, locks, known, halfMade] = await Promise.all([
     readClusterSnapshot(stack, config, controlPlanes),
     stackLocks(stack),
-    readToken(stack, config),
+    readToken(stack, config).catch(onError([CommandError], () => undefined)),
     halfMadeVms(stack, state),
   ]);
+  // Without it, the plan skips its checks of Proxmox. That is right only if the snapshot reports a silent Proxmox.
+  const token = known ?? (siteIn({ snapshot }) && (await readToken(stack, config)));
   return { config, state, snapshot, locks, token, halfMade, controlPlanes };
 }
 
@@ -84,14 +86,17 @@ export async function proxmoxOf(stack: ReadableStack, { proxmox }: StackConfig):
   return clusterPorts(stack).proxmox(proxmox.endpoint, await proxmoxToken(stack));
 }
 
+/** Undefined without Proxmox. @throws CommandError if it does not answer. */
 export async function readToken(stack: Stack, config: StackConfig): Promise<TokenAccess | undefined> {
   if (!hasProxmox(config)) return undefined;
   const vmIds = planCluster(config).nodes.flatMap(({ vmId, metal }) => (metal ? [] : vmId));
   try {
     return await planPorts(stack).readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds);
   } catch (error) {
-    if (error instanceof ProxmoxError || error instanceof CommandError) return undefined;
-    throw error;
+    if (!(error instanceof ProxmoxError)) throw error;
+    throw new Blocked(
+      `The privileges of the Proxmox token could not be checked (${error.message}). Try again when Proxmox answers.`,
+    );
   }
 }
 

@@ -12,7 +12,7 @@ import { writeCloudInit } from '../../lab/vm/cloud-init';
 import { ensureVmParts, SCHEMATICS, type VmParts } from '../../lab/vm/parts';
 import { Qemu } from '../../lab/vm/qemu';
 import { openSite, runInVm } from '../../lab/vm/site';
-import { TalosCli, TalosError } from '../../operations/src/clients/talos';
+import { TalosCli } from '../../operations/src/clients/talos';
 import { openStep, type Step } from '../../operations/src/step/step';
 import { acquireLease } from '../../operations/src/lease/rolloutLease';
 import { realClock } from '../../operations/src/runtime/clock';
@@ -143,20 +143,6 @@ export class VmNode {
   private file(name: string): string {
     return join(this.folder, 'files', name);
   }
-}
-
-/** Repeats a call of the Talos API that got no answer, up to five times. */
-export function untilAnswered<A extends unknown[], R>(call: (...args: A) => Promise<R>): (...args: A) => Promise<R> {
-  return async (...args) => {
-    for (let left = 5; ; left--) {
-      try {
-        return await call(...args);
-      } catch (error) {
-        if (left === 0 || !(error instanceof TalosError) || error.trouble !== 'unreachable') throw error;
-        console.log(`      Repeating ${error.message}`);
-      }
-    }
-  };
 }
 
 /** Repeats an assertion until it holds, for as long as a boot may take. */

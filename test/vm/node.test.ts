@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { installerImage } from '../../config/plan';
 import { RELEASE, SCHEMATICS } from '../../lab/vm/parts';
-import type { Talos } from '../../operations/src/clients/talos';
 import { waitForData } from '../../operations/src/storageSteps/dataDisks';
 import { changesOn } from '../../operations/src/methods/settings/permanent';
 import { METHODS } from '../../operations/src/methods/settings/table';
@@ -14,7 +13,7 @@ import { powerOff } from '../../operations/src/vm/machinePower';
 import { missingVolumes, readKeptPlaces } from '../../operations/src/storage/dataDisk';
 import { keptPlacesOf } from '../../operations/src/storageSteps/keptStorage';
 import { encryptedVolume } from '../support/encryption';
-import { GIB, soon, STAGE, untilAnswered, VmNode } from './harness';
+import { GIB, soon, STAGE, VmNode } from './harness';
 import { ADDRESS, DATA, vmStack } from './stack';
 
 const PHOTO = 'a photo';
@@ -182,12 +181,7 @@ describe('a real Talos VM', function () {
     }
 
     async function methods(before: string, after: string): Promise<string[]> {
-      // Without an answer, changesOn assumes the worst. An emulated CPU may be too slow for all of its calls at once.
-      const talos = Object.assign(Object.create(node.talos) as Talos, {
-        volumes: untilAnswered(node.talos.volumes.bind(node.talos)),
-        machineConfiguration: untilAnswered(node.talos.machineConfiguration.bind(node.talos)),
-      });
-      const changes = await changesOn({ talos, address: ADDRESS, controlPlanes: [ADDRESS] }, before, after);
+      const changes = await changesOn({ talos: node.talos, address: ADDRESS, controlPlanes: [ADDRESS] }, before, after);
       return [...new Set(changes.map(({ effect }) => METHODS[effect]))];
     }
 

@@ -33,17 +33,19 @@ interface KnownVm {
 
 const catchUp = (): string => `use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}`;
 
-/** How the VMs differ from both the state and the stack file. Leaves out VMs that do not answer. */
+/** How the VMs differ from both the state and the stack file. @param ifUnread the findings for a VM that does not answer. */
 export async function staleFindings(
   state: Pick<StackState, 'ofNode'>,
   nodes: NodePlan[],
   proxmox: Pick<ProxmoxClient, 'vm'>,
+  ifUnread: (node: string, why: string) => Finding[] = () => [],
 ): Promise<Finding[]> {
   const found = nodes.map(async (node): Promise<Finding[]> => {
     const entry = state.ofNode(node.name).find(({ type }) => type === VM_TYPE);
     if (!entry || entry.pendingReplacement || entry.initErrors?.length) return [];
     const known = plain(entry.inputs) as KnownVm;
-    const vm = await proxmox.vm(Number(known.vmId)).catch(onError([ProxmoxError], () => undefined));
+    const vm = await proxmox.vm(Number(known.vmId)).catch(onError([ProxmoxError], ({ message }) => message));
+    if (typeof vm === 'string') return ifUnread(node.name, vm);
     if (!vm?.config || vm.name !== known.name) return [];
     const { description } = vm.config;
     const options = liveOptions(vm.config, vm.vmid);

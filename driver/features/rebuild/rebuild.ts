@@ -76,8 +76,13 @@ async function refuseOldMembers(state: StackState, plan: ClusterPlan, talosconfi
   );
 }
 
+/** An etcd without quorum lists no members, so Talos is asked about its service, too. */
 async function runsEtcd(talos: TalosCli, address: string): Promise<boolean> {
-  return (await talos.etcdMembers(address).catch(() => [])).length > 0;
+  const isRunning = async (): Promise<boolean> => (await talos.serviceState(address, 'etcd')).startsWith('Running');
+  return talos
+    .etcdMembers(address)
+    .then(() => true, isRunning)
+    .catch(() => false);
 }
 
 /** Builds the missing nodes with the existing secrets. Resumes an interrupted run. */

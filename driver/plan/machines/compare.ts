@@ -1,7 +1,7 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
@@ -16,6 +16,7 @@ import { byHardwareAddress } from './documents';
 import { compareImage, readImage } from './image';
 import { settingChanges } from './settings';
 import { compareVm } from './vm';
+import { withRetry } from '@prox-ops/operations/node/unlessDown';
 
 export interface Sources {
   config: StackConfig;
@@ -33,6 +34,8 @@ export type Renewal = 'configuration' | 'image' | 'vm';
 export interface Compared extends Record<Renewal, OptionDifference[]> {
   /** Why the machine was not read. Its configuration is then that of the last update. */
   unread?: string;
+  /** Why its VM was not read. */
+  unreadVm?: string;
 }
 
 /**
@@ -47,7 +50,11 @@ export async function compareMachine(
 ): Promise<Compared> {
   const { config, state } = sources;
   const applied = inputsOf(state, node.name, VM_TYPE);
-  const options = gets === 'vm' && applied ? await readVm(sources, applied) : undefined;
+  let unreadVm: string | undefined;
+  const noteWhy = onError([ProxmoxError], ({ message }): undefined => {
+    unreadVm = message;
+  });
+  const options = gets === 'vm' && applied ? await readVm(sources, applied).catch(noteWhy) : undefined;
   const macs = options ? macsOf(options) : node.nics.map(({ mac }) => mac.toLowerCase());
   const { configuration, image, unread } = await compareTalos(sources, node, gets, macs, answers);
   const vm = options ? compareVm(config, node, options, applied) : [];
@@ -63,6 +70,7 @@ export async function compareMachine(
     vm: corrected(vm),
     configuration: keepsConfiguration ? [] : corrected(configuration),
     image: corrected(image),
+    ...(unreadVm && { unreadVm }),
     ...(unread && { unread }),
   };
 }
@@ -85,9 +93,9 @@ export function macsOf(options: VmOptions): string[] {
   return macs;
 }
 
-/** Undefined for a VM that is missing, does not answer or is another one: these have their own findings. */
+/** Undefined for a VM that is missing or is another one: these have their own findings. */
 async function readVm({ proxmox }: Sources, { vmId, name }: Record<string, unknown>): Promise<VmOptions | undefined> {
-  const vm = await proxmox.vm(Number(vmId)).catch(unreadable);
+  const vm = await proxmox.vm(Number(vmId));
   if (!vm?.config || vm.name !== name) return undefined;
   return liveOptions(vm.config, vm.vmid);
 }
@@ -108,8 +116,8 @@ async function compareTalos(
   });
   const [next, live = applied, image] = await Promise.all([
     nextConfiguration(node),
-    answers ? talos.machineConfiguration(address).catch(noteWhy) : undefined,
-    answers && gets !== 'configuration' ? readImage(talos, address).catch(noteWhy) : undefined,
+    answers ? withRetry(() => talos.machineConfiguration(address)).catch(noteWhy) : undefined,
+    answers && gets !== 'configuration' ? withRetry(() => readImage(talos, address)).catch(noteWhy) : undefined,
   ]);
   const read = (text: string) => byHardwareAddress(documentsOf(text), macs);
   const changes = settingChanges(read(live), read(next), read(applied));

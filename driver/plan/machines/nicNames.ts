@@ -20,6 +20,8 @@ import type { StackConfig } from '../../../config/schema';
 import { VM_TYPE, type StackState } from '../../engine/state';
 import { macsOf } from './compare';
 import { mainDocument } from './documents';
+import { withRetry } from '@prox-ops/operations/node/unlessDown';
+import { unanswered } from '../unanswered';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -48,13 +50,15 @@ interface Cause {
 
 /**
  * Blocks a change after which a NIC has another name, if a patch or a NetworkAttachmentDefinition uses its current one.
- * A machine or a VM that does not answer has its own finding.
+ * Call it only for a node that is Ready.
  */
 export async function renamedNics(sources: NicSources, node: NodePlan, change: NicChange): Promise<Finding[]> {
   if (change.image === undefined && !change.devices) return [];
   const gone = await goneNames(sources, node, change).catch(
-    onError([TalosError, UnexpectedOutput, ProxmoxError], () => new Map<string, Cause>()),
+    onError([TalosError, UnexpectedOutput, ProxmoxError], ({ message }) => message),
   );
+  if (typeof gone === 'string')
+    return [unanswered(sources.config, node.name, 'whether a NIC would lose its name', gone)];
   if (gone.size === 0) return [];
   const texts = await textsOf(sources, node, change);
   return [...gone].flatMap(([name, { because, toKeep }]): Finding[] => {
@@ -82,7 +86,7 @@ async function goneNames(sources: NicSources, node: NodePlan, change: NicChange)
   const options = liveOptions(vm.config, vm.vmid);
   const macs = macsOf(options);
   // A VLAN, a bond and a bridge have the MAC of their NIC.
-  const nics = (await sources.talos.links(node.address)).filter(
+  const nics = (await withRetry(() => sources.talos.links(node.address))).filter(
     ({ name, mac }) => macs.includes(mac) && /^(eth\d+|en[opsx]\w+)$/.test(name),
   );
   const isPredictable = nics.some(({ name }) => isPredictableName(name));

@@ -19,6 +19,7 @@ import { compareMachine, type Renewal, type Sources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
+import { unanswered } from '../unanswered';
 
 interface MachineReport {
   differences: MachineDifference[];
@@ -95,8 +96,11 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     }
     const renamed = isReady ? await renamedNics(sources, planned, nicChange(entries, gets)) : [];
     report.findings.push(...renamed.map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)));
+    const failure = compared.unread ?? compared.unreadVm;
+    if (failure !== undefined && isReady && mayBlock)
+      report.findings.push(unanswered(config, node, 'which settings would be lost', failure));
     // The machine of a node that an earlier run has left out of service may be gone already.
-    if (compared.unread !== undefined && !isOut) report.findings.push(unread(node, compared.unread));
+    else if (compared.unread !== undefined && !isOut) report.findings.push(unread(node, compared.unread));
   }
   return secrets.clean(report);
 }
@@ -109,7 +113,7 @@ function nicChange(entries: PlannedNode[], gets: Renewal): NicChange {
   };
 }
 
-/** No blocker: a replacement is the cure for a machine that does not answer. */
+/** No blocker: a replacement is the cure for a machine that is down. */
 function unread(node: string, found: string): Finding {
   const remedy = 'if you changed it with talosctl, add these changes to the stack file first';
   return findingsAbout('node').warning('configuration-unread', {

@@ -12,6 +12,8 @@ import { bestEffort } from '../common/bestEffort';
 import { tryReadLease } from '../common/lease';
 import type { ChangeOptions } from '../common/update';
 import { clusterPorts } from '../../engine/ports';
+import { warn } from '../../../tools/print';
+import { secrets } from '../../run/secretFilter';
 
 type Options = Pick<ChangeOptions, 'stack' | 'log' | 'signal'>;
 
@@ -24,23 +26,35 @@ async function outdatedComponents(stack: Options['stack']): Promise<Component[]>
   return outdated.length > 0 && (await tryReadLease(stack))?.inProgress.length ? [] : outdated;
 }
 
-/** False if that is not known. */
+/** True also if that is not known. */
 export async function hasOutdatedComponents(stack: Options['stack']): Promise<boolean> {
-  return (await outdatedComponents(stack).catch(() => [])).length > 0;
+  return outdatedComponents(stack).then(
+    ({ length }) => length > 0,
+    () => true,
+  );
 }
 
 function changeOf({ name, runs, wanted }: Component): string {
   return `${name} from ${runs} to ${wanted}`;
 }
 
-/** Updates of kube-proxy, flannel and CoreDNS that are due although no node changes. None if that is not known. */
+/** Updates of kube-proxy, flannel and CoreDNS that are due although no node changes. Warns if that is not known. */
 export async function plannedComponents(
   stack: Options['stack'],
   plan: RollPlan,
   context: RolloutContext,
 ): Promise<string[]> {
   if (plan.nodes.length > 0 || !kubernetesIn(context)) return [];
-  return (await outdatedComponents(stack).catch(() => [])).map(changeOf);
+  try {
+    return (await outdatedComponents(stack)).map(changeOf);
+  } catch (error) {
+    warn(
+      secrets.clean(
+        `Warning: kube-proxy, flannel and CoreDNS may be outdated, because they could not be read (${messageOf(error)}).`,
+      ),
+    );
+    return [];
+  }
 }
 
 /** One after the other. Call when no node is left to change. @returns why it stopped; undefined if it did not. */

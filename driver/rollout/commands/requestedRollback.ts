@@ -25,7 +25,7 @@ import { Replacement } from '../methods/replace';
 import { exitCodeOf } from '../common/outcome';
 import { readProgress } from '../node/progress';
 import { forRollback, rollBack } from '../methods/rollback';
-import { runningNode } from '../node/runningNode';
+import { runningNode, runningUnlessDown } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';
 import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -47,7 +47,7 @@ export async function rollBackOnRequest(
     throw new Blocked(
       `The rollback of ${name} to slot ${kept} is not finished. Nothing was changed. Next: ${proxOps(`roll --nodes ${name}`)}`,
     );
-  const running = await runningNode(stack, name).catch(() => undefined);
+  const running = await runningUnlessDown(stack, name);
   const release = previousRelease(config, await readState(stack), name, running?.inputs.release.talos);
   if (!release) throw new Blocked(`${name} cannot be rolled back, because no earlier release of it is known.`);
   const way = wayBackTo(config, name, release);
@@ -119,7 +119,7 @@ async function methodFor(
     return { method, from: node.from ?? '', needsTemplates: prepare.length > 0 };
   }
   // The state gets a change in place only when the node is healthy.
-  const running = await runningNode(stack, name).catch(() => undefined);
+  const running = await runningUnlessDown(stack, name);
   const runs = running?.inputs.release;
   const isHeld = (await tryReadLease(stack))?.inProgress.some((one) => one.node === name);
   // A machine does not report which own installer it has.

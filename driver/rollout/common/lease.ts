@@ -7,17 +7,25 @@ import { kubernetesIn, type RolloutContext } from '../../plan/rolloutContext';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../../engine/ports';
+import { messageOf } from '@prox-ops/operations/runtime/errors';
 
 /**
  * The cluster's rollout lease. Undefined before the first rollout, and also when the cluster does not answer. The lifecycle
  * step that needs the cluster then reports it better.
  */
 export async function tryReadLease(stack: Stack): Promise<RolloutLease | undefined> {
+  return readLease(stack).catch(() => undefined);
+}
+
+/** For a decision that no step checks again. @throws Blocked if the cluster does not answer. */
+export async function readLease(stack: Stack): Promise<RolloutLease | undefined> {
   try {
     const config = await stackConfig(stack);
     return await readLeaseRecord(await connectKubernetes(stack, config), config.rollout.leaseNamespace);
-  } catch {
-    return undefined;
+  } catch (error) {
+    throw new Blocked(
+      `It is not known what an earlier run has left, because the rollout lease could not be read (${messageOf(error)}). Try again when the Kubernetes API answers.`,
+    );
   }
 }
 

@@ -13,7 +13,7 @@ import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { replacements } from './changeBatch';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
-import { isInUse, leaseIn, tryReadLease, type Asker } from '../common/lease';
+import { isInUse, leaseIn, readLease, tryReadLease, type Asker } from '../common/lease';
 import { Restorable, removedNode } from './restorable';
 import { exitCodeOf, type Result } from '../common/outcome';
 import { progressIn, type NodeProgress } from '../node/progress';
@@ -34,8 +34,10 @@ export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: s
 export async function abortRollout(options: ChangeOptions, node?: string): Promise<void> {
   const { stack, log } = options;
   if (node !== undefined) await removedNode(stack, node);
-  const lease = await tryReadLease(stack);
-  const names = node === undefined ? namesInProgress(lease, (await readState(stack)).halfReplacedNodes()) : [node];
+  const halfReplaced = (await readState(stack)).halfReplacedNodes();
+  // A half-replaced control plane may be why the API does not answer.
+  const lease = await (halfReplaced.length > 0 ? tryReadLease : readLease)(stack);
+  const names = node === undefined ? namesInProgress(lease, halfReplaced) : [node];
   if (names.length === 0) log.progress('nothing to abort: no node is out of service');
   const run = permitted(options, toRestore(names));
   const methods = names.map((name) => new Restorable(inBatchOf(lease, name, run), name));

@@ -17,7 +17,7 @@ import { preview, type UpdateOptions } from '../../engine/engine';
 import { CONFIGURATION_TYPE } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
-import { tryReadLease } from '../common/lease';
+import { readLease, tryReadLease } from '../common/lease';
 import { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import { readProgress, type NodeProgress } from '../node/progress';
@@ -49,12 +49,14 @@ export class Restorable implements Method {
     const { stack, log } = options;
     const removed = await removedNode(stack, name);
     if (removed) return new NodeSteps(removed, stepOptions(options, name, this.tracker)).undoDrain();
-    const leased = (await tryReadLease(stack))?.inProgress.find(({ node }) => node === name);
+    const progress = await readProgress(stack, name);
+    // Only the lease knows what a change in place has left.
+    const lease = await (progress.isHalfReplaced ? tryReadLease : readLease)(stack);
+    const leased = lease?.inProgress.find(({ node }) => node === name);
     const undo = leased && undoOf(leased);
     if (undo) return takeBackSettings(options, name, undo);
     if (leased?.installBoot && (await (await this.steps()).withoutLease('upgrade', hasPendingInstallation)))
       return this.reinstall();
-    const progress = await readProgress(stack, name);
     if (progress.isHalfReplaced) {
       const restoring = await this.restoring(progress, new PhaseTracker(name, log));
       // Neither a policy nor Ctrl-C may keep the node out of service.

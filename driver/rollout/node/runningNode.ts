@@ -2,7 +2,7 @@ import { TalosError } from '@prox-ops/operations/clients/talos';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { runningRelease } from '@prox-ops/operations/node/runningRelease';
 import type { LifecycleInputs, NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { onError, PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { type StepInputs, withControlPlanes } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { ended } from '@prox-ops/operations/runtime/words';
@@ -14,6 +14,8 @@ import { migrationsIn, readState, type StackState } from '../../engine/state';
 import { CommandError, ExitCode, failAs } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../../engine/ports';
+import { unlessDown } from '@prox-ops/operations/node/unlessDown';
+import { askedMachine, blockOnSilence } from '../../plan/askedMachine';
 
 interface KnownNode {
   config: StackConfig;
@@ -29,21 +31,28 @@ export interface RunningNode extends KnownNode {
 }
 
 /** @throws CommandError for an unknown node, or when the machine does not report its release. */
-export async function runningNode(stack: Stack, name: string): Promise<RunningNode> {
+export function runningNode(stack: Stack, name: string): Promise<RunningNode> {
+  const text = (why: string): string => `${name} cannot be changed in place. ${ended(why)}`;
+  return readRunning(stack, name).catch(failAs([PreconditionFailed, TalosError], ExitCode.blocked, text));
+}
+
+async function readRunning(stack: Stack, name: string): Promise<RunningNode> {
   const { inputs, ...known } = await nodeInputs(stack, name);
   const { planned, joined } = known;
   const own = {
     [planned.release.talos]: planned.installer,
     ...(joined && isOwnInstaller(joined.schematic) && { [joined.talos]: joined.schematic }),
   };
-  const release = await runningRelease(inputs.access, inputs.node, clusterPorts(stack), own).catch(
-    failAs(
-      [PreconditionFailed, TalosError],
-      ExitCode.blocked,
-      (why) => `${name} cannot be changed in place. ${ended(why)}`,
-    ),
-  );
+  const release = await runningRelease(inputs.access, inputs.node, clusterPorts(stack), own);
   return { ...known, inputs: { ...inputs, release, vm: '' } };
+}
+
+/** Undefined if it is down, or has an image without a schematic. @throws Blocked if another machine does not answer. */
+export async function runningUnlessDown(stack: Stack, name: string): Promise<RunningNode | undefined> {
+  const machine = askedMachine(stack, await stackConfig(stack), await readState(stack), name);
+  const read = (): Promise<RunningNode | undefined> =>
+    readRunning(stack, name).catch(onError([PreconditionFailed], () => undefined));
+  return unlessDown(machine, 'which release it runs', read).catch(blockOnSilence);
 }
 
 /** Like `nodeInputs`, for a node that the stack file may no longer have. */

@@ -12,6 +12,7 @@ import {
   readSnapshotNames,
   readVolumes,
 } from '../clients/proxmox/reads.js';
+import { isHostDown } from '../clients/proxmox/request.js';
 
 /**
  * A data disk belongs to its own VM, the holder, which never runs and is protected. Proxmox deletes a disk only with its
@@ -63,7 +64,12 @@ export async function provideDataDisk(api: Api, order: DataDiskOrder, isReplaced
   if (known) await refuseOtherUser(api, rows, order, known);
   const own = await ownDisk(api, rows, order);
   if (own === undefined) return settle(api, known ?? (await createHolder(api, order, true)), order);
-  if (!(await canMove(api, order, own, isReplaced)) || (known && (await heldVolume(api, known)) !== undefined))
+  const isOnHost = rows.some(({ vmid, node }) => vmid === order.vmId && node === order.host);
+  if (
+    !isOnHost ||
+    !(await canMove(api, order, own, isReplaced)) ||
+    (known && (await heldVolume(api, known)) !== undefined)
+  )
     return '';
   const { vmid } = known ?? (await createHolder(api, order, false));
   return volumeAfterMove(own, vmid);
@@ -101,8 +107,11 @@ export async function otherUser(
     ({ vmid, node }) => vmid !== vmId && vmid !== ownerOf(volume) && (shared || node === host),
   );
   const found = others.map(async (row) => {
-    // The VMs of a host that is down cannot be read.
-    const config = await readConfig(api, row).catch((): GuestConfig => ({}));
+    const config = await readConfig(api, row).catch(async (error: unknown): Promise<GuestConfig> => {
+      // The VMs of a host that is down have no status, and cannot be read. A VM may also have been deleted or migrated.
+      const now = (await machines(api)).find(({ vmid }) => vmid === row.vmid);
+      return !now || (now.status ?? 'unknown') === 'unknown' || isHostDown(error) ? {} : readConfig(api, now);
+    });
     const slot = Object.keys(config).find((key) => ATTACHED.test(key) && fileIn(config[key]) === volume);
     const detach = `shut VM ${row.vmid} down and detach the disk: qm set ${row.vmid} --delete ${slot}`;
     return slot === undefined ? [] : [{ row, detach }];
@@ -124,13 +133,13 @@ async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Prom
   );
 }
 
-/** Whether this update replaces the VM, and Proxmox can give its disk to another VM: on the same host, without snapshots. */
+/** Whether this update replaces the VM, and Proxmox can give its disk to another VM: it has no snapshots. */
 async function canMove(api: Api, order: DataDiskOrder, volume: string, isReplaced: boolean): Promise<boolean> {
   const { description } = order;
   if (description === '') return false;
-  const config = await readConfig(api, order).catch(() => undefined);
-  const running = config?.description;
-  if (fileIn(config?.[keyOf(order)]) !== volume) return false;
+  const config = await readConfig(api, order);
+  const running = config.description;
+  if (fileIn(config[keyOf(order)]) !== volume) return false;
   if (!isReplaced && (running === undefined || running.trimEnd() === description)) return false;
   return (await readSnapshotNames(api, order)).length === 0;
 }

@@ -135,10 +135,11 @@ export async function rejoinEtcd(step: Step, pendingRestore: boolean): Promise<R
 }
 
 /** Talos promotes a learner only during the boot that added it. After a reboot it would never vote. */
-export async function isLearner(step: Step): Promise<boolean> {
+export async function mayBeLearner(step: Step): Promise<boolean> {
   if (step.node.role !== 'controlplane') return false;
   const view = await tryReadEtcd(step);
-  return !('waiting' in view) && memberOf(view, step.node)?.learner === true;
+  if ('waiting' in view) return otherControlPlanes(step.inputs).length > 0;
+  return memberOf(view, step.node)?.learner === true;
 }
 
 /** It must also have caught up with the others. */

@@ -13,7 +13,7 @@ import { waitFor, watching, type Step } from '../step/step.js';
 import { reportMissingVolumes } from '../storageSteps/dataDisks.js';
 import { readNode } from '../node/cordon.js';
 import { withdraw } from '../drain/outOfService.js';
-import { isLearner } from '../etcd/etcd.js';
+import { mayBeLearner } from '../etcd/etcd.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 import { onOtherMachine } from '../vm/plannedVm.js';
 import { counted, ended } from '../runtime/words.js';
@@ -63,8 +63,8 @@ async function awaitMachine(step: Step, pendingRestore: boolean): Promise<Record
     } catch (error) {
       if (!(error instanceof WaitTimeout)) throw error;
       if (slice === reboots) throw stalled(step, error.waiting, rebooted);
-      if (await isLearner(step))
-        step.report(`the node is stuck (${error.waiting}), but is not rebooted while its etcd member is a learner`);
+      if (await mayBeLearner(step))
+        step.report(`the node is stuck (${error.waiting}), but is not rebooted while its etcd member may be a learner`);
       else await remediate(step, machine, error.waiting, ++rebooted);
     }
   }

@@ -1,18 +1,20 @@
 import { talosAddress, type Node } from '../clients/kubernetesObjects.js';
 import type { Session } from '../clients/session.js';
-import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
-import { messageOf, onError } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
 import { subjectOn } from '../workloads/accepted.js';
 import type { Missing } from '../workloads/missing.js';
 import { readMasters } from '../workloads/networks.js';
 import type { Served } from '../workloads/served.js';
+import type { Step } from '../step/step.js';
+import { machineOf, unlessDown } from './unlessDown.js';
 
-/** The attachments of Multus whose links the node has. None if Talos does not answer: the change may be its repair. */
-export async function usableAttachments({ kubernetes, talos }: Session, node: Node): Promise<string[]> {
+/** The attachments of Multus whose links the node has. None if it is down: the change may be its repair. */
+export async function usableAttachments(step: Step, node: Node): Promise<string[]> {
+  const { kubernetes, talos } = step.session;
   const masters = [...(await readMasters(kubernetes))].filter(([, links]) => links.length > 0);
   if (masters.length === 0) return [];
-  const present = await linksOf(talos, node).catch(onError([TalosError, UnexpectedOutput], (): string[] => []));
+  const present = (await unlessDown(machineOf(step), 'which network links it has', () => linksOf(talos, node))) ?? [];
   return masters.filter(([, links]) => links.every((link) => present.includes(link))).map(([name]) => name);
 }
 

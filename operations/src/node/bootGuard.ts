@@ -5,6 +5,7 @@ import { howToAccept, proxOps } from '../runtime/remedy.js';
 import type { Step } from '../step/step.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { bootProblems, type BootProblem } from './nextBoot.js';
+import { machineOf, unlessDown } from './unlessDown.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -51,19 +52,24 @@ function cures(node: string, problems: readonly BootProblem[]): string[] {
 
 /** @param configuration see `bootProblems`. @throws PreconditionFailed if that boot would fail, or may. */
 export async function refuseFailingBoot(
-  { node, session, settings }: Step,
+  step: Step,
   bootsWith: BootsWith = 'all disks',
   configuration?: string,
 ): Promise<void> {
+  const { node, session, settings } = step;
   const subject = subjectOn(node.name, 'boot');
   if (isAccepted(subject, settings)) return;
-  const problems = await bootProblems(session.talos, node.address, configuration).catch((error: unknown) => {
-    // A new VM is the cure for a machine that does not answer.
-    if (bootsWith === 'data disks') return [];
+  const read = (): Promise<BootProblem[]> => bootProblems(session.talos, node.address, configuration);
+  const refuse = (error: unknown): never => {
     throw new PreconditionFailed({
       message: `${node.name} was not stopped, because Talos did not say whether it can boot again (${messageOf(error)}).`,
       remedy: `try again when its Talos API answers. To continue anyway: ${howToAccept([subject])}`,
     });
-  });
-  refuseBlockers(nextBootFindings(node.name, problems, bootsWith, settings));
+  };
+  // A new VM is the cure for a machine that is down.
+  const problems =
+    bootsWith === 'data disks'
+      ? await unlessDown(machineOf(step), 'whether a new VM can open its data disk', read)
+      : await read().catch(refuse);
+  refuseBlockers(nextBootFindings(node.name, problems ?? [], bootsWith, settings));
 }

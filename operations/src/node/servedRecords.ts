@@ -30,13 +30,14 @@ export async function recordServed(step: Step, { record, progress }: HeldLease, 
 }
 
 /** Everything that the node serves now. */
-export async function readServed({ session, ctx }: Step, node: Node, pods: Pod[]): Promise<Served> {
+export async function readServed(step: Step, node: Node, pods: Pod[]): Promise<Served> {
+  const { session, ctx } = step;
   const { kubernetes } = session;
   const isReady = holds(node, 'Ready');
   const [csiNodes = [], slices = [], attachments] = await Promise.all([
     kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
     isReady ? readSlices(kubernetes) : [],
-    isReady ? usableAttachments(session, node) : [],
+    isReady ? usableAttachments(step, node) : [],
   ]);
   const claimable = claimableOn(node.metadata.name, slices);
   return {

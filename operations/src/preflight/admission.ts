@@ -41,7 +41,7 @@ export async function admissionFindings(
       found.push(await refusedEvictions(kubernetes, drain), webhookFindings(drain, webhooks, state));
     found.push(await refusedProbe(kubernetes, request));
   } catch (error) {
-    if (!(error instanceof KubernetesUnreachable)) throw error;
+    if (!(error instanceof KubernetesUnreachable || error instanceof KubernetesError)) throw error;
     const about = { topic: 'reachability', object: 'admission', found: error.message } as const;
     const message = `The plan cannot show whether a webhook refuses evictions, because a dry run got no answer: ${ended(error.message)}`;
     const advice = 'Check your admission webhooks: one that hangs also stops the drain.';

@@ -34,6 +34,7 @@ import { readControllers, type Controllers } from '../workloads/controllers.js';
 import { slicesFor, type Serving } from '../workloads/missing.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from '../scheduler/scene.js';
+import { withRetry } from '../node/unlessDown.js';
 
 /** The state of one system, or the error and its HTTP status if it could not be read. */
 export type Read<T> = { value: T } | { trouble: string; status?: unknown };
@@ -137,7 +138,7 @@ async function readDataDisks(
     found.disks[name] = { places, volumes };
     found.dataDisks[name] = places.paths;
   };
-  await fewAtOnce(nodes, (node) => ask(node).catch(() => undefined));
+  await fewAtOnce(nodes, (node) => withRetry(() => ask(node)).catch(() => undefined));
   return found;
 }
 
@@ -149,7 +150,7 @@ export async function withBootProblems(snapshot: Snapshot, talos: Session['talos
     const volumes = snapshot.disks?.[name]?.volumes ?? [];
     // Now, so that the nodes keep their order.
     atBoot[name] = [];
-    atBoot[name] = await problemsOfVolumes(talos, talosAddress(node) ?? '', volumes).catch(() => []);
+    atBoot[name] = await withRetry(() => problemsOfVolumes(talos, talosAddress(node) ?? '', volumes)).catch(() => []);
   });
   return { ...snapshot, atBoot };
 }

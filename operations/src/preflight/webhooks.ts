@@ -35,7 +35,7 @@ export async function readWebhooks(kubernetes: Kubernetes): Promise<Webhook[]> {
       .filter(({ failurePolicy }) => failurePolicy !== 'Ignore')
       .map((webhook) => ({ ...webhook, servers: serversOf(webhook, slices) }));
   } catch (error) {
-    if (error instanceof KubernetesError) return [];
+    if (error instanceof KubernetesError && error.status === 403) return [];
     throw error;
   }
 }

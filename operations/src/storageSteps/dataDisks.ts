@@ -25,6 +25,7 @@ import { plannedVm } from '../vm/plannedVm.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { eachDisk, keyOf } from '../clients/diskSlots.js';
 import { named, ended } from '../runtime/words.js';
+import { machineOf, unlessDown } from '../node/unlessDown.js';
 
 /** Seconds for Talos to find a disk after it has booted, and to mount the volumes on it. */
 const FOUND_WITHIN = 120;
@@ -62,7 +63,8 @@ export async function checkDataDisk(step: Step): Promise<void> {
 export async function checkKeys(step: Step): Promise<void> {
   const { node, ctx } = step;
   if (!keepsDataDisk(step)) return;
-  const volumes = await volumesOf(step);
+  const read = (): Promise<TalosVolume[]> => step.session.talos.volumes(node.address);
+  const volumes = (await unlessDown(machineOf(step), 'how its data disk is encrypted', read)) ?? [];
   const hasNewUuid = (ctx.successor ?? node).uuid !== node.uuid;
   refuseBlockers(unopenableVolumes(node.name, volumes, hasNewUuid), { next: 'resume' });
 }

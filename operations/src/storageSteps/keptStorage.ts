@@ -1,6 +1,5 @@
 import { gib } from '../storage/linstor/placement.js';
-import { TalosError } from '../clients/talos.js';
-import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import type { Obstacle, Rebuild, StorageSystem } from '../storage/backend.js';
 import { readKeptPlaces, staysOnDataDisk, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
@@ -12,6 +11,7 @@ import { holdSettings, keepHolding } from './storageSettings.js';
 import { storageNow, trustedStorage } from './stepStorage.js';
 import { counted, ended } from '../runtime/words.js';
 import { adviceOf, firstMessages } from '../runtime/finding.js';
+import { machineOf, unlessDown } from '../node/unlessDown.js';
 
 /*
  * A node whose data disk outlives its VM takes its data with it: nothing is moved away. The storage systems must only do
@@ -25,27 +25,25 @@ const PERCENT_STEP = 5;
 
 /**
  * What stays on the data disk, from the lease if an earlier run has recorded it: by now, the machine may be off. If it
- * does not answer, data in directories counts as lost.
+ * is down, data in directories counts as lost.
  */
 export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
   const { progress } = await requireLease(step);
   if (progress.dataDisk) return { ...unconfirmedPlaces(step.settings), ...progress.dataDisk };
-  try {
-    const { talos } = step.session;
-    // Not the contents of a disk that the next VM gives up: its join would wait for them.
-    const { dataSlots } = step.ctx.successor ?? step.node;
-    const [places, contents] = await Promise.all([
-      readKeptPlaces(talos, step.node.address),
-      talos.dataDiskContents(step.node.address, dataSlots),
-    ]);
-    const boot = (await readNode(step))?.status?.nodeInfo?.bootID;
-    await recordProgress(step, { dataDisk: { ...places, contents, ...(boot !== undefined && { boot }) } });
-    return places;
-  } catch (error) {
-    if (!(error instanceof TalosError)) throw error;
-    step.report(`cannot find out which directories are on its data disk: ${messageOf(error)}`);
+  const { talos } = step.session;
+  // Not the contents of a disk that the next VM gives up: its join would wait for them.
+  const { dataSlots } = step.ctx.successor ?? step.node;
+  const answer = await unlessDown(machineOf(step), 'what is on its data disk', () =>
+    Promise.all([readKeptPlaces(talos, step.node.address), talos.dataDiskContents(step.node.address, dataSlots)]),
+  );
+  if (!answer) {
+    step.report('cannot find out which directories are on its data disk, because the machine is down');
     return unconfirmedPlaces(step.settings);
   }
+  const [places, contents] = answer;
+  const boot = (await readNode(step))?.status?.nodeInfo?.bootID;
+  await recordProgress(step, { dataDisk: { ...places, contents, ...(boot !== undefined && { boot }) } });
+  return places;
 }
 
 /**

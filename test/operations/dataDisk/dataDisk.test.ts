@@ -42,6 +42,21 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running });
   };
 
+  it('does not count as unused while another VM cannot be read', async () => {
+    await provide();
+    lab.cluster.byHand.create({ name: 'other', vmid: 8005, host: 'odin', options: {}, running: true });
+    const listed = await api.call<object[]>('GET', '/cluster/resources?type=vm');
+    const provideWith = (status: number): Promise<string> => {
+      const call = (method: string, path: string): Promise<unknown> => {
+        if (path.endsWith('?type=vm')) return Promise.resolve(listed.map((row) => ({ ...row, status: 'running' })));
+        return path.includes('/8005/') ? Promise.reject(new ProxmoxError('no answer', status)) : api.call(method, path);
+      };
+      return provideDataDisk(Object.assign(Object.create(api) as typeof api, { call }), ORDER);
+    };
+    await assert.rejects(provideWith(500), /no answer/);
+    assert.equal(await provideWith(595), VOLUME, 'its host is down');
+  });
+
   it('belongs to a stopped, protected VM, which does not have it attached', async () => {
     assert.equal(await provide(), VOLUME);
     const holder = await config(HOLDER);

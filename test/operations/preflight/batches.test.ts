@@ -13,6 +13,7 @@ import { LinstorSystem } from '../../../operations/src/storage/linstor/linstor';
 import { isDiskful } from '../../../operations/src/storage/linstor/rules';
 import type { KubernetesState } from '../../../operations/src/preflight/snapshot';
 import { diskful, POOL } from '../support/fakeLinstor';
+import type { LinstorSnapshot } from '../../../operations/src/clients/linstor/types';
 
 const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };
 const KIB_PER_GIB = 1024 * 1024;
@@ -26,6 +27,7 @@ const storage: KubernetesState['storage'] = {
 
 /** A healthy cluster with three control planes, and with free space on every worker. */
 class Cluster {
+  snapshots: LinstorSnapshot[] = [];
   readonly nodes: Node[];
   readonly pods: Pod[] = [];
   readonly budgets: Budget[] = [];
@@ -90,7 +92,7 @@ class Cluster {
       })),
       groups: [{ name: 'g', select_filter: { place_count: this.placeCount } }],
       definitions: resources.map(({ name }) => ({ name, resource_group_name: 'g' })),
-      snapshots: [],
+      snapshots: this.snapshots,
       props: {},
       restVersion: '1.27.0',
     };
@@ -187,6 +189,12 @@ describe('workers that can be replaced at the same time', () => {
     two.replica('pvc-1', 'w1');
     two.replica('pvc-1', 'w2');
     assert.match(two.why(), /not with w2: w1 and w2 both hold a replica of pvc-1/);
+  });
+
+  it('do not share a snapshot', () => {
+    const two = twoOf(3);
+    two.snapshots = [{ name: 'daily', resource_name: 'pvc-1', snapshots: [{ node_name: 'w1' }, { node_name: 'w2' }] }];
+    assert.match(two.why(), /not with w2: .*snapshot pvc-1\/daily/);
   });
 
   it('need enough space for all of their replicas on other nodes', () => {

@@ -47,6 +47,7 @@ describe('data counts as kept only if that is proven', () => {
 
     it('stays on a silent machine, unless the patches put a raw volume on the system disk', async () => {
       machine().reachable = false;
+      home.world.proxmox.off.add(8011);
       assert.doesNotMatch(await home.plan(['w1'], KEPT), /blocker/);
       const cluster = [
         { kind: 'VolumeConfig', name: 'EPHEMERAL', provisioning: { maxSize: '20GiB' } },

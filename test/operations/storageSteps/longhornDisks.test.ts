@@ -87,6 +87,7 @@ describe("Longhorn's disks of a replaced node", () => {
 
   it('are recreated on the system disk, even if a dead machine could not say what is on its data disk', async () => {
     world.machine('w1').reachable = false;
+    world.proxmox.off.add(8011);
     await leaves({ keepsDataDisk: true });
     world.machine('w1').reachable = true;
     machine('machine-2');
@@ -117,6 +118,7 @@ describe("Longhorn's disks of a replaced node", () => {
     const disk = { path: '/var/mnt/longhorn', allowScheduling: true };
     world.kubernetes.put(NODE, { ...world.kubernetes.at(NODE), spec: { disks: { default: disk } } });
     world.machine('w1').reachable = false;
+    world.proxmox.off.add(8011);
     await leaves({ keepsDataDisk: true });
     Object.assign(world.machine('w1'), { reachable: true, userVolumes: ['longhorn'] });
     machine('machine-2');

@@ -67,6 +67,7 @@ describe("leave steps: data on the node's own disk", () => {
       assert.match(world.log, /not available .*: data\/db-0/);
       w1.nextRun();
       world.machine('w1').reachable = false;
+      world.proxmox.off.add(8011);
       await w1.leave('turn', 'drain', 'gate');
     });
 
@@ -76,8 +77,17 @@ describe("leave steps: data on the node's own disk", () => {
         await expectStepError(w1.leave('turn'), /Data would be lost.*data\/db-0/);
       });
 
-    it('counts every directory as lost if the machine does not answer', async () => {
+    it('is not taken for dead while it is Ready, unless its owner says so', async () => {
+      world.set({ expendableVolumes: ['data/db-0'] });
       world.machine('w1').reachable = false;
+      await expectStepError(w1.leave('turn'), /not known to be down/, /acceptMissing=w1:answers/);
+      world.set({ expendableVolumes: ['data/db-0'], acceptMissing: ['w1:answers'] });
+      await w1.leave('turn');
+    });
+
+    it('counts every directory as lost if the machine is off', async () => {
+      world.machine('w1').reachable = false;
+      world.proxmox.off.add(8011);
       await expectStepError(w1.leave('turn'), /Data would be lost.*data\/db-0/);
       assert.match(world.log, /which directories/);
     });

@@ -1,10 +1,7 @@
 import { readGuests, type ProxmoxRow, type ResourceRow } from './guests.js';
 import { readIdRules, type IdRules } from './ids.js';
 import { type MappingKind, read, type Reader, readMappings, readStorages } from './reads.js';
-import { ProxmoxError } from './request.js';
-
-/** The status with which Proxmox says that it cannot reach another of its hosts. */
-const NO_ROUTE = 595;
+import { isHostDown } from './request.js';
 
 /** What a Proxmox cluster has. Sizes are in bytes, and undefined if the host does not answer. */
 export interface Inventory {
@@ -153,7 +150,7 @@ async function readHost(
 ): Promise<SiteHost> {
   // For some seconds, Proxmox lists a host that has died as online.
   const unlessDead = (error: unknown): undefined => {
-    if (!(error instanceof ProxmoxError && error.status === NO_ROUTE)) throw error;
+    if (!isHostDown(error)) throw error;
   };
   const path = `/nodes/${node}/network?type=any_bridge`;
   const bridges = status === 'online' ? await read<Bridge[]>(api, path).catch(unlessDead) : undefined;

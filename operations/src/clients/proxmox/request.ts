@@ -7,6 +7,7 @@ import { messageOf, orUndefined } from '../../runtime/errors.js';
 import { exchange, type HttpAnswer } from '../http.js';
 
 const READ_TRIES = 3;
+const NO_ROUTE = 595;
 
 let agent = globalAgent;
 
@@ -79,6 +80,11 @@ function send({ endpoint, token }: Access, method: string, path: string, timeout
   const options = { ...urlToHttpOptions(url), method, headers };
   if (url.protocol === 'http:') return exchange(plainRequest, options, undefined, timeout);
   return exchange(tlsRequest, { ...options, agent }, undefined, timeout);
+}
+
+/** Whether Proxmox says that it cannot reach the host that a request is for. */
+export function isHostDown(error: unknown): boolean {
+  return error instanceof ProxmoxError && error.status === NO_ROUTE;
 }
 
 export class ProxmoxError extends Error {

@@ -14,6 +14,7 @@ import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { checkBeforeStop } from './beforeStop.js';
 import { addNewParts, installRelease, readableBy } from './otherForm.js';
+import { machineOf, unlessDown } from '../../node/unlessDown.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
 export abstract class InPlace implements Method {
@@ -145,12 +146,18 @@ export class Upgrade extends InPlace {
     throw new Error(`An earlier run may have installed the new Talos.\n${next}`);
   }
 
-  /** False if the machine does not answer, and for an own installer: that is installed again. */
-  private runs({ talos, schematic }: ReleaseTarget): Promise<boolean> {
+  /**
+   * False if the machine is down, and for an own installer: that is installed again. A second installation overwrites the
+   * previous Talos on the disk.
+   */
+  private async runs({ talos, schematic }: ReleaseTarget): Promise<boolean> {
     const ask = async ({ session, node }: Step): Promise<boolean> =>
       (await session.talos.version(node.address)) === talos &&
       schematicOf(await session.talos.extensions(node.address)) === schematic;
-    return this.steps.withoutLease('upgrade', ask).catch(() => false);
+    const answer = await this.steps.withoutLease('upgrade', (step) =>
+      unlessDown(machineOf(step), 'which release it runs', () => ask(step)),
+    );
+    return answer === true;
   }
 }
 

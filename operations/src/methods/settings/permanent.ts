@@ -1,14 +1,15 @@
 import type { Talos } from '../../clients/talos.js';
 import { volumeIdOf } from '../../clients/talosVolumeSettings.js';
-import { bootProblems } from '../../node/nextBoot.js';
+import { problemsOfVolumes } from '../../node/nextBoot.js';
 import { findingsAbout, type Finding } from '../../runtime/finding.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { riskyChanges, takesEffect, type SettingChange } from './differences.js';
+import { unlessDown, withRetry, type AskedMachine } from '../../node/unlessDown.js';
 
 /** What a cluster or a disk keeps from its first day. */
 export const isPermanent = takesEffect('new disk', 'new volume', 'new cluster');
 
-export interface Machine {
+export interface Machine extends Partial<AskedMachine> {
   talos: Talos;
   address: string;
   /** Their addresses. */
@@ -17,34 +18,38 @@ export interface Machine {
 
 /**
  * Like `riskyChanges`, but a permanent setting may change to what the cluster or the volume really has. That repairs a node,
- * and lets the stack file follow a migration by hand. A machine that does not answer proves nothing.
+ * and lets the stack file follow a migration by hand. A machine that is down proves nothing.
+ * @throws PreconditionFailed if another one does not answer: that must not cost it its disk.
  */
 export async function changesOn(machine: Machine, before: string, after: string): Promise<SettingChange[]> {
   const changes = riskyChanges(before, after);
   if (!changes.some(isPermanent)) return changes;
-  const { talos, address, controlPlanes } = machine;
-  const unknown = (): undefined => undefined;
-  const asked = [address, ...(changes.some(takesEffect('new cluster')) ? controlPlanes : [])];
-  const [own, ...others] = await Promise.all(
-    asked.map((one) => talos.machineConfiguration(one).then((live) => riskyChanges(live, after), unknown)),
-  );
-  const [volumes = [], problems = [], nextProblems] =
-    (await Promise.all([
-      talos.volumes(address),
-      bootProblems(talos, address, before),
-      bootProblems(talos, address, after),
-    ]).catch(unknown)) ?? [];
+  const { talos, address, controlPlanes, name: node = address, isDown = () => Promise.resolve(false) } = machine;
+  const leftOn = async (one: string): Promise<SettingChange[]> =>
+    riskyChanges(await talos.machineConfiguration(one), after);
+  // Without any answer, such a change is refused.
+  const asked = changes.some(takesEffect('new cluster')) ? [address, ...controlPlanes] : [];
+  const inCluster = await Promise.all(asked.map((one) => withRetry(() => leftOn(one)).catch(() => undefined)));
+  // One request at a time, so that a slow machine answers each within its limit.
+  const ask = <T>(read: () => Promise<T>): Promise<T | undefined> =>
+    unlessDown({ name: node, isDown }, 'whether its volumes fit the new settings', read);
+  const volumes = changes.some(takesEffect('new disk', 'new volume'))
+    ? await ask(() => talos.volumes(address))
+    : undefined;
+  const own = volumes && (await ask(() => leftOn(address)));
+  const problems = volumes && (await ask(() => problemsOfVolumes(talos, address, volumes, before)));
+  const nextProblems = volumes && (await ask(() => problemsOfVolumes(talos, address, volumes, after)));
   return changes.map((change): SettingChange => {
     const { name, effect } = change;
     const hasIt = (left: SettingChange[] | undefined): boolean =>
       left?.some((one) => one.name === name && isPermanent(one)) === false;
     if (effect === 'new cluster')
-      return [own, ...others].some(hasIt)
+      return inCluster.some(hasIt)
         ? { ...change, effect: 'next boot', because: 'its pods must follow the cluster' }
         : change;
     const id = volumeIdOf(name);
     const isWrong =
-      problems.some(({ volume }) => volume === id) || volumes.some((one) => one.id === id && one.phase === 'failed');
+      problems?.some(({ volume }) => volume === id) || volumes?.some((one) => one.id === id && one.phase === 'failed');
     const fits = nextProblems?.every(({ volume }) => volume !== id) === true;
     return isPermanent(change) && fits && (isWrong || hasIt(own)) ? { ...change, effect: 'at once' } : change;
   });

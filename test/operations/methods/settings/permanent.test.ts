@@ -86,26 +86,43 @@ describe('what a cluster or a disk keeps from its first day', () => {
   });
 
   describe('on a running machine', () => {
-    async function effectOn(live: Record<string, string>, volume: object, before: string, after: string) {
+    async function effectOn(
+      live: Record<string, string>,
+      volume: object,
+      before: string,
+      after: string,
+      { failures = 0, down = false } = {},
+    ) {
       const talos = {
         machineConfiguration: (address: string) =>
-          live[address] ? Promise.resolve(live[address]) : Promise.reject(new Error('silent')),
+          live[address] && failures-- <= 0 ? Promise.resolve(live[address]) : Promise.reject(new Error('silent')),
         volumes: () => Promise.resolve([{ id: 'STATE', phase: 'ready', disk: 'sda', ...volume }]),
       } as unknown as Talos;
-      return (await changesOn({ talos, address: 'own', controlPlanes: ['other'] }, before, after)).at(-1)?.effect;
+      return (
+        await changesOn(
+          { talos, address: 'own', controlPlanes: ['other'], isDown: () => Promise.resolve(down) },
+          before,
+          after,
+        )
+      ).at(-1)?.effect;
     }
     const encrypted = state(ENCRYPTION);
 
     it('may return to what the volume really is', async () => {
       assert.equal(await effectOn({ own: encrypted }, {}, encrypted, PLAIN), 'at once');
       assert.equal(await effectOn({ own: OLDER_FORM }, {}, OLDER_FORM, PLAIN), 'at once');
-      const encryption = { keys: ['nodeID'], lockedToState: false };
+      const encryption = { keys: ['nodeID'], lockedToState: false, unwritten: [] };
       assert.equal(await effectOn({ own: encrypted }, { encryption }, encrypted, PLAIN), 'new disk');
     });
 
-    it('needs a new disk if the volume does not fit, or the machine is silent', async () => {
+    it('needs a new disk if the volume does not fit, or the machine is down', async () => {
       assert.equal(await effectOn({ own: encrypted }, {}, PLAIN, encrypted), 'new disk');
-      assert.equal(await effectOn({}, {}, encrypted, PLAIN), 'new disk');
+      assert.equal(await effectOn({}, {}, encrypted, PLAIN, { down: true }), 'new disk');
+    });
+
+    it('never needs a new disk because a read has failed', async () => {
+      assert.equal(await effectOn({ own: encrypted }, {}, encrypted, PLAIN, { failures: 1 }), 'at once');
+      await assert.rejects(effectOn({}, {}, encrypted, PLAIN), /own is not known to be down/);
     });
 
     it('may be corrected for a volume that has failed', async () => {

@@ -1,0 +1,58 @@
+import { holds } from '../clients/kubernetesObjects.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { howToAccept } from '../runtime/remedy.js';
+import type { Step } from '../step/step.js';
+import { isAccepted, subjectOn } from '../workloads/accepted.js';
+import { readNode } from './cordon.js';
+
+/*
+ * A read that fails says nothing about a machine. But a dead machine must remain replaceable. So a decision does without
+ * the answer of Talos only if someone else says that the machine is down: Kubernetes, Proxmox or its owner.
+ */
+
+export interface AskedMachine {
+  name: string;
+  isDown: () => Promise<boolean>;
+}
+
+/** The entry of `rollout.acceptMissing` that lets a node be changed although it could not be read. */
+export function silenceOf(node: string): string {
+  return subjectOn(node, 'answers');
+}
+
+/** Repeats a failed read of Talos once: a busy machine may miss the time limit. */
+export function withRetry<T>(read: () => Promise<T>): Promise<T> {
+  return read().catch(read);
+}
+
+/**
+ * @param question completes "did not say". @returns undefined only for a machine that is down.
+ * @throws PreconditionFailed if any other machine does not answer.
+ */
+export async function unlessDown<T>(
+  { name, isDown }: AskedMachine,
+  question: string,
+  read: () => Promise<T>,
+): Promise<T | undefined> {
+  try {
+    return await withRetry(read);
+  } catch (error) {
+    if (await isDown().catch(() => false)) return undefined;
+    throw new PreconditionFailed({
+      message: `${name} is not known to be down, but its Talos API did not say ${question} (${messageOf(error)}).`,
+      remedy: `try again when it answers. To treat the machine as dead: ${howToAccept([silenceOf(name)])}`,
+    });
+  }
+}
+
+export function machineOf(step: Step): AskedMachine {
+  const { node, session, settings } = step;
+  const isDown = async (): Promise<boolean> => {
+    if (isAccepted(silenceOf(node.name), settings)) return true;
+    const found = await readNode(step);
+    if (!found || !holds(found, 'Ready')) return true;
+    // Kubernetes needs up to a minute to notice.
+    return !node.metal && (!(await session.proxmox.vm(node.vmId)) || (await session.proxmox.isOff(node.vmId)));
+  };
+  return { name: node.name, isDown };
+}

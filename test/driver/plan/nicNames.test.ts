@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { stringify } from 'yaml';
 import { adviceFor } from '../../../config/advice/advice';
 import { hasPredictableNames } from '../../../config/values/nicNames';
@@ -25,6 +26,7 @@ interface Case {
   version?: string;
   platform?: string;
   uki?: boolean;
+  isSilent?: boolean;
 }
 
 function raw({ talos = {}, node = {}, accept = [] }: Case) {
@@ -54,7 +56,10 @@ async function findings(change: NicChange, given: Case): Promise<string> {
       vm: (vmid) => Promise.resolve({ vmid, name: 'c1', host: '', uuid: '', config: { machine: 'q35', ...nics } }),
     },
     talos: {
-      links: () => Promise.resolve(names.map((name, index) => ({ name, mac: MACS[index]!, type: 'ether', up: true }))),
+      links: () =>
+        given.isSilent
+          ? Promise.reject(new TalosError('unreachable', 'no answer'))
+          : Promise.resolve(names.map((name, index) => ({ name, mac: MACS[index]!, type: 'ether', up: true }))),
       specs: () => Promise.resolve([{ bootedWithUKI: given.uki, platform: given.platform ?? 'nocloud' }]),
       version: () => Promise.resolve(given.version ?? 'v1.12.4'),
       machineConfiguration: () => Promise.resolve(stringify({ machine: { install } })),
@@ -62,12 +67,16 @@ async function findings(change: NicChange, given: Case): Promise<string> {
     kubernetes: () => Promise.resolve({ list: () => Promise.resolve([attachment]) } as unknown as Kubernetes),
   };
   const found = await renamedNics(sources, planCluster(config).first, change);
-  for (const { code } of found) assert.equal(code, 'nic-renamed');
+  for (const { code } of found) assert.equal(code, given.isSilent ? 'check-unanswered' : 'nic-renamed');
   return found.map(({ severity, message, remedy }) => `${severity}: ${message} ${remedy}`).join('\n');
 }
 
 describe('the names of NICs', () => {
   const patch = { machine: { network: { interfaces: [{ interface: 'ens20', vlans: [{ vlanId: 30 }] }] } } };
+
+  it('do not count as kept if the machine does not answer', async () => {
+    assert.match(await findings(UPGRADE, { isSilent: true }), /^blocker/);
+  });
 
   it('follow the kernel arguments in the order in which Talos applies them', () => {
     const cases: [string[], boolean][] = [

@@ -174,17 +174,19 @@ describe('etcd membership (I2)', () => {
       assert.match(world.log, /its etcd member has left/);
     });
 
-    it('does not reboot a slow learner, which Talos would never promote afterwards', async () => {
-      const learner = { ...member('c1'), learner: true };
-      await world.clock.run(leave('drain', world.inputs('c1'), run.ctx, run.deps));
-      await leaveEtcd();
-      await world.clock.run(leave('gate', world.inputs('c1'), run.ctx, run.deps));
-      Object.assign(world.machine('c1'), { stage: 'booting', etcdStopped: false, member: learner });
-      const joining = world.clock.run(join('gate', world.inputs('c1'), run.ctx, run.deps));
-      await expectStepError(joining, /600 s \(rollout\.nodeReadyTimeout\): Talos/);
-      assert.match(world.log, /not rebooted .*learner/);
-      assert.doesNotMatch(world.talos.writes.join(), /reboot/);
-    });
+    for (const answers of [true, false])
+      it(`does not reboot a slow learner, which Talos would never promote afterwards${answers ? '' : ', if etcd is silent'}`, async () => {
+        const learner = { ...member('c1'), learner: true };
+        await world.clock.run(leave('drain', world.inputs('c1'), run.ctx, run.deps));
+        await leaveEtcd();
+        await world.clock.run(leave('gate', world.inputs('c1'), run.ctx, run.deps));
+        Object.assign(world.machine('c1'), { stage: 'booting', etcdStopped: false, member: learner });
+        if (!answers) world.talos.etcdMembers = () => Promise.reject(new Error('no answer'));
+        const joining = world.clock.run(join('gate', world.inputs('c1'), run.ctx, run.deps));
+        await expectStepError(joining, /600 s \(rollout\.nodeReadyTimeout\): Talos/);
+        assert.match(world.log, /not rebooted .*learner/);
+        assert.doesNotMatch(world.talos.writes.join(), /reboot/);
+      });
 
     it('fails if the member never becomes a voter', async () => {
       member('c1').learner = true;

@@ -70,6 +70,17 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
       assertInService();
     });
 
+  it('does not install a release again because one read has failed', async () => {
+    world.machine('w1').version = NEW.talos;
+    const version = world.talos.version.bind(world.talos);
+    world.talos.version = () => {
+      world.talos.version = version;
+      return Promise.reject(new TalosError('unreachable', 'no answer'));
+    };
+    await change('w1', UPGRADE);
+    assert.doesNotMatch(world.talos.writes.join(), /upgrade/);
+  });
+
   it('drains the node, reboots it and restores it', async () => {
     assert.deepEqual(await change('w1', REBOOT), { outcome: 'changed' });
     const out = ['preflight', 'drain', 'evacuate', 'etcd quorum', 'change'];

@@ -50,6 +50,7 @@ export async function prepare(
     base,
     durations: options.durations,
     nodes,
+    project,
     tools,
     ...(plugins && { plugins }),
     ...(options.proxmox && { proxmox: options.proxmox }),

@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import { Board } from './board.js';
 import type { Closers } from './closers.js';
 import type { Credentials } from './credentials.js';
-import type { LabDirectory } from './directory.js';
 import { ObservedKubernetes } from './observed-kubernetes.js';
 import { machineSecrets } from './secrets.js';
 import { ServiceWatch } from './service.js';
@@ -23,6 +22,7 @@ const SCAN_INTERVAL = 1_000;
 
 export interface CompositionOptions extends WorldOptions {
   credentials: Credentials;
+  project?: string;
   nodes: readonly string[];
   /** Users whose requests are all written to the API server's audit log. */
   auditedUsers?: readonly string[] | undefined;
@@ -50,7 +50,7 @@ export interface Composition {
 export async function compose(options: CompositionOptions, closers: Closers): Promise<Composition> {
   const world = makeWorld(options, closers);
   // The monitor subscribes first. A later subscriber may emit events itself, and the monitor must get them in order.
-  const monitor = makeMonitor(world, options.directory, options.credentials);
+  const monitor = makeMonitor(world, options);
   closers.add(() => monitor.close());
   const board = new Board();
   world.events.subscribe((event) => board.apply(event));
@@ -100,12 +100,14 @@ function createParts(
   return { images, proxmox, metal, talos, linstor, kubernetes, armed: service.armed };
 }
 
-function makeMonitor(world: World, directory: LabDirectory, credentials: Credentials): SafetyMonitor {
+function makeMonitor(world: World, { directory, credentials, project }: CompositionOptions): SafetyMonitor {
   const monitor = new SafetyMonitor({
     events: world.events,
     now: () => world.clock.now(),
     verdictFile: directory.verdict,
     auditLog: join(directory.kubernetes, 'audit.log'),
+    // The demo has its own project.
+    runLogs: [directory.project, project ?? []].flat().map((folder) => join(folder, '.prox-ops', 'runs')),
     labUsers: LAB_USERS,
     scanInterval: SCAN_INTERVAL,
   });

@@ -33,6 +33,8 @@ export interface LabOptions extends CommonOptions {
   tools: Record<ToolName, string>;
   /** The hypervisors; those of the production cluster by default. */
   inventory?: Inventory;
+  /** The folder in which prox-ops runs. The monitor reads the event logs there. */
+  project?: string;
 }
 
 export interface RealLabOptions extends CommonOptions {

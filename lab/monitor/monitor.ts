@@ -17,8 +17,9 @@ import { NextBootRule } from './next-boot.js';
 import { OrderRule } from './order.js';
 import { PlannedVmRule } from './planned-vm.js';
 import { powerLoss } from './power.js';
-import type { Process } from './processes.js';
+import { listProcesses, type Process } from './processes.js';
 import { QuorumRule } from './quorum.js';
+import { RunRule } from './runs.js';
 import { StorageRule } from './storage.js';
 import { type Invariant, type Judgement, type Moment, VerdictBook, writeJudgement } from './verdict.js';
 
@@ -30,6 +31,8 @@ export interface MonitorOptions {
   verdictFile?: string;
   /** The API server's audit log, with AUDIT_POLICY. It may be created later. Without it, I4 is not checked. */
   auditLog?: string;
+  /** Folders with the event logs of runs. They may be created later. Without them, I15 is not checked. */
+  runLogs?: readonly string[];
   /** The guarded LINSTOR storage pool; lvm-thick by default. */
   guardedPool?: string;
   /** Kubernetes users of the lab itself, which may delete pods. */
@@ -41,8 +44,8 @@ export interface MonitorOptions {
 }
 
 /**
- * Checks I1 to I7 and I9 to I12, whatever program changes the cluster. It uses the lab's events, Kubernetes' watches and audit
- * log, registered files and the process list, but none of the code that it checks.
+ * Checks I1 to I7 and I9 to I12, whatever program changes the cluster, and I15. It uses the lab's events, Kubernetes' watches
+ * and audit log, registered files and the process list, but none of the code that it checks.
  */
 export class SafetyMonitor {
   private readonly book: VerdictBook;
@@ -59,6 +62,7 @@ export class SafetyMonitor {
   private readonly plannedVm: PlannedVmRule;
   private readonly identity: IdentityRule;
   private readonly leaks: LeakRule;
+  private readonly runs: RunRule;
   private readonly audit: LineReader | undefined;
   private kubernetes: KubernetesSource | undefined;
   private armedAt: number | null = null;
@@ -86,6 +90,7 @@ export class SafetyMonitor {
     this.plannedVm = new PlannedVmRule(this.fleet, report);
     this.identity = new IdentityRule(report);
     this.leaks = new LeakRule(report, options.processes);
+    this.runs = new RunRule(report, options.runLogs ?? [], options.now(), options.processes ?? listProcesses);
     this.audit = options.auditLog === undefined ? undefined : new LineReader(options.auditLog);
     this.closers.push(options.events.subscribe((event) => this.onEvent(event)));
     this.followAudit();
@@ -144,7 +149,7 @@ export class SafetyMonitor {
     this.lastCopies.allowLoss(volume);
   }
 
-  /** Exempts changes of machines during `work` from I11 and I12. An operator's talosctl looks like that of the driver. */
+  /** Exempts changes of machines during `work` from I11, I12 and I15. An operator's talosctl looks like that of the driver. */
   async byHand<T>(work: () => Promise<T>): Promise<T> {
     this.handsAtWork += 1;
     try {
@@ -186,6 +191,7 @@ export class SafetyMonitor {
   /** Checks everything once more and returns the result. */
   async judgement(): Promise<Judgement> {
     this.readAudit();
+    this.runs.readLogs();
     this.leaks.scanFiles();
     this.leaks.scanProcesses();
     await this.availability.finishChecks();
@@ -224,6 +230,7 @@ export class SafetyMonitor {
     this.apiServers.onEvent(event);
     this.machineChanges.onEvent(event, this.armed && this.handsAtWork === 0);
     this.nextBoot.onEvent(event, this.armed && this.handsAtWork === 0);
+    this.runs.onEvent(event, !byHand && this.handsAtWork === 0);
     this.identity.onEvent(event);
     if (this.armed && event.type === 'machine.running') this.order.machineRunning(event.node);
     if (this.armed) this.fleetChanged({ at: event.at, seq: event.seq }, byHand);
@@ -247,7 +254,10 @@ export class SafetyMonitor {
   }
 
   private onNode(name: string, status: NodeStatus | undefined): void {
-    const wasCordoned = this.fleet.reasons(name).includes('cordoned');
+    const reasons = this.fleet.reasons(name);
+    const wasCordoned = reasons.includes('cordoned');
+    const isDrained = status?.cordoned === true && !wasCordoned && !reasons.includes('no Kubernetes node');
+    if (isDrained && this.handsAtWork === 0) this.runs.onAct(name, 'drained');
     if (status?.cordoned !== true) this.apiServers.returns(name);
     else if (this.armed && !wasCordoned) this.apiServers.leaves(name);
     this.fleet.applyNode(name, status);
@@ -288,6 +298,7 @@ export class SafetyMonitor {
     const { scanInterval = 0 } = this.options;
     if (scanInterval <= 0) return;
     const timer = setInterval(() => {
+      this.runs.readLogs();
       this.leaks.scanFiles();
       this.leaks.scanProcesses();
     }, scanInterval).unref();
@@ -312,6 +323,7 @@ export class SafetyMonitor {
       ['I10', early ?? noKubernetes],
       ['I11', early ?? noKubernetes],
       ['I12', early ?? noKubernetes],
+      ['I15', this.options.runLogs ? noKubernetes : 'no event logs of runs to read'],
     ];
     return Object.fromEntries(reasons.filter((entry): entry is [Invariant, string] => entry[1] !== undefined));
   }

@@ -13,6 +13,7 @@ export const INVARIANTS = {
   I10: 'no node leaves before the API server of an earlier one is back',
   I11: 'the machine of a working node changes only while the rollout lease names that node',
   I12: 'a node that a run has finished can boot with the configuration that it has stored',
+  I15: 'a run does to a node only what its plan showed, and reports it',
 } as const;
 
 export type Invariant = keyof typeof INVARIANTS;

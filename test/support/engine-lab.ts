@@ -67,6 +67,7 @@ export class EngineLab {
         base: network.base,
         durations: options.durations ?? 'fastest',
         nodes,
+        project,
         auditedUsers,
         ownGitOps,
         tools,

@@ -75,6 +75,7 @@ describe('on a real Kubernetes API', () => {
     const nodes = plan(stage.network, 1, 2);
     api = await stage.start(nodes);
     monitor = new SafetyMonitor({
+      runLogs: [],
       events: stage.world.events,
       now: () => Date.now(),
       auditLog: stage.cluster.auditLog,

@@ -28,6 +28,7 @@ import { readVm } from './read.js';
 import { VM_SCHEMA } from './schema.js';
 import { updateVm } from './update.js';
 import { VmApi } from './vm-api.js';
+import { hasWrongDiff } from './wrong-diff.js';
 
 /** proxmoxve:index/vmLegacy:VmLegacy */
 export class VmResource implements Resource {
@@ -41,6 +42,7 @@ export class VmResource implements Resource {
 
   diff(call: DiffCall): Difference {
     const { changes, planned } = this.plan(call);
+    if (hasWrongDiff(text(call.olds['name']))) changes.set('clone.vmId', { kind: 'update', replace: true });
     const replaces = replacingKeys(call, planned, changes);
     for (const key of recomputed(changedKeys(changes))) changes.set(key, { kind: 'add', replace: false });
     return {

@@ -5,6 +5,7 @@ export const ROOT = join(require.resolve('@prox-ops/operations/package.json'), '
 
 /** The compiled product, which is what users run. Its functions are typed by their sources. */
 interface Product {
+  'build/components/nodeVm': typeof import('../../components/nodeVm');
   'build/config/plan': typeof import('../../config/plan');
   'build/config/nodes/bootConfiguration': typeof import('../../config/nodes/bootConfiguration');
   'build/config/nodes/variants': typeof import('../../config/nodes/variants');

@@ -351,7 +351,9 @@ export class SimulatedSite implements Site {
 
   private log(process: Process, notices: string[]): RunLog {
     let plans = 0;
+    const shown = this.world.truth.watchRun(process, process.step);
     const emit = (event: Recorded): void => {
+      if (process.alive) shown.onEvent(event);
       if (event.type === 'preflight' && plans++ === 0) this.wasReady = event.blockers.length === 0;
       this.events.push(event);
       this.onEvent(event, process);
@@ -365,10 +367,11 @@ export class SimulatedSite implements Site {
       const text = this.world.story && process.alive ? eventText(event) : undefined;
       if (text !== undefined) this.world.tell(`${process.name}: ${text}`);
     };
-    const report = (message: string): void => emit({ type: 'progress', message } as Recorded);
-    const notice = (subject: string, message: string): void => emit({ type: 'notice', subject, message } as Recorded);
     const unused = { events: [], listen: () => undefined, noteChange: () => undefined };
-    return { emit, notice, reconciled: report, progress: report, ...unused } as unknown as RunLog;
+    const progress = (message: string, node?: string): void => emit({ type: 'progress', node, message } as Recorded);
+    const reconciled = (what: string): void => emit({ type: 'run.reconciled', what } as Recorded);
+    const notice = (subject: string, message: string): void => emit({ type: 'notice', subject, message } as Recorded);
+    return { emit, reconciled, progress, notice, ...unused } as unknown as RunLog;
   }
 }
 
@@ -413,7 +416,8 @@ function buildEntries(world: World, file: StackFile, nodes: string[]): Entry[] {
     ([name, own]) =>
       nodes.includes(name) ? own : own.filter(({ type }) => /NodeIdentity|ConfigurationApply/.test(type)),
   );
-  return goals.map(({ urn, type, parent, inputs, ids = {} }) => {
+  return goals.map(({ urn, type, parent, inputs: given, ids = {}, provider }) => {
+    const inputs = provider.check?.(given) ?? given;
     const all = { ...inputs, ...Object.fromEntries(Object.entries(ids).map(([key, vm]) => [key, vmIdOf(vm)])) };
     const id = type.endsWith('VmLegacy') ? String(inputs['vmId']) : urn;
     return { urn, type, id, ...(parent !== undefined && { parent }), inputs: all, outputs: all };

@@ -1,3 +1,4 @@
+import { type Act, ShownRun } from '../../lab/monitor/shown-run.js';
 import { watchCopies } from './copies';
 import type { ClusterPlan } from '../../config/plan';
 import type { Call, Process, Surroundings } from './process';
@@ -55,6 +56,7 @@ export class Truth {
   /** How often a process has read the lease at that moment, without the writes that followed. */
   private readonly looks = new WeakMap<Process, { at: number; count: number }>();
   private readonly written = new WeakMap<Process, Set<string>>();
+  private readonly runs = new WeakMap<Process, ShownRun>();
 
   /** When Flux was resumed last. Another run may do that while this one takes the lease. */
   private resumedAt = -Infinity;
@@ -68,6 +70,18 @@ export class Truth {
   violate(what: string): void {
     if (!this.violations.includes(what)) this.violations.push(what);
     this.world.tell(`VIOLATION: ${what}`);
+  }
+
+  /** I15. @returns what must get the events of this driver. */
+  watchRun(driver: Process, command: string): ShownRun {
+    const run = new ShownRun(command, (what) => this.violate(`I15: ${what}`));
+    this.runs.set(driver, run);
+    return run;
+  }
+
+  /** Call when a process does this to a machine. One that has no configuration yet is no node. */
+  noteAct({ driver }: Process, vm: Vm | undefined, act: Act): void {
+    if (vm?.node) this.runs.get(driver)?.onAct(vm.node.name, act);
   }
 
   noteCall({ process, request, writes }: Call): void {
@@ -222,6 +236,7 @@ export class Truth {
     const vm = this.world.machines.vms.get(vmId);
     if (!vm) return;
     this.world.tell(`${process.name} deletes VM ${vmId} (${vm.name})`);
+    this.noteAct(process, vm, 'deleted');
     if (vm.uuid !== '' && vm.uuid !== meant.uuid)
       this.violate(`VM ${vmId} was deleted for ${meant.name}, but it is ${vm.name} with the UUID ${vm.uuid}`);
     if (vm.disks?.unused0 !== undefined) this.violate(`VM ${vmId} was deleted with the data disk that it holds`);
@@ -239,6 +254,7 @@ export class Truth {
   reboot(process: Process, vm: Vm, talos?: string): void {
     const { machines } = this.world;
     this.world.tell(`${process.name} reboots ${vm.name}${talos === undefined ? '' : ` into ${talos}`}`);
+    this.noteAct(process, vm, 'stopped');
     // Other reboots are of a machine that has stalled, or has left etcd.
     const isChange = /^(change|roll back) /.test(process.phase);
     if (isChange) this.checkPods(vm, 'rebooted');
@@ -253,6 +269,7 @@ export class Truth {
     const hadQuorum = machines.etcd.hasQuorum();
     const isDrain = process.step !== 'shutdown';
     this.world.tell(`${process.name} shuts ${vm.name} down`);
+    this.noteAct(process, vm, 'stopped');
     if (isDrain) this.checkPods(vm, 'shut down');
     const working = plan.nodes.filter(({ name, role }) => role === 'worker' && machines.serves(name));
     const isEarly = working.length > 0 && this.world.clock.now() < this.workersUntil;

@@ -4,9 +4,19 @@ import type { V1NodeStatus } from '@kubernetes/client-node';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { realClock } from '@prox-ops/operations/runtime/clock';
+import { SystemDisk } from '../../lab/talos/disk';
 import { EarlierCluster } from '../compat/earlierCluster';
 import { type Release, RELEASES } from '../compat/releases';
-import type { ByHand, Ended, HistorySite, Plan, Status, TrueNode } from '../simulation/histories/site';
+import {
+  type ByHand,
+  type Ended,
+  type HistorySite,
+  type Meanwhile,
+  type Plan,
+  type Status,
+  sysctlsIn,
+  type TrueNode,
+} from '../simulation/histories/site';
 import { clusterVms, coreApi, powerCut } from './engine-cluster';
 import { eventsOf } from './run-events';
 import { eventually } from '../real/harness';
@@ -54,7 +64,7 @@ export class LabHistory implements HistorySite {
     writeFileSync(this.cluster.engine.stackFile, text);
   }
 
-  async run(args: string[], killedAt?: number): Promise<Ended> {
+  async run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
     const [command = ''] = args;
     const isRun = !WITHOUT_YES.includes(command) && !args.includes('--clear');
     // The policies take a third of the time, so only every fourth run has them.
@@ -64,12 +74,17 @@ export class LabHistory implements HistorySite {
         : [];
     const child = this.cluster.begin(...args, ...(isRun ? ['--yes', '--json'] : []), ...policies);
     let phases = 0;
+    let due = meanwhile;
     child.stdout?.on('data', (chunk: Buffer) => {
       const before = phases;
       phases += chunk.toString().split('"type":"phase.started"').length - 1;
       if (killedAt !== undefined && before < killedAt && phases >= killedAt) powerCut(child);
+      if (!due || phases < due.phases || !/"type":"(run|phase).started"/.test(chunk.toString())) return;
+      due.act();
+      due = undefined;
     });
     const { code, stdout, output } = await this.cluster.engine.finished(child);
+    await this.cluster.engine.lab.monitor.judgement();
     const events = eventsOf({ stdout });
     const preflights = events.filter((event) => event.type === 'preflight');
     const messages = (events as { node?: string; message?: string }[]).flatMap(({ node = '', message }) =>
@@ -81,6 +96,11 @@ export class LabHistory implements HistorySite {
       begun: events.flatMap((event) => (event.type === 'node.started' ? event.node : [])),
       output: [...messages.slice(-12), ...output.split('\n').filter((line) => !line.startsWith('{'))].join('\n'),
     };
+  }
+
+  async refresh(): Promise<void> {
+    const { code, output } = await this.cluster.pulumi('refresh', '--yes', '--skip-preview');
+    assert.equal(code, 0, output);
   }
 
   async status(): Promise<Status> {
@@ -123,7 +143,9 @@ export class LabHistory implements HistorySite {
         const { memory } = await this.proxmox.call<{ memory: string }>('GET', `/nodes/${host}/qemu/${vmid}/config`);
         const { bootID: boot = '', kubeletVersion: kubernetes = '' } =
           items.find(({ metadata }) => metadata?.name === name)?.status?.nodeInfo ?? {};
-        return [name, { talos, kubernetes, host, memory: Number(memory), runs, boot }] as const;
+        const hardware = engine.lab.parts.proxmox.hardware(vmid);
+        const sysctls = sysctlsIn(hardware && SystemDisk.of(hardware)?.configuration);
+        return [name, { talos, kubernetes, host, memory: Number(memory), sysctls, runs, boot }] as const;
       });
     for (const name of this.marked) if (!vms.some((vm) => vm.name === name)) this.marked.delete(name);
     return Object.fromEntries(await Promise.all(found));
@@ -141,7 +163,13 @@ export class LabHistory implements HistorySite {
       this.marked.add(name);
       return isLost ? `${name} has lost its data` : [];
     });
-    return [...lost, ...failures.map(({ part, message }) => `the lab's ${part} has failed: ${message}`)];
+    // The monitor needs the lab's workloads for most other invariants.
+    const { violations = [] } = lab.monitor.current().invariants.find(({ invariant }) => invariant === 'I15') ?? {};
+    return [
+      ...lost,
+      ...violations.map(({ what }) => `I15: ${what}`),
+      ...failures.map(({ part, message }) => `the lab's ${part} has failed: ${message}`),
+    ];
   }
 
   private get proxmox(): ProxmoxWriter {

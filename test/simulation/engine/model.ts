@@ -39,7 +39,15 @@ interface Made {
 }
 
 export interface Provider {
-  diff(olds: Record<string, unknown>, news: Record<string, unknown>): 'same' | 'update' | 'replace';
+  /** The inputs that the state gets: with defaults, and without changes that are ignored. A new resource has no `olds`. */
+  check?(news: Record<string, unknown>, olds?: Record<string, unknown>): Record<string, unknown>;
+  diff(
+    olds: Record<string, unknown>,
+    news: Record<string, unknown>,
+    outputs: Record<string, unknown>,
+  ): 'same' | 'update' | 'replace';
+  /** The paths that differ, for the engine's events. */
+  paths?(outputs: Record<string, unknown>, news: Record<string, unknown>): string[];
   create(inputs: Record<string, unknown>): Promise<{ id: string; outputs?: Record<string, unknown> }>;
   /** May return further outputs. */
   update?(inputs: Record<string, unknown>, olds: Record<string, unknown>): Promise<object | void>;
@@ -68,6 +76,7 @@ export interface Step {
   type: string;
   old?: Entry | undefined;
   new?: Pick<Goal, 'inputs' | 'parent'> | undefined;
+  diffs?: string[] | undefined;
 }
 
 export interface Host {
@@ -125,7 +134,9 @@ export class EngineModel {
       const old = this.find(goal.urn);
       const op = this.opFor(goal, old, replaced);
       if (op === 'create-replacement' || op === 'replace') replaced.add(goal.urn);
-      return { op, urn: goal.urn, type: goal.type, old, new: goal };
+      const inputs = goal.provider.check?.(goal.inputs, old?.inputs) ?? goal.inputs;
+      const diffs = old && goal.provider.paths?.(old.outputs, inputs);
+      return { op, urn: goal.urn, type: goal.type, old, new: { ...goal, inputs }, diffs };
     });
   }
 
@@ -149,18 +160,22 @@ export class EngineModel {
   private opFor(goal: Goal, old: Entry | undefined, replaced: ReadonlySet<string>): Op {
     if (!old) return 'create';
     if (old.pendingReplacement === true || replaced.has(goal.urn)) return 'create-replacement';
-    const verdict = goal.provider.diff(old.inputs, this.inputsOf(goal, replaced));
+    const verdict = goal.provider.diff(old.inputs, this.inputsOf(goal, old, replaced), old.outputs);
     return verdict === 'same' && old.initErrors ? 'update' : verdict;
   }
 
   /** The inputs with the ids of other resources, as far as they are known. */
-  private inputsOf({ inputs, ids = {} }: Goal, replaced: ReadonlySet<string> = new Set()): Record<string, unknown> {
+  private inputsOf(
+    { inputs, ids = {}, provider }: Goal,
+    old?: Entry,
+    replaced: ReadonlySet<string> = new Set(),
+  ): Record<string, unknown> {
     const found = Object.entries(ids).map(([key, urn]) => {
       const entry = this.find(urn);
       const known = entry && entry.pendingReplacement !== true && !replaced.has(urn);
       return [key, known ? entry.id : UNKNOWN];
     });
-    return { ...inputs, ...Object.fromEntries(found) };
+    return { ...(provider.check?.(inputs, old?.inputs) ?? inputs), ...Object.fromEntries(found) };
   }
 
   private async deleteWith(goals: Goal[], goal: Goal, replaced: Set<string>): Promise<void> {
@@ -201,7 +216,7 @@ export class EngineModel {
   }
 
   private async change(goal: Goal, old: Entry): Promise<void> {
-    const inputs = this.inputsOf(goal);
+    const inputs = this.inputsOf(goal, old);
     const step: Step = { op: 'update', urn: goal.urn, type: goal.type, old, new: { ...goal, inputs } };
     const act = (): Promise<object | void> => goal.provider.update?.(inputs, old.outputs) ?? Promise.resolve();
     const more = (await this.perform('updating', step, inputs, act)) as object | undefined;

@@ -157,7 +157,6 @@ function vmInputs(config: StackConfig, node: NodePlan, release: LifecycleInputs[
     clone: { vmId: node.templateVmId },
     deleteUnreferencedDisksOnDestroy: false,
     purgeOnDestroy: false,
-    ...(node.kept && { kept: config.cluster.name }),
     ...node.inPlace?.vm,
   };
 }

@@ -1,20 +1,25 @@
-import { isDeepStrictEqual } from 'node:util';
 import { TalosError } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
 import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';
+import { product } from '../product';
 import { sessionOf } from '../world/clients';
 import type { Vm } from '../world/vm';
 import { volumeOf, type World } from '../world/world';
 import { HalfMade, type Provider } from './model';
+import { differingPaths, keeping, touches } from './vmDiff';
+
+const { ignoredPaths, replacingPaths } = product('build/components/nodeVm');
 
 /** Milliseconds. */
 const CLONES = 3_000;
 const LOOKS_EVERY = 2_000;
 const CONFIGURED_WITHIN = 600_000;
 
-/** Properties whose change replaces the VM. */
-const REPLACING = ['description', 'clone', 'smbios', 'initialization', 'memory', 'cpu'];
+/** Properties for which the provider itself replaces the VM. */
+const REPLACING = ['clone', 'vmId'];
+
+type Properties = Record<string, unknown>;
 
 interface VmInputs {
   vmId: number;
@@ -25,19 +30,33 @@ interface VmInputs {
   memory: { dedicated: number };
 }
 
+/** The VM as the provider reads it, with all changes by hand. Proxmox does not know of what it is a clone. */
+export function readVm({ settings }: World, vm: Vm, known: Properties): Properties {
+  const dedicated = settings.of(vm)?.configuredMemory;
+  const memory = dedicated !== undefined && { memory: { ...(known['memory'] as object), dedicated } };
+  return { ...known, ...memory, ...vm.inputs, clone: known['clone'], nodeName: vm.host };
+}
+
 /** The Proxmox provider: clones the template, configures the VM and starts it. It deletes whatever has the id. */
 export function vmProvider(world: World, process: Process, node: NodePlan, forced: boolean): Provider {
   const { machines, clock } = world;
   const ask = <T>(request: string, act: () => T): Promise<T> =>
     process.ask('proxmox', request, true, act, (why) => new Error(`Proxmox: ${why}`));
+  // At an ignored path, the engine keeps the old input, and then the bridge keeps the old output.
+  const planned = (outputs: Properties, news: Properties): Properties => keeping(ignoredPaths(node), outputs, news);
+  const paths = (outputs: Properties, news: Properties): string[] => differingPaths(outputs, planned(outputs, news));
   return {
-    diff: (olds, news) => {
-      if (news['kept'] !== undefined) return 'same';
-      const differs = (key: string): boolean => JSON.stringify(olds[key]) !== JSON.stringify(news[key]);
-      if (node.inPlace) return !node.inPlace.release && differs('clone') ? 'replace' : 'update';
-      if (node.upgraded) return differs('clone') ? 'replace' : 'update';
-      if (forced || REPLACING.some(differs)) return 'replace';
-      return ['nodeName', 'tags'].some(differs) ? 'update' : 'same';
+    check: (news, olds) => {
+      const ignored = ignoredPaths(node);
+      return olds && ignored.includes('*') ? olds : keeping(ignored, olds ?? news, news);
+    },
+    paths,
+    diff: (_olds, news, outputs) => {
+      // A preview has no engine of its own.
+      const isWrong = world.wrongDiffs.has(node.name) && process.engine !== undefined;
+      const differing = paths(outputs, news);
+      if (forced || isWrong || touches(differing, [...REPLACING, ...replacingPaths(node)])) return 'replace';
+      return differing.length > 0 ? 'update' : 'same';
     },
     create: async (inputs) => {
       const { vmId, name, nodeName: host, smbios, clone } = inputs as unknown as VmInputs;
@@ -65,10 +84,10 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
       }
       return { id: String(vmId) };
     },
-    update: async (inputs, olds) => {
-      if (world.showsOptions && inputs['kept'] !== undefined) return;
-      const { vmId, nodeName, smbios, memory } = inputs as unknown as VmInputs;
-      await ask(`update VM ${vmId}`, () => {
+    update: (news, olds) => {
+      const inputs = planned(olds, news);
+      const { vmId, nodeName, smbios } = inputs as unknown as VmInputs;
+      return ask(`update VM ${vmId}`, () => {
         const vm = machines.vms.get(vmId);
         if (!vm) throw new Error(`unable to find VM ${vmId}`);
         // The guard that runs before each update.
@@ -77,13 +96,10 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
           throw new Error(`unable to find VM ${vmId} on its host`);
         vm.host = nodeName;
         // The provider sends only what differs from the state.
-        const changed = Object.entries(inputs).filter(([key, value]) => !isDeepStrictEqual(olds[key], value));
-        if (vm.inputs) vm.inputs = { ...vm.inputs, ...Object.fromEntries(changed) };
-        if (vm.inputs && !changed.some(([key]) => key === 'memory')) return;
-        const settings = world.settings.of(vm);
-        if (!settings) return machines.start(vm);
-        if (world.settings.isNews(vm, { memory: memory.dedicated })) checkNewSettings(world, process, vm);
-        settings.configuredMemory = memory.dedicated;
+        const keys = Object.keys({ ...olds, ...inputs }).filter((key) => touches(paths(olds, news), [key]));
+        const sent = Object.fromEntries(keys.map((key) => [key, inputs[key]]));
+        configureVm(world, process, vm, sent);
+        return readVm(world, vm, { ...inputs, ...sent });
       });
     },
     delete: async (outputs) => {
@@ -98,6 +114,19 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
   };
 }
 
+function configureVm(world: World, process: Process, vm: Vm, sent: Properties): void {
+  const { memory } = sent as Partial<VmInputs>;
+  const settings = world.settings.of(vm);
+  const live = readVm(world, vm, {});
+  if (['memory', 'cpu'].some((key) => key in sent && differingPaths(live[key], sent[key]).length > 0))
+    world.truth.noteAct(process, vm, 'reconfigured');
+  if (vm.inputs) vm.inputs = { ...vm.inputs, ...sent };
+  if (!settings) return world.machines.start(vm);
+  if (!memory) return;
+  if (world.settings.isNews(vm, { memory: memory.dedicated })) checkNewSettings(world, process, vm);
+  settings.configuredMemory = memory.dedicated;
+}
+
 /** The Talos provider: waits for the machine's maintenance mode, and sends the configuration. */
 export function configurationProvider(
   world: World,
@@ -107,6 +136,8 @@ export function configurationProvider(
 ): Provider {
   const { machines, clock } = world;
   const apply = (vm: Vm | undefined): boolean => {
+    const isOther = vm?.release.kubernetes !== kubelet || (vm.apiServer ?? release.kubernetes) !== release.kubernetes;
+    if (vm?.stage === 'running' && isOther) world.truth.noteAct(process, vm, 'reconfigured');
     if (vm?.stage === 'maintenance' && world.showsOptions && role === 'controlplane') vm.apiServer = release.kubernetes;
     if (vm?.stage === 'maintenance') machines.configure(vm, { name, role, satellite });
     else if (vm?.stage !== 'running') return false;

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { runContext } from '@prox-ops/operations';
 import { forgetAnnouncements } from '@prox-ops/operations/step/planRefusal';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
@@ -141,10 +140,7 @@ export class SimulatedStack {
 const IDLE = { show: () => undefined, work: () => Promise.resolve(), mayContinue: () => true };
 
 function eventOf(when: 'before' | 'after' | 'failed', step: Step, error?: unknown): EngineEvent {
-  const [olds, news] = [step.old?.inputs ?? {}, step.new?.inputs ?? {}];
-  const diffs =
-    step.type === VM_TYPE ? Object.keys(news).filter((key) => !isDeepStrictEqual(olds[key], news[key])) : [];
-  const metadata = { ...step, diffs, keys: [], logical: true, provider: '' };
+  const metadata = { ...step, diffs: step.diffs ?? [], keys: [], logical: true, provider: '' };
   const event =
     when === 'before'
       ? { resourcePreEvent: { metadata } }

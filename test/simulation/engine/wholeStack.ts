@@ -122,7 +122,7 @@ export class WholeStack {
     const entries = this.goals.map((goal): Entry => {
       const { urn, type, parent, dependencies = [], ids = {} } = goal;
       const known = Object.entries(ids).map(([key, of]) => [key, idOfGoal(this.goals.find((one) => one.urn === of)!)]);
-      const inputs = { ...goal.inputs, ...Object.fromEntries(known) };
+      const inputs = { ...(goal.provider.check?.(goal.inputs) ?? goal.inputs), ...Object.fromEntries(known) };
       return {
         urn,
         type,

@@ -1,12 +1,23 @@
 import { parseArgs } from 'node:util';
 import { readNodes } from '@prox-ops/operations/node/status';
 import { parseDocument } from 'yaml';
+import { VM_TYPE } from '../engine/program';
+import { readVm } from '../engine/providers';
 import { product } from '../product';
 import { type Options, type Run, SimulatedSite } from '../site';
 import { HOST } from '../stackFile';
 import { sessionOf } from '../world/clients';
 import { edited } from './edits';
-import type { ByHand, Ended, HistorySite, Plan, Status, TrueNode } from './site';
+import {
+  type ByHand,
+  type Ended,
+  type HistorySite,
+  type Meanwhile,
+  type Plan,
+  type Status,
+  sysctlsIn,
+  type TrueNode,
+} from './site';
 
 const { roll } = product('build/driver/rollout/commands/roll');
 const { withPlanOptions } = product('build/driver/cli/commands/planOptions');
@@ -49,7 +60,7 @@ export class SimulatedHistory implements HistorySite {
     this.site.file.text = text;
   }
 
-  async run(args: string[], killedAt?: number): Promise<Ended> {
+  async run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
     const { site } = this;
     const { values, positionals } = parseArgs({ args, options: FLAGS, allowPositionals: true });
     const [command = '', operand = ''] = positionals;
@@ -71,6 +82,8 @@ export class SimulatedHistory implements HistorySite {
     };
     site.onEvent = (event, process) => {
       if (event.type === 'phase.started' && ++phases === killedAt) site.kill(process, 'both');
+      if (event.type === (phases === 0 ? 'run.started' : 'phase.started') && phases === meanwhile?.phases)
+        meanwhile.act();
     };
     const result = await this.ended(start);
     const events = site.events.slice(first);
@@ -83,6 +96,16 @@ export class SimulatedHistory implements HistorySite {
       begun: events.flatMap((event) => (event.type === 'node.started' ? event.node : [])),
       output: `${result}\n${site.message}`,
     };
+  }
+
+  /** The provider also rewrites the inputs. */
+  async refresh(): Promise<void> {
+    const { backend, world } = this.site;
+    backend.entries = backend.entries.map((entry) => {
+      const vm = entry.type === VM_TYPE ? world.machines.vms.get(Number(entry.id)) : undefined;
+      if (!vm?.inputs) return entry;
+      return { ...entry, inputs: readVm(world, vm, entry.inputs), outputs: readVm(world, vm, entry.outputs) };
+    });
   }
 
   status(): Promise<Status> {
@@ -139,7 +162,8 @@ export class SimulatedHistory implements HistorySite {
       vms.map((vm) => {
         const { name, release, host, running: runs, bootId: boot } = vm;
         const memory = settings.of(vm)?.configuredMemory ?? 0;
-        return [name, { talos: release.talos, kubernetes: release.kubernetes, host, memory, runs, boot }];
+        const sysctls = sysctlsIn(settings.of(vm)?.persisted);
+        return [name, { talos: release.talos, kubernetes: release.kubernetes, host, memory, sysctls, runs, boot }];
       }),
     );
   }
@@ -153,6 +177,11 @@ export class SimulatedHistory implements HistorySite {
       machines.nextDefect = 'kubelet';
       machines.spoil(vm);
     };
+  }
+
+  /** Nodes whose VM the provider wants to replace in every update, but in no preview. */
+  get wrongDiffs(): Set<string> {
+    return this.site.world.wrongDiffs;
   }
 
   violations(): string[] {

@@ -1,4 +1,5 @@
 import type { Ways } from '@prox-ops/operations/runtime/finding';
+import { parseAllDocuments } from 'yaml';
 
 /** What a node really has, as the world knows it and not as prox-ops reports it. */
 export interface TrueNode {
@@ -7,6 +8,7 @@ export interface TrueNode {
   host: string;
   /** MiB. */
   memory: number;
+  sysctls: Record<string, string>;
   runs: boolean;
   /** Changes with every boot. */
   boot: string;
@@ -15,6 +17,7 @@ export interface TrueNode {
 /** The parts of `--json` that a history decides by. */
 export interface Blocker {
   code?: string;
+  node?: string | undefined;
   message?: string;
   ways?: Ways;
 }
@@ -50,12 +53,26 @@ export type ByHand =
   | { what: 'migrate'; host: string }
   | { what: 'stop' };
 
+/** What the owner does while a command runs. */
+export interface Meanwhile {
+  /** When this many phases have started. 0: when the plan is confirmed. */
+  phases: number;
+  act: () => void;
+}
+
+export function sysctlsIn(configuration = ''): TrueNode['sysctls'] {
+  const [first] = parseAllDocuments(configuration);
+  return (first?.toJS() as { machine?: Partial<TrueNode> } | undefined)?.machine?.sysctls ?? {};
+}
+
 /** A cluster with its stack file, in the simulation or in the lab. */
 export interface HistorySite {
   /** The text of the stack file. */
   text: string;
   /** Runs `prox-ops ARGS` with `--yes`. @param killedAt it is killed when this many phases have started. */
-  run(args: string[], killedAt?: number): Promise<Ended>;
+  run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended>;
+  /** Runs `pulumi refresh`. */
+  refresh(): Promise<void>;
   /** @throws if the cluster does not answer. */
   status(): Promise<Status>;
   /** Undefined: it is refused before there is a plan. */

@@ -86,8 +86,11 @@ class KubernetesClient implements Kubernetes {
 
   patch(path: string, body: Any): Promise<Any> {
     return this.ask(`PATCH ${path}`, true, () => {
-      this.world.api.write('PATCH', path, body);
-      this.world.truth.notePatch(this.process, path);
+      const { api, machines, truth } = this.world;
+      const cordons = body.spec?.unschedulable === true && api.at(path)?.spec.unschedulable !== true;
+      api.write('PATCH', path, body);
+      if (cordons) truth.noteAct(this.process, machines.of(path.replace('/api/v1/nodes/', '')), 'drained');
+      truth.notePatch(this.process, path);
       // A cordon or a taint of a node changes where pods may run.
       this.world.workloads.react();
     });
@@ -172,6 +175,7 @@ function talosOf(world: World, process: Process): Talos {
       const apply = (vm: Vm): void => {
         world.tell(`${process.name} applies a configuration to ${vm.name}, mode ${mode}`);
         if (settings.isNews(vm, { configuration })) checkNewSettings(world, process, vm);
+        if (settings.differs(vm, configuration)) world.truth.noteAct(process, vm, 'reconfigured');
         settings.apply(vm, configuration, mode, seconds);
       };
       return on(address, 'apply-config', apply, write);

@@ -51,6 +51,7 @@ export class ProxmoxTasks {
     const { machines } = this.world;
     const timeout = /shutdown\?timeout=(\d+)/.exec(path)?.[1];
     const starts = path.endsWith('/start');
+    if (!starts && vm.running) this.world.truth.noteAct(this.process, vm, 'stopped');
     if (vm.ha) vm.ha = starts ? 'started' : 'stopped';
     if (starts) machines.start(vm);
     else if (waits || timeout === undefined) machines.stop(vm);

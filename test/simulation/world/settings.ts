@@ -26,6 +26,11 @@ function merged(base: object, patch: object): object {
   return { ...base, ...(Object.fromEntries(entries) as object) };
 }
 
+/** All nodes may get labels at once. */
+function withoutLabels(configuration: string): string {
+  return configuration.replace(/"nodeLabels":\{.*?\}/, '');
+}
+
 interface MachineSettings {
   active: string;
   /** What the next boot gets. */
@@ -84,11 +89,13 @@ export class Settings {
   isNews(vm: Vm, change: { configuration: string } | { memory: number }): boolean {
     const { active, first, configuredMemory } = this.all.get(vm)!;
     if ('memory' in change) return change.memory !== configuredMemory && !first.endsWith(` ${change.memory}`);
-    // All nodes may get labels at once.
-    const [next = '', now, original] = [change.configuration, active, first].map((text) =>
-      text.replace(/"nodeLabels":\{.*?\}/, ''),
-    );
+    const [next = '', now, original] = [change.configuration, active, first].map(withoutLabels);
     return next !== now && !original?.startsWith(next);
+  }
+
+  /** Whether the machine runs another configuration. */
+  differs(vm: Vm, configuration: string): boolean {
+    return withoutLabels(configuration) !== withoutLabels(this.all.get(vm)!.active);
   }
 
   apply(vm: Vm, text: string, mode: string, seconds = 60): void {

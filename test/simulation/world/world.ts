@@ -39,6 +39,8 @@ export class World implements Surroundings {
   story: string[] | undefined;
   /** Proxmox shows the options of the VMs, and all machines have a configuration. Only histories need that. */
   showsOptions = false;
+  /** Nodes whose VM the provider wants to replace in every update, but in no preview. */
+  readonly wrongDiffs = new Set<string>();
   /** Decides what goes wrong with a request. */
   trouble: (call: Call) => Trouble = () => NO_TROUBLE;
   /** May change the answers that a process gets from its clients. */

@@ -321,7 +321,8 @@ export class SimulatedSite implements Site {
     this.message = '';
     this.wasReady = false;
     process.env = { ...this.variables, ...runEnvironment({ command: { name: command } }) };
-    const stack = new SimulatedStack(this, process, this.request.nodes).asStack();
+    const site = { world: this.world, backend: this.backend, file: this.file.kept() };
+    const stack = new SimulatedStack(site, process, this.request.nodes).asStack();
     const notices: string[] = [];
     const log = this.log(process, notices);
     const { signal } = process.interrupt;

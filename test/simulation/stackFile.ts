@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import type { ClusterPlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import type { Edit } from '../../driver/stack/stackFile';
@@ -24,6 +25,8 @@ const parsed = new Map<string, { config: StackConfig; plan: ClusterPlan }>();
 /** The stack file in memory. At first, it describes the cluster as it runs. */
 export class StackFile {
   text = TEXT;
+  /** Of a run's copy: the file that people edit. */
+  private saved: StackFile | undefined;
 
   constructor({ method, manual, oneControlPlane, nodes, metal = [], alwaysEvacuate, ownInstallers }: RollRequest) {
     if (method === 'upgrade' || method === 'kubernetes') {
@@ -56,6 +59,14 @@ export class StackFile {
     if (oneControlPlane) this.edit(/^ +c[23]:.*\n/gm, '');
   }
 
+  /** The copy that a run reads, as in config/reading/keptFiles.ts. What the run writes reaches both. */
+  kept(): StackFile {
+    const copy = new StackFile({ nodes: [] });
+    copy.text = this.text;
+    copy.saved = this;
+    return copy;
+  }
+
   changeSettings(method: SettingsMethod): void {
     if (method === 'restart') return this.edit(/memory: \d+, disk/g, 'memory: 12288, disk');
     const machine = { apply: '', drain: 'network: { searchDomains: [home.arpa] }', staged: 'env: { TZ: UTC }' }[method];
@@ -85,5 +96,6 @@ export class StackFile {
     const text = edits.reduce(edit, this.text);
     if (!parsed.has(text)) requireValid(checkStackText(text), 'the stack file');
     this.text = text;
+    orUndefined(() => this.saved?.write(edits));
   }
 }

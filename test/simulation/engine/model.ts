@@ -50,7 +50,11 @@ export interface Provider {
   paths?(outputs: Record<string, unknown>, news: Record<string, unknown>): string[];
   create(inputs: Record<string, unknown>): Promise<{ id: string; outputs?: Record<string, unknown> }>;
   /** May return further outputs. */
-  update?(inputs: Record<string, unknown>, olds: Record<string, unknown>): Promise<object | void>;
+  update?(
+    inputs: Record<string, unknown>,
+    olds: Record<string, unknown>,
+    oldInputs: Record<string, unknown>,
+  ): Promise<object | void>;
   delete(outputs: Record<string, unknown>): Promise<void>;
 }
 
@@ -217,8 +221,10 @@ export class EngineModel {
 
   private async change(goal: Goal, old: Entry): Promise<void> {
     const inputs = this.inputsOf(goal, old);
-    const step: Step = { op: 'update', urn: goal.urn, type: goal.type, old, new: { ...goal, inputs } };
-    const act = (): Promise<object | void> => goal.provider.update?.(inputs, old.outputs) ?? Promise.resolve();
+    const diffs = goal.provider.paths?.(old.outputs, inputs);
+    const step: Step = { op: 'update', urn: goal.urn, type: goal.type, old, new: { ...goal, inputs }, diffs };
+    const act = (): Promise<object | void> =>
+      goal.provider.update?.(inputs, old.outputs, old.inputs) ?? Promise.resolve();
     const more = (await this.perform('updating', step, inputs, act)) as object | undefined;
     const outputs = { ...old.outputs, ...inputs, ...more };
     const whole: Entry = { ...old, inputs, outputs };

@@ -1,4 +1,6 @@
 import { TalosError } from '@prox-ops/operations';
+import { withRemedy } from '@prox-ops/operations/runtime/errors';
+import { type Harmful, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import type { NodePlan } from '../../../config/plan';
 import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';
@@ -18,6 +20,10 @@ const CONFIGURED_WITHIN = 600_000;
 
 /** Properties for which the provider itself replaces the VM. */
 const REPLACING = ['clone', 'vmId'];
+/** Those that the simulation changes, and that need a restart. */
+const HARDWARE = ['memory', 'cpu'];
+/** The provider adds them to the inputs of every VM. */
+const DEFAULTS = { watchdog: { action: 'none', enabled: false, model: 'i6300esb' } };
 
 type Properties = Record<string, unknown>;
 
@@ -46,8 +52,8 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
   const planned = (outputs: Properties, news: Properties): Properties => keeping(ignoredPaths(node), outputs, news);
   const paths = (outputs: Properties, news: Properties): string[] => differingPaths(outputs, planned(outputs, news));
   return {
-    check: (news, olds) => {
-      const ignored = ignoredPaths(node);
+    check: (given, olds) => {
+      const [news, ignored] = [{ ...DEFAULTS, ...given }, ignoredPaths(node)];
       return olds && ignored.includes('*') ? olds : keeping(ignored, olds ?? news, news);
     },
     paths,
@@ -84,7 +90,8 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
       }
       return { id: String(vmId) };
     },
-    update: (news, olds) => {
+    update: async (news, olds, oldInputs) => {
+      if (touches(differingPaths(oldInputs, news), HARDWARE)) refuseUnplanned(process, node.name, 'stop');
       const inputs = planned(olds, news);
       const { vmId, nodeName, smbios } = inputs as unknown as VmInputs;
       return ask(`update VM ${vmId}`, () => {
@@ -114,11 +121,20 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
   };
 }
 
+/** As the hooks of components/lifecycle/settingsGuards.ts. */
+function refuseUnplanned({ env }: Process, node: string, harm: Harmful): void {
+  try {
+    requirePermission(node, harm, permissionIn(env, node));
+  } catch (error) {
+    throw new Error(withRemedy(error));
+  }
+}
+
 function configureVm(world: World, process: Process, vm: Vm, sent: Properties): void {
   const { memory } = sent as Partial<VmInputs>;
   const settings = world.settings.of(vm);
   const live = readVm(world, vm, {});
-  if (['memory', 'cpu'].some((key) => key in sent && differingPaths(live[key], sent[key]).length > 0))
+  if (HARDWARE.some((key) => key in sent && differingPaths(live[key], sent[key]).length > 0))
     world.truth.noteAct(process, vm, 'reconfigured');
   if (vm.inputs) vm.inputs = { ...vm.inputs, ...sent };
   if (!settings) return world.machines.start(vm);
@@ -168,7 +184,8 @@ export function configurationProvider(
       );
       return differs ? 'update' : 'same';
     },
-    update: async ({ machineConfigurationInput: text }) => {
+    update: async ({ machineConfigurationInput: text }, olds) => {
+      if (text !== olds['machineConfigurationInput']) refuseUnplanned(process, name, 'configure');
       if (typeof text === 'string') {
         await guard();
         await sessionOf(world, process).talos.applyConfiguration(address, text, 'no-reboot');

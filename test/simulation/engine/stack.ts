@@ -122,7 +122,7 @@ export class SimulatedStack {
       },
       mayContinue: () => !failed && signal?.aborted !== true && engine.engine?.alive === true,
     });
-    const chains = nodes.map((goals) => (target ? goals.filter(({ urn }) => target.includes(urn)) : goals));
+    const chains = nodes.map((goals) => (target ? targeted(model, goals, target) : goals));
     this.planned(model, chains);
     const updateNodes = async (): Promise<void> => {
       const results = await Promise.allSettled(chains.map((goals) => model.update(goals)));
@@ -135,6 +135,13 @@ export class SimulatedStack {
       backend.pending = model.pending;
     });
   }
+}
+
+/** The replacement of a VM also reaches what depends on it and is no target. */
+function targeted(model: EngineModel, goals: Goal[], target: string[]): Goal[] {
+  const vm = goals.filter(({ type, urn }) => type === VM_TYPE && target.includes(urn));
+  const isReplaced = model.preview(vm).some(({ op }) => op === 'replace');
+  return goals.filter(({ urn, ids }) => target.includes(urn) || (isReplaced && ids !== undefined));
 }
 
 const IDLE = { show: () => undefined, work: () => Promise.resolve(), mayContinue: () => true };

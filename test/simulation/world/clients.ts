@@ -257,7 +257,8 @@ function linstorOf(world: World, process: Process): Linstor {
 }
 
 /** The configuration of a VM as Proxmox shows it. */
-function optionsOf(inputs: object): Record<string, string> {
+function optionsOf({ watchdog, ...rest }: Record<string, Any>): Record<string, string> {
+  const inputs = { ...rest, ...(watchdog?.enabled && { watchdog }) };
   const options = Object.entries(plannedOptions(inputs)).map(([option, { interface: slot = option, ...parts }]) => {
     if (option === 'tags') return [option, Object.keys(parts).join(';')];
     const { storage, size, ...others } = parts;

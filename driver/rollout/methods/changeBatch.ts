@@ -22,6 +22,11 @@ async function runProcedure(given: ChangeOptions, nodes: PlannedNode[], place: P
   const options = { ...given, watch: Math.max(...nodes.map(({ watch = 0 }) => watch)) };
   const described = nodes.map((node) => ({ ...node, changes: changesOf(node) }));
   const run = procedureRun(options, described, SUCCESS[first.action], place);
+  if (nodes.length === 1 && (first.action === 'remove' || first.action === 'finish')) {
+    // These steps may drain the node, so the report must name it even if one of them fails.
+    run.started(first.name);
+    await repeatAllSteps(options, first);
+  }
   if (nodes.length === 1) return changeNodes(await methodOf(options, first), run);
   const batch = nodes.map(({ name }) => name);
   options.log.emit({ type: 'batch.started', nodes: batch, limit });
@@ -32,7 +37,6 @@ async function methodOf(options: ChangeOptions, node: PlannedNode): Promise<Meth
   if (changesSettings(node)) return [await settingsMethod(options, node)];
   if (node.action === 'upgrade') return [await talosUpgrade(options, node)];
   if (node.action === 'kubernetes') return [await kubernetesUpdate(options, node)];
-  if (node.action === 'remove' || node.action === 'finish') await repeatAllSteps(options, node);
   return replacements(options, [node]);
 }
 

@@ -24,6 +24,7 @@ export function procedureRun(
     signal,
     report: (message, node) => log.progress(message, node),
     started: (node) => {
+      if (since.has(node)) return;
       const { from, to = '', changes } = nodes.find(({ name }) => name === node) ?? {};
       log.emit({ type: 'node.started', node, index: first + since.size, of, from, to, changes });
       since.set(node, Date.now());

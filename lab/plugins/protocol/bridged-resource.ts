@@ -17,7 +17,7 @@ import type { PropertyMap, Value } from './values.js';
 
 /** Properties of the Terraform resource behind a bridged one. */
 export interface TerraformResource {
-  /** Uses Terraform's plugin framework: diffs name changed properties without details, and the id is an output. */
+  /** Uses Terraform's plugin framework: diffs name changed properties without details. */
   framework?: boolean;
   /** Version of its state schema. */
   version?: number;
@@ -78,7 +78,7 @@ export class BridgedResource implements Resource {
   }
 
   private withId(properties: PropertyMap, id: Value): PropertyMap {
-    return this.terraform.framework === true ? { ...properties, id } : properties;
+    return { ...properties, id };
   }
 
   /** As in the real provider: `timeouts` without one of its fields fails, after the operation has succeeded. */

@@ -6,6 +6,7 @@ import { replaces } from './schema.js';
 import type { Property, Schema } from './schema.js';
 import { equal, isMap, secret, UNKNOWN, Unknown } from './values.js';
 import type { PropertyMap, Value } from './values.js';
+import { texts } from './read-value.js';
 
 export interface Plan {
   /** The future state, with UNKNOWN for what only the operation returns. */
@@ -119,7 +120,9 @@ export function inputsFromState(inputs: PropertyMap, state: PropertyMap): Proper
     const value = state[name];
     if (name !== DEFAULTS && value !== undefined && value !== null) result[name] = inputFromState(input, value);
   }
-  return result;
+  // As in the bridge: a default that has changed is none any more, and an empty list is removed.
+  const defaults = texts(inputs[DEFAULTS]).filter((name) => equal(inputs[name], result[name]));
+  return defaults.length > 0 ? { ...result, [DEFAULTS]: defaults } : result;
 }
 
 function inputFromState(input: Value | undefined, value: Value): Value {

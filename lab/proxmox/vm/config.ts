@@ -90,7 +90,7 @@ export function pendingKeys(vm: Vm): string[] {
   if (!vm.power) return [];
   const running = vm.power.config;
   return [...new Set([...Object.keys(vm.config), ...Object.keys(running)])]
-    .filter((key) => vm.config[key] !== running[key] && !/^unused/.test(key))
+    .filter((key) => vm.config[key] !== running[key] && !HOT.test(key) && !isCloudInit(key))
     .sort();
 }
 

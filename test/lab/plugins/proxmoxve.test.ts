@@ -107,6 +107,17 @@ describe('proxmoxve plugin', () => {
     });
   });
 
+  it('keeps its defaults in a refresh, and removes only their empty lists', async () => {
+    const vm = await createClone(8189, { operatingSystem: { type: 'l26' } });
+    const { inputs } = (await plugin.read(VM, vm, vm.inputs))!;
+    assert.deepEqual(inputs['watchdog'], { action: 'none', enabled: false, model: 'i6300esb' });
+    assert.ok((inputs['__defaults'] as string[]).includes('watchdog'));
+    assert.deepEqual(
+      [vm.inputs['operatingSystem'], inputs['operatingSystem']],
+      [{ type: 'l26', __defaults: [] }, { type: 'l26' }],
+    );
+  });
+
   describe('Diff', () => {
     it('finds no change after a create, except the speed of every disk', async () => {
       const vm = await createClone(8101);
@@ -282,13 +293,13 @@ describe('proxmoxve plugin', () => {
       assert.deepEqual((await plugin.diff(VM, seen, vm.inputs, SPEED)).replaces, ['__meta']);
     });
 
-    it('imports a VM by NODE/ID, with inputs that cause no change', async () => {
+    it('imports a VM by NODE/ID, with inputs that differ only in a default block', async () => {
       await createClone(8123, { tags: ['adopted'], memory: { dedicated: 1024 } });
       const adopted = await plugin.read(VM, { id: 'baldar/8123', properties: {} }, {});
       assert.ok(adopted);
       assert.equal(adopted.id, '8123');
       const diff = await plugin.diff(VM, adopted, await checked(VM, adopted.inputs), SPEED);
-      assert.deepEqual(diff.detail, {});
+      assert.deepEqual(diff.detail, { watchdog: 'ADD' });
     });
   });
 

@@ -15,6 +15,7 @@ export function agent(config: VmConfig, current: PropertyMap | undefined): Value
   return {
     enabled: (read['enabled'] ?? read['']) === '1',
     trim: read['fstrim_cloned_disks'] === '1',
+    type: read['type'] ?? 'virtio',
     timeout: text(current?.['timeout']) || '15m',
     ...(current?.['waitForIp'] === undefined ? {} : { waitForIp: current['waitForIp'] }),
   };

@@ -10,9 +10,14 @@ import type { VmConfig } from './config.js';
 type Fields = Record<string, [option: string, property: Property]>;
 
 export const OF_CPU: Fields = { limit: ['cpulimit', number()], units: ['cpuunits', number({ computed: true })] };
-export const OF_NIC: Fields = { mtu: ['mtu', number()], queues: ['queues', number()], rateLimit: ['rate', number()] };
+export const OF_NIC: Fields = {
+  disconnected: ['link_down', bool()],
+  mtu: ['mtu', number()],
+  queues: ['queues', number()],
+  rateLimit: ['rate', number()],
+};
 export const OF_PCI: Fields = { mdev: ['mdev', string()], xvga: ['x-vga', bool()] };
-export const OF_VGA: Fields = { clipboard: ['clipboard', string()], memory: ['memory', number()] };
+export const OF_VGA: Fields = { clipboard: ['clipboard', string()], memory: ['memory', number({ default: 16 })] };
 export const SMBIOS_TEXTS = ['family', 'manufacturer', 'product', 'serial', 'version'];
 
 /** Devices that a VM has once, if they are enabled. */

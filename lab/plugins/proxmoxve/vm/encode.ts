@@ -12,7 +12,11 @@ const pair = (name: string, value: string): string[] => (value === '' ? [] : [`$
 export function agent(value: Value | undefined): Params {
   const block = member(value);
   if (!block) return {};
-  const options = [bit('enabled', block['enabled']), bit('fstrim_cloned_disks', block['trim'])];
+  const options = [
+    bit('enabled', block['enabled']),
+    bit('fstrim_cloned_disks', block['trim']),
+    ...pair('type', text(block['type'])),
+  ];
   return { agent: options.join(',') };
 }
 
@@ -100,7 +104,7 @@ export function smbios(value: Value | undefined): Params {
   if (!block) return {};
   const given = SMBIOS_TEXTS.flatMap((name) => pair(name, Buffer.from(text(block[name])).toString('base64')));
   const uuid = `uuid=${text(block['uuid']) || randomUUID()}`;
-  return { smbios1: [...(given.length > 0 ? ['base64=1'] : []), ...given, uuid].join(',') };
+  return { smbios1: ['base64=1', ...given, uuid].join(',') };
 }
 
 export function startup(value: Value | undefined): Params {

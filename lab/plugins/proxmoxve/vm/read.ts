@@ -72,9 +72,10 @@ class VmReader {
   /** For a clone, settings with a default value are not read, so the template's values are not drift. */
   private readScalars(): void {
     const { config } = this;
+    this.scalar('acpi', boolSetting(config, 'acpi', true));
     this.scalar('bios', setting(config, 'bios') || 'seabios');
     this.scalar('description', setting(config, 'description'));
-    this.scalar('keyboardLayout', setting(config, 'keyboard'));
+    this.scalar('keyboardLayout', setting(config, 'keyboard') || 'en-us');
     this.scalar('tabletDevice', boolSetting(config, 'tablet', true));
     this.scalar('machine', setting(config, 'machine'));
     this.scalar('name', setting(config, 'name'));
@@ -103,9 +104,10 @@ class VmReader {
     this.block('serialDevices', decode.serialDevices(config));
     this.block('startup', decode.startup(config));
     this.block('hostpcis', decode.hostpcis(config));
-    for (const [name, value] of Object.entries(decodeDevices(config))) this.block(name, value);
+    for (const [name, value] of Object.entries(decodeDevices(config)))
+      if (this.has(name) || member(value)?.['enabled'] !== false) this.block(name, value);
     this.readSmbios();
-    if (this.has('vga')) this.state['vga'] = decode.vga(config);
+    if (this.has('vga') || (!this.isClone && isSet(config, 'vga'))) this.state['vga'] = decode.vga(config);
     const [efi, tpm] = [decode.efiDisk(config), decode.tpmState(config)];
     if (efi) this.block('efiDisk', efi);
     if (tpm) this.block('tpmState', tpm);

@@ -6,7 +6,7 @@ import type { PropertyMap, Value } from '../../protocol/values.js';
 import { DEVICE_SCHEMA, OF_CPU, OF_NIC, OF_PCI, OF_VGA, schemaOf, SMBIOS_TEXTS } from './devices.js';
 
 /** Default of the agent block, also for templates and clones that set none. */
-const AGENT: PropertyMap = { enabled: false, timeout: '15m', trim: false };
+const AGENT: PropertyMap = { enabled: false, timeout: '15m', trim: false, type: 'virtio' };
 
 /**
  * As in the real provider (pulumi-proxmoxve #664): every disk without limits gets this block as input, but no read
@@ -79,6 +79,7 @@ const blocks: Schema = {
       enabled: bool({ default: false }),
       timeout: string({ default: '15m' }),
       trim: bool({ default: false }),
+      type: string({ default: 'virtio' }),
       waitForIp: block({ disabled: bool({ default: false }), ipv4: bool(), ipv6: bool() }),
     },
     { default: AGENT },
@@ -139,13 +140,14 @@ const seconds = (value: number): Property => number({ default: value });
 export const VM_SCHEMA: Schema = {
   ...blocks,
   ...DEVICE_SCHEMA,
+  acpi: bool({ default: true }),
   bios: string({ default: 'seabios', oneOf: ['seabios', 'ovmf'] }),
   bootOrders: list(string(), { computed: true }),
   deleteUnreferencedDisksOnDestroy: bool({ default: true }),
   description: string({ default: '' }),
   ipv4Addresses: list(list(string()), { outputOnly: true }),
   ipv6Addresses: list(list(string()), { outputOnly: true }),
-  keyboardLayout: string(),
+  keyboardLayout: string({ default: 'en-us' }),
   macAddresses: list(string(), { computed: true }),
   machine: string({ default: '' }),
   migrate: bool({ default: false }),

@@ -66,6 +66,13 @@ export async function rollBackOnRequest(
     throw new Blocked(
       `${name} cannot be rolled back. ${reason} Nothing was changed. See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
     );
+  const ofFactory = release.schematic !== undefined && !isOwnInstaller(release.schematic);
+  if (ofFactory && release.schematic !== wantedSchematics(await readState(stack))[config.nodes[name]?.variant ?? ''])
+    options.log.progress(
+      'it ran that release with other extensions or kernel arguments than the stack file has, and a rollback does not ' +
+        `take that edit back. If they are the cause, revert them in the stack file, and run ${proxOps('roll')}`,
+      name,
+    );
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;

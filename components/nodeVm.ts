@@ -3,10 +3,11 @@ import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type * as pulumi from '@pulumi/pulumi';
 import { hasSecureBoot } from '../config/nodes/images';
 import { describeMachine, type NodePlan } from '../config/plan';
-import { VM_PROPERTIES } from '../config/planner/vmProperties';
+import { propertyOf, VM_PROPERTIES } from '../config/planner/vmProperties';
 import type { StackConfig } from '../config/schema';
 import { bootConfiguration } from '../config/nodes/bootConfiguration';
 import { dataDiskOf, firstAddress, scratchDisks, systemDiskOf, vmHardware } from '../config/machines/vmHardware';
+import { OPTION_KINDS, propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 
 /**
  * Deletes only the VM or template. By default, the provider also deletes all unreferenced disk images with the VM's id, on
@@ -17,6 +18,8 @@ export const DELETES_ONLY_ITSELF = { deleteUnreferencedDisksOnDestroy: false, pu
 
 /** The machine configuration selects the first NIC by its MAC. A change on a running machine would disconnect it. */
 const CUTS_OFF = ['networkDevices[0].bridge', 'networkDevices[0].macAddress', 'networkDevices[0].vlanId'];
+
+const HARDWARE = [...Object.keys(OPTION_KINDS), 'tags'].map(propertyWith);
 
 /** A linked clone is always on its template's storage. Proxmox refuses the request if it names a storage. */
 const LINKED = { full: false };
@@ -75,6 +78,15 @@ export function nodeVmArgs(
   };
   const kept = Object.entries(node.inPlace?.vm ?? {}).map(([key, value]) => [key, value ?? undefined]);
   return { ...args, ...(Object.fromEntries(kept) as object) };
+}
+
+/** The inputs of a node's VM that a person can change in Proxmox. `pulumi refresh` overwrites those in the VM's own entry. */
+export function recordedHardware({ found, tags }: NodePlan, args: proxmox.VmLegacyArgs): pulumi.Inputs {
+  // The state does not have all options of an adopted VM.
+  const properties = found ? ['cpu', 'memory'] : HARDWARE;
+  const kept = (found?.keep ?? []).map(propertyOf);
+  const all = Object.entries({ watchdog: { enabled: false }, ...args, tags });
+  return Object.fromEntries(all.filter(([key]) => properties.includes(key) && !kept.includes(key)));
 }
 
 /** When it changes, the VM is replaced. */

@@ -24,7 +24,7 @@ import { permanentSettingsGuard } from './permanentSettings';
 import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
-import { ignoredPaths, nodeDescription, nodeVmArgs, replacingPaths } from './nodeVm';
+import { ignoredPaths, nodeDescription, nodeVmArgs, recordedHardware, replacingPaths } from './nodeVm';
 import type { DataDiskPlan } from '../config/nodes/placement';
 import { ownMachineWait } from './lifecycle/bootWait';
 
@@ -91,12 +91,16 @@ export class TalosNode extends pulumi.ComponentResource {
       vm: this.machineId,
     };
     const taints = node.role === 'worker' ? taintsOf(node.taints) : [];
+    // A VM that is kept does not get what the stack file has.
+    const hardware =
+      this.vm && !node.kept && recordedHardware(node, nodeVmArgs(config, node, args.release.schematic, this.volumes));
     let last = controlPlane;
     let inner = after(cni ? [cni] : [], [this.configured, controlPlane]);
     for (const step of stepsOf(node.role).reverse()) {
       const more = {
         ...(step === STEP.NodeReady && config.cluster.cni === 'none' && { ownCni: true }),
         ...(step === STEP.NodeReady && taints.length > 0 && { taints }),
+        ...(step === STEP.NodeReady && hardware && { hardware }),
         ...(step === STEP.HealthGate && { deletesOnlyItself: true as const }),
       };
       last = new LifecycleResource(step, { ...args, ...more }, { parent: this, dependsOn: inner });

@@ -21,6 +21,8 @@ export interface LifecycleArgs {
   ownCni?: boolean;
   /** Only for NodeReady of a worker. */
   taints?: Taint[];
+  /** Only for NodeReady, see `recordedHardware`. It is never compared: the engine also stores the inputs of an unchanged resource. */
+  hardware?: pulumi.Inputs;
 }
 
 /** One step of a node's replacement (operations/src/runtime/table.ts), as a resource that is replaced with the node's VM. */

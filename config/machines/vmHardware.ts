@@ -115,3 +115,14 @@ export function firstAddress({ cluster: { dhcp, gateway } }: StackConfig, { nics
 export function usesFirewall({ vm }: Pick<NodePlan, 'vm'>): boolean {
   return Object.values(vm.networkDevices ?? {}).some(({ firewall }) => firewall === true);
 }
+
+/** The arguments of a node's next VM that Proxmox shows as its options. */
+export function nextVm(config: StackConfig, node: NodePlan): object {
+  const { name, tags, onBoot, startup, dataDisks } = node;
+  const hardware = vmHardware(
+    config,
+    node,
+    dataDisks.map(({ storage }) => `${storage}:kept`),
+  );
+  return { ...hardware, name, tags, onBoot, startup, initialization: { ipConfigs: [firstAddress(config, node)] } };
+}

@@ -8,6 +8,8 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
     const { restored: kept, kubelet, inPlace } = own;
     const { talos, kubernetes } = inPlace?.release ?? node.release;
     const migrated = own.isReplaced ? undefined : own.migrated;
+    const undecided = (own.undecided ?? []).filter((key) => !own.isReplaced && inPlace?.vm?.[key] === undefined);
+    const keeps = [...(own.permission?.keeps ?? []), ...undecided];
     return {
       ...node,
       ...(migrated?.home === node.host && { host: migrated.host, home: node.host }),
@@ -16,7 +18,7 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
       ...(own.hasCopiedDisk && { linked: true, awaitsDisk: true }),
       ...(kept !== undefined && { kept }),
       ...(inPlace && { inPlace, release: { ...node.release, talos, kubernetes } }),
-      ...(own.permission?.keeps && { keeps: own.permission.keeps }),
+      ...(keeps.length > 0 && { keeps }),
       ...(kubelet !== undefined && { kubelet }),
     };
   };

@@ -23,6 +23,8 @@ export interface Change {
   after?: Record<string, unknown>;
   /** Paths of the properties that differ, as the provider reports them. */
   paths?: string[];
+  /** Edited properties of a VM that the provider does not report, because it has read the same values before. */
+  unseen?: string[];
   /** Deleting it from the state keeps the real object (`retainOnDelete`). */
   retained?: boolean;
   /** `protect` or `retainOnDelete` changes, which the engine does not count as an update. */
@@ -68,6 +70,10 @@ export class ChangeSet {
     const done = event.resOutputsEvent?.metadata;
     const stack = done?.type === 'pulumi:pulumi:Stack' ? this.changes.get(done.urn) : undefined;
     if (stack) stack.outputs = { before: done?.old?.outputs ?? {}, after: done?.new?.outputs ?? {} };
+  }
+
+  correct(corrected: (change: Change) => Change): void {
+    for (const [urn, change] of this.changes) this.changes.set(urn, corrected(change));
   }
 
   all(): Change[] {

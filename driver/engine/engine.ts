@@ -19,6 +19,7 @@ import { backendPorts, clusterPorts } from './ports';
 import { migrationsIn, readState } from './state';
 import type { Permission } from '@prox-ops/operations/runtime/permission';
 import { keptFile } from '../../config/reading/keptFiles';
+import { undecidedIn } from './handChanges';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
 export type Permissions = Record<string, Permission>;
@@ -126,7 +127,11 @@ type Act = (given: Pick<UpOptions, keyof ReturnType<typeof common> | 'signal' | 
 async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
   await backendPorts(stack).installPlugins(stack.workspace.workDir);
   const memory = memorySettings(await describedNodes(stack, options), process.env);
-  const placed = { ...options, run: mergedContext(migrationsIn(await readState(stack)), options.run ?? {}) };
+  const state = await readState(stack);
+  const placed = {
+    ...options,
+    run: mergedContext(migrationsIn(state), await undecidedIn(stack, state), options.run ?? {}),
+  };
   await withNeededPlugins((more) => runOnce(stack, placed, act, { ...memory, ...variables, ...more }));
 }
 

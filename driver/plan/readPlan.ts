@@ -4,7 +4,7 @@ import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { foundNode } from '../../config/nodes/adopted';
 import { replacementOrder } from '../../config/plan';
-import { OF_SETTINGS } from '../../config/planner/change';
+import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, needing } from '../../config/planner/differences';
 import { planChanges, type PlanOptions } from '../../config/planner/planner';
 import { isTouched, type Change } from '../engine/changes';
@@ -15,7 +15,7 @@ import { groupedBy } from '../run/format';
 import { appliedConfiguration } from './machines/compare';
 import { hasOtherSettings } from './drift/byHand';
 import type { Comparison } from './drift/compare';
-import { followMachine } from './drift/followMachines';
+import { followMachine, pendingProperties } from './drift/followMachines';
 import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
 import { refuseInvalid } from './dryRun';
 import { configurationsOf, type NextConfiguration } from './machines/render';
@@ -43,7 +43,10 @@ export async function readPlan(
   // A refused node gets no change, but the plan still shows how it differs.
   const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
   const remaining = previewed.remaining.filter(({ node }) => !due.some(({ name }) => name === node));
-  const byHand = known.machines ? findingsOfPlan(known.config, known.machines, nodes) : [];
+  const inPlace = (previewed.changes ?? []).filter(({ node }) =>
+    nodes.some((one) => one.name === node && keepsVm(one)),
+  );
+  const byHand = known.machines ? findingsOfPlan(known.config, known.machines, nodes, [...inPlace, ...remaining]) : [];
   return { ...previewed, remaining, nodes, refused, pending, byHand };
 }
 
@@ -60,7 +63,8 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
   for (const [name, resources] of groupedBy(previewed.changes ?? [], ({ node = '' }) => node)) {
     const sides = known.machines?.sides.get(name);
     const undone = known.machines?.drifts.filter((one) => one.node === name && isAcceptedLoss(known.config, one)) ?? [];
-    if (name === '' || (!resources.some(isTouched) && undone.length === 0)) continue;
+    const waits = sides !== undefined && pendingProperties({ sides, resources }).length > 0;
+    if (name === '' || !(resources.some(isTouched) || undone.length > 0 || waits)) continue;
     const planned = previewed.nodes.find((node) => node.name === name);
     const settings = await settingsOf(name, resources);
     const node = withNewDisk(name, resources, settings) ||

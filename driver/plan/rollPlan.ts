@@ -28,6 +28,7 @@ import {
   VM_TYPE,
 } from '../engine/state';
 import { stackConfig } from '../stack/stackFile';
+import { againstApplied } from '../engine/handChanges';
 
 /** A change of one node, with what its method must know about the node's resources. */
 export interface PlannedNode extends NodeChange {
@@ -106,7 +107,8 @@ export async function planRoll(
   replace: string[] = [],
 ): Promise<RollPlan> {
   const state = await readState(stack);
-  refuseRenamedNodes(await stackConfig(stack), state);
+  const config = await stackConfig(stack);
+  refuseRenamedNodes(config, state);
   const forced = replace.flatMap((name) => state.ofNode(name).find(({ type }) => type === VM_TYPE)?.urn ?? []);
   const changes = new ChangeSet();
   const policies = new FindingCollector();
@@ -125,6 +127,7 @@ export async function planRoll(
     if (policies.blocks) throw policyRefusal(stack.name, policies.findings(changes));
     throw error;
   }
+  changes.correct((change) => againstApplied(config, state, change));
   return { ...planFrom(changes, forced), changes: changes.all() };
 }
 

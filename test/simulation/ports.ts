@@ -1,4 +1,5 @@
 import type { ProxmoxClient, TalosCli } from '@prox-ops/operations';
+import type { ProxmoxVm } from '@prox-ops/operations/clients/proxmox/client';
 import type { AccessPorts } from '../../driver/engine/access';
 import type { StackLock, StackLocks } from '../../driver/engine/locks/store';
 import type { BackendPorts, ClusterPorts } from '../../driver/engine/ports';
@@ -35,7 +36,12 @@ export type Ports = FilePorts & AccessPorts & BackendPorts & ClusterPorts & Plan
 /** Everything outside one driver's process. It waits at each port while it is suspended, and forever if it was killed. */
 export function portsOf({ world, backend, file }: Site, process: Process): Ports {
   const { clock, deps, session } = stepPortsOf(world, process);
-  const proxmox = Object.assign(new ProxmoxTasks(world, process), session.proxmox);
+  const proxmox = Object.assign(new ProxmoxTasks(world, process), session.proxmox, {
+    runningConfig: ({ vmid, config }: ProxmoxVm) => {
+      const memory = world.settings.of(world.machines.vms.get(vmid))?.memory;
+      return Promise.resolve({ ...config, ...(memory !== undefined && { memory }) });
+    },
+  });
   const awake = <T>(act: () => T): Promise<T> => process.awake().then(act);
   const nothing = (): Promise<undefined> => Promise.resolve(undefined);
   const locks: Omit<StackLocks, 'files'> = {
@@ -50,6 +56,11 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
     talos: () =>
       ({
         ...session.talos,
+        machineConfigurations: async (address: string) => {
+          const active = await session.talos.machineConfiguration(address);
+          const own = world.settings.of(world.machines.at(address));
+          return { active, stored: own?.isWritten ? own.persisted : undefined };
+        },
         secretsOf: () => Promise.resolve(''),
         links: () => Promise.resolve([]),
       }) as unknown as TalosCli,

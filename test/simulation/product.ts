@@ -12,7 +12,7 @@ interface Product {
   'build/driver/cli/commands/planOptions': typeof import('../../driver/cli/commands/planOptions');
   'build/driver/engine/state': typeof import('../../driver/engine/state');
   'build/driver/plan/drift/compare': typeof import('../../driver/plan/drift/compare');
-  'build/driver/plan/machines/vm': typeof import('../../driver/plan/machines/vm');
+  'build/config/machines/vmHardware': typeof import('../../config/machines/vmHardware');
   'build/driver/plan/rollPlan': typeof import('../../driver/plan/rollPlan');
   'build/driver/plan/readPlan': typeof import('../../driver/plan/readPlan');
   'build/driver/stack/yamlEdit': typeof import('../../driver/stack/yamlEdit');

@@ -128,7 +128,7 @@ export class LabHistory implements HistorySite {
       await this.until(node, ({ nodeInfo }) => nodeInfo?.kubeletVersion === change.version);
     } else {
       const patch = JSON.stringify({ machine: { sysctls: { [change.sysctl]: change.value } } });
-      await this.talosctl(node, 'patch', 'machineconfig', '--patch', patch);
+      await this.talosctl(node, 'patch', 'machineconfig', '--patch', patch, '--mode', change.mode ?? 'auto');
     }
   }
 

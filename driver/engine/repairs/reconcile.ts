@@ -18,6 +18,7 @@ import { followMovedChart } from './movedChart';
 import { followMovedVms } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { clusterPorts } from '../ports';
+import { restoreRefreshedVms } from './refreshedVms';
 
 interface ReconcileOptions {
   stack: Stack;
@@ -46,6 +47,7 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     const moved = await followMovedChart(stack, exported);
     const found = await readVms(stack, new StackState(exported));
     const { resources = [] } = exported.deployment as Deployment['deployment'];
+    const refreshed = restoreRefreshedVms(exported as Deployment, report);
     const migrated = found !== undefined && (await followMovedVms(resources, found, report));
     const state = new StackState(exported);
     if (found) await refuseOtherProxmox(stack, state, found);
@@ -71,7 +73,7 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     if (cleared > 0) report(`cleared ${counted(cleared, 'pending operation')} of a killed run`);
     const corrected =
       cleared + deleted + lost + spared + halfMade.length > 0 ||
-      [retried, moved, migrated, copied, state.hadEarlierTypes].includes(true);
+      [retried, moved, refreshed, migrated, copied, state.hadEarlierTypes].includes(true);
     const renewed = found && (await withCurrentToken(stack, state.withoutPending() as Deployment));
     if (renewed) report('the new API token of Proxmox is recorded in the state');
     return renewed ?? (corrected ? state.withoutPending() : undefined);

@@ -10,6 +10,7 @@ import { changeState, type ChangeOptions } from '../stateChange';
 import { SECRETS_TYPE } from '../stateEntries';
 import { withBootstrap } from './bootstrap';
 import { type Credentials, withCredentials, withCredentialsOf, withRenewed, withTokenSince } from './credentials';
+import { NOT_REFRESHED } from '../appliedVm';
 
 /*
  * Edits of the state that no update can make. Only this folder calls `changeState`; docs/architecture.md lists the edits.
@@ -49,7 +50,7 @@ export function recordVms(
       const live = entry.type === VM_TYPE ? vms.get(nodeOf(entry.urn, entry.parent) ?? '') : undefined;
       if (!live) return entry;
       const outputs = editedOutputs(overlaid(entry.outputs, live) as Record<string, unknown>);
-      return { ...entry, inputs: { ...entry.inputs, ...live }, outputs };
+      return { ...entry, inputs: { ...entry.inputs, ...live, ...NOT_REFRESHED }, outputs };
     }),
   );
 }

@@ -10,11 +10,11 @@ import { slotFor } from '../../../config/releases/slots';
 import type { Release, StackConfig } from '../../../config/schema';
 import { differenceOf, isSetByProxOps } from '../machines/configuration';
 import { byHardwareAddress } from '../machines/documents';
-import { isSame, type SettingChange, settingChanges } from '../machines/settings';
+import { changesWithStaged, isSame, type SettingChange } from '../machines/settings';
 import { oneLine } from '../machines/shown';
 import { compareVm } from '../machines/vm';
 import { type Drift, driftOf } from './drift';
-import { liveSchematic, type Sides } from './sides';
+import { type Live, liveSchematic, type Sides } from './sides';
 
 /*
  * A change by hand is something that a machine has, while neither the state nor the stack file does. Someone may have had a
@@ -37,7 +37,7 @@ export interface HandSources {
 }
 
 export function hasOtherSettings({ live, recorded }: Sides): boolean {
-  return live.configuration !== undefined && changedSettings(live.configuration, recorded.configuration).length > 0;
+  return changedSettings(live, recorded.configuration).length > 0;
 }
 
 export function hasOtherImage({ wanted, live, recorded }: Sides): boolean {
@@ -66,7 +66,7 @@ function command(purpose: string, ...words: string[]): WayOut {
   return { text: `To ${purpose}: ${proxOps(words.join(' '))}`, command: ['prox-ops', ...words] };
 }
 
-/** The next rollout records the edit, and restarts nothing. */
+/** The next rollout records the edit, and restarts the node if the change waits for that. */
 function keeping(how: string, edits?: StackEdit[]): WayOut {
   return { text: `To keep it, ${how}`, ...(edits && { edits, command: ['prox-ops', 'roll'] }) };
 }
@@ -119,16 +119,26 @@ function imageByHand({ ofImage }: HandSources, sides: Sides): Drift[] {
   return [{ ...driftOf({ node, of: 'image', setting: 'schematic' }, has, was), ways: { keep, undo } }];
 }
 
-function changedSettings(live: string, applied = live, next = applied, macs: string[] = []): SettingChange[] {
-  if (live === applied) return [];
+function changedSettings(
+  live: Live,
+  applied: string | undefined,
+  next = applied,
+  macs: string[] = [],
+): SettingChange[] {
+  const { configuration: active } = live;
+  if (active === undefined || applied === undefined || next === undefined) return [];
+  const { stored = active } = live;
+  if (active === applied && stored === applied) return [];
   const read = (text: string): ReturnType<typeof documentsOf> => byHardwareAddress(documentsOf(text), macs);
-  return settingChanges(read(live), read(next), read(applied)).filter((one) => !isSame(one.live, one.applied));
+  return changesWithStaged([read(active), read(stored)], read(next), read(applied)).filter(
+    (one) => !isSame(one.live, one.applied),
+  );
 }
 
 function settingsByHand({ next }: HandSources, { wanted, live, recorded }: Sides): SettingChange[] {
-  if (live.configuration === undefined || next === undefined || wanted.found?.keepConfiguration) return [];
+  if (next === undefined || wanted.found?.keepConfiguration) return [];
   const macs = wanted.nics.map(({ mac }) => mac.toLowerCase());
-  return changedSettings(live.configuration, recorded.configuration, next, macs);
+  return changedSettings(live, recorded.configuration, next, macs);
 }
 
 /** The version in the images of the kubelet and the control plane, which `talosctl upgrade-k8s` sets. */

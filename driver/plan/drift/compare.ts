@@ -56,7 +56,8 @@ export async function compareCluster(stack: ReadableStack, known: Known, what: '
       ? await readImage(talos, recorded.node.address).catch(onError([TalosError, UnexpectedOutput], () => undefined))
       : undefined;
     const others = all.map((one) => ({ talos: one.live.talos ?? '', kubernetes: one.live.kubelet ?? '' }));
-    const ofImage = image && compareImage(config, wanted, image, false);
+    // Its schematic shows that it has another image, also if the contents could not be read.
+    const ofImage = image ? compareImage(config, wanted, image, false) : isOther ? [] : undefined;
     const byHand = changesByHand({ config, encrypted: [...plaintexts.values()], others, ofImage, next }, sides);
     const edits = what === 'all' ? editsOf(known, sides, next) : [];
     return [...edits.filter((edit) => !byHand.some((one) => isAbout(one, edit))), ...byHand];

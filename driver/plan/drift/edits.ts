@@ -12,10 +12,10 @@ import { taintsOf } from '../../../config/values/taints';
 import { DATA_DISK_SIZE_TYPE, type StackState } from '../../engine/state';
 import { isSetByProxOps } from '../machines/configuration';
 import { settingChanges } from '../machines/settings';
-import { nextVm } from '../machines/vm';
+import { nextVm } from '../../../config/machines/vmHardware';
 import { builtSchematic } from '../schematics';
 import { type Drift, driftOf } from './drift';
-import { liveSchematic, type Sides } from './sides';
+import { awaitingRestart, liveSchematic, type Sides } from './sides';
 
 type Known = { config: StackConfig; state: Pick<StackState, 'ofNode' | 'resources'> };
 
@@ -72,7 +72,12 @@ function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, liv
   const next: Record<string, unknown> = { ...nextVm(config, wanted), poolId: wanted.pool, ...Object.fromEntries(kept) };
   const options = plannedOptions(next);
   const left = live.options && vmDifferences(live.options, options).map(({ setting }) => setting);
+  const waiting = awaitingRestart(live, next).map(({ setting, live: has, next: want }): Drift => {
+    const drift = driftOf({ ...about, setting }, has, want);
+    return { ...drift, text: `${drift.text}, which waits for a restart` };
+  });
   const edited = vmDifferences(plannedOptions(vm), options)
+    .filter(({ setting }) => !waiting.some((one) => one.setting === setting))
     // The name follows the node, and the notes and the backup flag follow other keys.
     .filter(({ setting }) => !/^(name|description|scsi\d+\.backup)$/.test(setting))
     .map(({ setting, live: was, next: want }) =>
@@ -84,7 +89,12 @@ function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, liv
     const was = sizes.find(({ inputs }) => (inputs['slot'] ?? 1) === slot)?.inputs['size'] ?? size;
     return was === size ? [] : driftOf({ ...about, setting: `scsi${slot}.size` }, JSON.stringify(was), String(size));
   });
-  return [...edited, ...grown, ...(pools[0] === pools[1] ? [] : [driftOf({ ...about, setting: 'pool' }, ...pools)])];
+  return [
+    ...edited,
+    ...waiting,
+    ...grown,
+    ...(pools[0] === pools[1] ? [] : [driftOf({ ...about, setting: 'pool' }, ...pools)]),
+  ];
 }
 
 function configurationEdits({ wanted, recorded: { configuration } }: Sides, next: string | undefined): Drift[] {

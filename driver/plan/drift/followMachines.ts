@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
+import { riskyChanges, type SettingChange } from '@prox-ops/operations/methods/settings/differences';
 import { isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { type Difference, methodOf, ofKind, type Size } from '../../../config/planner/differences';
+import { type Difference, methodOf, needing, ofKind, type Size } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { mapping } from '../../../config/reading/values';
 import type { Change } from '../../engine/changes';
@@ -12,7 +12,9 @@ import { VM_TYPE } from '../../engine/state';
 import { type PlannedNode, releaseOf } from '../rollPlan';
 import { SIZES } from './byHand';
 import type { Drift } from './drift';
-import { liveSchematic, type Sides } from './sides';
+import { awaitingRestart, liveSchematic, type Sides } from './sides';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
+import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 
 /*
  * A preview compares the stack file with the state. The planner must get how the machine differs: nothing that it has
@@ -32,7 +34,7 @@ export interface Machine {
 export function followMachine(node: PlannedNode, machine: Machine): PlannedNode {
   const placed = onLiveHost(node, machine);
   if (machine.sides.isOut || node.action === 'add' || node.action === 'finish') return placed;
-  const followed = [withoutInstalled, withOtherTalos, withLiveVm, withLiveSettings].reduce(
+  const followed = [withoutInstalled, withOtherTalos, withLiveVm, withRestart, withLiveSettings].reduce(
     (one, follow) => follow(one, machine),
     placed,
   );
@@ -119,6 +121,7 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
   const { options } = live;
   const [applied, after] = [recorded.vm, resources.find(({ type }) => type === VM_TYPE)?.after];
   if (!options || !applied || !after) return node;
+  const waiting = awaitingRestart(live, after).map(({ option }) => propertyWith(option));
   const hasAlready = (property: string): boolean => {
     const next = plannedOptions({ ...applied, [property]: after[property] });
     const edited = vmDifferences(plannedOptions(applied), next).map(({ setting }) => setting);
@@ -127,10 +130,13 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
   const inPlace = ofKind(node.differences, 'vm').filter(({ method }) => method === 'restart' || method === 'apply');
   // A larger disk still needs its reboot, and the state has the paths of the disks.
   const had = [...new Set(inPlace.map(({ path }) => propertyOf(path)))].filter(
-    (one) => one !== 'disks' && hasAlready(one),
+    (one) => one !== 'disks' && !waiting.includes(one) && hasAlready(one),
   );
   const liveVm = Object.fromEntries(had.map((property) => [property, after[property]]));
   const differences = node.differences.filter((one) => one.kind !== 'vm' || !had.includes(propertyOf(one.path)));
+  // Otherwise the provider would not send them, although the VM may have lost them since it was read.
+  for (const property of resources.flatMap(({ unseen = [] }) => unseen))
+    if (!had.includes(property) && property !== 'disks' && property in applied) liveVm[property] = applied[property];
   for (const { setting, found, wanted } of undone.filter(
     (one) => one.of === 'hardware' && SIZES.includes(one.setting),
   )) {
@@ -143,23 +149,53 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
   return isDeepStrictEqual(liveVm, {}) ? node : { ...node, differences, liveVm };
 }
 
-function withLiveSettings(node: PlannedNode, { sides: { live }, undone, next }: Machine): PlannedNode {
+/** The properties of a node's VM that Proxmox has as wanted, and that take effect only with a restart. */
+export function pendingProperties({ sides, resources }: Pick<Machine, 'sides' | 'resources'>): string[] {
+  const after = resources.find(({ type }) => type === VM_TYPE)?.after;
+  const waiting = after ? awaitingRestart(sides.live, after) : [];
+  return [...new Set(waiting.flatMap(({ option }) => propertyWith(option) ?? []))];
+}
+
+/** The state may have such a property already, so that the preview shows nothing. */
+function withRestart(node: PlannedNode, machine: Machine): PlannedNode {
+  const planned = ofKind(needing(node.differences, 'restart', 'replace'), 'vm').map(({ path }) => propertyOf(path));
+  const more = pendingProperties(machine)
+    .filter((property) => !planned.includes(property))
+    .map((path): Difference => ({ kind: 'vm', path, method: 'restart' }));
+  return { ...node, differences: [...node.differences, ...more] };
+}
+
+/** Whether a setting that the active configuration has may still wait for a boot, or for new pods. */
+function mayWait({ effect, staged }: SettingChange, { recorded, live }: Sides): boolean {
+  // Before 1.14, Talos takes a staged setting only at a boot.
+  const hasBooted = live.stored === undefined || (staged && !readsNewForm(live.talos ?? recorded.release.talos));
+  return !hasBooted && (effect === 'next boot' || effect === 'new pods');
+}
+
+function withLiveSettings(node: PlannedNode, { sides, undone, next }: Machine): PlannedNode {
+  const { live } = sides;
   if (live.configuration === undefined || next === undefined) return node;
   const left = riskyChanges(live.configuration, next);
   const isLeft = (name: string): boolean => left.some((one) => one.name === name);
   // `changesOn` has compared the permanent settings with the machine. Only a boot proves a setting that no table knows.
   const differences = node.differences.filter(
-    (one) => one.kind !== 'setting' || isPermanent(one) || one.effect === 'unproven' || isLeft(one.name),
+    (one) =>
+      one.kind !== 'setting' ||
+      isPermanent(one) ||
+      one.effect === 'unproven' ||
+      isLeft(one.name) ||
+      mayWait(one, sides),
   );
   const isUndone = undone.some(({ of, setting }) => of === 'configuration' || setting === 'kubernetes');
   if (!isUndone) return { ...node, differences };
+  const isStaged = (live.stored ?? live.configuration) !== live.configuration;
   const known = ofKind(differences, 'setting').map(({ name }) => name);
   const more = left.filter(({ name }) => !known.includes(name)).map((one) => ({ kind: 'setting' as const, ...one }));
-  return { ...node, differences: [...differences, ...(more.length > 0 ? more : [SAVED_AGAIN])] };
+  return { ...node, differences: [...differences, ...more, ...(more.length === 0 || isStaged ? [SAVED_AGAIN] : [])] };
 }
 
-/** A label, for example, has no separate method, and the engine would not send it, because the state has it. */
-const SAVED_AGAIN: Difference = {
+/** A label or a staged setting has no separate method, and the engine would not send it, because the state has it. */
+export const SAVED_AGAIN: Difference & SettingChange = {
   kind: 'setting',
   name: 'machine configuration',
   effect: 'at once',

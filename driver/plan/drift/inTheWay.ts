@@ -9,6 +9,11 @@ import { SIZES } from './byHand';
 import type { Comparison } from './compare';
 import { type Drift, isByHand } from './drift';
 import { handFinding } from './findings';
+import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
+import { propertyOf } from '../../../config/planner/vmProperties';
+import { type Change, isTouched } from '../../engine/changes';
+import { CONFIGURATION_TYPE, VM_TYPE } from '../../engine/state';
+import { unanswered } from '../unanswered';
 
 /** Whether the user has asked a rollout to undo this change by hand. */
 export function isAcceptedLoss({ rollout }: StackConfig, { node, of, setting }: Drift): boolean {
@@ -16,13 +21,27 @@ export function isAcceptedLoss({ rollout }: StackConfig, { node, of, setting }: 
   return isPossible && (rollout.acceptMissing ?? []).includes(subjectOn(node, settingSubject(setting)));
 }
 
-/** The changes by hand that stay. They block a run that would undo them. @param changes of this run. */
-export function findingsOfPlan(config: StackConfig, { drifts, sides }: Comparison, changes: PlannedNode[]): Finding[] {
-  return drifts.filter(isByHand).flatMap((drift) => {
+/**
+ * The changes by hand that stay. They block a run that would undo them.
+ * @param changes of this run.
+ * @param updated the resources that it updates in place.
+ */
+export function findingsOfPlan(
+  config: StackConfig,
+  machines: Comparison,
+  changes: PlannedNode[],
+  updated: Change[],
+): Finding[] {
+  const { drifts, sides } = machines;
+  const byHand = drifts.filter(isByHand).flatMap((drift) => {
     const { node, of } = drift;
     const own = changes.filter(({ name }) => name === node);
     if (isAcceptedLoss(config, drift) && own.length > 0) return [];
-    if (of !== 'power') return handFinding(drift, wouldUndo(own, drift));
+    if (of !== 'power')
+      return handFinding(
+        drift,
+        wouldUndo(own, drift) || (!isAcceptedLoss(config, drift) && overwrites(updated, drift)),
+      );
     // Its new VM is the way out.
     if (own.some(({ action }) => action === 'replace')) return [];
     // Once Kubernetes has noticed it, the preflight has its own blocker.
@@ -30,6 +49,38 @@ export function findingsOfPlan(config: StackConfig, { drifts, sides }: Compariso
       sides.get(node)?.live.isReady === true && !config.rollout.acceptMissing?.includes(nodeSubject(node));
     return handFinding(drift, isUnnoticed && changes.some((one) => isDrained(one) && one.action !== 'add'));
   });
+  return [
+    ...byHand,
+    ...unreadFindings(config, machines, [
+      ...changes.map(({ name }) => name),
+      ...updated.filter(isTouchedMachine).map(({ node }) => node),
+    ]),
+  ];
+}
+
+function isTouchedMachine(change: Change): boolean {
+  return [VM_TYPE, CONFIGURATION_TYPE].includes(change.type) && isTouched(change);
+}
+
+/** Nobody knows what these nodes have got by hand. One that is not Ready has its own findings, and must stay replaceable. */
+function unreadFindings(
+  config: StackConfig,
+  { unread, sides }: Comparison,
+  changed: (string | undefined)[],
+): Finding[] {
+  return unread.flatMap((node) => {
+    const { isReady, image, vmTrouble } = sides.get(node)?.live ?? {};
+    const why = vmTrouble ?? (image && 'trouble' in image && !image.hasNone ? image.trouble : undefined);
+    if (!isReady || why === undefined) return [];
+    const finding = unanswered(config, node, 'what was changed outside of prox-ops', why);
+    return changed.includes(node) ? finding : { ...finding, severity: 'warning' as const };
+  });
+}
+
+/** The provider sends a property as a whole: all tags for a new one, or the cores with the type of the CPU. */
+function overwrites(updated: Change[], { node, of, setting }: Drift): boolean {
+  const { paths = [] } = updated.find((one) => one.node === node && one.type === VM_TYPE) ?? {};
+  return of === 'hardware' && paths.some((path) => propertyOf(path) === propertyWith(setting.replace(/\..*/, '')));
 }
 
 /** The comparison with a node's next machine finds the other losses. @param changes of its node. */

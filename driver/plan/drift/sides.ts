@@ -4,14 +4,18 @@ import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeState } from '@prox-ops/operations/node/status';
-import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { schematicIn, type Schematics } from '@prox-ops/operations/preflight/installed';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
-import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
-import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../../engine/state';
+import { NODE_READY_TYPE, type StackState } from '../../engine/state';
 import { appliedConfiguration, inputsOf } from '../machines/compare';
+import { appliedVm } from '../../engine/appliedVm';
+import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
+import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 
 /** What the last update has given a node. The configuration is a secret. */
 export interface Recorded {
@@ -29,9 +33,16 @@ export interface Live {
   kubelet?: string | undefined;
   image?: Schematics[string];
   configuration?: string | undefined;
+  /** The configuration for its next boot, if one was written since its last boot. */
+  stored?: string | undefined;
   /** null: Proxmox does not list the VM. */
   row?: ProxmoxRow | null | undefined;
+  /** With those that wait for the next start of the VM. */
   options?: VmOptions | undefined;
+  /** The options with which the VM runs. */
+  running?: VmOptions | undefined;
+  /** Why Proxmox did not report the VM. */
+  vmTrouble?: string;
 }
 
 /** The three descriptions of a node that has joined the cluster. */
@@ -44,8 +55,8 @@ export interface Sides {
 }
 
 export interface Readers {
-  talos: Pick<TalosCli, 'extensions' | 'machineConfiguration'>;
-  proxmox: Pick<ProxmoxClient, 'vm'>;
+  talos: Pick<TalosCli, 'extensions' | 'machineConfigurations'>;
+  proxmox: Pick<ProxmoxClient, 'vm' | 'runningConfig'>;
   /** Undefined if Proxmox does not answer. */
   rows: ProxmoxRow[] | undefined;
   /** Do not ask the machine of a node that is not Ready: the request may take until its time limit. */
@@ -61,7 +72,7 @@ export function recordedOf(state: Pick<StackState, 'ofNode'>, name: string): Rec
     node,
     release,
     taints,
-    vm: inputsOf(state, name, VM_TYPE),
+    vm: appliedVm(state, name),
     configuration: appliedConfiguration(state, name),
   };
 }
@@ -72,7 +83,9 @@ export async function readLive(readers: Readers, recorded: Recorded, node: NodeS
     node?.ready || !readers.onlyReady
       ? readMachine(readers, recorded)
       : { image: { trouble: 'the node is not Ready' } },
-    recorded.node.metal ? {} : readVm(readers, recorded),
+    recorded.node.metal
+      ? {}
+      : readVm(readers, recorded).catch(onError([ProxmoxError], ({ message }) => ({ vmTrouble: message }))),
   ]);
   return {
     isReady: node?.ready,
@@ -88,7 +101,8 @@ async function readMachine({ talos }: Readers, { node, release }: Recorded): Pro
     const reported = schematicIn(await talos.extensions(node.address));
     // A machine cannot report an own installer.
     const image = isOwnInstaller(release.schematic) ? { id: release.schematic } : reported;
-    return { image, configuration: (await talos.machineConfiguration(node.address)) || undefined };
+    const { active, stored } = await talos.machineConfigurations(node.address);
+    return { image, configuration: active || undefined, stored };
   } catch (error) {
     if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
     return { image: { trouble: error.message } };
@@ -96,16 +110,28 @@ async function readMachine({ talos }: Readers, { node, release }: Recorded): Pro
 }
 
 async function readVm({ proxmox, rows }: Readers, { node }: Recorded): Promise<Live> {
-  const row = rows && (rows.find(({ vmid }) => vmid === node.vmId) ?? null);
+  if (!rows) return { vmTrouble: 'Proxmox did not list its VMs' };
+  const row = rows.find(({ vmid }) => vmid === node.vmId) ?? null;
   if (row?.status === undefined) return { row };
-  const vm = await proxmox.vm(node.vmId).catch(unreadable);
+  const vm = await proxmox.vm(node.vmId);
   // Another machine with its id has its own finding.
   if (vm?.uuid !== node.uuid.toLowerCase()) return {};
-  return { row: { ...row, node: vm.host }, options: vm.config && liveOptions(vm.config, vm.vmid) };
+  const options = vm.config && liveOptions(vm.config, vm.vmid);
+  const running = options && row.status === 'running' ? liveOptions(await proxmox.runningConfig(vm), vm.vmid) : options;
+  return { row: { ...row, node: vm.host }, options, running };
 }
 
 /** The id of the schematic that the machine runs, `none` for an image without one. Undefined if it did not answer. */
 export function liveSchematic({ image }: Live): string | undefined {
   if (!image) return undefined;
   return 'id' in image ? image.id : image.hasNone && 'none';
+}
+
+/** The options that a VM has as wanted, but only from its next start on. @param wanted arguments of the provider. */
+export function awaitingRestart({ options, running = options }: Live, wanted: object): VmDifference[] {
+  if (!options || !running) return [];
+  const undecided = vmDifferences(options, plannedOptions(wanted)).map(({ setting }) => setting);
+  return vmDifferences(running, options).filter(
+    ({ setting, option }) => !undecided.includes(setting) && propertyWith(option) !== undefined,
+  );
 }

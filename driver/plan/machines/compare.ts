@@ -10,13 +10,14 @@ import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { plain } from '../../engine/deployment';
-import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE, type StackState } from '../../engine/state';
+import { CONFIGURATION_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
 import { differenceOf } from './configuration';
 import { byHardwareAddress } from './documents';
 import { compareImage, readImage } from './image';
-import { settingChanges } from './settings';
+import { changesWithStaged } from './settings';
 import { compareVm } from './vm';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
+import { appliedVm } from '../../engine/appliedVm';
 
 export interface Sources {
   config: StackConfig;
@@ -49,7 +50,7 @@ export async function compareMachine(
   answers = true,
 ): Promise<Compared> {
   const { config, state } = sources;
-  const applied = inputsOf(state, node.name, VM_TYPE);
+  const applied = appliedVm(state, node.name);
   let unreadVm: string | undefined;
   const noteWhy = onError([ProxmoxError], ({ message }): undefined => {
     unreadVm = message;
@@ -114,13 +115,14 @@ async function compareTalos(
   const noteWhy = onError([TalosError, UnexpectedOutput], ({ message }): undefined => {
     unread = message;
   });
-  const [next, live = applied, image] = await Promise.all([
+  const [next, live = applied, stored = live, image] = await Promise.all([
     nextConfiguration(node),
     answers ? withRetry(() => talos.machineConfiguration(address)).catch(noteWhy) : undefined,
+    answers ? withRetry(() => talos.machineConfiguration(address, 'stored')).catch(noteWhy) : undefined,
     answers && gets !== 'configuration' ? withRetry(() => readImage(talos, address)).catch(noteWhy) : undefined,
   ]);
   const read = (text: string) => byHardwareAddress(documentsOf(text), macs);
-  const changes = settingChanges(read(live), read(next), read(applied));
+  const changes = changesWithStaged([read(live), read(stored)], read(next), read(applied));
   const schematic = valueAt(inputsOf(state, node.name, NODE_READY_TYPE), ['release', 'schematic']);
   const wasDescribed = image?.schematic === schematic || node.name in config.adopted.nodes;
   return {

@@ -39,6 +39,21 @@ export function settingChanges(live: Mapping[], next: Mapping[], applied = next)
   });
 }
 
+/** The same for a machine that may have another configuration staged for its next boot. A new one overwrites both. */
+export function changesWithStaged(
+  [active, stored]: [Mapping[], Mapping[]],
+  next: Mapping[],
+  applied: Mapping[],
+): SettingChange[] {
+  const ofActive = settingChanges(active, next, applied);
+  const isListed = ({ name }: SettingChange): boolean =>
+    ofActive.some((one) => one.name === name && !isSame(one.live, one.applied));
+  const staged = settingChanges(stored, next, applied).filter(
+    (one) => !isSame(one.live, one.applied) && !isListed(one),
+  );
+  return [...ofActive.filter(({ name }) => !staged.some((one) => one.name === name)), ...staged];
+}
+
 /** The entries of three lists that have the same values of these keys. */
 function paired(lists: Mapping[][], keys: string[]): [Mapping, Sides<unknown>][] {
   const idOf = (entry: Mapping): string => JSON.stringify(Object.fromEntries(keys.map((key) => [key, entry[key]])));

@@ -5,7 +5,7 @@ import type { NodePlan } from '../../../config/plan';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { vmArguments } from '../../../config/shapes/vm';
-import { firstAddress, vmHardware } from '../../../config/machines/vmHardware';
+import { nextVm } from '../../../config/machines/vmHardware';
 import { oneLine } from './shown';
 
 /** How the next VM of a node differs from the live one. @param applied the inputs of the VM in the state. */
@@ -16,17 +16,6 @@ export function compareVm(config: StackConfig, node: NodePlan, live: VmOptions, 
     toKeep: toKeep(node, difference, live),
     edit: editOf(node, difference),
   }));
-}
-
-/** The arguments of a node's next VM that Proxmox shows as its options. */
-export function nextVm(config: StackConfig, node: NodePlan): object {
-  const { name, tags, onBoot, startup, dataDisks } = node;
-  const hardware = vmHardware(
-    config,
-    node,
-    dataDisks.map(({ storage }) => `${storage}:kept`),
-  );
-  return { ...hardware, name, tags, onBoot, startup, initialization: { ipConfigs: [firstAddress(config, node)] } };
 }
 
 function editOf({ name }: NodePlan, { setting, option, part, live }: VmDifference): VmDifference['edit'] {

@@ -24,6 +24,8 @@ import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { applyUpdate, unstoppable, type ChangeOptions } from '../common/update';
 import { recordInState } from './recordInState';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
+import { SAVED_AGAIN } from '../../plan/drift/followMachines';
 
 /** The method for an entry of the plan that changes settings. */
 export async function settingsMethod(options: ChangeOptions, node: PlannedNode): Promise<Method> {
@@ -48,6 +50,7 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
   const wanted: NewSettings = {
     method,
     configuration: settings.length > 0 ? await render(name, joined) : undefined,
+    savesAgain: settings.some((one) => one.name === SAVED_AGAIN.name),
     previousVm: previous,
     nextVm: plannedOptions(hardware),
     staysPending: previous !== undefined && !grows && staysPending(previous, hardware),
@@ -57,7 +60,8 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
   };
   const steps = stepOptions(options, name);
   // That a machine has a setting does not show that it has booted with it, unless Talos accepts it only at a boot.
-  const isDue = method !== 'apply' && !settings.some(({ staged }) => staged);
+  const provesBoot = settings.some(({ staged }) => staged) && !readsNewForm(node.from ?? node.to);
+  const isDue = method !== 'apply' && !provesBoot;
   const why = isDue ? undefined : await needsNoGate(options, inputs, steps, wanted);
   const recordIfDue = (): Promise<void> =>
     options.isRecordedNext && !options.signal.aborted ? nothing() : record(false);
@@ -86,7 +90,7 @@ async function needsNoGate(
   options: ChangeOptions,
   inputs: StepInputs,
   { ctx, deps }: InPlaceOptions,
-  { method, configuration, previousVm: vm, grows }: NewSettings,
+  { method, configuration, previousVm: vm, grows, savesAgain }: NewSettings,
 ): Promise<string | undefined> {
   const step = await openStep('apply', inputs, ctx, deps);
   const { name, address } = step.node;
@@ -97,7 +101,7 @@ async function needsNoGate(
   if (isBroken) return 'it does not work now, and its new settings may be the cure';
   const isInProgress = lease?.inProgress.some(({ node }) => node === name) === true;
   if (isInProgress) return method === 'apply' ? 'it is in progress, and is checked before it returns' : undefined;
-  if (configuration === undefined || vm || grows) return undefined;
+  if (configuration === undefined || vm || grows || savesAgain) return undefined;
   const live = await step.session.talos.machineConfiguration(address).catch(() => undefined);
   return live !== undefined && riskyChanges(live, configuration).length === 0 ? 'it has them already' : undefined;
 }

@@ -51,6 +51,7 @@ export type Talos = Omit<
   | 'discovered'
   | 'linkAddresses'
   | 'links'
+  | 'machineConfigurations'
   | 'recoverEtcd'
   | 'secretsOf'
   | 'specs'
@@ -267,6 +268,13 @@ export class TalosCli {
     const id = which === 'active' ? ['v1alpha1'] : [];
     const text = await this.get(address, 'machineconfig', ...id);
     return answered(output.parseMachineConfiguration(text), address, 'machine configuration');
+  }
+
+  /** Both with one request. Without `stored`, the machine has booted since its configuration was last written. */
+  async machineConfigurations(address: string): Promise<{ active: string; stored: string | undefined }> {
+    const text = await this.get(address, 'machineconfig');
+    const [active, stored] = ['v1alpha1', 'persistent'].map((id) => output.parseMachineConfiguration(text, id));
+    return { active: answered(active, address, 'machine configuration'), stored };
   }
 
   /** Starts etcd from a snapshot on a machine that waits for its bootstrap. Returns before the machine has read it. */

@@ -201,10 +201,11 @@ function diskOf({ type, location = '', parentLocation = '' }: VolumeSpec): strin
   return type === 'disk' ? location : parentLocation;
 }
 
-/** The spec is a YAML string. In older Talos releases, it was an object. Of several, the stored one counts. */
-export function parseMachineConfiguration(text: string): string | undefined {
+/** The spec is a YAML string. In older Talos releases, it was an object. Without an id, the stored one comes first. */
+export function parseMachineConfiguration(text: string, id?: string): string | undefined {
   const objects = parseObjects<{ metadata?: { id?: string }; spec?: unknown }>(text);
-  const object = objects.find(({ metadata }) => metadata?.id === 'persistent') ?? objects.at(-1);
+  const named = objects.find(({ metadata }) => metadata?.id === (id ?? 'persistent'));
+  const object = id === undefined ? (named ?? objects.at(-1)) : named;
   if (typeof object?.spec === 'string') return object.spec;
   // JSON is valid YAML.
   return object?.spec === undefined ? undefined : JSON.stringify(object.spec);

@@ -60,6 +60,8 @@ export interface NodeInRun {
   ranBefore?: ReleaseTarget;
   /** Proxmox has migrated its VM. It stays on that host, unless it is replaced or `home` was edited. */
   migrated?: Pick<NodeTarget, 'host' | 'home'>;
+  /** Properties of its VM with a change by hand that the provider has read. They stay, unless the VM is replaced. */
+  undecided?: string[];
   /** This update replaces its VM. A VM that owns its data disk gives it to a holder first. */
   isReplaced?: boolean;
   /** It gets a new VM only because the user has asked for it. */
@@ -164,6 +166,7 @@ const NODE_FORMS: Record<keyof NodeInRun, Form> = {
   slot: ['a or b', (slot) => slot === 'a' || slot === 'b'],
   ranBefore: ['a release', isMapping],
   migrated: ['its hosts', isMapping],
+  undecided: NAMES,
   isReplaced: FLAG,
   isRequested: FLAG,
   isLinked: FLAG,

@@ -25,11 +25,13 @@ const same = (usual: Record<string, Argument>): Record<string, Part> =>
  */
 export const OPTION_KINDS: Record<string, OptionKind> = {
   acpi: plain(['acpi', true]),
+  affinity: plain(['affinity', ''], 'cpu'),
   balloon: plain(['floating', 0], 'memory'),
   bios: plain(['bios', 'seabios']),
   cores: plain(['cores', 1], 'cpu'),
   cpulimit: plain(['limit', 0], 'cpu'),
   cpuunits: plain(['units', 0], 'cpu'),
+  hugepages: plain(['hugepages', ''], 'memory'),
   keyboard: plain(['keyboardLayout', 'en-us']),
   machine: plain(['machine', 'pc']),
   memory: plain(['dedicated', 512], 'memory'),
@@ -41,6 +43,7 @@ export const OPTION_KINDS: Record<string, OptionKind> = {
   scsihw: plain(['scsiHardware', 'lsi', 'virtio-scsi-pci']),
   sockets: plain(['sockets', 1], 'cpu'),
   tablet: plain(['tabletDevice', true]),
+  vcpus: plain(['hotplugged', 0], 'cpu'),
   agent: {
     block: 'agent',
     first: 'enabled',
@@ -88,6 +91,7 @@ export const OPTION_KINDS: Record<string, OptionKind> = {
     first: 'model',
     parts: {
       ...same({ model: 'virtio', bridge: '', trunks: '', firewall: false, mtu: 0, queues: 0 }),
+      link_down: ['disconnected', false],
       macaddr: ['macAddress', ''],
       rate: ['rateLimit', 0],
       tag: ['vlanId', 0],
@@ -121,4 +125,12 @@ export function kindOf(option: string): string {
 /** Whether the VM has something more with this option, even if all its parts have their usual values. */
 export function isDevice(option: string): boolean {
   return /(N|0|^watchdog)$/.test(kindOf(option)) && !option.startsWith('ipconfig');
+}
+
+/** The provider's property that has an option: `cpu` for `cores`. Undefined if it has none. */
+export function propertyWith(option: string): string | undefined {
+  if (option === 'tags') return option;
+  if (option.startsWith('ipconfig')) return 'initialization';
+  const kind = OPTION_KINDS[kindOf(option)];
+  return kind?.block ?? kind?.parts['']?.[0];
 }

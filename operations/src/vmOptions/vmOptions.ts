@@ -11,7 +11,7 @@ export type VmOptions = Record<string, Parts>;
 const NO_SETTING = /^(digest|meta|vmgenid|lock|template|boot|bootdisk|ciupgrade|citype|unused\d+)$/;
 /** Defaults that tools write out. */
 const USUAL = /^(kvm=1|reboot=1|arch=x86_64|shares=1000|hotplug=(1|network,disk,usb|disk,network,usb))$/;
-const OWN_DESCRIPTION = /^Talos v\S+, (schematic \w+|installer [^\s,]+)(, [\w .+-]+)*$/m;
+export const OWN_DESCRIPTION = /^Talos v\S+, (schematic \w+|installer [^\s,]+)(, [\w .+-]+)*$/m;
 
 /** From a VM's configuration. */
 export function liveOptions(config: Mapping, vmId: number): VmOptions {
@@ -61,8 +61,13 @@ export function plannedOptions(args: object): VmOptions {
   const all = args as Mapping;
   const options: VmOptions = { tags: tagParts((all['tags'] ?? []) as string[]) };
   for (const [kind, { block, parts }] of Object.entries(OPTION_KINDS)) {
-    const blocks = [block === undefined ? all : (all[block] ?? [])].flat() as Record<string, Argument | undefined>[];
+    const blocks = [block === undefined ? all : (all[block] ?? [])].flat() as (Record<
+      string,
+      Argument | undefined
+    > | null)[];
     for (const [index, given] of blocks.entries()) {
+      // The provider's outputs have null for an empty slot.
+      if (given === null) continue;
       const slot = kind === 'diskN' ? given['interface'] : /^(hostpci|numa)N/.test(kind) ? given['device'] : undefined;
       const option = String(slot ?? kind.replace(/N$/, String(index)));
       // The provider adds such a block to the inputs of a VM that lacks the device.

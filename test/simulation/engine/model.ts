@@ -120,7 +120,8 @@ export class EngineModel {
       const old = this.find(goal.urn);
       const op = this.opFor(goal, old, replaced);
       if (op === 'update') await this.change(goal, old as Entry);
-      else if (op !== 'same') {
+      else if (op === 'same') this.noteInputs(goal, old as Entry);
+      else {
         if (old && goal.createsFirst)
           this.entries = this.entries.map((one) => (one === old ? { ...old, delete: true } : one));
         // All that depends on it is deleted first, except what an interrupted update has deleted before.
@@ -154,6 +155,12 @@ export class EngineModel {
 
   find(urn: string): Entry | undefined {
     return this.entries.find((entry) => entry.urn === urn && entry.delete !== true);
+  }
+
+  /** The engine also stores inputs in which the provider sees no difference. */
+  private noteInputs(goal: Goal, old: Entry): void {
+    const inputs = this.inputsOf(goal, old);
+    this.entries = this.entries.map((entry) => (entry === old ? { ...old, inputs } : entry));
   }
 
   private noteDependencies({ urn, dependencies }: Goal): void {

@@ -25,7 +25,8 @@ import { configurationProvider, vmProvider } from './providers';
 const planning = product('build/config/plan');
 const { describeMachine, targetOf } = planning;
 const { bootConfiguration } = product('build/config/nodes/bootConfiguration');
-const { nextVm } = product('build/driver/plan/machines/vm');
+const { nextVm } = product('build/config/machines/vmHardware');
+const { recordedHardware } = product('build/components/nodeVm');
 const { markNodes } = product('build/config/run/marks');
 const { inRun } = product('build/config/run/overrides');
 
@@ -106,6 +107,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
     inputs: { ...(isWhole && nextVm(config, node)), ...vmInputs(config, node, made, isWhole) },
     provider: vmProvider(world, process, node, host.replace.includes(vm)),
   };
+  const hardware = isWhole && !node.metal && !node.kept && recordedHardware(node, vmGoal.inputs as never);
   const ids = node.metal ? {} : { vm };
   const steps = [...LIFECYCLE].reverse().filter(({ step }) => step !== 'etcd' || role === 'controlplane');
   return [
@@ -136,7 +138,12 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
       urn: urn(lifecycleType(step), step),
       type: lifecycleType(step),
       parent,
-      inputs: { ...common, release: made, ...(step === 'turn' && { deletesOnlyItself: true }) },
+      inputs: {
+        ...common,
+        release: made,
+        ...(step === 'gate' && hardware && { hardware }),
+        ...(step === 'turn' && { deletesOnlyItself: true }),
+      },
       ids,
       provider: stepProvider(step, host, ports),
     })),

@@ -23,7 +23,7 @@ const REPLACING = ['clone', 'vmId'];
 /** Those that the simulation changes, and that need a restart. */
 const HARDWARE = ['memory', 'cpu'];
 /** The provider adds them to the inputs of every VM. */
-const DEFAULTS = { watchdog: { action: 'none', enabled: false, model: 'i6300esb' } };
+const DEFAULTS = { __defaults: [], watchdog: { action: 'none', enabled: false, model: 'i6300esb' } };
 
 type Properties = Record<string, unknown>;
 

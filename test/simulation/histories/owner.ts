@@ -119,7 +119,9 @@ export class Owner {
       const status = await this.site.status().catch(() => undefined);
       const ways = status?.differences.filter((one) => one.ways).sort(stoppedFirst)[0]?.ways;
       const way = ways && (ways.keep?.command && random.chance(0.5) ? ways.keep : ways.undo);
-      const isOnly = status?.differences.length === 1 && !status.isUnfinished;
+      // Proxmox gives a VM other memory only when it starts.
+      const isOnly =
+        status?.differences.length === 1 && !status.isUnfinished && !status.differences[0]?.text.startsWith('memory');
       const ended =
         way && !status?.isUnfinished ? await this.follow(way, way === ways.keep && isOnly) : await this.roll([]);
       if (status && matches(status) && ended.begun.length > 0)

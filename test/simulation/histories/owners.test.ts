@@ -14,7 +14,6 @@ describe("an owner's cluster", () => {
   const set = (key: string, value?: unknown) => void (site.text = edited(site.text, [{ key, value }]));
   const talosOf = async (node: string) => (await site.nodes())[node]?.talos;
   const differing = async () => (await site.status()).differences.map(({ node, text }) => `${node}: ${text}`);
-  const boots = async () => Object.values(await site.nodes()).map(({ boot }) => boot);
 
   async function ops(...args: string[]) {
     const ended = await site.run(args);
@@ -136,13 +135,16 @@ describe("an owner's cluster", () => {
     { what: 'upgrade', talos: 'v1.13.1' },
     { what: 'kubelet', version: 'v1.34.4' },
     { what: 'patch', sysctl: 'vm.swappiness', value: '5' },
+    { what: 'patch', sysctl: 'vm.swappiness', value: '5', mode: 'staged' },
     { what: 'memory', memory: 9216 },
     { what: 'migrate', host: 'thor' },
   ];
-  for (const change of CHANGES)
+  const inProxmox = CHANGES.filter(({ what }) => what === 'memory' || what === 'migrate');
+  for (const change of [...CHANGES, ...inProxmox.map((one) => ({ ...one, next: 'and a refresh' }))])
     describe(`after the change by hand ${Object.values(change).join(' ')}`, () => {
       async function ways() {
         await site.byHand('w1', change);
+        if ('next' in change) await site.refresh();
         const [difference, ...others] = (await site.status()).differences;
         assert.deepEqual(others, []);
         assert.deepEqual(
@@ -157,12 +159,15 @@ describe("an owner's cluster", () => {
         await (program === 'qm' ? site.byHand('w1', { what: 'migrate', host: args[2]! }) : ops(...args));
       }
 
-      it('leaves it alone in a plain roll, and keeps it without a restart', async () => {
+      it('leaves it alone in a plain roll, and keeps it with a restart only if it is pending', async () => {
         const { keep } = await ways();
-        const [nodes, before] = [await site.nodes(), await boots()];
+        const nodes = await site.nodes();
         assert.deepEqual((await ops('roll')).begun, []);
         await follow(keep!);
-        assert.deepEqual([await differing(), await site.nodes(), await boots()], [[], nodes, before]);
+        const now = await site.nodes();
+        const { boot } = now['w1']!;
+        assert.equal(boot !== nodes['w1']?.boot, change.what === 'memory');
+        assert.deepEqual([await differing(), now], [[], { ...nodes, w1: { ...nodes['w1'], boot } }]);
       });
 
       it('undoes it as advised', async () => {
@@ -193,6 +198,23 @@ describe("an owner's cluster", () => {
     merge('v1.12.5');
     const { blockers = [] } = await site.run(['roll']);
     assert.deepEqual([blockers.map(({ code }) => code), await talosOf('c1')], [['changed-by-hand'], 'v1.12.4']);
+  });
+
+  it('blocks a new configuration that would overwrite a staged one', async () => {
+    await site.byHand('w1', { what: 'patch', sysctl: 'vm.swappiness', value: '5', mode: 'staged' });
+    set('nodes.w1.labels', { room: 'cellar' });
+    assert.deepEqual(
+      (await site.plan())?.blockers.map(({ code }) => code),
+      ['setting-lost'],
+    );
+  });
+
+  it('says that a rollback keeps an extension that came with the release', async () => {
+    set('talos.extensions.standard', ['siderolabs/drbd', 'siderolabs/iscsi-tools']);
+    merge('v1.12.5');
+    await ops('roll');
+    await ops('rollback', 'w1');
+    assert.match(JSON.stringify(site.site.events), /a rollback does not take that edit back/);
   });
 
   it('blocks a resize of a VM whose size was changed by hand', async () => {

@@ -43,7 +43,7 @@ const FLAGS = {
 
 /** The commands of prox-ops with the simulated world, whose engine has the whole stack. */
 export class SimulatedHistory implements HistorySite {
-  private readonly site: SimulatedSite;
+  readonly site: SimulatedSite;
 
   /** @param keepsDisks see `RollRequest`. */
   constructor(keepsDisks: boolean, story?: string[]) {
@@ -104,7 +104,9 @@ export class SimulatedHistory implements HistorySite {
     backend.entries = backend.entries.map((entry) => {
       const vm = entry.type === VM_TYPE ? world.machines.vms.get(Number(entry.id)) : undefined;
       if (!vm?.inputs) return entry;
-      return { ...entry, inputs: readVm(world, vm, entry.inputs), outputs: readVm(world, vm, entry.outputs) };
+      const inputs = readVm(world, vm, entry.inputs);
+      delete inputs['__defaults'];
+      return { ...entry, inputs, outputs: readVm(world, vm, entry.outputs) };
     });
   }
 
@@ -149,7 +151,7 @@ export class SimulatedHistory implements HistorySite {
       settings.apply(
         vm,
         [`machine: ${JSON.stringify((document.toJS() as { machine: object }).machine)}`, ...others].join('\n'),
-        'auto',
+        change.what === 'patch' ? (change.mode ?? 'auto') : 'auto',
       );
     }
     await this.wait();

@@ -48,7 +48,7 @@ export interface Ended {
 export type ByHand =
   | { what: 'upgrade'; talos: string }
   | { what: 'kubelet'; version: string }
-  | { what: 'patch'; sysctl: string; value: string }
+  | { what: 'patch'; sysctl: string; value: string; mode?: 'staged' }
   | { what: 'memory'; memory: number }
   | { what: 'migrate'; host: string }
   | { what: 'stop' };

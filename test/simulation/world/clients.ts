@@ -170,7 +170,8 @@ function talosOf(world: World, process: Process): Talos {
       on(address, 'get machinestatus', (vm) =>
         vm.broken === 'kubelet' && settings.of(vm) ? { ...statusOf(vm), ...NO_KUBELET } : statusOf(vm),
       ),
-    machineConfiguration: (address) => on(address, 'get machineconfig', (vm) => settings.of(vm)?.active ?? ''),
+    machineConfiguration: (address, which) =>
+      on(address, 'get machineconfig', (vm) => settings.of(vm)?.[which === 'stored' ? 'persisted' : 'active'] ?? ''),
     applyConfiguration: (address, configuration, mode, seconds) => {
       const apply = (vm: Vm): void => {
         world.tell(`${process.name} applies a configuration to ${vm.name}, mode ${mode}`);

@@ -35,6 +35,8 @@ interface MachineSettings {
   active: string;
   /** What the next boot gets. */
   persisted: string;
+  /** `persisted` was written since the last boot. */
+  isWritten?: boolean;
   /** In MiB: of the running machine, and of its VM. */
   memory: number;
   configuredMemory: number;
@@ -104,7 +106,7 @@ export class Settings {
     if (mode !== 'try') settings.trial = undefined;
     if (mode !== 'staged' && text.includes('"env"') !== active.includes('"env"'))
       throw new TalosError('other', "this config change can't be applied in immediate mode");
-    if (mode !== 'try') settings.persisted = text;
+    if (mode !== 'try') Object.assign(settings, { persisted: text, isWritten: true });
     else {
       const trial = (settings.trial = {});
       this.clock.after(1000 * seconds, () => void (settings.trial === trial && this.activate(vm, active)));
@@ -126,7 +128,12 @@ export class Settings {
   private booted(vm: Vm): void {
     const settings = this.all.get(vm);
     if (!settings) return;
-    Object.assign(settings, { active: settings.persisted, memory: settings.configuredMemory, trial: undefined });
+    Object.assign(settings, {
+      active: settings.persisted,
+      memory: settings.configuredMemory,
+      trial: undefined,
+      isWritten: false,
+    });
     this.noteDefect(vm);
   }
 

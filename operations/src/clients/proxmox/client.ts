@@ -7,7 +7,7 @@ import { uuidIn } from './options.js';
 import { type ProxmoxSite, readSite } from './inventory.js';
 import { ProxmoxWriter } from './writer.js';
 import { isIdFree } from './ids.js';
-import { readConfig, readStatus } from './reads.js';
+import { guestPath, readConfig, readStatus } from './reads.js';
 
 export { ProxmoxError } from './request.js';
 
@@ -82,6 +82,17 @@ export class ProxmoxClient {
   /** The configuration of a VM; undefined if the VM does not exist. */
   async configOf(vmid: number): Promise<Record<string, unknown> | undefined> {
     return (await this.vm(vmid))?.config;
+  }
+
+  /** The options with which a VM runs. Its configuration also has those that wait for its next start. */
+  async runningConfig({ host, vmid: vmId, config }: ProxmoxVm): Promise<Record<string, unknown>> {
+    type Row = { key: string; value?: unknown; pending?: unknown; delete?: number };
+    const rows = await this.get<Row[]>(`${guestPath({ host, vmId })}/pending`);
+    const running = { ...config };
+    for (const { key, value } of rows.filter((row) => row.pending !== undefined || row.delete))
+      if (value === undefined) delete running[key];
+      else running[key] = value;
+    return running;
   }
 
   /** Whether an existing VM is stopped. @throws ProxmoxError if its host does not answer. */

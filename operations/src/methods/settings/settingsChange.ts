@@ -31,6 +31,8 @@ export interface NewSettings {
   method: SettingsMethod;
   /** The new machine configuration, a secret. Undefined: it stays. */
   configuration?: string | undefined;
+  /** The machine has settings that no trial would remove: harmless ones, or those that were staged for its next boot. */
+  savesAgain?: boolean;
   /** The arguments of the VM that change, with their old values. Undefined: the VM stays as it is. */
   previousVm?: Record<string, unknown> | undefined;
   /** The options that the VM has after the change. */
@@ -105,6 +107,7 @@ export class SettingsChange extends InPlace {
           ...(restarts && { restarts }),
           ...(grows && { grown: true }),
         });
+        if (settings.savesAgain) await this.step((step) => this.saveAgain(step, before));
         const update = (): Promise<void> => (this.isPending ? Promise.resolve() : settings.updateVm());
         if (changesVm) await this.step((step) => (restarts ? restartVm : whileHeld)(step, update));
       });
@@ -213,6 +216,12 @@ export class SettingsChange extends InPlace {
       this.isDrained ? undefined : ClusterChecks.record(step, pullsImage),
     ]);
     this.before = { configuration, changes, machine, failures, ...(cluster && { cluster }) };
+  }
+
+  /** Comes first, because a restart would boot with what was staged. */
+  private saveAgain(step: Step, { configuration: active, changes }: Before): Promise<void> {
+    const text = changes.length > 0 ? active : (this.settings.configuration ?? active);
+    return whileHeld(step, () => step.session.talos.applyConfiguration(step.node.address, text, 'no-reboot'));
   }
 
   /** Pulumi takes many seconds for an update, so that runs while the node still serves. */

@@ -1,0 +1,44 @@
+import { isDeepStrictEqual } from 'node:util';
+import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
+import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { OWN_DESCRIPTION, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { mapping, type Mapping } from '../../config/reading/values';
+import { plain } from './deployment';
+import { NODE_READY_TYPE, type StackState, VM_TYPE } from './state';
+
+type State = Pick<StackState, 'ofNode'>;
+
+/** In every update, the provider lists its defaults in each block of the inputs. `pulumi refresh` removes the empty lists. */
+export const NOT_REFRESHED = { __defaults: [] };
+
+/** The inputs that the last update gave a node's VM. */
+export function appliedVm(state: State, node: string): Mapping | undefined {
+  const vm = state.ofNode(node).find(({ type }) => type === VM_TYPE);
+  return vm && { ...mapping(plain(vm.inputs)), ...lostInRefresh(state, node) };
+}
+
+/** The inputs of a node's VM that `pulumi refresh` has overwritten with changes by hand, with their earlier values. */
+export function lostInRefresh(state: State, node: string): Mapping {
+  const [vm, ready] = [VM_TYPE, NODE_READY_TYPE].map((type) =>
+    state.ofNode(node).find((one) => one.type === type && !one.pendingReplacement),
+  );
+  if (!vm || !ready?.inputs['hardware'] || !isRefreshed(vm.inputs)) return {};
+  const [inputs, hardware] = [mapping(plain(vm.inputs)), mapping(plain(ready.inputs['hardware']))];
+  const { host } = mapping(plain(ready.inputs['node']));
+  const [description = inputs['description']] = OWN_DESCRIPTION.exec(String(inputs['description'])) ?? [];
+  return {
+    ...Object.fromEntries(changedProperties(inputs, { ...inputs, ...hardware }).map((key) => [key, hardware[key]])),
+    ...(host !== inputs['nodeName'] && { nodeName: host }),
+    ...(description !== inputs['description'] && { description }),
+  };
+}
+
+function isRefreshed(inputs: Mapping): boolean {
+  return ![inputs, ...Object.values(inputs)].some((block) => isDeepStrictEqual(mapping(block)['__defaults'], []));
+}
+
+/** The properties in which a VM that the provider has read is not what an update has made it. */
+export function changedProperties(read: Mapping, applied: Mapping): string[] {
+  const differences = vmDifferences(plannedOptions(read), plannedOptions(applied)).filter(({ isByHand }) => isByHand);
+  return [...new Set(differences.flatMap(({ option }) => propertyWith(option) ?? []))];
+}

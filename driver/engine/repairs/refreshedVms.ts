@@ -1,0 +1,24 @@
+import { nodeOf } from '../../run/urn';
+import { lostInRefresh, NOT_REFRESHED } from '../appliedVm';
+import { type Deployment, editedOutputs } from '../deployment';
+import { StackState, VM_TYPE } from '../state';
+
+/**
+ * Gives VMs the inputs back that `pulumi refresh` has overwritten. The next update would store them as if it had applied them.
+ * @returns whether the state was changed.
+ */
+export function restoreRefreshedVms(exported: Deployment, report: (what: string) => void): boolean {
+  const state = new StackState(exported);
+  let hasChanged = false;
+  for (const entry of (exported.deployment.resources ?? []).filter(({ type }) => type === VM_TYPE)) {
+    const node = nodeOf(entry.urn, entry.parent);
+    const lost = node === undefined ? {} : lostInRefresh(state, node);
+    if (Object.keys(lost).length === 0) continue;
+    entry.inputs = { ...entry.inputs, ...lost, ...NOT_REFRESHED };
+    // Notes in the description would replace the VM.
+    if ('description' in lost) entry.outputs = editedOutputs({ ...entry.outputs, description: lost['description'] });
+    report(`pulumi refresh has read changes by hand of the VM of ${node}: the state no longer counts them as applied`);
+    hasChanged = true;
+  }
+  return hasChanged;
+}

@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { nextVm } from '../../../config/machines/vmHardware';
+import { planCluster, targetOf } from '../../../config/plan';
+import { type Difference, methodOf } from '../../../config/planner/differences';
+import { appliedVm, changedProperties, lostInRefresh } from '../../../driver/engine/appliedVm';
+import type { Change } from '../../../driver/engine/changes';
+import { againstApplied } from '../../../driver/engine/handChanges';
+import { NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state';
+import { changesByHand } from '../../../driver/plan/drift/byHand';
+import { followMachine } from '../../../driver/plan/drift/followMachines';
+import { findingsOfPlan } from '../../../driver/plan/drift/inTheWay';
+import type { Live, Sides } from '../../../driver/plan/drift/sides';
+import { plannedNode } from '../../../driver/plan/rollPlan';
+import { production } from '../../support/stack-files';
+
+const NODE = 'k8s-work-1';
+const config = production();
+const wanted = planCluster(config).nodes.find(({ name }) => name === NODE)!;
+const VM = { ...nextVm(config, wanted), nodeName: wanted.host, description: 'Talos v1.13.0, schematic abc' };
+const SMALL = { ...VM, memory: { dedicated: 2048 } };
+const SAME: Change = { urn: 'vm', type: VM_TYPE, name: 'vm', node: NODE, ops: ['same'], before: VM, after: VM };
+const APPLIED = 'machine:\n  type: worker\n';
+
+function sidesOf(live: Live): Sides {
+  const release = { ...wanted.release, schematic: 'abc' };
+  const recorded = { node: targetOf(wanted), release, taints: [], vm: VM, configuration: APPLIED };
+  return { wanted, recorded, live, isOut: false };
+}
+
+function byHand(live: Live) {
+  return changesByHand({ config, encrypted: [], others: [], ofImage: undefined, next: APPLIED }, sidesOf(live));
+}
+
+describe('a change by hand', () => {
+  describe('that is kept', () => {
+    function methods(live: Live, next = APPLIED): string[] {
+      const differences = riskyChanges(APPLIED, next).map((one): Difference => ({ kind: 'setting', ...one }));
+      const node = { ...plannedNode(NODE, [SAME]), action: 'apply' as const, differences };
+      return followMachine(node, { sides: sidesOf(live), undone: [], resources: [SAME], next }).differences.map(
+        methodOf,
+      );
+    }
+
+    it('gets a restart while it is pending, although the state has it', () => {
+      assert.deepEqual(methods({ options: plannedOptions(VM), running: plannedOptions(SMALL) }), ['restart']);
+      assert.deepEqual(methods({ options: plannedOptions(VM), running: plannedOptions(VM) }), []);
+    });
+
+    it('gets a reboot, unless the machine has booted since', () => {
+      const next = `${APPLIED}cluster:\n  etcd:\n    extraArgs: { a: b }\n`;
+      assert.deepEqual(methods({ talos: 'v1.14.0', configuration: next, stored: next }, next), ['reboot']);
+      assert.deepEqual(methods({ talos: 'v1.14.0', configuration: next }, next), []);
+    });
+  });
+
+  describe('that is undecided', () => {
+    function findings(live: Live, paths?: string[]): string[] {
+      const machines = {
+        sides: new Map([[NODE, sidesOf(live)]]),
+        drifts: byHand(live),
+        unread: live.options ? [] : [NODE],
+      };
+      const updated: Change[] = paths ? [{ ...SAME, ops: ['update'], paths }] : [];
+      return findingsOfPlan(config, machines, [], updated).map(({ severity, code }) => `${severity} ${code}`);
+    }
+
+    it('is found while it is only staged', () => {
+      const found = byHand({ configuration: APPLIED, stored: `${APPLIED}  sysctls: { vm.swappiness: '5' }\n` });
+      assert.deepEqual(
+        found.map(({ setting }) => setting),
+        ['machine.sysctls.vm.swappiness'],
+      );
+    });
+
+    it('blocks an edit of the same property of the VM, and no other one', () => {
+      const live = { options: plannedOptions({ ...VM, tags: [...wanted.tags, 'mine'] }) };
+      assert.deepEqual(findings(live, ['tags[2]']), ['blocker changed-by-hand']);
+      assert.deepEqual(findings(live, ['onBoot']), ['warning changed-by-hand']);
+    });
+
+    it('is not ruled out by a read that has failed', () => {
+      const live = { isReady: true, vmTrouble: 'timeout' };
+      assert.deepEqual(findings(live, ['memory']), ['blocker check-unanswered']);
+      assert.deepEqual(findings(live), ['warning check-unanswered']);
+    });
+  });
+
+  describe('that a refresh has read', () => {
+    const stateOf = (inputs: Record<string, unknown>, hardware?: object) => ({
+      ofNode: () => [
+        { urn: 'vm', type: VM_TYPE, inputs, outputs: inputs },
+        { urn: 'gate', type: NODE_READY_TYPE, inputs: { node: targetOf(wanted), hardware } },
+      ],
+    });
+
+    it('does not count as applied', () => {
+      const read = { ...SMALL, nodeName: 'elsewhere', description: `My notes\n${VM.description}` };
+      assert.deepEqual(appliedVm(stateOf({ ...read, __defaults: ['acpi'] }, VM), NODE), {
+        ...VM,
+        __defaults: ['acpi'],
+      });
+    });
+
+    it('is found in arguments that no stack file has, and after an empty slot', () => {
+      const read = { memory: { hugepages: '2' }, networkDevices: [{}, null, { bridge: 'vmbr1' }] };
+      assert.deepEqual(changedProperties(read, { memory: {}, networkDevices: [{}] }), ['memory', 'networkDevices']);
+    });
+
+    it('is not looked for after an update, or in the state of an earlier release', () => {
+      assert.deepEqual(lostInRefresh(stateOf({ ...SMALL, smbios: { __defaults: [] } }, VM), NODE), {});
+      assert.deepEqual(lostInRefresh(stateOf(SMALL), NODE), {});
+    });
+
+    it('is an edit once it is kept, although the provider reports nothing', () => {
+      const { ops, paths, before } = againstApplied(config, stateOf(VM, SMALL), SAME);
+      assert.deepEqual([ops, paths, before], [['update'], ['memory'], SMALL]);
+    });
+  });
+});

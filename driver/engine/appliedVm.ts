@@ -33,7 +33,7 @@ export function lostInRefresh(state: State, node: string): Mapping {
   };
 }
 
-function isRefreshed(inputs: Mapping): boolean {
+export function isRefreshed(inputs: Mapping): boolean {
   return ![inputs, ...Object.values(inputs)].some((block) => isDeepStrictEqual(mapping(block)['__defaults'], []));
 }
 

@@ -47,7 +47,7 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     const moved = await followMovedChart(stack, exported);
     const found = await readVms(stack, new StackState(exported));
     const { resources = [] } = exported.deployment as Deployment['deployment'];
-    const refreshed = restoreRefreshedVms(exported as Deployment, report);
+    const refreshed = restoreRefreshedVms(exported, report);
     const migrated = found !== undefined && (await followMovedVms(resources, found, report));
     const state = new StackState(exported);
     if (found) await refuseOtherProxmox(stack, state, found);

@@ -174,11 +174,14 @@ function hostByHand({ config }: HandSources, { wanted, recorded, live: { row } }
   return [{ ...driftOf({ node, of: 'host', setting: 'host' }, row.node, host), ways: { keep, undo } }];
 }
 
-function hardwareByHand({ config }: HandSources, { wanted, recorded: { vm }, live: { options } }: Sides): Drift[] {
+function hardwareByHand(
+  { config }: HandSources,
+  { wanted, recorded: { vm, isVmUnsure }, live: { options } }: Sides,
+): Drift[] {
   if (!options || !vm) return [];
   return (
     compareVm(config, wanted, options, vm)
-      .filter(({ isByHand }) => isByHand)
+      .filter(({ isByHand, setting }) => isByHand || (isVmUnsure && !wanted.found && SIZES.includes(setting)))
       // The state does not have all options of an adopted VM.
       .filter(({ setting }) => !(wanted.name in config.adopted.nodes) || SIZES.includes(setting))
       .map((difference) => byDifference(wanted.name, 'hardware', difference, !SIZES.includes(difference.setting)))

@@ -62,7 +62,7 @@ function isTouchedMachine(change: Change): boolean {
   return [VM_TYPE, CONFIGURATION_TYPE].includes(change.type) && isTouched(change);
 }
 
-/** Nobody knows what these nodes have got by hand. One that is not Ready has its own findings, and must stay replaceable. */
+/** No one knows what these nodes have got by hand. One that is not Ready has its own findings, and must stay replaceable. */
 function unreadFindings(
   config: StackConfig,
   { unread, sides }: Comparison,

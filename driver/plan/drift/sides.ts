@@ -13,7 +13,7 @@ import type { NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
 import { NODE_READY_TYPE, type StackState } from '../../engine/state';
 import { appliedConfiguration, inputsOf } from '../machines/compare';
-import { appliedVm } from '../../engine/appliedVm';
+import { appliedVm, isRefreshed } from '../../engine/appliedVm';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 
@@ -23,6 +23,8 @@ export interface Recorded {
   release: ReleaseTarget;
   taints: unknown;
   vm: Mapping | undefined;
+  /** A refresh has overwritten `vm`, and the state of an earlier release has no copy. */
+  isVmUnsure?: boolean;
   configuration: string | undefined;
 }
 
@@ -68,11 +70,13 @@ export function recordedOf(state: Pick<StackState, 'ofNode'>, name: string): Rec
   const joined = inputsOf(state, name, NODE_READY_TYPE);
   if (!joined) return undefined;
   const { node, release, taints } = joined as Pick<Recorded, 'node' | 'release' | 'taints'>;
+  const vm = appliedVm(state, name);
   return {
     node,
     release,
     taints,
-    vm: appliedVm(state, name),
+    vm,
+    isVmUnsure: vm !== undefined && !joined['hardware'] && isRefreshed(vm),
     configuration: appliedConfiguration(state, name),
   };
 }

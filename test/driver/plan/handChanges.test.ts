@@ -11,7 +11,7 @@ import { NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import { changesByHand } from '../../../driver/plan/drift/byHand';
 import { followMachine } from '../../../driver/plan/drift/followMachines';
 import { findingsOfPlan } from '../../../driver/plan/drift/inTheWay';
-import type { Live, Sides } from '../../../driver/plan/drift/sides';
+import { type Live, recordedOf, type Sides } from '../../../driver/plan/drift/sides';
 import { plannedNode } from '../../../driver/plan/rollPlan';
 import { production } from '../../support/stack-files';
 
@@ -22,6 +22,7 @@ const VM = { ...nextVm(config, wanted), nodeName: wanted.host, description: 'Tal
 const SMALL = { ...VM, memory: { dedicated: 2048 } };
 const SAME: Change = { urn: 'vm', type: VM_TYPE, name: 'vm', node: NODE, ops: ['same'], before: VM, after: VM };
 const APPLIED = 'machine:\n  type: worker\n';
+const SOURCES = { config, encrypted: [], others: [], ofImage: undefined, next: APPLIED };
 
 function sidesOf(live: Live): Sides {
   const release = { ...wanted.release, schematic: 'abc' };
@@ -30,7 +31,7 @@ function sidesOf(live: Live): Sides {
 }
 
 function byHand(live: Live) {
-  return changesByHand({ config, encrypted: [], others: [], ofImage: undefined, next: APPLIED }, sidesOf(live));
+  return changesByHand(SOURCES, sidesOf(live));
 }
 
 describe('a change by hand', () => {
@@ -111,6 +112,15 @@ describe('a change by hand', () => {
     it('is not looked for after an update, or in the state of an earlier release', () => {
       assert.deepEqual(lostInRefresh(stateOf({ ...SMALL, smbios: { __defaults: [] } }, VM), NODE), {});
       assert.deepEqual(lostInRefresh(stateOf(SMALL), NODE), {});
+    });
+
+    it('may be the cause of another size in the state of an earlier release', () => {
+      const found = (inputs: Record<string, unknown>): string[] => {
+        const sides = sidesOf({ options: plannedOptions(SMALL) });
+        const recorded = { ...recordedOf(stateOf(inputs), NODE)!, release: sides.recorded.release };
+        return changesByHand(SOURCES, { ...sides, recorded }).map(({ setting }) => setting);
+      };
+      assert.deepEqual([found(SMALL), found({ ...SMALL, __defaults: [] })], [['memory'], []]);
     });
 
     it('is an edit once it is kept, although the provider reports nothing', () => {

@@ -6,7 +6,7 @@ import { connectKubernetes } from '../../engine/access';
 import { ExitCode, messageOf } from '../../run/exit';
 import { bestEffort } from '../common/bestEffort';
 import { FluxSuspension } from './fluxSuspension';
-import { isLeaseHeldByAnotherRun } from '../common/lease';
+import { readLease, isLeaseHeldByAnotherRun } from '../common/lease';
 import type { Result } from '../common/outcome';
 import type { ChangeOptions } from '../common/update';
 
@@ -65,8 +65,8 @@ export class RolloutStatus {
  * @param result to report in the cluster. Undefined: a blocked run only resumes Flux, and changes nothing else.
  */
 export async function cleanUpAfterCrash(run: ChangeOptions, config: StackConfig, result?: Result): Promise<void> {
-  if (await isLeaseHeldByAnotherRun(run)) return;
   try {
+    if (await isLeaseHeldByAnotherRun(run, readLease)) return;
     const status = new RolloutStatus(await connectKubernetes(run.stack, config), run);
     await (result ? status.end(result) : status.flux.resume());
   } catch (error) {

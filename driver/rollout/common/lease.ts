@@ -51,9 +51,12 @@ export function isInUse({ stack, runId }: Asker, lease: RolloutLease | undefined
   return lease?.run !== runId && isActive(stack, lease);
 }
 
-/** False also when the cluster does not answer. */
-export async function isLeaseHeldByAnotherRun({ stack, runId }: Required<Asker>): Promise<boolean> {
-  const lease = await tryReadLease(stack);
+/** @param read with the default, false also when the cluster does not answer. */
+export async function isLeaseHeldByAnotherRun(
+  { stack, runId }: Required<Asker>,
+  read = tryReadLease,
+): Promise<boolean> {
+  const lease = await read(stack);
   return lease !== undefined && lease.holder !== '' && lease.run !== runId;
 }
 

@@ -34,9 +34,11 @@ export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: s
 export async function abortRollout(options: ChangeOptions, node?: string): Promise<void> {
   const { stack, log } = options;
   if (node !== undefined) await removedNode(stack, node);
-  const halfReplaced = (await readState(stack)).halfReplacedNodes();
-  // A half-replaced control plane may be why the API does not answer.
-  const lease = await (halfReplaced.length > 0 ? tryReadLease : readLease)(stack);
+  const state = await readState(stack);
+  const halfReplaced = state.halfReplacedNodes();
+  // A half-replaced control plane may be why the API does not answer. A cluster without nodes has no lease.
+  const mayLackApi = halfReplaced.length > 0 || state.joinedNodes().length === 0;
+  const lease = await (mayLackApi ? tryReadLease : readLease)(stack);
   const names = node === undefined ? namesInProgress(lease, halfReplaced) : [node];
   if (names.length === 0) log.progress('nothing to abort: no node is out of service');
   const run = permitted(options, toRestore(names));

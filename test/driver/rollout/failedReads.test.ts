@@ -56,6 +56,15 @@ describe('a read that fails while a node is Ready', () => {
     await site.expect(/lease could not be read/, start(fault, abortRollout));
   });
 
+  it('does not stop abort after a killed first build, which has no lease', async () => {
+    site.backend.entries = [];
+    const fault: Fault = ({ deps }) => ({ deps: { ...deps, connect: silentTalos } });
+    await site.expect(
+      0,
+      start(fault, (run) => abortRollout(run).then(() => 0)),
+    );
+  });
+
   it('does not let rollback guess what the node runs', async () => {
     await site.expect(0, site.roll());
     const fault: Fault = ({ deps }) => {

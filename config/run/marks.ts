@@ -8,8 +8,7 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
     const { restored: kept, kubelet, inPlace } = own;
     const { talos, kubernetes } = inPlace?.release ?? node.release;
     const migrated = own.isReplaced ? undefined : own.migrated;
-    const undecided = (own.undecided ?? []).filter((key) => !own.isReplaced && inPlace?.vm?.[key] === undefined);
-    const keeps = [...(own.permission?.keeps ?? []), ...undecided];
+    const keeps = (own.undecided ?? []).filter((key) => !own.isReplaced && inPlace?.vm?.[key] === undefined);
     return {
       ...node,
       ...(migrated?.home === node.host && { host: migrated.host, home: node.host }),

@@ -1,8 +1,5 @@
 import type { Action } from '@prox-ops/operations/preflight/action';
 import { allows, type Harm, NOTHING, type Permission } from '@prox-ops/operations/runtime/permission';
-import { isDeepStrictEqual } from 'node:util';
-import { ofKind } from '../../config/planner/differences';
-import { propertyOf } from '../../config/planner/vmProperties';
 import type { Change } from '../engine/changes';
 import type { Permissions } from '../engine/engine';
 import { VM_TYPE } from '../engine/state';
@@ -24,25 +21,17 @@ const OF_ACTION: Record<Action, Permission> = {
   remove: { upTo: 'delete' },
 };
 
-/** `pending` has all differences of a node, also those that need no method. */
-type Plan = Pick<RollPlan, 'nodes' | 'remaining' | 'changes'> & { pending?: PlannedNode[] };
-
 /** What a run may do to each node once this plan is confirmed. */
-export function permissionsOf({ nodes, remaining, changes = [], pending = nodes }: Plan): Permissions {
+export function permissionsOf({
+  nodes,
+  remaining,
+  changes = [],
+}: Pick<RollPlan, 'nodes' | 'remaining' | 'changes'>): Permissions {
   const resources = groupedBy(changes, ({ node }) => node);
-  const planned = combined(
+  return combined(
     ...nodes.map((node) => ({ [node.name]: ofChange(node, resources.get(node.name)) })),
     ...remaining.map((change) => permitting([change.node ?? []].flat(), isNewOrGone(change) ? 'delete' : 'configure')),
   );
-  for (const vm of changes.filter(({ type, urn }) => type === VM_TYPE && !remaining.some((one) => one.urn === urn))) {
-    if (vm.node === undefined) continue;
-    const own = planned[vm.node] ?? NOTHING;
-    const node = pending.find(({ name }) => name === vm.node);
-    // A new VM has everything as in the stack file.
-    const keeps = allows(own, 'delete') || own.inRollback === 'delete' ? [] : unplannedProperties(vm, node);
-    if (keeps.length > 0) planned[vm.node] = { ...own, keeps };
-  }
-  return planned;
 }
 
 /** The plan of a node that is half built or half replaced has only the part that is left. */
@@ -57,16 +46,6 @@ function isNewOrGone({ type, ops }: Change): boolean {
 
 function isDeleted({ ops }: Change): boolean {
   return ops.includes('delete-replaced');
-}
-
-/** They follow the node's release, host and method, so the plan has no difference for them. */
-const FOLLOWING = ['description', 'clone', 'nodeName', 'started'];
-
-/** The provider would undo a change by hand that it has read into the state. */
-function unplannedProperties({ paths = [], before = {}, after = {} }: Change, node?: PlannedNode): string[] {
-  const planned = ofKind(node?.differences ?? [], 'vm').map(({ path }) => propertyOf(path));
-  const following = FOLLOWING.filter((key) => key !== 'description' || !isDeepStrictEqual(before[key], after[key]));
-  return [...new Set(paths.map(propertyOf))].filter((key) => ![...planned, ...following, '__meta'].includes(key));
 }
 
 export function permitting(nodes: readonly string[], upTo: Harm): Permissions {

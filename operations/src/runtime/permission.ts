@@ -7,8 +7,6 @@ export interface Permission {
   upTo: Harm;
   /** To take its change back after a failure, if that needs more. */
   inRollback?: Harm;
-  /** Properties of its VM that the provider would change, and the plan does not. */
-  keeps?: string[];
 }
 
 /** For a node that the plan does not have. */

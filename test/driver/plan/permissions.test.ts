@@ -3,7 +3,7 @@ import type { Change } from '../../../driver/engine/changes';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import { isWithin, permissionsOf } from '../../../driver/plan/permissions';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
-import { differing, MEMORY } from '../../support/planner';
+import { differing } from '../../support/planner';
 
 const vm = (more: Partial<Change>): Change => ({
   urn: 'vm',
@@ -23,7 +23,7 @@ describe('what a plan permits', () => {
   });
 
   it('is nothing for a node that differs and is left out', () => {
-    assert.deepEqual(permissionsOf({ nodes: [], remaining: [], pending: [differing()] }), {});
+    assert.deepEqual(of([], [vm({ ops: ['replace'] })]), {});
   });
 
   it('is a new configuration for a node that only has remaining changes', () => {
@@ -34,12 +34,6 @@ describe('what a plan permits', () => {
   it('spares the VM of an unfinished node, unless the preview replaces it or the node is rolled back', () => {
     assert.deepEqual(of([{ action: 'finish' }], [vm({})]), { w1: { upTo: 'stop', inRollback: 'delete' } });
     assert.deepEqual(of([{ action: 'add' }], [vm({ ops: ['replace'] })]), { w1: { upTo: 'delete' } });
-  });
-
-  it('keeps the properties of a VM that only the provider would change', () => {
-    const changes = [vm({ ops: ['replace'], paths: ['memory.dedicated', 'cpu.cores'] })];
-    assert.deepEqual(of([{ action: 'restart', differences: [MEMORY] }], changes)['w1']?.keeps, ['cpu']);
-    assert.equal(of([{ action: 'replace' }], changes)['w1']?.keeps, undefined);
   });
 
   it('does not cover a later plan with a harsher method or another node', () => {

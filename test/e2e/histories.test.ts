@@ -24,9 +24,14 @@ describe(`the history ${seed}, on a cluster that ${builtBy ? 'this' : 'the last'
   });
   after(() => site?.cluster.engine.close());
 
-  // `Owner` asserts I13 and I14 in each step.
+  // `Owner` asserts I13 to I15 in each step.
   for (const [index, step] of historyOf(Number(seed), Number(steps), true).entries())
     it(`reaches no dead end in step ${index + 1}: ${step.does}`, () => owner.take(step));
+
+  it('ends with a cluster that passes verify', async () => {
+    await site.cluster.succeeds('verify');
+    assert.deepEqual(site.violations(), []);
+  });
 });
 
 if (!process.env['PROX_OPS_HISTORY'])

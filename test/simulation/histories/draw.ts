@@ -5,6 +5,12 @@ import type { ByHand } from './site';
 /** What an owner does. Each step has its own seed, so it stays the same when a shrunk history leaves out another one. */
 export type Step = { seed: number } & (
   | { does: 'edit'; kinds: EditName[] }
+  /** While `roll` runs. */
+  | { does: 'edit in a run'; kinds: EditName[] }
+  /** A plain `roll`, which decides about no change by hand. */
+  | { does: 'whole run' }
+  /** `pulumi refresh`. */
+  | { does: 'refresh' }
   /** The last edit. */
   | { does: 'take back' }
   /** `roll --max-nodes 1`, or `--nodes` with one node. */
@@ -31,14 +37,23 @@ export function historyOf(seed: number, length: number, isLab = false): Step[] {
     // With the real engine, settling takes minutes.
     const between = Array.from({ length: isLab ? 3 + random.below(6) : 1 + random.below(5) }, () => random.next());
     for (const [index, chance] of between.entries()) {
-      if (chance < 0.25) add({ does: 'by hand', what: random.pick(BY_HAND) });
-      else if (chance < 0.6 || index === 0) add({ does: 'edit', kinds: kinds() });
-      else
+      if (chance < 0.25) {
+        add({ does: 'by hand', what: random.pick(BY_HAND) });
+        if (random.chance(0.3)) add({ does: 'refresh' });
+      } else if (chance < 0.6 || index === 0) {
+        add({ does: 'edit', kinds: kinds() });
+        if (random.chance(isLab ? 0.15 : 0.25)) add({ does: 'edit in a run', kinds: kinds().map(inEditor) });
+      } else
         add({ does: random.pick(['take back', 'partial run', 'partial run', 'killed run', 'killed run', 'rollback']) });
     }
-    add({ does: 'settle' });
+    add({ does: steps.length + 1 < length && random.chance(0.4) ? 'whole run' : 'settle' });
   }
   return steps;
+}
+
+/** Without the command `release`. */
+function inEditor(kind: EditName): EditName {
+  return /^(Talos|Kubernetes) /.test(kind) ? 'merged release' : kind;
 }
 
 /** Each two kinds of edit at once. */
@@ -58,7 +73,7 @@ export function pairHistories(): Step[][] {
 /** Leaves out every step and every edit that the failure does not need. */
 export async function shrunk(history: Step[], fails: (steps: Step[]) => Promise<boolean>): Promise<Step[]> {
   const smaller = history.flatMap((step, index): Step[][] => {
-    const kinds = step.does === 'edit' && step.kinds.length > 1 ? step.kinds : [];
+    const kinds = 'kinds' in step && step.kinds.length > 1 ? step.kinds : [];
     const fewer = kinds.map((_, left) => history.with(index, { ...step, kinds: kinds.toSpliced(left, 1) } as Step));
     return [history.toSpliced(index, 1), ...fewer];
   });

@@ -1,10 +1,11 @@
 import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import { Random } from '../random';
 import type { Step } from './draw';
-import { edited, EDITS, type EditKind, otherPatch, StackView } from './edits';
-import type { Blocker, ByHand, Ended, HistorySite, Status, TrueNode } from './site';
+import { edited, EDITS, type EditKind, type EditName, otherPatch, StackView } from './edits';
+import type { Blocker, ByHand, Ended, HistorySite, Meanwhile, Status, TrueNode } from './site';
+import { Undecided } from './undecided';
 
-/** A history has broken I13 or I14 of docs/guarantees.md, or a safety rule. */
+/** A history has broken I13, I14 or I15 of docs/guarantees.md, or a safety rule. */
 export class Broken extends Error {}
 
 const BLOCKED = 2;
@@ -17,6 +18,9 @@ export class Owner {
   private earlier: string[] = [];
   /** By node: the release that it ran before its current one. */
   private readonly ranBefore = new Map<string, string>();
+  private readonly undecided = new Undecided();
+  /** No run has succeeded since one was killed. */
+  private wasKilled = false;
   /** The codes of the blockers for which edits were taken back. */
   readonly refusals = new Set<string>();
 
@@ -32,6 +36,9 @@ export class Owner {
     if (step.does === 'edit') for (const kind of step.kinds) await this.edit(kind, new Random(step.seed + kind.length));
     else if (step.does === 'take back') this.takeBack();
     else if (step.does === 'by hand') await this.byHand(step.what, random);
+    else if (step.does === 'refresh') await this.refresh();
+    else if (step.does === 'whole run') await this.roll([]);
+    else if (step.does === 'edit in a run') await this.editInRun(step.kinds, step.seed);
     else if (step.does === 'partial run') await this.partialRun(random);
     else if (step.does === 'killed run') await this.killedRun(random);
     else if (step.does === 'rollback') await this.rollback(random);
@@ -44,13 +51,23 @@ export class Owner {
     return new StackView(this.site.text);
   }
 
-  private async edit(kind: keyof typeof EDITS, random: Random): Promise<void> {
+  private async edit(kind: EditName, random: Random): Promise<void> {
+    const before = this.site.text;
+    const release = this.save(kind, random);
+    if (!release) return;
+    await this.run(['release', ...release]);
+    if (this.site.text !== before) this.earlier.push(before);
+  }
+
+  /** Edits the file. @returns the arguments of `prox-ops release` instead, if that command makes the edit. */
+  private save(kind: EditName, random: Random): string[] | undefined {
     const before = this.site.text;
     const drawn = (EDITS[kind] as EditKind).draw(this.stack, random);
     this.tell(`${kind}: ${JSON.stringify(drawn)}`);
-    if ('release' in drawn) await this.run(['release', ...drawn.release]);
-    else this.site.text = edited(before, drawn);
+    if ('release' in drawn) return drawn.release;
+    this.site.text = edited(before, drawn);
     if (this.site.text !== before) this.earlier.push(before);
+    return undefined;
   }
 
   private takeBack(): boolean {
@@ -83,7 +100,27 @@ export class Owner {
     };
     this.tell(`${node}: ${JSON.stringify(changes[what])}`);
     await this.site.byHand(node, changes[what]);
+    this.undecided.add(node, changes[what], nodes[node]!);
     this.ranBefore.delete(node);
+  }
+
+  /** Pulumi refuses it while a killed run has the lock. */
+  private async refresh(): Promise<void> {
+    if (!this.wasKilled) await this.site.refresh();
+  }
+
+  /** Saves edits while `roll` runs, or switches to a branch that lacks the last one. */
+  private async editInRun(kinds: EditName[], seed: number): Promise<void> {
+    const random = new Random(seed);
+    let saved: string | undefined;
+    const act = (): void => {
+      if (saved !== undefined) return;
+      if (!(random.chance(0.25) && this.takeBack()))
+        for (const kind of kinds) this.save(kind, new Random(seed + kind.length));
+      saved = this.site.text;
+    };
+    await this.roll([], undefined, { phases: random.below(8), act });
+    if (saved !== undefined && saved !== this.site.text) throw new Broken('the run has overwritten an edit');
   }
 
   private async partialRun(random: Random): Promise<void> {
@@ -117,11 +154,12 @@ export class Owner {
   private async settle(random: Random): Promise<void> {
     for (let round = 1; round <= ROUNDS; round++) {
       const status = await this.site.status().catch(() => undefined);
-      const ways = status?.differences.filter((one) => one.ways).sort(stoppedFirst)[0]?.ways;
+      const { node, ways } = status?.differences.filter((one) => one.ways).sort(stoppedFirst)[0] ?? {};
       const way = ways && (ways.keep?.command && random.chance(0.5) ? ways.keep : ways.undo);
       // Proxmox gives a VM other memory only when it starts.
       const isOnly =
         status?.differences.length === 1 && !status.isUnfinished && !status.differences[0]?.text.startsWith('memory');
+      if (!status?.isUnfinished) this.undecided.decide(node);
       const ended =
         way && !status?.isUnfinished ? await this.follow(way, way === ways.keep && isOnly) : await this.roll([]);
       if (status && matches(status) && ended.begun.length > 0)
@@ -153,7 +191,8 @@ export class Owner {
 
   /** A blocker either has its ways out, or it refuses an edit. */
   private async getPast({ blockers = [], output }: Ended, random: Random): Promise<void> {
-    const ways = blockers.find((one) => one.ways)?.ways;
+    const { node, ways } = blockers.find((one) => one.ways) ?? {};
+    this.undecided.decide(node);
     if (ways) return void (await this.follow(ways.keep?.command && random.chance(0.5) ? ways.keep : ways.undo, false));
     for (const { code } of blockers.length > 0 ? blockers : [{ code: 'no plan' }]) this.refusals.add(code ?? '');
     if (this.takeBack() || (await this.clearRollback())) return;
@@ -201,9 +240,10 @@ export class Owner {
   }
 
   /** I13: a plan without blockers runs to its end. */
-  private async roll(flags: string[], killedAt?: number): Promise<Ended> {
+  private async roll(flags: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
     const before = await this.site.nodes();
-    const ended = await this.run(['roll', ...flags], killedAt);
+    const ended = await this.run(['roll', ...flags], killedAt, meanwhile);
+    this.wasKilled = ended.exitCode === 'killed' || (this.wasKilled && ended.exitCode !== 0);
     for (const [name, now] of Object.entries(await this.site.nodes()))
       if (before[name]?.runs && now.runs && releaseOf(before[name]) !== releaseOf(now))
         this.ranBefore.set(name, releaseOf(before[name]));
@@ -212,12 +252,15 @@ export class Owner {
     return ended;
   }
 
-  private async run(args: string[], killedAt?: number): Promise<Ended> {
-    const ended = await this.site.run(args, killedAt);
+  private async run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
+    this.undecided.follow(this.stack);
+    const ended = await this.site.run(args, killedAt, meanwhile);
     const codes = ended.blockers?.map(({ code }) => code).join(', ');
     this.tell(
       `prox-ops ${args.join(' ')}: ${ended.exitCode}${codes ? ` (${codes})` : ''} ${[...new Set(ended.begun)].join(' ')}`,
     );
+    const lost = await this.undecided.lost(() => this.site.nodes());
+    if (lost.length > 0) throw new Broken([...lost, ...this.site.violations()].join('; '));
     return ended;
   }
 }

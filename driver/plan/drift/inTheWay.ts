@@ -1,7 +1,7 @@
 import { settingSubject } from '@prox-ops/operations/preflight/lostSettings';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { nodeSubject, subjectOn } from '@prox-ops/operations/workloads/accepted';
-import { changesSettings, isDrained } from '../../../config/planner/change';
+import { changesSettings, isDrained, keepsVm } from '../../../config/planner/change';
 import { type Difference, ofKind } from '../../../config/planner/differences';
 import type { StackConfig } from '../../../config/schema';
 import type { PlannedNode } from '../rollPlan';
@@ -44,6 +44,7 @@ export function findingsOfPlan(
       );
     // Its new VM is the way out.
     if (own.some(({ action }) => action === 'replace')) return [];
+    if (own.some(needsTalos)) return handFinding(drift, true);
     // Once Kubernetes has noticed it, the preflight has its own blocker.
     const isUnnoticed =
       sides.get(node)?.live.isReady === true && !config.rollout.acceptMissing?.includes(nodeSubject(node));
@@ -56,6 +57,11 @@ export function findingsOfPlan(
       ...updated.filter(isTouchedMachine).map(({ node }) => node),
     ]),
   ];
+}
+
+/** Whether the change sends a request to the machine. Other hardware does not, and may be what lets its VM start. */
+function needsTalos({ action, differences }: PlannedNode): boolean {
+  return keepsVm({ action }) && differences.some(({ kind }) => kind !== 'vm' && kind !== 'larger disk');
 }
 
 function isTouchedMachine(change: Change): boolean {
@@ -79,6 +85,9 @@ function unreadFindings(
 
 /** The provider sends a property as a whole: all tags for a new one, or the cores with the type of the CPU. */
 function overwrites(updated: Change[], { node, of, setting }: Drift): boolean {
+  // Even for a new label, the machine gets its whole configuration, which names the images of Kubernetes.
+  if (of === 'release' && setting === 'kubernetes')
+    return updated.some((one) => one.node === node && one.type === CONFIGURATION_TYPE && isTouched(one));
   const { paths = [] } = updated.find((one) => one.node === node && one.type === VM_TYPE) ?? {};
   return of === 'hardware' && paths.some((path) => propertyOf(path) === propertyWith(setting.replace(/\..*/, '')));
 }

@@ -217,6 +217,18 @@ describe("an owner's cluster", () => {
     assert.match(JSON.stringify(site.site.events), /a rollback does not take that edit back/);
   });
 
+  for (const [what, change, key, value] of [
+    ['a label that would undo a kubelet', { what: 'kubelet', version: 'v1.34.4' }, 'labels', { rack: 'two' }],
+    ['a patch for a VM that is off', { what: 'stop' }, 'patches', [{ machine: { env: { TZ: 'UTC' } } }]],
+  ] as const)
+    it(`blocks ${what}, and names a way out`, async () => {
+      await site.byHand('w1', change);
+      set(`nodes.w1.${key}`, value);
+      const { exitCode, blockers = [] } = await site.run(['roll']);
+      assert.equal(exitCode, 2);
+      assert.ok(blockers.some(({ node, ways }) => node === 'w1' && ways));
+    });
+
   it('blocks a resize of a VM whose size was changed by hand', async () => {
     await site.byHand('w1', { what: 'memory', memory: 16384 });
     for (const hardware of [{ memory: 9216 }, { cores: 6 }]) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LabHistory } from '../support/labHistory';
+import { testShownPlan } from './cases/shownPlan';
 
 /** Each test continues with the cluster of the previous one. */
 describe('a cluster whose owner also works in Proxmox', function () {
@@ -37,6 +38,8 @@ describe('a cluster whose owner also works in Proxmox', function () {
     await migrate(home);
     assert.deepEqual((await site.status()).differences, []);
   });
+
+  testShownPlan(() => site);
 
   it('replaces a node with a new API token, after the old one was removed', async () => {
     const { engine } = site.cluster;

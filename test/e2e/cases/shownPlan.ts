@@ -5,7 +5,7 @@ import type { LabHistory } from '../../support/labHistory';
 
 const [FIRST, SECOND] = ['lab-work-1', 'lab-work-2'];
 
-/** I15. Needs a cluster that matches its stack file, with one release. Leaves one that matches it. */
+/** I15. Needs a cluster that matches its stack file, with one release. Leaves one that matches it, with two. */
 export function testShownPlan(siteOf: () => LabHistory): void {
   let site: LabHistory;
 
@@ -56,4 +56,14 @@ export function testShownPlan(siteOf: () => LabHistory): void {
       assert.notEqual(exitCode, 0, output);
       await succeeds();
     });
+
+  it('keeps a VM whose memory was changed by hand in an upgrade in place', async () => {
+    await addUnusedRelease();
+    await site.byHand(SECOND, { what: 'memory', memory: 4608 });
+    await site.cluster.succeeds('release', 'v1.12.5');
+    await succeeds();
+    const { talos, memory } = (await site.nodes())[SECOND]!;
+    assert.deepEqual([talos, memory], ['v1.12.5', 4608]);
+    await site.byHand(SECOND, { what: 'memory', memory: 4096 });
+  });
 }

@@ -29,6 +29,14 @@ describe(`the history ${seed}, on a cluster that ${builtBy ? 'this' : 'the last'
     it(`reaches no dead end in step ${index + 1}: ${step.does}`, () => owner.take(step));
 
   it('ends with a cluster that passes verify', async () => {
+    // As verify advises: it wants a snapshot of etcd, and a backup job for the data disks.
+    await site.cluster.succeeds('snapshot');
+    const { lab } = site.cluster.engine;
+    const vmid = lab
+      .status()
+      .vms.map((vm) => vm.vmid)
+      .join(',');
+    lab.parts.proxmox.site.memberships.backup = [{ id: 'nightly', vmid }];
     await site.cluster.succeeds('verify');
     assert.deepEqual(site.violations(), []);
   });

@@ -44,7 +44,7 @@ describe('components/nodeVm', () => {
       return { inputs: vmHardware(config, node), replacing: replacingPaths(node) };
     });
     const changed = [...plan(VM_SCHEMA, planCreation(VM_SCHEMA, before!.inputs), after!.inputs).changes.keys()];
-    assert.ok(changed.includes('disks[0].cache') && changed.includes('watchdog'));
+    assert.ok(changed.includes('disks[0].cache') && changed.includes('watchdog.enabled'));
     assert.deepEqual(
       changed.filter((path) => !after!.replacing.some((start) => path.startsWith(start))),
       [],

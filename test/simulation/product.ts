@@ -25,6 +25,7 @@ interface Product {
   'build/driver/rollout/commands/withoutDrain': typeof import('../../driver/rollout/commands/withoutDrain');
   'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');
   'build/driver/features/power/cluster': typeof import('../../driver/features/power/cluster');
+  'build/driver/features/secrets/rotate': typeof import('../../driver/features/secrets/rotate');
   'build/driver/features/power/host': typeof import('../../driver/features/power/host');
   'build/driver/rollout/methods/nodesInProgress': typeof import('../../driver/rollout/methods/nodesInProgress');
   'build/driver/rollout/commands/reboot': typeof import('../../driver/rollout/commands/reboot');

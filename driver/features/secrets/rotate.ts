@@ -20,6 +20,8 @@ import { heldSecrets, type HeldSecrets, stateEntries } from './held';
 import { newCredentials } from './newCredentials';
 import { TOKEN_KEY, type TokenChange } from './proxmoxToken';
 import { credentialsIn } from '../../engine/repairs/credentials';
+import { compareNow } from '../../plan/drift/compareNow';
+import { handFindings, unreadText } from '../../plan/drift/findings';
 
 export interface Rotation {
   stack: Stack;
@@ -70,6 +72,7 @@ export async function rotate(rotation: Rotation, interrupted: boolean, session: 
     const more = notInPlace(await planRoll(stack));
     if (more.length > 0)
       throw new Blocked(`The rotation would do more than replace credentials (${listed(more)}). Nothing was changed.`);
+    await refuseLostConfiguration(stack);
   } catch (error) {
     if (token) await setSecret(stack, TOKEN_KEY, token.from);
     if (before) await restoreCredentials(stack, before, { report });
@@ -92,6 +95,19 @@ export async function rotate(rotation: Rotation, interrupted: boolean, session: 
         `Run it again: ${proxOps('secrets rotate')}`,
     );
   report(`rotated for cluster ${config.cluster.name}: the outputs kubeconfig and talosconfig have the new credentials`);
+}
+
+/** With new credentials, the provider sends each machine its whole configuration. @throws Blocked if one would lose a change. */
+export async function refuseLostConfiguration(stack: Stack): Promise<void> {
+  const { drifts, sides, unread } = await compareNow(stack, 'by hand');
+  const silent = unread.filter((name) => sides.get(name)?.live.configuration === undefined);
+  if (silent.length > 0) throw new Blocked(`The rotation stopped. ${unreadText(silent)} Try again when it answers.`);
+  const lost = handFindings(drifts.filter(({ of, setting }) => of === 'configuration' || setting === 'kubernetes'));
+  if (lost.length === 0) return;
+  const lines = lost.map(({ message, advice }) => `${message}\n${advice}`);
+  throw new Blocked(
+    ['The rotation stopped, because it would undo what was changed with talosctl.', ...lines].join('\n'),
+  );
 }
 
 /** Updates everything that uses the credentials. @throws CommandError. The old credentials stay valid. */

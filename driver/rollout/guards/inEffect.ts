@@ -1,14 +1,10 @@
-import { readNodes } from '@prox-ops/operations/node/status';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { type Difference, ofKind } from '../../../config/planner/differences';
-import { connectKubernetes } from '../../engine/access';
-import { readState } from '../../engine/state';
-import { compareCluster, type Comparison } from '../../plan/drift/compare';
+import { compareNow } from '../../plan/drift/compareNow';
 import type { Drift } from '../../plan/drift/drift';
 import { unreadText } from '../../plan/drift/findings';
 import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { messageOf } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
 import type { ChangeOptions } from '../common/update';
 
 /**
@@ -23,7 +19,7 @@ export async function whyNotDone(
   if (nodes.length === 0) return undefined;
   const unchecked = (why: string): undefined =>
     void log.notice('cluster', `${why} To check that the changes are in effect: ${proxOps('status')}`);
-  const found = await compare(stack).catch((error: unknown) =>
+  const found = await compareNow(stack, 'all').catch((error: unknown) =>
     unchecked(`The nodes could not be compared with the stack file (${messageOf(error)}).`),
   );
   if (!found) return undefined;
@@ -36,12 +32,6 @@ export async function whyNotDone(
     ...missing.map(({ node, text }) => `  ${node}: ${text}`),
     `To see how to apply them: ${proxOps('status')}`,
   ].join('\n');
-}
-
-async function compare(stack: ChangeOptions['stack']): Promise<Comparison> {
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
-  const cluster = await readNodes(await connectKubernetes(stack, config), config.rollout);
-  return compareCluster(stack, { config, state, cluster }, 'all');
 }
 
 /** A node may also differ in what this run has left alone, like a change by hand. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { edited } from './edits';
 import { SimulatedHistory } from './simulatedSite';
 import type { Ended, Meanwhile, TrueNode } from './site';
+import { product } from '../product';
 
 describe('I15: a run does what its plan showed', () => {
   let site: SimulatedHistory;
@@ -27,6 +28,16 @@ describe('I15: a run does what its plan showed', () => {
     set('releases.b', { talos, kubernetes });
     set('releases.active', 'b');
   }
+
+  it('rotates no credentials while that would undo a setting that talosctl has made', async () => {
+    const { refuseLostConfiguration } = product('build/driver/features/secrets/rotate');
+    const check = () =>
+      site['read']('secrets rotate', ({ stack }) => refuseLostConfiguration(stack).then(() => 'free', String));
+    await site.byHand('w3', { what: 'memory', memory: 9216 });
+    assert.equal(await check(), 'free');
+    await site.byHand('w3', { what: 'patch', sysctl: 'vm.swappiness', value: '5' });
+    assert.match(await check(), /w3 has machine.sysctls.vm.swappiness[^]*To keep it[^]*To undo it/);
+  });
 
   for (const refreshes of [false, true])
     it(`keeps a VM whose memory was changed by hand in an upgrade${refreshes ? ' after a refresh' : ''}`, async () => {

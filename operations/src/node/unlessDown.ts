@@ -4,10 +4,11 @@ import { howToAccept } from '../runtime/remedy.js';
 import type { Step } from '../step/step.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { readNode } from './cordon.js';
+import { ownRecord } from '../lease/rolloutLease.js';
 
 /*
  * A read that fails says nothing about a machine. But a dead machine must remain replaceable. So a decision does without
- * the answer of Talos only if someone else says that the machine is down: Kubernetes, Proxmox or its owner.
+ * the answer of Talos only if someone else says that the machine is down: Kubernetes, Proxmox, the lease or its owner.
  */
 
 export interface AskedMachine {
@@ -51,7 +52,9 @@ export function machineOf(step: Step): AskedMachine {
     if (isAccepted(silenceOf(node.name), settings)) return true;
     const found = await readNode(step);
     if (!found || !holds(found, 'Ready')) return true;
-    // Kubernetes needs up to a minute to notice.
+    // Kubernetes needs up to a minute to notice. After our own shutdown, a new VM without a configuration may run by then.
+    const { dataDisk } = (await ownRecord(step)) ?? {};
+    if (dataDisk && dataDisk.boot === undefined) return true;
     return !node.metal && (!(await session.proxmox.vm(node.vmId)) || (await session.proxmox.isOff(node.vmId)));
   };
   return { name: node.name, isDown };

@@ -27,6 +27,7 @@ import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from
 import { ignoredPaths, nodeDescription, nodeVmArgs, recordedHardware, replacingPaths } from './nodeVm';
 import type { DataDiskPlan } from '../config/nodes/placement';
 import { ownMachineWait } from './lifecycle/bootWait';
+import { WHILE_OFF } from '../config/planner/vmProperties';
 
 export interface TalosNodeArgs extends MachineConfigurationArgs {
   guards: VmGuards;
@@ -165,7 +166,7 @@ export class TalosNode extends pulumi.ComponentResource {
     const { node, access } = this.args;
     const config = forThisRun(this.args.config);
     const inputs = { node: targetOf(node), settings: stepSettings(config) };
-    return settingsGuards({ inputs, kind: `${node.role} ${node.variant}`, times: config.rollout }, access);
+    return settingsGuards({ inputs, kind: `${node.role} ${node.variant}`, times: config.rollout }, access, WHILE_OFF);
   }
 
   private createVm(): proxmox.VmLegacy {

@@ -7,7 +7,6 @@ import * as pulumi from '@pulumi/pulumi';
 import { withRemedy } from '@prox-ops/operations/runtime/errors';
 import { type Harmful, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { WHILE_OFF } from '../../config/planner/vmProperties';
 
 /** Hooks that let the new settings of running nodes reach one node at a time, and only as a run has planned. */
 export type SettingsGuards = Record<'beforeConfiguration' | 'beforeVm' | 'afterVm', pulumi.ResourceHook>;
@@ -15,9 +14,11 @@ export type SettingsGuards = Record<'beforeConfiguration' | 'beforeVm' | 'afterV
 /** One for all nodes of an update. */
 let oneByOne: OneByOne | undefined;
 
+/** @param whileOff the properties for which the provider powers a VM off. */
 export function settingsGuards(
   node: Omit<GuardedNode, 'inputs'> & { inputs: Pick<StepInputs, 'node' | 'settings'> },
   access: pulumi.Output<StepInputs['access']>,
+  whileOff: string[],
 ): SettingsGuards {
   const { name } = node.inputs.node;
   const guarded = async (): Promise<GuardedNode> => ({
@@ -32,7 +33,7 @@ export function settingsGuards(
         await queue().beforeConfiguration(await guarded(), configuration);
     }),
     beforeVm: new pulumi.ResourceHook(`${name}-waits-with-nics`, async ({ oldInputs, newInputs }) => {
-      if (stopsVm(oldInputs, newInputs)) refuseUnplanned(name, 'stop');
+      if (differsIn(whileOff, oldInputs, newInputs)) refuseUnplanned(name, 'stop');
       const [networkDevices, next] = [oldInputs, newInputs].map((inputs) =>
         withoutDefaults(inputs?.['networkDevices']),
       );
@@ -51,10 +52,10 @@ function refuseUnplanned(node: string, harm: Harmful): void {
   }
 }
 
-/** Whether the provider would power the VM off for its new inputs. */
-function stopsVm(oldInputs: object = {}, newInputs: Record<string, unknown> = {}): boolean {
-  const whileOff = Object.fromEntries(WHILE_OFF.map((property) => [property, newInputs[property]]));
-  return !isDeepStrictEqual(plannedOptions(oldInputs), plannedOptions({ ...oldInputs, ...whileOff }));
+/** Whether the VM would get other options for these properties. A default that is only spelled out does not count. */
+function differsIn(properties: string[], oldInputs: object = {}, newInputs: Record<string, unknown> = {}): boolean {
+  const next = Object.fromEntries(properties.map((property) => [property, newInputs[property]]));
+  return !isDeepStrictEqual(plannedOptions(oldInputs), plannedOptions({ ...oldInputs, ...next }));
 }
 
 function queue(): OneByOne {

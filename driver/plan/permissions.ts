@@ -67,7 +67,7 @@ export function combined(...all: (Permissions | undefined)[]): Permissions {
   return sum;
 }
 
-/** Whether a plan needs no more than was confirmed. */
+/** Whether a plan needs only what was confirmed. */
 export function isWithin(needed: Permissions, confirmed: Permissions): boolean {
   return Object.entries(needed).every(([name, { upTo }]) => allows(confirmed[name] ?? NOTHING, upTo));
 }

@@ -4,7 +4,7 @@ import { Blocked } from '../../run/exit';
 import type { ChangeOptions } from '../common/update';
 
 /**
- * A run keeps its stack file and the files that this names, but Pulumi loads the program anew for each update. Call this
+ * A run keeps its stack file and the files that this names, but Pulumi loads the program again for each update. Call this
  * between two nodes. @param before what the run would do next. @throws Blocked if the plan was made with another program.
  */
 export function refuseOtherProgram({ stack, programDigest }: ChangeOptions, before: string, command: string): void {

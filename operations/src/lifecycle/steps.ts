@@ -152,7 +152,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
   });
 }
 
-/** What this leave leads to. Only the first step is told whether a VM that stays will boot. */
+/** What this leave leads to. Only the first step knows whether a VM that stays will boot. */
 function harmOf(stepName: LifecycleStep, ctx: StepContext): Harmful {
   if (!ctx.keepsVm) return 'delete';
   if (ctx.keepsRunning) return 'configure';

@@ -71,7 +71,7 @@ describe('a run that no one watches', function () {
     assert.match(received[0]?.text ?? '', /would undo edits of addons\.driverAccess/);
   });
 
-  it('tells causes apart by their nodes and values, and not by times, ports or ids', () => {
+  it('distinguishes causes by their nodes and values, and not by times, ports or ids', () => {
     const texts = ['home-work-1: memory 4096', 'home-ctrl-2: memory 4096', 'home-work-1: memory 8192'];
     assert.equal(new Set(texts.map(causeOf)).size, 3);
     assert.equal(

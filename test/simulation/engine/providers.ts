@@ -58,7 +58,7 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
     },
     paths,
     diff: (_olds, news, outputs) => {
-      // A preview has no engine of its own.
+      // A preview has no separate engine.
       const isWrong = world.wrongDiffs.has(node.name) && process.engine !== undefined;
       const differing = paths(outputs, news);
       if (forced || isWrong || touches(differing, [...REPLACING, ...replacingPaths(node)])) return 'replace';

@@ -12,7 +12,6 @@ import { checkoutOf, RELEASES } from './releases';
 
 for (const [version, { commit, format }] of Object.entries(RELEASES))
   describe(`files of release ${version}`, function () {
-    this.timeout(600_000);
     let checkout: string;
     before(async () => (checkout = await checkoutOf({ commit })));
     const earlier = (path: string) => createRequire(__filename)(join(checkout, path));

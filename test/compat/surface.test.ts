@@ -22,9 +22,7 @@ function inFormat1(entry: string): string {
   );
 }
 
-describe('the public surface', function () {
-  this.timeout(300_000);
-
+describe('the public surface', () => {
   let present: Set<string>;
 
   before(() => {

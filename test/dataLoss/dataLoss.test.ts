@@ -10,7 +10,6 @@ const TEARDOWN = { PROX_OPS_TEARDOWN: 'prox-ops' };
 
 /** Each test continues with the cluster of the previous one. test/e2e/keptData.test.ts has the cases that the gate has no time for. */
 describe('the guards against data loss, on the real engine', function () {
-  this.timeout(900_000);
   const engine = useDataCluster(163);
 
   const stateFile = (name: string) => join(engine.project, `${name}.json`);

@@ -19,7 +19,9 @@ import { Blocked, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { actionBlockers } from '../../plan/actionNeeds';
 import { namesInProgress } from '../methods/nodesInProgress';
+import { planPorts } from '../../plan/ports';
 import { refuse } from '../guards/blockers';
+import { refuseOtherProgram } from '../guards/otherProgram';
 import { tryReadLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
 import { exitCodeOf } from '../common/outcome';
@@ -38,7 +40,7 @@ export async function rollBackOnRequest(
   name: string,
   confirm: (question: string) => Promise<boolean>,
 ): Promise<ExitCode> {
-  const options = forRollback(run);
+  const options = { ...forRollback(run), programDigest: planPorts(run.stack).programDigest(run.stack) };
   const { stack } = options;
   const config = await stackConfig(stack);
   const kept = config.nodes[name]?.release;
@@ -76,6 +78,7 @@ export async function rollBackOnRequest(
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;
+  refuseOtherProgram(options, name, `rollback ${name}`);
   const why = 'The command rollback has asked for it.';
   return exitCodeOf(await rollBack(options, method, { way: { ...way, needsTemplates }, from, to, why }));
 }

@@ -19,6 +19,8 @@ export interface PlanOptions {
   nodes?: string[];
   role?: NodeChange['role'];
   maxNodes?: number;
+  /** The run must finish these before it can change another node, so no option leaves them out. */
+  unfinished?: string[];
   /** The node that the driver itself runs on. */
   ownNode?: string | undefined;
 }
@@ -37,10 +39,12 @@ export function planChanges<T extends NodeChange>(pending: T[], config: StackCon
   const refused = pending.flatMap(({ name, differences, metal }) =>
     refusals(name, ofKind(differences, 'setting'), metal ? 'never' : 'now'),
   );
-  const decided = pending
+  const possible = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
+  const chosen = possible
     .filter(({ name, role }) => (options.nodes?.includes(name) ?? true) && role === (options.role ?? role))
-    .filter(({ name }) => !refused.some(({ node }) => node === name))
-    .slice(0, options.maxNodes)
+    .slice(0, options.maxNodes);
+  const decided = possible
+    .filter((node) => chosen.includes(node) || options.unfinished?.includes(node.name))
     .map((node) => {
       const [inPlace, choice] = decide(node, config, options);
       const changes = inPlace ? changesInPlace(node, choice) : [{ ...node, choice }];

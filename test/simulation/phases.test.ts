@@ -147,6 +147,20 @@ describe('a batch of workers with data disks', () => {
     assert.doesNotMatch(site.story, /evacuated:/);
   });
 
+  for (const [phase, planned] of [
+    ['drain', ['w4']],
+    ['create VM', ['w1', 'w4']],
+  ] as const)
+    it(`has ${planned.join(' and ')} in a plan for w4 alone, after a kill in ${phase} of w1`, async () => {
+      const fault = { kind: 'kill', who: 'both' } as const;
+      const site = await Scenario.start(METHODS['a batch']![0], { step: `${phase} w1`, request: 1, fault });
+      await site.expect('killed', site.change());
+      await site.expect(0, site.roll('laptop', { nodes: ['w4'] }));
+      const started = site.events.findLast((event) => event.type === 'run.started');
+      assert.deepEqual(started?.nodes.map(({ name }) => name).sort(), planned, site.story);
+      site.assertHealthy();
+    });
+
   it('is not formed of a replica and its tie breaker', async () => {
     const site = await Scenario.start({ nodes: ['w1', 'w3'], parallel: 2, keepsDisks: true });
     await site.expect(0, site.change());

@@ -230,14 +230,14 @@ export class SimulatedSite implements Site {
   }
 
   /** Runs `prox-ops roll --yes`. */
-  roll(host = 'laptop', flags: { replace?: string[] } = {}): Run {
+  roll(host = 'laptop', flags: { replace?: string[]; nodes?: string[] } = {}): Run {
     const { nodes, parallel } = this.request;
     const confirm = (): Promise<boolean> => Promise.resolve(true);
     return this.run(host, 'roll', async (options) => {
       const exitCode = await roll({
         ...options,
-        ...flags,
         nodes,
+        ...flags,
         ...(parallel !== undefined && { parallel }),
         confirm,
       });

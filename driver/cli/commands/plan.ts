@@ -6,7 +6,7 @@ import { planBatches } from '../../plan/batches';
 import { addSummary } from '../ci/job';
 import { CommandError, ExitCode } from '../../run/exit';
 import { leaseIn } from '../../rollout/common/lease';
-import { interruptedSettings } from '../../rollout/methods/nodesInProgress';
+import { interruptedSettings, unfinishedOfBatch } from '../../rollout/methods/nodesInProgress';
 import { refuseWrongNodes } from '../../rollout/commands/roll';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planJson, planMarkdown, planText } from '../../show/planView';
@@ -42,7 +42,7 @@ export async function planCommand(flags: PlanCommandOptions): Promise<ExitCode> 
     planRoll(stack, {}, [], options.replace),
     readRolloutContext(stack).then((read) => compareMachines(stack, read)),
   ]);
-  const plan = await readPlan(stack, previewed, cluster, options);
+  const plan = await readPlan(stack, previewed, cluster, { ...options, unfinished: unfinishedOfBatch(cluster) });
   refuseCurrent(plan, options.nodes);
   plan.components = await plannedComponents(stack, { ...plan, nodes: plan.pending }, cluster);
   plan.takenBack = interruptedSettings({ stack }, leaseIn(cluster));

@@ -26,7 +26,13 @@ import { digestOf } from '../common/lastUpdate';
 import { leaseIn } from '../common/lease';
 import { copyableNodes, linkableNodes } from '../methods/linkedClones';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
-import { interruptedSettings, namesInProgress, stillRequested, takeBackInterrupted } from '../methods/nodesInProgress';
+import {
+  interruptedSettings,
+  namesInProgress,
+  stillRequested,
+  takeBackInterrupted,
+  unfinishedOfBatch,
+} from '../methods/nodesInProgress';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { withPreview } from '../common/prepare';
 import { rollOut } from './rollOut';
@@ -34,7 +40,6 @@ import { plannedComponents } from '../cluster/talosManifests';
 import { contextOf, type RollOptions } from '../common/update';
 import { configureBlocked, configureFirst, urgentConfigurations } from '../cluster/urgentConfigurations';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import type { Permissions } from '../../engine/engine';
 import { combined, isWithin, permissionsOf, toRestore } from '../../plan/permissions';
 import { refuseOtherProgram } from '../guards/otherProgram';
 
@@ -108,7 +113,7 @@ async function planAndRun(request: Request): Promise<Result> {
     const result = await stage(planning);
     if (result) return result;
   }
-  const { options, context, digest, plan, urgent } = planning;
+  const { options, context, digest, plan, urgent, inProgress } = planning;
   const { nodes } = plan;
   const { config, snapshot } = context;
   refuseOtherProgram(options, 'its first change', 'roll');
@@ -117,14 +122,10 @@ async function planAndRun(request: Request): Promise<Result> {
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
   const clones = { linkable: linkableNodes(config, snapshot), copyable: copyableNodes(config, snapshot) };
-  const run = { ...options, ...flux, ...clones, planDigest: digest, permissions: permissionsFor(planning) };
+  // Every run first returns what earlier runs have left out of service.
+  const permissions = combined(permissionsOf(plan), toRestore(inProgress));
+  const run = { ...options, ...flux, ...clones, planDigest: digest, permissions };
   return rollOut(run, config, { plan, nodes, deadline: deadlineOf(planning) });
-}
-
-/** Every run first returns what earlier runs have left out of service, and finishes a batch that has lost VMs. */
-function permissionsFor({ plan, inProgress, context }: Planning): Permissions {
-  const ofBatch = leaseIn(context)?.batch ? plan.pending.filter(({ name }) => inProgress.includes(name)) : [];
-  return combined(permissionsOf({ ...plan, nodes: [...plan.nodes, ...ofBatch] }), toRestore(inProgress));
 }
 
 /** The plan was made with the half changed node, so a new one follows. */
@@ -155,7 +156,10 @@ function keepRequests({ options, context }: Planning): Ending | undefined {
 
 async function chooseMethods(planning: Planning): Promise<undefined> {
   const { options, context, previewed } = planning;
-  planning.plan = await readPlan(options.stack, previewed, context, options);
+  planning.plan = await readPlan(options.stack, previewed, context, {
+    ...options,
+    unfinished: unfinishedOfBatch(context),
+  });
 }
 
 /** Half-made VMs are part of what the user confirms. A new plan follows their removal. */
@@ -166,8 +170,8 @@ async function removeHalfMade({ options, context, plan, halfMade }: Planning): E
   if (!(await options.confirm({ ...plan, removed, differences }))) return NOT_CONFIRMED;
   await reconcile(options);
   options.log.noteChange();
-  const confirmIfMore: Request['confirm'] = async (next, ...more) =>
-    isWithin(permissionsOf(next), permissionsOf(plan)) || options.confirm(next, ...more);
+  const confirmIfMore: Request['confirm'] = async (next) =>
+    isWithin(permissionsOf(next), permissionsOf(plan)) || options.confirm(next);
   return planAndRun({ ...options, confirm: confirmIfMore });
 }
 

@@ -111,6 +111,15 @@ export function stillRequested(run: Asker, context: RolloutContext): string[] {
   return names.filter((name) => name in context.config.nodes && !progressIn(context.state, name).hasUnjoinedVm);
 }
 
+/** The members of an interrupted batch that cannot return to service on their old VMs. */
+export function unfinishedOfBatch(context: RolloutContext): string[] {
+  const lease = leaseIn(context);
+  return (lease?.batch ? namesInProgress(lease) : []).filter((name) => {
+    const { hasVm, isPastLastCheck } = progressIn(context.state, name);
+    return !hasVm || isPastLastCheck;
+  });
+}
+
 /** Nodes whose change of settings an earlier run has left unfinished. */
 export function interruptedSettings(options: Asker, lease: RolloutLease | undefined): string[] {
   return isInUse(options, lease) ? [] : (lease?.inProgress ?? []).filter(undoOf).map(({ node }) => node);

@@ -19,7 +19,10 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
 
   function assertDevices(cache: string): void {
     const { usb0, cpuunits, balloon, vga, virtio0, scsi0, scsi2, tpmstate0, net2 } = config();
-    assert.deepEqual([usb0, cpuunits, balloon, vga, scsi0], ['mapping=zigbee', '200', '4096', 'std', undefined]);
+    assert.deepEqual(
+      [usb0, cpuunits, balloon, vga, scsi0],
+      ['mapping=zigbee', '200', '4096', 'memory=16,type=std', undefined],
+    );
     assert.match(virtio0 ?? '', /^local-lvm:/);
     assert.match(tpmstate0 ?? '', /^local-lvm:/);
     assert.match(scsi2 ?? '', new RegExp(`^vms-ceph:vm-2008004-disk-0,.*cache=${cache}.*serial=data2`));

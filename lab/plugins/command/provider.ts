@@ -35,17 +35,21 @@ export class CommandProvider implements Provider {
 function run(args: PropertyMap): Promise<PropertyMap> {
   const command = text(args['command']);
   const child = spawn('/bin/sh', ['-c', command]);
-  const printed = { stdout: '', stderr: '' };
+  const printed = { stdout: '', stderr: '', both: '' };
   for (const name of ['stdout', 'stderr'] as const)
-    child[name].setEncoding('utf8').on('data', (chunk: string) => (printed[name] += chunk));
+    child[name].setEncoding('utf8').on('data', (chunk: string) => {
+      printed[name] += chunk;
+      printed.both += chunk;
+    });
   child.stdin.on('error', () => undefined);
   child.stdin.end(text(args['stdin']));
   return new Promise((resolve, reject) => {
     const fail = (reason: string): void =>
-      reject(new Error(`${reason}: running ${JSON.stringify(command)}:\n${printed.stdout}${printed.stderr}`));
+      reject(new Error(`${reason}: running ${JSON.stringify(command)}:\n${printed.both}`));
     child.on('error', (error) => fail(error.message));
     child.on('close', (code, signal) => {
-      if (code === 0) resolve({ ...args, stdout: printed.stdout.trimEnd(), stderr: printed.stderr.trimEnd() });
+      if (code === 0)
+        resolve({ ...args, stdout: printed.stdout.replace(/\n$/, ''), stderr: printed.stderr.replace(/\n$/, '') });
       else fail(signal === null ? `exit status ${code}` : `signal: ${signal}`);
     });
   });

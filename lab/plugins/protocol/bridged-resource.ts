@@ -70,7 +70,8 @@ export class BridgedResource implements Resource {
 
   async update(call: UpdateCall): Promise<PropertyMap> {
     const properties = await this.inner.update({ ...call, olds: this.parse(call.olds) });
-    return call.preview ? this.withId(properties, call.id) : this.store(call.id, properties);
+    const id = properties['id'] ?? call.id;
+    return call.preview ? this.withId(properties, id) : this.store(id, properties);
   }
 
   delete(call: DeleteCall): Promise<void> {
@@ -82,7 +83,7 @@ export class BridgedResource implements Resource {
   }
 
   /** As in the real provider: `timeouts` without one of its fields fails, after the operation has succeeded. */
-  private store(id: string, properties: PropertyMap): PropertyMap {
+  private store(id: Value, properties: PropertyMap): PropertyMap {
     const { version = 0, timeouts = [] } = this.terraform;
     const given = member(properties['timeouts']);
     if (given && timeouts.some((name) => given[name] === undefined))

@@ -6,7 +6,7 @@ import { replaces } from './schema.js';
 import type { Property, Schema } from './schema.js';
 import { equal, isMap, secret, UNKNOWN, Unknown } from './values.js';
 import type { PropertyMap, Value } from './values.js';
-import { texts } from './read-value.js';
+import { member, texts } from './read-value.js';
 
 export interface Plan {
   /** The future state, with UNKNOWN for what only the operation returns. */
@@ -33,6 +33,11 @@ export function plan(schema: Schema, state: PropertyMap, inputs: PropertyMap, ig
 /** The planned state of a new resource. */
 export function planCreation(schema: Schema, inputs: PropertyMap): PropertyMap {
   return planBlock(schema, undefined, inputs);
+}
+
+/** A block that stays, while all of its members get new values. */
+export function withUnknownMembers(block: Value | undefined): PropertyMap {
+  return Object.fromEntries(Object.keys(member(block) ?? {}).map((name) => [name, UNKNOWN]));
 }
 
 function planBlock(schema: Schema, state: PropertyMap | undefined, inputs: PropertyMap): PropertyMap {
@@ -132,14 +137,14 @@ function inputFromState(input: Value | undefined, value: Value): Value {
   return value;
 }
 
-/** Marks the schema's secret properties as secret. */
+/** Marks the schema's secret properties as secret, once they are known. */
 export function markSecrets(schema: Schema, properties: PropertyMap): PropertyMap {
   const marked: PropertyMap = {};
   for (const [name, value] of Object.entries(properties)) {
     const property = schema[name];
     if (value === undefined || value === null) continue;
     const inner = property?.fields && isMap(value) ? markSecrets(property.fields, value) : value;
-    marked[name] = property?.secret === true ? secret(inner) : inner;
+    marked[name] = property?.secret === true && !(inner instanceof Unknown) ? secret(inner) : inner;
   }
   return marked;
 }

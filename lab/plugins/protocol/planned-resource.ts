@@ -1,5 +1,5 @@
 import { checkInputs } from './check.js';
-import { markSecrets, plan, planCreation } from './plan.js';
+import { inputsFromState, markSecrets, plan, planCreation } from './plan.js';
 import type { Plan } from './plan.js';
 import type {
   CheckCall,
@@ -38,8 +38,10 @@ export abstract class PlannedResource implements Resource {
     return planned;
   }
 
+  /** With Terraform's plugin framework, defaults appear only in the outputs. */
   check(call: CheckCall): Checked | Promise<Checked> {
-    return checkInputs(this.schema, call.news);
+    const { failures } = checkInputs(this.schema, call.news);
+    return { inputs: markSecrets(this.schema, call.news), failures };
   }
 
   async diff(call: DiffCall): Promise<Difference> {
@@ -57,7 +59,8 @@ export abstract class PlannedResource implements Resource {
     if (Object.keys(call.properties).length === 0)
       return Promise.reject(new Error(`Resource Import Not Implemented: ${call.urn}`));
     const properties = markSecrets(this.schema, call.properties);
-    return Promise.resolve({ id: call.id, properties, inputs: call.inputs });
+    const inputs = inputsFromState(call.inputs, call.properties);
+    return Promise.resolve({ id: call.id, properties, inputs: markSecrets(this.schema, inputs) });
   }
 
   async update(call: UpdateCall): Promise<PropertyMap> {
@@ -71,8 +74,10 @@ export abstract class PlannedResource implements Resource {
   }
 
   protected async plan(call: DiffCall): Promise<Plan> {
-    const first = plan(this.schema, call.olds, call.news, call.ignoreChanges);
-    const refined = await this.refine(first.planned, { inputs: call.news, state: call.olds });
+    // Only resources of the plugin framework support the star.
+    const inputs = call.ignoreChanges.includes('*') ? call.olds : call.news;
+    const first = plan(this.schema, call.olds, inputs, call.ignoreChanges);
+    const refined = await this.refine(first.planned, { inputs, state: call.olds });
     return refined === first.planned ? first : plan(this.schema, call.olds, refined, call.ignoreChanges);
   }
 }

@@ -10,6 +10,7 @@ export class HttpError extends Error {
     readonly reason: string,
   ) {
     super(`received an HTTP ${code} response - Reason: ${reason}`);
+    if (this.isGone) this.message = `the requested resource does not exist\n${this.message}`;
   }
 
   /** Whether the answer means that the object doesn't exist. */

@@ -67,8 +67,9 @@ const VISIBLE: RetryRule = { attempts: 5, firstDelay: 0.2, lastErrorOnly: true, 
 export class FileResource implements Resource {
   constructor(private readonly api: () => Api) {}
 
-  check(call: CheckCall): Checked {
-    const { inputs, failures } = checkInputs(SCHEMA, call.news);
+  /** With Terraform's plugin framework, defaults appear only in the outputs. */
+  check({ news: inputs }: CheckCall): Checked {
+    const { failures } = checkInputs(SCHEMA, inputs);
     if (typeof inputs['url'] === 'string' && !/^https?:\/\/.*/.test(inputs['url']))
       failures.push({ property: 'url', reason: 'must match HTTP URL regex `https?://.*`' });
     if ((inputs['checksum'] === undefined) !== (inputs['checksumAlgorithm'] === undefined))

@@ -38,8 +38,9 @@ export class ConfigurationApplyResource extends PlannedResource {
       resolvedApplyMode: planned['applyMode'],
     };
     const config = planned['machineConfigurationInput'];
-    if (config instanceof Unknown)
-      return { ...refined, machineConfiguration: UNKNOWN, machineConfigurationHash: UNKNOWN };
+    // As in the real provider: the plan then keeps the old machineConfiguration and its hash.
+    if (config instanceof Unknown || planned['node'] instanceof Unknown)
+      return { ...refined, resolvedApplyMode: UNKNOWN };
     const machineConfigurationHash = createHash('sha256').update(text(config)).digest('hex');
     return { ...refined, machineConfiguration: config, machineConfigurationHash };
   }

@@ -9,11 +9,20 @@ const DEFAULT_KUBERNETES = '1.36.0';
 
 /** talos:machine/getConfiguration:getConfiguration. Rendered by talosctl; uses no network. */
 export async function getMachineConfiguration(talosctl: Talosctl, args: PropertyMap): Promise<PropertyMap> {
-  const machineConfiguration = await talosctl.cached(generation(args), {
+  const files = {
     secrets: bundleFromSecrets(member(args['machineSecrets']) ?? {}),
     ...patchFiles(texts(args['configPatches'])),
+  };
+  const machineConfiguration = await talosctl.cached(generation(args), files).catch((error: unknown) => {
+    throw new Error(inProvidersWords((error as Error).message));
   });
   return { ...args, id: text(args['clusterName']), machineConfiguration };
+}
+
+function inProvidersWords(message: string): string {
+  return message
+    .replace(/^error parsing config JSON patch/, 'config_patches are invalid')
+    .replace(/^failed to generate config bundle/, 'failed to generate machine configuration');
 }
 
 function generation(args: PropertyMap): string[] {

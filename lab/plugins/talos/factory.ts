@@ -1,7 +1,9 @@
 import { PlannedResource } from '../protocol/planned-resource.js';
+import type { PlannedFrom } from '../protocol/planned-resource.js';
 import type { State } from '../protocol/provider.js';
 import { text } from '../protocol/read-value.js';
 import { string } from '../protocol/schema.js';
+import { UNKNOWN } from '../protocol/values.js';
 import type { PropertyMap } from '../protocol/values.js';
 
 /** Registers a schematic with Talos' image factory. @returns its id. */
@@ -13,11 +15,15 @@ async function register(factory: string, schematic: string): Promise<string> {
 
 /**
  * talos:imageFactory/schematic:Schematic. Its id is the schematic's hash. As in the real provider: an update registers
- * the new schematic, but the engine keeps the old id.
+ * the new schematic and changes the output `id`, but the engine keeps the old id.
  */
 export class SchematicResource extends PlannedResource {
   constructor(private readonly factory: () => string) {
-    super({ schematic: string() });
+    super({ schematic: string(), id: string({ outputOnly: true }) });
+  }
+
+  protected override refine(planned: PropertyMap, { state }: PlannedFrom): PropertyMap {
+    return planned['schematic'] === state?.['schematic'] ? planned : { ...planned, id: UNKNOWN };
   }
 
   protected async make(planned: PropertyMap): Promise<State> {
@@ -25,8 +31,7 @@ export class SchematicResource extends PlannedResource {
   }
 
   protected async change(planned: PropertyMap): Promise<PropertyMap> {
-    await this.post(planned, 'update');
-    return planned;
+    return { ...planned, id: await this.post(planned, 'update') };
   }
 
   private async post(planned: PropertyMap, what: string): Promise<string> {

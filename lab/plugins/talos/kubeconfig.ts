@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import { readKubeconfig } from '../kubeconfig.js';
 import { load } from '../protocol/lazy.js';
+import { withUnknownMembers } from '../protocol/plan.js';
 import { PlannedResource } from '../protocol/planned-resource.js';
 import type { PlannedFrom } from '../protocol/planned-resource.js';
 import type { State, UpdateCall } from '../protocol/provider.js';
@@ -40,7 +41,8 @@ export class KubeconfigResource extends PlannedResource {
   protected override refine(planned: PropertyMap, { inputs, state }: PlannedFrom): PropertyMap {
     const refined = { ...planned, endpoint: inputs['endpoint'] ?? planned['node'] };
     if (!state || !isExpiring(state)) return refined;
-    return { ...refined, kubeconfigRaw: UNKNOWN, kubernetesClientConfiguration: UNKNOWN };
+    const kubernetesClientConfiguration = withUnknownMembers(state['kubernetesClientConfiguration']);
+    return { ...refined, kubeconfigRaw: UNKNOWN, kubernetesClientConfiguration };
   }
 
   protected async make(planned: PropertyMap): Promise<State> {

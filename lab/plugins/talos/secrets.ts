@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { PlannedResource } from '../protocol/planned-resource.js';
 import type { PlannedFrom } from '../protocol/planned-resource.js';
-import { markSecrets } from '../protocol/plan.js';
+import { markSecrets, withUnknownMembers } from '../protocol/plan.js';
 import type { DiffCall, Difference, ReadCall, State, UpdateCall } from '../protocol/provider.js';
 import { member, text } from '../protocol/read-value.js';
 import { string } from '../protocol/schema.js';
@@ -30,7 +30,12 @@ export class SecretsResource extends PlannedResource {
   protected override refine(planned: PropertyMap, { state }: PlannedFrom): PropertyMap {
     const version = planned['talosVersion'] instanceof Unknown ? BUNDLED_VERSION : planned['talosVersion'];
     const refined = { ...planned, talosVersion: version ?? BUNDLED_VERSION };
-    return state && expiresSoon(state) ? { ...refined, clientConfiguration: UNKNOWN } : refined;
+    if (!state) return refined;
+    // As in the real provider: the plan does not know that an update keeps the secrets.
+    if (refined.talosVersion !== state['talosVersion'])
+      return { ...refined, machineSecrets: UNKNOWN, clientConfiguration: UNKNOWN };
+    if (!expiresSoon(state)) return refined;
+    return { ...refined, clientConfiguration: withUnknownMembers(state['clientConfiguration']) };
   }
 
   override async diff(call: DiffCall): Promise<Difference> {

@@ -8,7 +8,7 @@ describe('command plugin', () => {
   let plugin: PluginClient;
 
   before(async () => {
-    plugin = await PluginClient.start(new CommandProvider());
+    plugin = await PluginClient.startRealOr(new CommandProvider());
   });
 
   after(() => {
@@ -18,6 +18,10 @@ describe('command plugin', () => {
   it('runs a command with its input, and returns the output', async () => {
     const { stdout, stderr } = await plugin.invoke(RUN, { command: 'echo made; cat >&2', stdin: 'typed' });
     assert.deepEqual([stdout, stderr], ['made', 'typed']);
+  });
+
+  it('removes only the last line break from the output', async () => {
+    assert.equal((await plugin.invoke(RUN, { command: 'cat', stdin: 'made \n\n' }))['stdout'], 'made \n');
   });
 
   it('fails with the status, the command and its output', async () => {

@@ -6,6 +6,7 @@ import type { Provider } from '../../../lab/plugins/protocol/provider.js';
 import { listen } from '../../../lab/plugins/protocol/serve.js';
 import { decode, encode } from '../../../lab/plugins/protocol/values.js';
 import type { PropertyMap } from '../../../lab/plugins/protocol/values.js';
+import { type Listening, REAL_PLUGINS, startRealPlugin } from './real-plugin.js';
 
 export interface Created {
   id: string;
@@ -24,7 +25,7 @@ export class HalfMade extends Error {
   }
 }
 
-/** Runs a provider in this process and calls it like the engine. */
+/** Runs a provider and calls it like the engine. */
 export class PluginClient {
   private constructor(
     private readonly client: ResourceProviderClient,
@@ -32,7 +33,15 @@ export class PluginClient {
   ) {}
 
   static async start(provider: Provider, config: PropertyMap = {}): Promise<PluginClient> {
-    const server = await listen(provider);
+    return PluginClient.connect(await listen(provider), config);
+  }
+
+  /** With PROX_OPS_TEST_PLUGINS=installed, starts the real plugin in place of the emulated one. */
+  static async startRealOr(emulated: Provider, config: PropertyMap = {}): Promise<PluginClient> {
+    return PluginClient.connect(await (REAL_PLUGINS ? startRealPlugin(emulated.name) : listen(emulated)), config);
+  }
+
+  private static async connect(server: Listening, config: PropertyMap): Promise<PluginClient> {
     const client = new ResourceProviderClient(`127.0.0.1:${server.port}`, grpc.credentials.createInsecure());
     const plugin = new PluginClient(client, () => server.stop());
     await plugin.configure(config);
@@ -45,7 +54,8 @@ export class PluginClient {
   }
 
   configure(config: PropertyMap): Promise<rpc.ConfigureResponse> {
-    return this.call((done) => this.client.configure(new rpc.ConfigureRequest().setArgs(encode(config)), done));
+    const request = new rpc.ConfigureRequest().setArgs(encode(config)).setAcceptsecrets(true);
+    return this.call((done) => this.client.configure(request, done));
   }
 
   async check(

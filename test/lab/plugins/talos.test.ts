@@ -12,9 +12,9 @@ import type { PropertyMap } from '../../../lab/plugins/protocol/values.js';
 import { text } from '../../../lab/plugins/protocol/read-value.js';
 import { ensureTools } from '../../../tools/index.js';
 import { createAuthority, issue } from '../../../lab/world/certificates.js';
-import { PluginClient } from './plugin-client.js';
+import { type Created, PluginClient } from './plugin-client.js';
 import { IMAGE_URL, ProxmoxLab } from './proxmox-lab.js';
-import { testAddress, testBase } from '../../support/network';
+import { testAddress, testBase, testNetwork } from '../../support/network';
 
 const SECRETS = 'talos:machine/secrets:Secrets';
 const APPLY = 'talos:machine/configurationApply:ConfigurationApply';
@@ -32,7 +32,7 @@ describe('talos plugin', () => {
     const { talosctl } = await ensureTools(['talosctl']);
     process.env['PROX_OPS_TALOSCTL'] = talosctl;
     process.env['PROX_OPS_PLUGIN_POLL_MS'] = '15';
-    plugin = await PluginClient.start(new TalosProvider());
+    plugin = await PluginClient.startRealOr(new TalosProvider(), { imageFactoryUrl: testNetwork(106).imageFactoryUrl });
     secrets = await plugin.create(SECRETS, { talosVersion: 'v1.12' });
     open = openMap(secrets.properties);
   });
@@ -81,12 +81,30 @@ describe('talos plugin', () => {
     });
 
     it('are replaced only for a lower version', async () => {
+      const differing = ['clientConfiguration', 'machineSecrets', 'talosVersion'];
       const lower = await plugin.diff(SECRETS, secrets, { talosVersion: 'v1.11' });
-      assert.deepEqual([lower.diffs, lower.replaces], [['talosVersion'], ['talosVersion']]);
+      assert.deepEqual([lower.diffs, lower.replaces], [differing, ['talosVersion']]);
       const higher = await plugin.diff(SECRETS, secrets, { talosVersion: 'v1.13' });
-      assert.deepEqual([higher.diffs, higher.replaces], [['talosVersion'], []]);
+      assert.deepEqual([higher.diffs, higher.replaces], [differing, []]);
       const kept = await plugin.update(SECRETS, secrets, { talosVersion: 'v1.13' });
       assert.deepEqual(openMap(kept.properties)['machineSecrets'], open['machineSecrets']);
+    });
+
+    it('get a new client certificate in the last month of the old one', async () => {
+      const authority = await createAuthority({ commonName: 'talos', algorithm: 'ed25519' });
+      const clientCertificate = btoa((await issue(authority, { commonName: 'admin', days: 5 })).crt);
+      const clientConfiguration = { ...(open['clientConfiguration'] as PropertyMap), clientCertificate };
+      const aged = { id: secrets.id, properties: { ...open, clientConfiguration } };
+      const inputs = { talosVersion: 'v1.12' };
+      const planned = await plugin.update(SECRETS, aged, inputs, true);
+      assert.deepEqual(planned.properties['clientConfiguration'], {
+        caCertificate: UNKNOWN,
+        clientCertificate: UNKNOWN,
+        clientKey: UNKNOWN,
+      });
+      const renewed = await plugin.update(SECRETS, aged, inputs);
+      assert.deepEqual(openMap(renewed.properties)['machineSecrets'], open['machineSecrets']);
+      assert.equal((await plugin.diff(SECRETS, renewed, inputs)).changes, false);
     });
 
     it('can be imported from a secrets.yaml', async () => {
@@ -117,7 +135,7 @@ describe('talos plugin', () => {
       const patch = stringify({ machine: { nope: 1 } });
       await assert.rejects(
         render({ configPatches: [patch] }),
-        /unknown keys found during decoding:\nmachine:\n +nope: 1/,
+        /config_patches are invalid: .*unknown keys found during decoding:\nmachine:\n +nope: 1/,
       );
     });
 
@@ -146,7 +164,6 @@ describe('talos plugin', () => {
       endTalos = await lab.startTalos(await kubeconfig());
       Object.assign(process.env, lab.environment);
       proxmox = await PluginClient.start(new ProxmoxProvider());
-      await plugin.configure({ imageFactoryUrl: lab.world.network.imageFactoryUrl });
       open = await withLabAuthority(open['machineSecrets'] as PropertyMap);
       await bootMachine();
     });
@@ -242,6 +259,12 @@ describe('talos plugin', () => {
       assert.ok(!lab.writesToTalos().length);
     });
 
+    it('adds its defaults to the outputs, but not to the inputs', async () => {
+      const given = { node: address, clientConfiguration: open['clientConfiguration'] };
+      assert.deepEqual(openMap((await plugin.check(KUBECONFIG, given)).inputs), given);
+      assert.equal((await plugin.create(KUBECONFIG, given, true)).properties['certificateRenewalDuration'], '720h');
+    });
+
     it("fails immediately with Talos' message if the node refuses the configuration", async () => {
       const broken = (await configuration()).replace('type: controlplane', 'type: banana');
       const inputs = target({ machineConfigurationInput: broken });
@@ -298,6 +321,35 @@ describe('talos plugin', () => {
       await plugin.update(APPLY, opened, after);
     });
 
+    describe('an applied configuration', () => {
+      let inputs: PropertyMap;
+      let state: Created;
+
+      before(async () => {
+        inputs = target({ machineConfigurationInput: await configuration() });
+        const { id, properties } = await plugin.create(APPLY, inputs);
+        state = { id, properties: openMap(properties) };
+      });
+
+      it('stays in the preview while the new one is unknown', async () => {
+        const { diffs } = await plugin.diff(APPLY, state, { ...inputs, machineConfigurationInput: UNKNOWN });
+        assert.deepEqual(diffs, ['machineConfigurationInput', 'resolvedApplyMode']);
+      });
+
+      it('does not differ if all changes are ignored', async () => {
+        const { changes } = await plugin.diff(APPLY, state, { ...inputs, machineConfigurationInput: 'other' }, ['*']);
+        assert.equal(changes, false);
+      });
+
+      it('overwrites the input in a refresh, as a secret', async () => {
+        const read = await plugin.read(APPLY, state, { ...inputs, machineConfigurationInput: 'other' });
+        assert.deepEqual(
+          read?.inputs['machineConfigurationInput'],
+          new Secret(text(inputs['machineConfigurationInput'])),
+        );
+      });
+    });
+
     it('gives up after the timeout if the node does not exist', async () => {
       const nobody = target({
         node: testAddress(106, '67.99'),
@@ -307,14 +359,16 @@ describe('talos plugin', () => {
       await assert.rejects(plugin.create(APPLY, nobody), /rpc error: code = Unavailable/);
     });
 
-    it('registers a changed schematic, but keeps the old id', async () => {
+    it('registers a changed schematic in place, and returns its id as an output', async () => {
       const yaml = (name: string) =>
         stringify({ customization: { systemExtensions: { officialExtensions: [`siderolabs/${name}`] } } });
       const schematic = await plugin.create(SCHEMATIC, { schematic: yaml('drbd') });
       assert.match(schematic.id, /^[0-9a-f]{64}$/);
       const edited = await plugin.diff(SCHEMATIC, schematic, { schematic: yaml('zfs') });
-      assert.deepEqual([edited.changes, edited.diffs, edited.detail], [true, ['schematic'], {}]);
-      assert.equal((await plugin.update(SCHEMATIC, schematic, { schematic: yaml('zfs') })).id, schematic.id);
+      assert.deepEqual([edited.changes, edited.diffs, edited.detail], [true, ['id', 'schematic'], {}]);
+      assert.deepEqual(edited.replaces, []);
+      const updated = await plugin.update(SCHEMATIC, schematic, { schematic: yaml('zfs') });
+      assert.equal(updated.properties['id'], (await plugin.create(SCHEMATIC, { schematic: yaml('zfs') })).id);
     });
   });
 });

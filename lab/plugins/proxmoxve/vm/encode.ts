@@ -34,11 +34,12 @@ export function cdrom(value: Value | undefined): Params {
 export function cpu(value: Value | undefined): Params {
   const block = member(value);
   if (!block) return {};
+  const [type, flags] = [text(block['type']), texts(block['flags']).join(';')];
   return {
     cores: num(block['cores']),
     sockets: num(block['sockets']),
     numa: flag(block['numa']),
-    cpu: [text(block['type']), ...pair('flags', texts(block['flags']).join(';'))].join(','),
+    cpu: flags === '' ? type : `cputype=${type},flags=${flags}`,
     ...optionsOf(OF_CPU, block),
   };
 }
@@ -127,7 +128,7 @@ export function tags(value: Value | undefined): string {
 
 export function vga(value: Value | undefined): Params {
   const block = member(value);
-  return block ? { vga: [text(block['type']), ...pairsOf(OF_VGA, block)].join(',') } : {};
+  return block ? { vga: [...pairsOf(OF_VGA, block), ...pair('type', text(block['type']))].join(',') } : {};
 }
 
 /** cloud-init's addresses. */

@@ -1,5 +1,6 @@
 import { flag, member, text } from '../../protocol/read-value.js';
 import { Deadline, pause } from '../../protocol/timing.js';
+import { equal } from '../../protocol/values.js';
 import type { PropertyMap, Value } from '../../protocol/values.js';
 import { HttpError, isGone } from '../api.js';
 import type { Api } from '../api.js';
@@ -94,13 +95,13 @@ class VmReader {
 
   private readBlocks(): void {
     const { config, current } = this;
-    this.block('agent', decode.agent(config, member(current['agent'])));
+    this.unlessDefault('agent', decode.agent(config, member(current['agent'])));
     const drive = decode.cdrom(config, member(current['cdrom']));
     if (drive === null) this.state['cdrom'] = null;
     else this.block('cdrom', drive);
-    this.block('cpu', decode.cpu(config));
-    this.block('memory', decode.memory(config));
-    this.block('operatingSystem', { type: setting(config, 'ostype') });
+    this.unlessDefault('cpu', decode.cpu(config));
+    this.unlessDefault('memory', decode.memory(config));
+    this.unlessDefault('operatingSystem', { type: setting(config, 'ostype') });
     this.block('serialDevices', decode.serialDevices(config));
     this.block('startup', decode.startup(config));
     this.block('hostpcis', decode.hostpcis(config));
@@ -128,6 +129,11 @@ class VmReader {
   /** Stores a block, unless the VM is a clone whose state lacks it. */
   private block(name: string, value: Value): void {
     if (!this.isClone || this.has(name)) this.state[name] = value;
+  }
+
+  /** As in the real provider: an import leaves out such a block if it has only default values. */
+  private unlessDefault(name: string, value: Value): void {
+    if (this.has(name) || !equal(value, VM_SCHEMA[name]?.default)) this.block(name, value);
   }
 
   private has(name: string): boolean {

@@ -239,8 +239,10 @@ class VmUpdate {
   }
 
   private growth(name: string, before: number, after: number): number {
-    if (after < before) throw new Error(`Cannot shrink ${name} in VM ${this.vm.vmId}, it is not supported!`);
-    return after - before;
+    if (after >= before) return after - before;
+    const disk = maps(this.state['disks']).find((one) => text(one['interface']) === name);
+    const volume = `${text(disk?.['datastoreId'])}:${text(disk?.['pathInDatastore'])}`;
+    throw new Error(`Cannot shrink ${volume} in VM ${this.vm.vmId}, it is not supported!`);
   }
 
   private async powerOff(purpose: string): Promise<void> {

@@ -3,22 +3,32 @@ import { createReadStream, createWriteStream, renameSync, rmSync } from 'node:fs
 import { basename } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
 import type { Response } from 'undici';
 import { reason } from './errors';
 import type { Download } from './spec';
 
-/** Time limit for the response. Short, because an unreachable site only means that the tool is built instead. */
-const RESPONSE_TIMEOUT_MS = 4000;
+/** Time limit for the response, with name lookups and redirects, while other downloads may fill the line. */
+const RESPONSE_TIMEOUT_MS = 30_000;
 /** Time limit without new data during a download. */
-const STALL_TIMEOUT_MS = 20_000;
+const STALL_TIMEOUT_MS = 60_000;
+/** The pause before each further attempt. */
+const PAUSES_MS = [250, 2000, 10_000, 20_000];
+const CUT_CONNECTION = ['ECONNRESET', 'UND_ERR_SOCKET'];
+
+/** A failure that another attempt may not have. */
+class Interrupted extends Error {}
 
 type OnBytes = (received: number, total: number | undefined) => void;
 
 /** Downloads official releases. Remembers unreachable hosts, so that only the first tool waits for them. */
 export class Downloader {
   private readonly unreachable = new Map<string, string>();
+  private readonly reached = new Set<string>();
+
+  constructor(private readonly pausesMs: readonly number[] = PAUSES_MS) {}
 
   /**
    * Downloads a program to `target` and verifies its checksum. Leaves no files behind on failure.
@@ -27,10 +37,10 @@ export class Downloader {
   async fetch(source: Download, target: string, onBytes?: OnBytes): Promise<void> {
     const archive = `${target}.download`;
     try {
-      const checksums = await buffer(this.chunks(source.checksumUrl));
+      const checksums = await this.repeated(() => buffer(this.chunks(source.checksumUrl)));
       const expected = checksumFor(basename(source.url), checksums.toString());
       if (expected === undefined) throw new Error(`${source.checksumUrl} has no checksum for ${basename(source.url)}`);
-      const found = await this.save(source.url, archive, onBytes);
+      const found = await this.repeated(() => this.save(source.url, archive, onBytes));
       if (found !== expected) throw new Error(`${source.url} is damaged: its SHA-256 is ${found}, not ${expected}`);
       if (source.archiveMember === undefined) renameSync(archive, target);
       else await unpack(archive, source.archiveMember, target);
@@ -40,6 +50,18 @@ export class Downloader {
     } finally {
       rmSync(archive, { force: true });
     }
+  }
+
+  /** Starts an interrupted download again. undici's RetryAgent would resume it, but then stalls. */
+  private async repeated<T>(download: () => Promise<T>): Promise<T> {
+    for (const pause of this.pausesMs)
+      try {
+        return await download();
+      } catch (error) {
+        if (!(error instanceof Interrupted)) throw error;
+        await sleep(pause);
+      }
+    return download();
   }
 
   /** @returns the file's SHA-256 in hexadecimal. */
@@ -62,7 +84,7 @@ export class Downloader {
       const response = await this.answer(url, limit);
       const total = Number(response.headers.get('content-length')) || undefined;
       let received = 0;
-      for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
+      for await (const chunk of bodyOf(url, response)) {
         limit.restart(STALL_TIMEOUT_MS, `${url} sent no data for ${STALL_TIMEOUT_MS / 1000} s`);
         received += chunk.length;
         onBytes?.(received, total);
@@ -80,15 +102,27 @@ export class Downloader {
     limit.restart(RESPONSE_TIMEOUT_MS, `${host} did not answer within ${RESPONSE_TIMEOUT_MS / 1000} s`);
     const response = await get(url, limit.signal).catch((error: unknown) => {
       const message = `${host} is unreachable (${reason(error)})`;
+      const { code = '' } = ((error as Error).cause ?? {}) as { code?: string };
+      if (this.reached.has(host) || CUT_CONNECTION.includes(code)) throw new Interrupted(message);
       this.unreachable.set(host, message);
       throw new Error(message);
     });
+    this.reached.add(host);
     limit.restart(STALL_TIMEOUT_MS, `${url} sent no data for ${STALL_TIMEOUT_MS / 1000} s`);
     if (response.status !== 200) {
       await response.body?.cancel();
-      throw new Error(`${url} answered with HTTP status ${response.status}`);
+      const message = `${url} answered with HTTP status ${response.status}`;
+      throw response.status >= 500 || response.status === 429 ? new Interrupted(message) : new Error(message);
     }
     return response;
+  }
+}
+
+async function* bodyOf(url: string, response: Response): AsyncGenerator<Uint8Array> {
+  try {
+    yield* (response.body ?? []) as AsyncIterable<Uint8Array>;
+  } catch (error) {
+    throw new Interrupted(`the download of ${url} was interrupted (${reason(error)})`);
   }
 }
 
@@ -139,14 +173,13 @@ async function unpack(archive: string, member: string, target: string): Promise<
   if (!found) throw new Error(`${basename(archive)} does not contain ${member}`);
 }
 
-/** A host that cannot be reached is not asked again: the tool is built instead. */
-const RETRIES = { maxRetries: 2, minTimeout: 250, retryAfter: false, errorCodes: ['ECONNRESET', 'UND_ERR_SOCKET'] };
-
-/** A GET request that honours HTTPS_PROXY and NO_PROXY, and is repeated after a server error or a broken connection. */
+/** A GET request that honours HTTPS_PROXY and NO_PROXY. */
 async function get(url: string, signal: AbortSignal): Promise<Response> {
   // Loaded on demand: most commands download nothing.
-  const { Agent, EnvHttpProxyAgent, fetch, RetryAgent } = await import('undici');
+  const { Agent, EnvHttpProxyAgent, fetch } = await import('undici');
   const httpsProxy = [process.env['https_proxy'], process.env['HTTPS_PROXY']].find(Boolean);
-  const agent = url.startsWith('https:') && httpsProxy ? new EnvHttpProxyAgent({ httpsProxy }) : new Agent();
-  return fetch(url, { signal, dispatcher: new RetryAgent(agent, RETRIES) });
+  const connect = { timeout: RESPONSE_TIMEOUT_MS };
+  const dispatcher =
+    url.startsWith('https:') && httpsProxy ? new EnvHttpProxyAgent({ httpsProxy, connect }) : new Agent({ connect });
+  return fetch(url, { signal, dispatcher });
 }

@@ -34,10 +34,28 @@ export async function pulumiCli(pulumi: PulumiInstaller = PulumiCommand, report 
   const root = join(process.env.PULUMI_HOME ?? join(homedir(), '.pulumi'), 'versions', version.version);
   const kept = await pulumi.get({ version, root }).catch(() => undefined);
   if (!kept) report(`Installing the Pulumi CLI ${version.version} to ${root} …`);
-  const cli = kept ?? (await pulumi.install({ version, root }).catch(notInstalled));
+  const cli = kept ?? (await installCli(pulumi, { version, root }, report));
   // For its language host, and for the calls of `runPulumi`.
   process.env.PATH = [dirname(cli.command), process.env.PATH].join(delimiter);
   return cli;
+}
+
+/** curl's exit codes for a transfer that was cut, or has timed out. */
+const INTERRUPTED = /curl: \((18|28|35|52|56|92)\)/;
+const ATTEMPTS = 3;
+
+async function installCli(
+  pulumi: PulumiInstaller,
+  options: PulumiCommandOptions,
+  report: typeof warn,
+): Promise<PulumiCommand> {
+  for (let attempt = 1; ; attempt++)
+    try {
+      return await pulumi.install(options);
+    } catch (error) {
+      if (attempt === ATTEMPTS || !INTERRUPTED.test(messageOf(error))) notInstalled(error);
+      report('The download of the Pulumi CLI was interrupted. Starting it again …');
+    }
 }
 
 function notInstalled(error: unknown): never {

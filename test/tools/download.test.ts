@@ -5,6 +5,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { mock } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { checksumFor, Downloader } from '../../tools/download';
@@ -34,14 +35,24 @@ describe('downloads', () => {
   let server: Server;
   let site = '';
   let failures = 0;
+  /** What happens to the next requests for the program. */
+  let troubles: ('cut' | 'reset' | 'late')[];
 
   beforeEach(async () => {
     files.clear();
     failures = 0;
+    troubles = [];
     server = createServer((request, response) => {
       if (failures-- > 0) return void response.writeHead(503).end();
       if (request.url === '/moved/tool') return void response.writeHead(302, { location: '/tool' }).end();
       const body = files.get(request.url ?? '');
+      const trouble = request.url === '/tool' ? troubles.shift() : undefined;
+      if (trouble === 'reset') return void request.socket.resetAndDestroy();
+      if (trouble === 'late') mock.timers.tick(25_000);
+      if (trouble === 'cut' && body) {
+        response.writeHead(200, { 'content-length': body.length });
+        return void response.write(body.subarray(0, body.length / 2), () => response.destroy());
+      }
       response.writeHead(body ? 200 : 404).end(body);
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -89,6 +100,31 @@ describe('downloads', () => {
     await new Downloader().fetch(publish('tool', Buffer.from('program')), target());
     assert.equal(readFileSync(target(), 'utf8'), 'program');
     assert.deepEqual(readdirSync(folder.path), ['tool']);
+  });
+
+  it('start again when the connection is cut', async () => {
+    const large = Buffer.alloc(2 ** 20, 'program');
+    troubles = ['cut', 'reset', 'cut'];
+    await new Downloader([0, 0, 0]).fetch(publish('tool', large), target());
+    assert.ok(readFileSync(target()).equals(large));
+  });
+
+  it('end, and leave no file, when every attempt is cut', async () => {
+    troubles = ['cut', 'cut'];
+    await assert.rejects(
+      new Downloader([0]).fetch(publish('tool', Buffer.alloc(2 ** 20)), target()),
+      /was interrupted/,
+    );
+    assert.deepEqual(readdirSync(folder.path), []);
+  });
+
+  it('wait for the answer on a slow line', async () => {
+    troubles = ['late'];
+    mock.timers.enable({ apis: ['setTimeout'] });
+    await new Downloader([])
+      .fetch(publish('tool', Buffer.from('program')), target())
+      .finally(() => mock.timers.reset());
+    assert.equal(readFileSync(target(), 'utf8'), 'program');
   });
 
   it('can be a file in an archive', async () => {

@@ -68,6 +68,14 @@ describe('programs that the driver needs', () => {
       }
     });
 
+    it('is downloaded again after a cut connection, but not for ever', async () => {
+      let cuts = 4;
+      const install: PulumiInstaller['install'] = (options) =>
+        cuts-- > 0 ? Promise.reject(new Error('curl: (18) transfer closed')) : pulumi(false).install(options);
+      await assert.rejects(pulumiCli({ ...pulumi(false), install }, report), /transfer closed/);
+      assert.match((await pulumiCli({ ...pulumi(false), install }, report)).command, /bin\/pulumi$/);
+    });
+
     it('can be installed by hand without a network', async () => {
       const message = /ENOTFOUND get\.pulumi\.com\n.*download .* on PATH\.$/;
       await assert.rejects(pulumiCli(pulumi(false, false), report), { name: 'CommandError', message });

@@ -78,7 +78,7 @@ export function vmGuards(
   const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
     const url = String(field(newInputs, 'url'));
     const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases[one]?.talos}/`));
-    await assertImageExists(url, slot);
+    await assertImageExists(url, slot, { report: (message) => void pulumi.log.info(message) });
     await removeStaleImage(await access(), {
       host: String(field(newInputs, 'nodeName')),
       storage: String(field(newInputs, 'datastoreId')),

@@ -31,6 +31,27 @@ const CILIUM_CHART = /Release resource '\S+-cilium': property chart [^]*check th
 /** The engine advises to remove the protection. The next update would then delete every node. */
 const PROTECTED_SECRETS = /talos:machine\/secrets:Secrets::([\w.-]+)[^]*To unprotect the resource/;
 
+/** The Talos provider asks the factory from this machine. */
+const NO_SCHEMATIC = /failed to (?:create|update) schematic:?\s*([^]*)/;
+/** The Proxmox provider lets the host ask for the size of an image, and then download it. */
+const NO_IMAGE = /(?:error in GetQueryURLMetadata|Could not download file '[^']*', unexpected error): ([^]*)/;
+
+/** The providers' errors name neither the image factory, nor who has asked it. */
+function withImageAdvice(message: string): string {
+  const schematic = NO_SCHEMATIC.exec(message)?.[1];
+  if (schematic !== undefined)
+    return /HTTP 400|invalid schematic/.test(schematic)
+      ? `The image factory refuses to build the Talos image (${schematic}). Correct talos.extensions, talos.kernelArgs or talos.customization in the stack file.`
+      : `The Talos image cannot be built, because the request to the image factory failed (${schematic}). ` +
+          'Check that this machine reaches the factory (talos.imageFactory). If it is down, try again later.';
+  const download = NO_IMAGE.exec(message)?.[1];
+  if (download === undefined) return message;
+  return (
+    `Proxmox could not download a Talos image (${download}). Check that the host has space for it, and reaches the ` +
+    'image factory (talos.imageFactory) or the server of your own image. If that is down, try again later.'
+  );
+}
+
 function withAdvice(message: string): string {
   const secrets = PROTECTED_SECRETS.exec(message)?.[1];
   if (secrets !== undefined)
@@ -68,7 +89,7 @@ export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv
 /** Replaces the many messages about a killed engine or provider with one line that names the next step. */
 export function plainFailure(reported: string[], cause: string): string[] {
   const causes = reported.filter((message) => !CANCELLED_POLICY.test(message));
-  const messages = (causes.length > 0 ? causes : reported).map(withoutFrame).map(withAdvice);
+  const messages = (causes.length > 0 ? causes : reported).map(withoutFrame).map(withImageAdvice).map(withAdvice);
   const engine = ENGINE_ENDED.exec(cause)?.[1];
   const provider = messages.map((message) => PROVIDER_ENDED.exec(message)?.[1]).find((path) => path !== undefined);
   const broken = messages.some((message) => CALL_BROKEN.test(message));

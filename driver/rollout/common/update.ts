@@ -1,3 +1,4 @@
+import { buildWaitIn } from '@prox-ops/operations/vm/imageBuild';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
@@ -131,7 +132,12 @@ export async function applyUpdate(options: ChangeOptions, rollUpdate: RollUpdate
     run: { ...contextOf(options), ...(targets && { controlPlanes: state.members() }), ...rollUpdate.run },
     ...(policyPacks && { policyPacks: policyPacks.filter((pack) => !isBetweenChanges || pack !== OWN_PACK) }),
   };
-  await withoutReadBack(stack, state, { report: log.reconciled, onEvent: rest.onEvent }, (onEvent) =>
+  const withImageWaits: UpdateOptions['onEvent'] = (event) => {
+    const wait = buildWaitIn(event.diagnosticEvent?.message ?? '');
+    if (wait !== undefined) log.progress(wait);
+    rest.onEvent?.(event);
+  };
+  await withoutReadBack(stack, state, { report: log.reconciled, onEvent: withImageWaits }, (onEvent) =>
     update(stack, { ...given, onEvent }, log.reconciled),
   );
 }

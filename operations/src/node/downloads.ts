@@ -12,6 +12,11 @@ const PULL_RESTS = 900;
 const LONGEST_PULL = 24 * 3600;
 /** Milliseconds. */
 const LOOK_EVERY = 10_000;
+/** The registry was connected, but then was silent or went away. The image factory is silent while it builds an image. */
+const INTERRUPTED =
+  /timeout|deadline exceeded|EOF|reset by peer|stream error|status\b.* (50[234]|524)\b/i;
+/** The node has no connection to the registry, or Talos has already repeated the pull, as it does before 1.14. */
+const LASTING = /dial (tcp|udp)|error\(s\) occurred/;
 
 /** The parts of a step that reach its machine. */
 interface Machine {
@@ -25,6 +30,17 @@ export async function pullImage(machine: Machine, image: string, namespace = 'sy
   const { node, session, ctx } = machine;
   const over = new AbortController();
   const downloads = new Downloads(machine, PULL_RESTS);
+  let interruption = '';
+  const pull = async (): Promise<void> => {
+    for (;;)
+      try {
+        return await session.talos.pullImage(node.address, image, namespace, LONGEST_PULL, over.signal);
+      } catch (error) {
+        if (!isInterrupted(error)) throw error;
+        interruption = ` Its last attempt failed (${error.message}).`;
+        await ctx.clock.delay(LOOK_EVERY, over.signal);
+      }
+  };
   const watched = until<never>({
     clock: ctx.clock,
     signal: AbortSignal.any([ctx.signal, over.signal]),
@@ -32,18 +48,23 @@ export async function pullImage(machine: Machine, image: string, namespace = 'sy
     every: LOOK_EVERY,
     look: () => downloads.with({ waiting: image }),
     onTimeout: () => {
-      const message = `${node.name} has downloaded nothing of ${image} for ${PULL_RESTS / 60} minutes.`;
+      const message = `${node.name} has downloaded nothing of ${image} for ${PULL_RESTS / 60} minutes.${interruption}`;
       const fix = `find out why: talosctl -n ${node.address} logs machined`;
       throw new PreconditionFailed({ message, remedy: { fix } });
     },
   });
   try {
-    await Promise.race([session.talos.pullImage(node.address, image, namespace, LONGEST_PULL, over.signal), watched]);
+    await Promise.race([pull(), watched]);
   } catch (error) {
     if (!ctx.signal.aborted) throw error;
   } finally {
     over.abort(OVER);
   }
+}
+
+function isInterrupted(error: unknown): error is TalosError {
+  if (!(error instanceof TalosError) || error.trouble !== 'other') return false;
+  return INTERRUPTED.test(error.message) && !LASTING.test(error.message);
 }
 
 /** Measures the images that a machine downloads. On a slow line, nothing else about it changes for many minutes. */

@@ -1,6 +1,7 @@
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { realClock } from '../runtime/clock.js';
 import { readVolumes } from '../clients/proxmox/reads.js';
+import { awaitImage, type BuildWait } from './imageBuild.js';
 import type { ProxmoxAccess } from './vmGuard.js';
 
 export interface ImageFile {
@@ -23,8 +24,6 @@ export async function removeStaleImage(access: ProxmoxAccess, { host, storage, f
   await api.task(host, 'DELETE', `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volid)}`);
 }
 
-/** The image factory builds a new image first. Proxmox waits for the same build. */
-const BUILD_TIMEOUT = 60_000;
 /** All hosts download the same image. */
 const refusals = new Map<string, Promise<string | undefined>>();
 
@@ -32,8 +31,8 @@ const refusals = new Map<string, Promise<string | undefined>>();
  * Call before an image is downloaded. Proxmox does not report why the image factory refuses it.
  * @param slot of its release. @throws Error with the reason. Without an answer, Proxmox may still reach the factory.
  */
-export async function assertImageExists(url: string, slot?: string): Promise<void> {
-  const refusal = refusals.get(url) ?? refusalOf(url);
+export async function assertImageExists(url: string, slot?: string, wait: BuildWait = {}): Promise<void> {
+  const refusal = refusals.get(url) ?? awaitImage(url, wait);
   refusals.set(url, refusal);
   const reason = await refusal;
   if (reason === undefined) return;
@@ -46,15 +45,4 @@ export async function assertImageExists(url: string, slot?: string): Promise<voi
 /** What to do about a Talos release that does not exist. */
 export function correctRelease(slot: string): string {
   return `correct releases.${slot}.talos in the stack file. If ${slot} is not the active slot, you can delete releases.${slot}`;
-}
-
-async function refusalOf(url: string): Promise<string | undefined> {
-  try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(BUILD_TIMEOUT) });
-    if (response.status === 400 || response.status === 404) return (await response.text()).trim().slice(0, 300);
-    await response.body?.cancel();
-  } catch {
-    // No answer.
-  }
-  return undefined;
 }

@@ -14,6 +14,20 @@ describe('driver: the message of an interrupted update', () => {
     assert.deepEqual(plainFailure(['failed to run policy: context canceled', 'no such image'], ''), ['no such image']);
   });
 
+  it('names the image factory, and who could not reach it', () => {
+    const said = (message: string): string => plainFailure([message], '').join();
+    assert.match(said('failed to create schematic: HTTP 503: down'), /^The Talos.*\(HTTP 503: down\).*this machine/);
+    assert.match(
+      said('failed to create schematic: HTTP 400: no such field'),
+      /^The image factory refuses.*no such field/,
+    );
+    for (const frame of [
+      'Error initiating file download: Could not get file metadata, unexpected error in GetQueryURLMetadata',
+      "Error downloading file from url: Could not download file 'talos.raw', unexpected error",
+    ])
+      assert.match(said(`${frame}: no route`), /^Proxmox could not .*\(no route\).*image factory/);
+  });
+
   it('does not pass on the advice to unprotect the Talos secrets, but keeps it for other resources', () => {
     const secrets = 'urn:pulumi:lab::prox-ops::prox-ops:talos:TalosSecrets$talos:machine/secrets:Secrets::home-secrets';
     const refusals = (urn: string) => [

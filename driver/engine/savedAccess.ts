@@ -55,6 +55,7 @@ const SYSTEM_CERTIFICATES = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
 export function trustStackCertificate(
   { directory, stackName, stackFile }: { directory: string; stackName: string; stackFile: string },
   environment = process.env,
+  platform: NodeJS.Platform = process.platform,
 ): void {
   const text = readStackText(stackFile);
   if (!text.includes('-----BEGIN CERTIFICATE-----')) return;
@@ -71,6 +72,8 @@ export function trustStackCertificate(
   mkdirSync(folder, { recursive: true });
   writeFileSync(file, `${trusted}\n${pem}`, { mode: 0o600 });
   environment.NODE_EXTRA_CA_CERTS = file;
+  // On macOS, Go uses the keychain. From Go 1.27 on, this variable would switch it off, with all public authorities.
+  if (platform === 'darwin' && !folders) return;
   environment.SSL_CERT_DIR = [...new Set([...(folders ? folders.split(delimiter) : SYSTEM_CERTIFICATES), folder])].join(
     delimiter,
   );

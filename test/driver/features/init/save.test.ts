@@ -75,6 +75,9 @@ describe('what prox-ops init saves', () => {
       const folders = environment.SSL_CERT_DIR?.split(':') ?? [];
       assert.ok(folders.includes('/etc/ssl/certs'));
       assert.match(readFileSync(join(folders.at(-1) ?? '', 'proxmox.pem'), 'utf8'), /BEGIN CERTIFICATE/);
+      const onMac: NodeJS.ProcessEnv = {};
+      trustStackCertificate(project, onMac, 'darwin');
+      assert.deepEqual(Object.keys(onMac), ['NODE_EXTRA_CA_CERTS']);
     } finally {
       await lab.close();
     }

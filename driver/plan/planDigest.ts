@@ -41,7 +41,7 @@ const SOURCE = /\.[cm]?[jt]s$/;
 const RELATIVE_PATH = /(?<=['"])\.\.?\/[^'"\n]*(?=['"])/g;
 
 /** The sources in the project's folder, its `main`, and the sources that these import by a relative path. */
-function usersProgram(directory: string): Set<string> {
+export function usersProgram(directory: string): Set<string> {
   const { main = '.' } = mapping(orUndefined(() => yamlValue(textOf(join(directory, 'Pulumi.yaml')))));
   const entries = [...readdirSync(directory).filter((name) => SOURCE.test(name)), String(main)];
   const files = new Set(entries.sort().flatMap((name) => sourcesAt(resolve(directory, name))));

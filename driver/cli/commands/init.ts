@@ -4,6 +4,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { say } from '../../../tools/print';
 import { requireLockableBackend } from '../../engine/backend';
 import { openStack, projectIn } from '../../engine/project';
+import { programStep } from '../../features/init/existingProgram';
 import { type Answers, propose } from '../../features/init/init';
 import { keychainStep } from '../../features/init/keychain';
 import { saveStack } from '../../features/init/save';
@@ -55,8 +56,8 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
     `Wrote ${[relative(process.cwd(), stackFile), ...written].join(', ')}, and the credentials in ${relative(process.cwd(), directory) || '.'}/.prox-ops/stacks/${stackName}.`,
   );
   if (key !== undefined) await setSecret(await openStack(projectIn(directory, stackName), true), GITOPS_KEY, key);
-  const step = keychainStep(project, proposal.config.proxmox.certificate);
-  if (step !== undefined) say(step);
+  for (const step of [keychainStep(project, proposal.config.proxmox.certificate), programStep(directory)])
+    if (step !== undefined) say(step);
   say(`Nothing was changed in Proxmox yet. Look at the file, then build the cluster: ${proxOps('up')}`);
   return ExitCode.ok;
 }
@@ -64,6 +65,7 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
 function onlyProject(directory: string): ExitCode {
   const written = scaffold(directory);
   say(written.length > 0 ? `Wrote ${written.join(', ')}.` : `${directory} is already a project.`);
+  say(programStep(directory) ?? '');
   return ExitCode.ok;
 }
 

@@ -1,5 +1,10 @@
-import type { V1LabelSelector } from '@kubernetes/client-node';
 import { secondsOf } from './values.js';
+
+/** Not the type of @kubernetes/client-node: a user's program loads these types, and that package's need `skipLibCheck`. */
+interface LabelSelector {
+  matchLabels?: Record<string, string>;
+  matchExpressions?: { key: string; operator: string; values?: string[] }[];
+}
 
 /** An entry of `rollout.checks`: either `command`, or `apiVersion`, `kind` and `expr`. */
 export interface OwnCheck {
@@ -12,7 +17,7 @@ export interface OwnCheck {
   kind?: string | undefined;
   namespace?: string | undefined;
   name?: string | undefined;
-  labelSelector?: V1LabelSelector | undefined;
+  labelSelector?: LabelSelector | undefined;
   expr?: string | undefined;
 }
 

@@ -6,10 +6,11 @@
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { installedRenovate, nodeFor } from './renovate/install';
+import { installedRenovate } from './renovate/install';
+import { nodeFor } from './support/nodePrograms';
 
 const home = installedRenovate();
 const args = ['--require', 'tsx/cjs', join(__dirname, 'renovate/main.ts'), home];
-const { status, error } = spawnSync(nodeFor(home), args, { stdio: 'inherit', timeout: 900_000 });
+const { status, error } = spawnSync(nodeFor(home, 'renovate'), args, { stdio: 'inherit', timeout: 900_000 });
 if (error) throw error;
 process.exitCode = status ?? 1;

@@ -22,7 +22,9 @@ export const KUBERNETES_PROVIDER = '@pulumi/kubernetes';
 export function pluginOf(project: string, sdk: string): Plugin {
   const modules = modulesWith(sdk, project);
   if (modules === undefined)
-    throw new ToolsError(`The package ${sdk} is not installed in ${project}. Next: npm install`);
+    throw new ToolsError(
+      `The package ${sdk} is not installed in ${project}. prox-ops does not work with pnpm or Yarn. Next: npm install`,
+    );
   const { pulumi } = JSON.parse(readFileSync(join(modules, sdk, 'package.json'), 'utf8')) as {
     pulumi: Plugin;
   };

@@ -91,7 +91,7 @@ describe('ci init for a public repository', () => {
     const bin = join(folder, 'bin');
     mkdirSync(bin);
     const link = `mkdir -p node_modules/.bin && ln -s '${REPOSITORY}/driver/bin/prox-ops.js' node_modules/.bin/prox-ops`;
-    writeFileSync(join(bin, 'npm'), `#!/bin/sh\n${link}\n`, { mode: 0o755 });
+    writeFileSync(join(bin, 'npm'), `#!/bin/sh\n[ "$1" = ci ] || exit 0\n${link}\n`, { mode: 0o755 });
     process.env.PATH = `${bin}:${process.env.PATH}`;
     const github = await GitHub.start();
     github.isPrivate = false;

@@ -16,15 +16,21 @@ import { version } from '../../package.json';
 import { RELEASES } from '../compat/releases';
 import { generations, setKey } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
-import { addDataDisk, installPackage, npmIn, PROXMOX, stackIn, STATE } from '../support/installedPackage';
+import { addDataDisk, installPackage, PROXMOX, stackIn, STATE, withNpm } from '../support/installedPackage';
 import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
+import { NPM_12 } from '../support/nodePrograms';
 import { REPOSITORY } from '../support/stack-files';
 import { GitSource } from './gitSource';
 
 const BASE = 191;
 const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
 const PROJECT = ['.gitignore', 'Pulumi.yaml', 'index.ts', 'package-lock.json', 'package.json'];
+
+function updateCommands(): string[] {
+  const blocks = readPage('updating.md').match(/(?<=```sh\n)[^`]+/g)!;
+  return blocks.join('').trim().split('\n');
+}
 
 /** Each test continues the one before. */
 describe('the life of a cluster with the installed package', () => {
@@ -128,21 +134,17 @@ describe('the life of a cluster with the installed package', () => {
     assert.equal(await get('pvc/notes', '.status.phase'), 'Bound');
   });
 
-  it('updates prox-ops as the manual says, and restarts no machine', async () => {
+  it('installs the update with npm 12, as the manual says', async () => {
+    source.publishFolder(REPOSITORY);
+    const lines = updateCommands().filter((line) => !line.startsWith('npx '));
+    await withNpm(NPM_12, folder, lines.join('\n'), { REPOSITORY: source.url });
+    await assertInstalled();
+  });
+
+  it('finishes the update as the manual says, and restarts no machine', async () => {
     const boots = async () => [machines(), await get('nodes', '..bootID')];
     const before = await boots();
-    source.publishFolder(REPOSITORY);
-    const block = readPage('updating.md')
-      .match(/(?<=```sh\n)[^`]+/g)!
-      .join('');
-    for (const line of block
-      .replaceAll(/ +#.*|"/g, '')
-      .trim()
-      .split('\n')) {
-      const [program = '', ...args] = line.split(' ').map((word) => word.replace('$REPOSITORY', source.url));
-      await (program === 'npm' ? npmIn(folder, ...args) : run(program, ...args));
-    }
-    await assertInstalled();
+    for (const line of updateCommands().filter((one) => one.startsWith('npx '))) await run('sh', '-c', line);
     assert.deepEqual(await boots(), before);
   });
 

@@ -1,14 +1,8 @@
-import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { satisfies } from 'semver';
-import { defaultCacheDirectory } from '../../tools/locations';
+import { cached, install, NPM_INSTALL } from '../support/nodePrograms';
 import { REPOSITORY } from '../support/stack-files';
-
-/** For machines whose own Node is too old for Renovate. conda-forge and npm both have this version. */
-const NODE = '24.16.0';
-const NPM_INSTALL = ['install', '--no-package-lock', '--ignore-scripts', '--omit=optional', '--no-audit', '--no-fund'];
 
 /** @returns the folder with Renovate in its node_modules. */
 export function installedRenovate(): string {
@@ -16,52 +10,8 @@ export function installedRenovate(): string {
   const key = createHash('sha256')
     .update(readFileSync(join(source, 'package.json')))
     .digest('hex');
-  return cached(key.slice(0, 12), (draft) => {
+  return cached(`renovate-${key.slice(0, 12)}`, (draft) => {
     cpSync(source, draft, { recursive: true });
     install('npm', NPM_INSTALL, draft);
   });
-}
-
-/** @returns a Node that this Renovate supports: the running one, conda-forge's, or without micromamba that of npm. */
-export function nodeFor(renovate: string): string {
-  const { engines } = JSON.parse(readFileSync(join(renovate, 'node_modules/renovate/package.json'), 'utf8'));
-  if (satisfies(process.version, engines.node)) return process.execPath;
-  if (!satisfies(NODE, engines.node))
-    throw new Error(`${__filename}: expected NODE to match ${engines.node}, as Renovate requires, found ${NODE}`);
-  if (spawnSync('micromamba', ['--version']).status === 0) {
-    const create = ['create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge', `nodejs=${NODE}`];
-    const folder = cached(`conda-node-${NODE}`, (draft) => {
-      install('micromamba', [...create, '--prefix', join(draft, 'env')], draft);
-    });
-    return join(folder, 'env/bin/node');
-  }
-  const name = `node-${process.platform}-${process.arch}`;
-  const folder = cached(`npm-node-${NODE}`, (draft) => {
-    install('npm', [...NPM_INSTALL, '--prefix', draft, `${name}@${NODE}`], draft);
-  });
-  return join(folder, 'node_modules', name, 'bin/node');
-}
-
-/** A folder in the tool cache. It gets its name only when it is complete, so parallel runs can share it. */
-function cached(name: string, fill: (draft: string) => void): string {
-  const folder = join(defaultCacheDirectory(), 'renovate', name);
-  if (existsSync(folder)) return folder;
-  process.stdout.write(`Installing ${folder} (once) ...\n`);
-  mkdirSync(join(folder, '..'), { recursive: true });
-  const draft = mkdtempSync(`${folder}-`);
-  try {
-    fill(draft);
-    renameSync(draft, folder);
-  } catch (error) {
-    rmSync(draft, { recursive: true, force: true });
-    // Another run may have installed it first.
-    if (!existsSync(folder)) throw error;
-  }
-  return folder;
-}
-
-function install(program: string, args: string[], cwd: string): void {
-  const { status, stdout, stderr, error } = spawnSync(program, args, { cwd, encoding: 'utf8', timeout: 900_000 });
-  if (error) throw error;
-  if (status !== 0) throw new Error(`${program} ${args.join(' ')}: exit code ${status}\n${stdout}${stderr}`);
 }

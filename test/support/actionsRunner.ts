@@ -88,7 +88,7 @@ export class ActionsRunner {
   private async shell(workflow: Workflow, step: Step, context: Context, workspace: string) {
     const { run = '', 'working-directory': own } = step;
     const cwd = join(workspace, own ?? workflow.defaults?.run['working-directory'] ?? '.');
-    const isInstall = run.startsWith('npm ci');
+    const isInstall = /^npm ci/m.test(run);
     if (isInstall && this.installed !== undefined) {
       execFileSync('cp', ['-al', this.installed, cwd]);
       return { outcome: 'success', outputs: {}, log: '' };

@@ -91,11 +91,17 @@ export function hostedJob(...permissions: string[]): string {
   );
 }
 
-/** Steps that install the packages of the checkout. A self-hosted runner need not have Node. */
+/**
+ * Steps that install the packages of the checkout. A self-hosted runner need not have Node. npm 12 needs allow-git=root for a
+ * prox-ops from Git, but with that value, npm 11.9 to 11.12 refuse it.
+ */
 export const NODE = `- uses: ${ACTIONS.node}
         with:
           node-version: 22
-      - run: npm ci --no-audit --no-fund`;
+      - name: Install the packages
+        run: |
+          if npm config get allow-git | grep -qx none; then export npm_config_allow_git=root; fi
+          npm ci --no-audit --no-fund`;
 
 /** The files that start a workflow. Not a list of the project's files: that would lack those that are added later. */
 export function projectPaths({ folder }: RepositoryFacts): string {

@@ -8,6 +8,7 @@ import { disksByName } from './diskNames';
 import { foreignDnsAddress, wrongNameServers } from './dnsAddress';
 import { waitingExtensions } from './extensions';
 import { refusedFiles } from './files';
+import { ipvsWithoutModules } from './ipvs';
 import { missingOptions } from './kubernetesOptions';
 import { machinesOf, type Failure } from './machine';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
@@ -32,6 +33,7 @@ export function failuresOf(config: StackConfig, directory: string, cilium?: obje
     foreignDnsAddress,
     masqueradingRule(machines, directory, values, cilium),
     disksByName,
+    ipvsWithoutModules,
     unreadableDocuments,
     untestedTalos,
     wrongNameServers,

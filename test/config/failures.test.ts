@@ -67,6 +67,17 @@ const OLD_GATE = { 'feature-gates': 'KMSv2=true' };
 const TALOS_DNS = kubelet({ clusterDNS: ['10.96.0.10'] });
 const TALOS_SUBNET = { cluster: { network: { serviceSubnets: ['10.96.0.0/12'] } } };
 
+describe('kube-proxy with IPVS', () => {
+  it('gets a warning from Talos 1.14 on, unless the module is loaded', () => {
+    const ipvs = { cluster: { proxy: { mode: 'ipvs' } } };
+    const modules = { machine: { kernel: { modules: [{ name: 'ip_vs' }, { name: 'ip_vs_rr' }] } } };
+    const old = { all: [ipvs], cluster: { cni: 'flannel' } };
+    const current = { ...old, sections: { releases: { a: { talos: 'v1.14.8', kubernetes: 'v1.35.5' } } } };
+    assert.match(failures(current), /^never: .*patches.*IPVS/);
+    assert.deepEqual([failures(old), failures({ ...current, all: [ipvs, modules] })], ['', '']);
+  });
+});
+
 describe('what fails on a machine', () => {
   const folder = folders();
 

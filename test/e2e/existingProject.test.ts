@@ -75,10 +75,16 @@ describe("prox-ops in a project from Pulumi's TypeScript template", () => {
     assert.doesNotMatch(output, SUCCESS);
   });
 
-  it('reports no ready cluster while the program lacks the exports', async () => {
+  it('names the image factory while it is down', async () => {
     const runtime = /^runtime: .*/m.exec(section('library.md', 'An existing project'))![0];
     writeFileSync(join(folder, 'Pulumi.yaml'), `name: mine\n${runtime}\n`);
     appendFileSync(join(folder, 'index.ts'), lines.slice(0, 2).join(''));
+    const { images } = engine.lab.parts;
+    await images.close();
+    assert.match(await exits(1, 'prox-ops', 'up').finally(() => images.start()), /request to the image factory failed/);
+  });
+
+  it('reports no ready cluster while the program lacks the exports', async () => {
     const output = await exits(1, 'prox-ops', 'up');
     assert.match(output, /does not export its credentials/);
     assert.doesNotMatch(output, SUCCESS);

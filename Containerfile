@@ -8,10 +8,22 @@ ENV PROX_OPS_CACHE=/tmp/tools PROX_OPS_TOOLS_FROM_PATH=0 PULUMI_HOME=/opt/pulumi
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends ca-certificates curl \
   && rm -rf /var/lib/apt/lists/*
-WORKDIR /opt/prox-ops
+WORKDIR /source
 COPY . .
 # The same script as in CI (.ci/run).
-RUN bash .ci/install /opt/bin
+RUN bash .ci/install /opt/bin && rm -rf node_modules
+# The images get only /opt. Name no folder of the clone here, because it may hold credentials.
+RUN mkdir /opt/prox-ops && cp -R --parents --target-directory=/opt/prox-ops \
+  build operations/dist sdks/talos/bin \
+  LICENSE Pulumi.yaml cilium.yaml package.json package-lock.json versions.yaml \
+  config/schemas/stack.schema.json config/schemas/versions.schema.json \
+  driver/bin/prox-ops-project driver/bin/prox-ops.js \
+  driver/package.json operations/package.json sdks/talos/package.json \
+  policies/PulumiPolicy.yaml policies/config.json policies/package.json policies/unconfigured.json \
+  tools/talosctl/go.mod tools/talosctl/go.sum
+WORKDIR /opt/prox-ops
+# TypeScript is also an optional package of Pulumi. The clone's .npmrc may name a registry, and its token.
+RUN npm ci --omit=dev --omit=optional --ignore-scripts --prefer-offline --globalconfig=/source/.npmrc
 # For files that sops has encrypted.
 ARG SOPS_VERSION=v3.13.1
 RUN release="https://github.com/getsops/sops/releases/download/$SOPS_VERSION" \
@@ -25,7 +37,9 @@ RUN release="https://github.com/getsops/sops/releases/download/$SOPS_VERSION" \
 # later.
 RUN node -e "require('@pulumi/pulumi/automation').PulumiCommand.install({ root: '/opt/pulumi', \
   version: require('semver').parse(require('./build/tools/pins').pinnedTool('pulumi')) })" \
-  && PATH="/opt/pulumi/bin:$PATH" pulumi plugin install
+  && PATH="/opt/pulumi/bin:$PATH" node -e "require('./build/driver/engine/programs').installPlugins(process.cwd())"
+# Only root can read the folders that Pulumi has made, and the files of a clone with a strict umask.
+RUN find /opt ! -perm -o=r -exec chmod a+rX {} +
 
 FROM node:22-bookworm-slim@sha256:43ac6c60b8f89723f746e8a92ce91abd5017e627ce1ddfe4238355d3a30b772c AS driver
 ENV PATH=/opt/prox-ops/node_modules/.bin:/opt/pulumi/bin:/opt/bin:$PATH

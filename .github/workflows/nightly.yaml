@@ -55,6 +55,8 @@ jobs:
           sudo modprobe --all br_netfilter vxlan
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
           sudo ln --symbolic "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/
+      - name: Prepare the host for the test of the image
+        run: sudo apt-get update && sudo apt-get install --yes debian-archive-keyring debootstrap podman
       # Real Talos nodes need root. HOME has the cache of the tools.
       - run: sudo --preserve-env=CI,HOME,SHARD env "PATH=$PATH" npm run test:slow
         env:

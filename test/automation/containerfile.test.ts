@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { validate, ValidationSeverity, type ValidatorSettings } from 'dockerfile-utils';
+import { cloneFiles, COMPILED, CREDENTIALS, installedPaths, isInContext, matches } from '../image/files';
 import { REPOSITORY } from '../support/stack-files';
 
 const STRICT: ValidatorSettings = {
@@ -41,13 +42,42 @@ describe('Containerfile', () => {
     assert.doesNotMatch(stages.join(''), /--privileged|chmod.*777|\bsudo\b/);
   });
 
-  it('is built by the same script as in CI, without stack files or outside build results', () => {
+  it('is built by the same script as in CI', () => {
     for (const file of ['Containerfile', '.ci/run']) assert.match(text(file), /^(RUN )?bash \.ci\/install /m, file);
-    const ignored = text('.containerignore').split('\n');
-    const built = text('.gitignore').trimEnd().split('\n');
-    const results = built
-      .map((path) => path.replace(/\/$/, ''))
-      .map((path) => (path.startsWith('/') ? path.slice(1) : `**/${path}`));
-    for (const path of ['Pulumi.*.yaml', '.git', ...results]) assert.ok(ignored.includes(path), path);
+  });
+
+  it('has one ignore file, which both Docker and Podman read', () => {
+    const found = readdirSync(REPOSITORY).filter((name) => /\.(docker|container)ignore$/.test(name));
+    assert.deepEqual(found, ['.dockerignore']);
+  });
+
+  it('gives the build no credentials from the folders in which people run commands', () => {
+    const files = ['', 'backend/', 'my-cluster/'].flatMap((folder) => CREDENTIALS.map((name) => folder + name));
+    assert.deepEqual([...files, '.git/config'].filter(isInContext), []);
+  });
+
+  it('gives the build every source', () => {
+    const sources = cloneFiles().filter((file) => file.endsWith('.ts') && !/^(docs|test)\//.test(file));
+    assert.deepEqual(sources.filter(isInContext), sources);
+  });
+
+  it('installs only single files of the clone, and folders that the build has made', () => {
+    const context = cloneFiles().filter(isInContext);
+    const folders = installedPaths().filter((path) => !context.includes(path));
+    assert.deepEqual(folders, COMPILED);
+    assert.deepEqual(folders.map((folder) => `${folder}/token`).filter(isInContext), []);
+    assert.ok(!installedPaths().includes('.npmrc'));
+    assert.match(content, /^WORKDIR \/source\nCOPY \. \.$/m);
+    assert.doesNotMatch(stages.slice(1).join(''), /^COPY (?!--from=build \/(opt|usr\/local) )/m);
+  });
+
+  it('installs each file of the npm package that a run may read', () => {
+    const { files } = JSON.parse(text('package.json')) as { files: string[] };
+    const unread = /^docs\/|\.md$|^Pulumi\.prod\.yaml$|^tools\/(?!talosctl)/;
+    const needed = cloneFiles().filter((file) => matches(files, file) && !unread.test(file));
+    assert.deepEqual(
+      needed.filter((file) => !installedPaths().includes(file)),
+      [],
+    );
   });
 });

@@ -37,7 +37,7 @@ describe('npm run test:slow', () => {
   it('runs every suite once, and only one with real machines at a time', () => {
     const { status, stdout } = slow({});
     const releases = files.flatMap((file) => /^(compat\/(?:format|release).+)\.test\.ts$/.exec(file)?.[1] ?? []);
-    const all = [...suites, ...releases, 'lab', 'vm', 'mutations', 'proxmox', 'renovate'];
+    const all = [...suites, ...releases, 'lab', 'image', 'vm', 'mutations', 'proxmox', 'renovate'];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);
@@ -59,10 +59,11 @@ describe('npm run test:slow', () => {
     assert.deepEqual(['1/3', '2/3', '3/3'].flatMap((SHARD) => ran({ SHARD })).sort(), [...ran({})].sort());
   });
 
-  it('needs root only for real machines', () => {
+  it('needs root only for real machines and the image', () => {
     const { status, stdout, stderr } = slow({ USER_ID: '1000' });
     assert.deepEqual([status, stdout], [1, '']);
     assert.match(stderr, /real nodes need root/);
+    assert.equal(slow({ USER_ID: '1000' }, 'image').status, 1);
     assert.equal(slow({ USER_ID: '1000' }, 'e2e/ntfy').status, 0);
   });
 

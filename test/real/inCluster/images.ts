@@ -88,7 +88,7 @@ async function nodeAt(prefix: string): Promise<Layer[]> {
   ];
 }
 
-/** There is no container engine to build the images, so the files of this machine take the same places. */
+/** Only test/image builds the images. Here, the files of this machine take the same places. */
 async function sharedLayers(lab: RealLab): Promise<Layer[]> {
   const { pulumi, talosctl } = await ensureTools(['pulumi', 'talosctl']);
   const programs = {

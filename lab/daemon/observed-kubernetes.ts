@@ -33,8 +33,8 @@ export class ObservedKubernetes implements Kubernetes {
     await this.cluster.wipe();
   }
 
-  async adminKubeconfig(): Promise<string> {
-    const kubeconfig = await this.cluster.adminKubeconfig();
+  async adminKubeconfig(pki?: ClusterPki): Promise<string> {
+    const kubeconfig = await this.cluster.adminKubeconfig(pki);
     this.observer.handedOut(kubeconfig);
     return kubeconfig;
   }

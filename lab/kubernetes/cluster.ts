@@ -123,8 +123,8 @@ export class KubernetesCluster implements Kubernetes {
   }
 
   /** Talos creates it from the cluster's secrets, so it exists before the API server answers. */
-  async adminKubeconfig(): Promise<string> {
-    const { pki } = this;
+  async adminKubeconfig(beforeBootstrap?: ClusterPki): Promise<string> {
+    const pki = this.pki ?? beforeBootstrap;
     if (!pki) throw notBootstrapped();
     return this.kubeconfig(pki, pki.endpoint, { commonName: 'admin', organization: 'system:masters' });
   }

@@ -73,6 +73,7 @@ export class Volumes {
     const format = storage.type === 'dir' && order.suffix === 'cloudinit' ? 'qcow2' : 'raw';
     const name = imagePath(storage, order.vmid, label, format);
     if (this.find(`${storage.name}:${name}`, order.host)) throw refusal(takenText(storage, order.vmid, label));
+    this.requireSpace(storage, order.host, label);
     return this.add(storage, order.host, {
       name,
       type: 'images',
@@ -136,6 +137,7 @@ export class Volumes {
     if (!/(^|\/)base-/.test(base.name)) throw refusal(`clone_image only works on base images`);
     const storage = this.enabled(base.storage, host);
     const label = this.freeName({ storage: base.storage, host, vmid, bytes: base.bytes });
+    this.requireSpace(storage, host, label);
     const own = imagePath(storage, vmid, label, base.format);
     // A thin snapshot does not need its origin, and Proxmox does not record it.
     const needsBase = storage.type !== 'lvmthin';
@@ -168,6 +170,17 @@ export class Volumes {
   /** Bytes in use. */
   used(storageName: string, host: string): number {
     return this.list(storageName, host).reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /**
+   * LVM lets a thin pool be overcommitted, and refuses a volume only once the pool is full. The lab's guests write nothing, so a disk
+   * of the pool's size counts as filling it.
+   */
+  private requireSpace({ name, type, capacity }: ProxmoxStorage, host: string, label: string): void {
+    if (type === 'lvmthin' && this.list(name, host).some(({ bytes }) => bytes >= capacity))
+      throw refusal(
+        `lvcreate 'pve/${label}' error:   Cannot create new thin volume, free space in thin pool pve/data reached threshold.`,
+      );
   }
 
   private add(

@@ -10,6 +10,7 @@ import type { Hardware } from '../world/world.js';
 import { command } from './command.js';
 import { script } from './layout.js';
 import { BRIDGE, giveToNodes, IDS, sweep } from './sandbox.js';
+import { isCarried } from '../world/network.js';
 
 export interface BootOptions {
   hardware: Hardware;
@@ -79,9 +80,10 @@ export class Boot {
     if (!pid) throw new LabError(`could not create the namespaces of ${name}. See ${options.console}`);
     for (const map of ['uid_map', 'gid_map']) writeFileSync(`/proc/${pid}/${map}`, `0 ${IDS.first} ${IDS.count}`);
     const links = nics.map((_, index) => `vm${id}-${index}`);
-    for (const [index, { mac }] of nics.entries()) {
+    for (const [index, { mac, tag }] of nics.entries()) {
       const peer = ['peer', 'name', `eth${index}`, 'address', mac, 'netns', String(pid)];
-      await command('ip', ['link', 'add', links[index]!, 'master', BRIDGE, 'up', 'type', 'veth', ...peer]);
+      const port = isCarried(tag) ? ['master', BRIDGE] : [];
+      await command('ip', ['link', 'add', links[index]!, ...port, 'up', 'type', 'veth', ...peer]);
     }
     channel.end('\n');
     return new Boot(pid, links, cgroup, ended);

@@ -22,6 +22,7 @@ import { forever, isAbort } from './waiting.js';
 import { kubeletAddresses } from './own-addresses.js';
 import { writeUserFiles } from './user-files.js';
 import { Volumes } from './volumes.js';
+import { FirstStart } from './first-start.js';
 
 /** Milliseconds until Talos reboots after a task of its boot has failed. */
 const FAILURE_PAUSE = 35 * 60_000;
@@ -37,6 +38,7 @@ export class EmulatedBoot implements Boot {
   readonly system: InstalledSystem;
   readonly node: NodeServices;
   readonly volumes: Volumes = new Volumes(this);
+  readonly firstStart: FirstStart = new FirstStart(this);
   configuration: MachineConfiguration | undefined;
   /** What was written to the disk during this boot. Talos has no such resource for a configuration that it has read. */
   persisted: MachineConfiguration | undefined;
@@ -146,6 +148,7 @@ export class EmulatedBoot implements Boot {
     this.openVolumes();
     this.announceNextBoot();
     if (before && this.up) this.node.configurationChanged(before, next);
+    this.firstStart.tryAgain();
     this.writeSysctls(next);
     if (before?.certSans.join() !== next.certSans.join()) this.inBackground(this.api.serve(next));
     else if (wasCutOff !== this.network.cutOff) this.inBackground(this.api.followNetwork());
@@ -297,8 +300,10 @@ export class EmulatedBoot implements Boot {
     if (isNew && this.guest.hardware.metal) return this.install(configuration);
     if (!this.rebooted && world.faults.occurs('boot-stalls', this.guest.node)) await forever(this.signal);
     await this.prepareEphemeral();
+    if (isNew) await this.firstStart.awaitNeeds();
     this.up = true;
     this.node.start(this.configuration ?? configuration);
+    this.firstStart.acceptedBootstrap?.();
     this.writeSysctls(this.configuration ?? configuration);
     this.fleet.changed();
     this.refresh();

@@ -94,6 +94,8 @@ export interface Guest {
 
 /** The same for one boot. See `boot.ts`. */
 export interface Boot {
+  /** See `FirstStart`. */
+  readonly firstStart: { readonly lacks: 'time' | 'images' | undefined; acceptedBootstrap?: () => void };
   readonly id: string;
   readonly fleet: FleetContext;
   readonly guest: Guest;

@@ -1,6 +1,7 @@
 import { BlockList, isIP, isIPv4 } from 'node:net';
 import type { Hardware } from '../world/world.js';
 import type { MachineConfiguration } from './configuration.js';
+import { isCarried } from '../world/network.js';
 
 /** The only addresses that never answer. The lab sends nothing to any address: it only decides what would happen. */
 const DEAD = '203.0.113.0/24';
@@ -11,6 +12,7 @@ const HOST_DNS = '127.0.0.53:53';
 export class MachineNetwork {
   /** Of the first NIC, in CIDR notation. */
   private readonly own: string;
+  private readonly tag: number | undefined;
   private readonly links: MachineConfiguration['interfaces'];
 
   constructor(
@@ -20,6 +22,7 @@ export class MachineNetwork {
     name: string | undefined,
   ) {
     this.own = ipConfigs[0]?.address ?? '';
+    this.tag = nics[0]?.tag;
     const mac = nics[0]?.mac.toLowerCase();
     this.links = (configuration?.interfaces ?? []).filter(
       (link) =>
@@ -35,7 +38,11 @@ export class MachineNetwork {
         ignore === true || (dhcp === false && !addresses.map(addressOf).includes(address)),
     );
     const isOwn = (network: string): boolean => contains(network, address) || contains(this.own, addressOf(network));
-    return losesAddress || this.deadRoutes.some((network) => !network.endsWith('/0') && isOwn(network));
+    return (
+      !isCarried(this.tag) ||
+      losesAddress ||
+      this.deadRoutes.some((network) => !network.endsWith('/0') && isOwn(network))
+    );
   }
 
   /** Go's error for a name that cannot be resolved; undefined for an address, or if the lookup works. */
@@ -54,10 +61,23 @@ export class MachineNetwork {
     return !this.deadRoutes.some((network) => network === '0.0.0.0/0' || contains(network, host));
   }
 
+  /** Its gateways as /proc/net/arp lists them. */
+  get arpTable(): string {
+    const gateways = this.links.flatMap((link) => link.routes ?? []).flatMap(({ gateway }) => gateway ?? []);
+    const row = (gateway: string): string =>
+      `${gateway} 0x1 ${isRouter(gateway) ? '0x2 02:00:00:00:00:01' : '0x0 00:00:00:00:00:00'} * eth0\n`;
+    return `IP address HW type Flags HW address Mask Device\n${gateways.map(row).join('')}`;
+  }
+
   private get deadRoutes(): string[] {
     const routes = this.links.flatMap((link) => link.routes ?? []);
-    return routes.filter(({ gateway = '' }) => contains(DEAD, gateway)).map(({ network }) => network || '0.0.0.0/0');
+    return routes.filter(({ gateway = '' }) => !isRouter(gateway)).map(({ network }) => network || '0.0.0.0/0');
   }
+}
+
+/** A gateway must be in the machine's subnet, so a wrong one needs an address there. */
+function isRouter(address: string): boolean {
+  return !contains(DEAD, address) && !address.endsWith('.254');
 }
 
 function addressOf(cidr: string): string {

@@ -119,7 +119,13 @@ export class NodeServices {
     const { configuration, guest } = this.boot;
     if (!configuration) return undefined;
     const { nodeReady } = this;
-    return { role: configuration.role, node: guest.node, nodeReady, nodeKnown: this.kubelet === 'up' };
+    return {
+      role: configuration.role,
+      node: guest.node,
+      nodeReady,
+      nodeKnown: this.kubelet === 'up',
+      lacksTime: this.boot.firstStart.lacks === 'time',
+    };
   }
 
   /** Copies etcd's state to the service table. */

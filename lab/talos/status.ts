@@ -16,6 +16,7 @@ export interface Readiness {
   /** Whether the Node is Ready. */
   nodeReady: boolean;
   nodeKnown: boolean;
+  lacksTime?: boolean;
 }
 
 const REQUIRED = ['apid', 'kubelet', 'machined'];
@@ -25,6 +26,7 @@ const REQUIRED_ON_CONTROL_PLANES = ['etcd', 'trustd'];
 export function machineStatus(stage: Stage, services: ServiceTable, readiness: Readiness | undefined): MachineStatus {
   if (!readiness || (stage !== 'booting' && stage !== 'running')) return { stage, ready: true, unmet: [] };
   const unmet = [
+    { name: 'time', reason: readiness.lacksTime ? 'time is not synced' : '' },
     { name: 'services', reason: serviceProblems(services, readiness.role) },
     { name: 'nodeReady', reason: nodeProblem(readiness) },
   ].filter(({ reason }) => reason !== '');

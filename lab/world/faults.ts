@@ -10,6 +10,7 @@ export const FAULTS = {
   'never-boots': { scope: 'node', says: 'the VM runs, but its Talos API never answers' },
   'stays-in-maintenance': { scope: 'node', says: 'the machine accepts a configuration, but stays in maintenance mode' },
   'boot-stalls': { scope: 'node', says: 'the machine hangs in stage booting until it is rebooted through Talos' },
+  'bootstrap-lost': { scope: 'none', says: 'Talos accepts the bootstrap, but etcd never starts' },
   'never-ready': { scope: 'node', says: 'the kubelet registers, but never reports Ready' },
   'wrong-kubelet-version': { scope: 'node', says: 'the kubelet reports a different version than configured' },
   'api-server-crashes': { scope: 'node', says: 'the next API server of the node never answers, but its pod is Ready' },

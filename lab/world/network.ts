@@ -44,3 +44,8 @@ export class LabNetwork {
     return `http://${this.control}:${this.ports.imageFactory}`;
   }
 }
+
+/** The lab's switch carries only the VLANs below 900. */
+export function isCarried(tag = 0): boolean {
+  return tag < 900;
+}

@@ -167,7 +167,7 @@ export interface Kubernetes {
   /** Deletes the cluster's data, after the last etcd member was removed. */
   wipe(): Promise<void>;
   /** A kubeconfig as Talos issues it, with a new client certificate for O=system:masters, CN=admin. */
-  adminKubeconfig(): Promise<string>;
+  adminKubeconfig(beforeBootstrap?: ClusterPki): Promise<string>;
   nodeReady(node: string): boolean;
   /** Whether the Node was deleted while its kubelet runs. That kubelet stops all pods, and does not register again. */
   nodeDeleted?(node: string): boolean;

@@ -55,10 +55,17 @@ interface BootstrapRequest {
 /** Returns before etcd has started. An invalid snapshot is only visible in the service's state. */
 function bootstrap(guest: Guest, request: BootstrapRequest): object {
   const { boot } = guest;
+  const { firstStart } = boot!;
+  if (firstStart.lacks === 'time') throw failedPrecondition('time is not in sync yet');
+  if (firstStart.lacks === 'images') {
+    firstStart.acceptedBootstrap = () => void bootstrap(guest, request);
+    return { messages: [{}] };
+  }
   if (!boot!.up) throw failedPrecondition('bootstrap is not available yet');
   const service = serviceOf(guest, 'bootstrap');
   service.checkBootstrap();
   const { fleet, configuration, disk } = boot!;
+  if (fleet.world.faults.occurs('bootstrap-lost')) return { messages: [{}] };
   let contents: KeyValue[] = [];
   if (request.recover_etcd) {
     try {

@@ -63,7 +63,7 @@ async function pull(boot: Boot, namespace: string, image: string, signal: AbortS
 }
 
 /** The error of the first endpoint; undefined if any of them answers. */
-function whyUnreachable({ configuration, network }: Boot, image: string): string | undefined {
+export function whyUnreachable({ configuration, network }: Boot, image: string): string | undefined {
   const { registry, repository, tag } = partsOf(image);
   const mirrors = configuration?.mirrors ?? {};
   const { endpoints = [], skipFallback = false } = mirrors[registry] ?? mirrors['*'] ?? {};

@@ -12,7 +12,8 @@ export const kubeconfigMethods: Methods = {
       const role = guest.boot!.configuration?.role;
       if (!role) throw unimplemented('machine type is not set, cannot use kubeconfig API');
       if (role === 'worker') throw unimplemented('kubeconfig is only available on control plane nodes');
-      await send({ bytes: await archive(await guest.boot!.fleet.kubernetes.adminKubeconfig()) });
+      const { fleet, configuration } = guest.boot!;
+      await send({ bytes: await archive(await fleet.kubernetes.adminKubeconfig(configuration?.clusterPki)) });
     },
   },
 };

@@ -114,11 +114,16 @@ async function logs({ boot }: Guest, { id, follow, tail_lines: tail }: LogsReque
 }
 
 /** The lab's machines store no files, so every directory is empty. */
-async function diskUsage(_guest: Guest, { paths }: { paths: string[] }, send: Send): Promise<void> {
-  for (const name of paths) await send({ name, size: '6', relative_name: '.' });
+async function diskUsage({ boot }: Guest, { paths }: { paths: string[] }, send: Send): Promise<void> {
+  for (const name of paths) {
+    const isMissing = name.startsWith('/var/lib/etcd/') && !(boot!.up && boot!.disk.etcd);
+    const found = isMissing ? { error: `lstat ${name}: no such file or directory` } : { size: '6' };
+    await send({ name, relative_name: '.', ...found });
+  }
 }
 
 async function read(guest: Guest, { path }: { path: string }, send: Send): Promise<void> {
+  if (path === '/proc/net/arp') return send({ bytes: Buffer.from(guest.boot!.network.arpTable) });
   if (path !== BOOT_ID) throw notFound(`stat ${path}: no such file or directory`);
   await send({ bytes: Buffer.from(`${guest.boot!.id}\n`) });
 }

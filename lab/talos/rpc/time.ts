@@ -30,8 +30,22 @@ function time({ node, boot, address }: Guest, server: string): object {
   return { messages: [{ server, localtime: timestamp(local), remotetime: timestamp(now) }] };
 }
 
-function serverOf({ boot }: Guest): string {
-  type Shape = { machine?: { time?: { servers?: string[] } } } | null;
+/** Whether Talos counts its clock as synchronised. */
+export function hasTime(guest: Guest): boolean {
+  const { network } = guest.boot!;
+  const { disabled = false, servers = [] } = settingsOf(guest);
+  const answers = (server: string): boolean => network.lookupError(server) === undefined && network.reaches(server);
+  return disabled || [serverOf(guest), ...servers].some(answers);
+}
+
+function serverOf(guest: Guest): string {
+  return settingsOf(guest).servers?.[0] ?? DEFAULT_SERVER;
+}
+
+type Settings = { servers?: string[]; disabled?: boolean };
+
+function settingsOf({ boot }: Guest): Settings {
+  type Shape = { machine?: { time?: Settings } } | null;
   const documents = parseAllDocuments(boot!.configuration?.text ?? '').map((document) => document.toJS() as Shape);
-  return documents.flatMap((document) => document?.machine?.time?.servers ?? [])[0] ?? DEFAULT_SERVER;
+  return documents.flatMap((document) => document?.machine?.time ?? [])[0] ?? {};
 }

@@ -146,7 +146,7 @@ export function stoppedText(events: readonly Recorded[]): string {
 const ROLLOUTS = ['roll', 'upgrade', 'reboot', 'rollback', 'ci roll'];
 
 function interruptedText(steps: [node: string, phase: string][]): string {
-  const where = steps.map(([node, phase]) => `${node} is at the step '${phase}', which Pulumi may still finish.`);
+  const where = steps.map(([node, phase]) => `${node} is at the step '${phase}'.`);
   const stopped = `Stopped at once. ${where.join(' ')}`;
   if (!ROLLOUTS.includes(runningCommand().name ?? 'roll')) return `${stopped} To continue, run the same command again.`;
   return [

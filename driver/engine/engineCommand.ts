@@ -1,6 +1,9 @@
+import type { ChildProcess } from 'node:child_process';
 import type { PulumiCommand } from '@pulumi/pulumi/automation';
 import * as automationErrors from '@pulumi/pulumi/automation/errors';
 import { type Ended, startProgram } from '@prox-ops/operations/runtime/startProgram';
+import { endFamilies } from '@prox-ops/operations/runtime/endFamilies';
+import { endWithUs } from '@prox-ops/operations/runtime/endWithUs';
 import { CommandError } from '../run/exit';
 import { cliEnvironment } from './cliEnvironment';
 import { endedBy, passphraseProblem } from './engineFailure';
@@ -49,19 +52,40 @@ export async function engineCommand(readTimeout = READ_TIMEOUT): Promise<PulumiC
   return Object.assign(cli, { run: runOf(cli.command, readTimeout) });
 }
 
+const updates = new Set<number>();
+
+/** Ends the running updates at once. The next run cleans up as after a crash. */
+export function endUpdates(): void {
+  void endFamilies([...updates]);
+  updates.clear();
+}
+
+/** A provider that outlived its run would keep sending its request, in the middle of the next run. */
+function supervise(child: ChildProcess, [command]: string[]): void {
+  const { pid } = child;
+  if (pid === undefined) return;
+  ownEngines.add(pid);
+  endWithUs(child);
+  if (command === 'up') updates.add(pid);
+  child.once('exit', (code) => {
+    updates.delete(pid);
+    if (code !== 0) void endFamilies([pid]);
+  });
+}
+
 function runOf(command: string, timeout: number): Run {
   return (args, cwd, environment, onOutput, onError, signal) =>
     new Promise((resolve, reject) => {
       const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
       const { child, ended } = startProgram(command, [...args, '--non-interactive'], { cwd, env });
-      if (child.pid !== undefined) ownEngines.add(child.pid);
+      supervise(child, args);
       if (onOutput) child.stdout?.on('data', onOutput);
       if (onError) child.stderr?.on('data', onError);
       const interrupt = () => child.kill('SIGINT');
       signal?.addEventListener('abort', interrupt);
       // After SIGINT, the engine would still wait to write the state. The next run cleans up as after a crash.
       const giveUp = (why: string): void => {
-        child.kill('SIGKILL');
+        if (child.pid !== undefined) void endFamilies([child.pid]);
         reject(
           new CommandError(`${why} ${timeout / 1000} s. Check its server and the network, then run the command again.`),
         );

@@ -5,7 +5,7 @@ import type { StackLock } from './store';
 
 /**
  * - at work: the process runs.
- * - orphaned: an engine whose driver was killed. It finishes its current steps and ends.
+ * - orphaned: an engine whose driver was killed. It is about to be ended, or else finishes its current steps.
  * - gone: the process has ended.
  * - elsewhere: the process is on another machine, or may be in another container. It cannot be checked from here.
  */

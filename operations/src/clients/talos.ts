@@ -7,6 +7,7 @@ import { withSecretPipe } from './secretPipes.js';
 import { forOlderTalos } from '../talosForm/documents.js';
 import * as output from './talosOutput.js';
 import { volumeSettings } from './talosVolumeSettings.js';
+import { endWithUs } from '../runtime/endWithUs.js';
 
 export const TALOS_PORT = 50_000;
 
@@ -43,6 +44,8 @@ const SNAPSHOT = 10 * 60_000;
 const INSTALL = 15 * 60_000;
 /** Time between SIGTERM and SIGKILL. */
 const KILL_AFTER = 2_000;
+/** Talos would stop these half way if talosctl ended with a killed run. */
+const MUST_FINISH = /^(upgrade|etcd leave) /;
 
 /** The part of the Talos API that steps use. Every request is sent directly to the node, so it needs no other node. */
 export type Talos = Omit<
@@ -52,6 +55,7 @@ export type Talos = Omit<
   | 'linkAddresses'
   | 'links'
   | 'machineConfigurations'
+  | 'readFile'
   | 'recoverEtcd'
   | 'secretsOf'
   | 'specs'
@@ -153,9 +157,13 @@ export class TalosCli {
     return answered(output.parseVersion(await this.run(address, ['version', '--json'], QUICK)), address, 'version');
   }
 
+  readFile(address: string, path: string): Promise<string> {
+    return this.run(address, ['read', path], QUICK);
+  }
+
   /** The kernel's boot id, which changes with every boot. */
   async bootId(address: string): Promise<string> {
-    const text = await this.run(address, ['read', '/proc/sys/kernel/random/boot_id'], QUICK);
+    const text = await this.readFile(address, '/proc/sys/kernel/random/boot_id');
     return answered(text.trim() || undefined, address, 'boot id');
   }
 
@@ -337,6 +345,7 @@ export class TalosCli {
   private async spawn(args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
     const command = describeCall(args);
     const { child, ended } = startProgram(this.program, args, { signal });
+    if (!MUST_FINISH.test(args.join(' '))) endWithUs(child);
     let late = false;
     const timer = setTimeout(() => {
       late = true;

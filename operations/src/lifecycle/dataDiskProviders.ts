@@ -33,6 +33,7 @@ export interface DataDiskSizeInputs extends Slots {
 export function dataDiskProvider() {
   const provide = async (inputs: DataDiskInputs): Promise<DataDiskInputs> => {
     const { order } = inputs;
+    realProcesses.endWithEngine();
     noteOrder(order);
     return { ...inputs, volume: await withoutTrace(() => provideDataDisk(writer(inputs), order, isReplaced(order))) };
   };

@@ -18,6 +18,7 @@ import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/table.js';
 import { PreconditionFailed, StepError, withRemedy } from '../runtime/errors.js';
 import { messageWithData } from '../step/stepError.js';
+import { realProcesses } from '../runtime/processes.js';
 
 /**
  * The providers of the lifecycle resources, as Pulumi's dynamic provider calls them. A delete runs the code in the state, which
@@ -95,7 +96,11 @@ export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
 /** It is deleted only when the node is removed from the stack, after its VM. */
 export function identityProvider(): Provider<IdentityInputs> {
   return storingAccessOnce(undefined, {
-    create: (inputs) => Promise.resolve({ id: inputs.node.uuid, outs: inputs }),
+    create: (inputs) => {
+      // In a first build, the provider host may get no other call for many minutes.
+      realProcesses.endWithEngine();
+      return Promise.resolve({ id: inputs.node.uuid, outs: inputs });
+    },
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
         noteSuccessor(news.node, news.devices && { next: news.devices, former: describedDevices(olds) }, news.noNewVm);

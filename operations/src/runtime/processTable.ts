@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { orUndefined } from './errors.js';
 
 /** A process in the process table. */
@@ -8,11 +8,32 @@ export interface RunningProcess {
   start: string;
   parent: number;
   command: string;
+  /** Only Linux shows it. */
+  session?: number;
 }
 
 /** One process; undefined when it does not exist or is a zombie. */
 export function lookAtProcess(pid: number): RunningProcess | undefined {
   return process.platform === 'linux' ? lookInProc(pid) : lookWithPs(pid);
+}
+
+/** All processes that can be seen from here. */
+export function allProcesses(): (Pick<RunningProcess, 'parent' | 'session'> & { pid: number })[] {
+  if (process.platform !== 'linux') {
+    const table =
+      orUndefined(() => execFileSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid='], { encoding: 'utf8' })) ?? '';
+    return [...table.matchAll(/(\d+) +(\d+)/g)].map(([, pid, parent]) => ({
+      pid: Number(pid),
+      parent: Number(parent),
+    }));
+  }
+  return readdirSync('/proc')
+    .map(Number)
+    .filter(Number.isInteger)
+    .flatMap((pid) => {
+      const found = lookInProc(pid);
+      return found ? { ...found, pid } : [];
+    });
 }
 
 function lookInProc(pid: number): RunningProcess | undefined {
@@ -23,7 +44,7 @@ function lookInProc(pid: number): RunningProcess | undefined {
   const state = fields[0] ?? '';
   if (state === 'Z' || state === 'X') return undefined;
   const command = stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')'));
-  return { start: fields[19] ?? '', parent: Number(fields[1]), command };
+  return { start: fields[19] ?? '', parent: Number(fields[1]), command, session: Number(fields[3]) };
 }
 
 function lookWithPs(pid: number): RunningProcess | undefined {

@@ -143,7 +143,7 @@ describe('driver/show', () => {
     const one = record(...DRAINING);
     assert.equal(
       stoppedText(one),
-      "Stopped at once. k8s-ctrl-1 is at the step 'drain', which Pulumi may still finish.\n" +
+      "Stopped at once. k8s-ctrl-1 is at the step 'drain'.\n" +
         'To continue: npx prox-ops roll\nTo return k8s-ctrl-1 to service while it still has its VM: npx prox-ops abort k8s-ctrl-1',
     );
     const two = stoppedText(record(begun('a'), at('a', 'join'), begun('b'), at('b', 'drain')));

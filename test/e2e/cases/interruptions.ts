@@ -134,7 +134,7 @@ export function testInterruptions(cluster: RolloutCluster): void {
     });
 
     describe('whose driver is killed (I8)', () => {
-      it('finishes a worker if its engine has continued without it', () =>
+      it('finishes a worker whose engine has ended with it', () =>
         cluster.disturbAt('k8s-work-2', 'drain', (driver) => driver.kill('SIGKILL')));
     });
   });

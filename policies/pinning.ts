@@ -77,6 +77,8 @@ export const chartsPinned = resourcePolicy(
   'Without a version, each update can install a newer chart.',
   CHARTS,
   ({ resource, report }) => {
+    // While the API does not answer, the Kubernetes provider drops all inputs of a release that does not exist yet.
+    if (Object.keys(resource.props).length === 0) return;
     const version = resource.props.version as string | undefined;
     if (version !== undefined && semver.valid(version) !== null) return;
     report(

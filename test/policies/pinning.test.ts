@@ -64,6 +64,7 @@ describe('policies/pinning', () => {
     ];
     passes('a pinned version', () => chart('1.16.1'));
     passes('no chart', cluster);
+    passes('a new release while the API is down', () => [described('kubernetes:helm.sh/v3:Release', 'cilium', {})]);
     fails('no version', () => chart(), /cilium: .* version is not set/);
     fails('a range', () => chart('^1.16.0'), /version is \^1\.16\.0/);
     fails('a v4 chart', () => chart('latest', 'v4:Chart'), /version is latest/);

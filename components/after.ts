@@ -1,6 +1,6 @@
 import * as pulumi from '@pulumi/pulumi';
 
-type Dependencies = pulumi.Input<pulumi.Resource>[];
+export type Dependencies = pulumi.Input<pulumi.Resource>[];
 
 /** The SDK waits for a dependency with this value, and then leaves it out. */
 const NO_RESOURCE = undefined as unknown as pulumi.Resource;

@@ -1,5 +1,6 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { LifecycleInputs } from '@prox-ops/operations/runtime/contract';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import type { CiliumRelease } from '../config/addOns/ciliumRelease';
@@ -17,6 +18,8 @@ import { NodeTemplates } from './nodeTemplates';
 import { TalosNode } from './talosNode';
 import { TalosSecrets } from './talosSecrets';
 import { hasProxmox } from '../config/nodes/metal';
+import { after } from './after';
+import { etcdGuard } from './lifecycle/etcdGuard';
 
 export interface ClusterArgs {
   config: StackConfig;
@@ -96,12 +99,14 @@ export class PlannedCluster extends Component<ClusterArgs> {
 
   /** Bootstraps the cluster and adds the lifecycle steps to its nodes. @returns the kubeconfig. */
   private bootstrap(name: string, controlPlane: ControlPlane, nodes: Map<string, TalosNode>): pulumi.Output<string> {
-    const { plan } = this.args;
+    const { config, plan } = this.args;
     const first = nodes.get(plan.first.name);
     if (!first)
       throw new Error(`the plan names ${plan.first.name} as the first control plane, and no such node exists`);
     const firstBuild = plan.addons.bootstrap ? new FirstBuild() : undefined;
-    const bootstrapped = controlPlane.bootstrap(first.configured, firstBuild);
+    const awaited = (runContext().beforeBootstrap ?? []).flatMap((node) => nodes.get(node)?.configured ?? []);
+    const guard = etcdGuard(plan, this.access(), forThisRun(config).rollout.nodeReadyTimeout);
+    const bootstrapped = controlPlane.bootstrap(after(awaited, [first.configured]), guard, firstBuild);
     const addOns = wantsAddOns(plan) ? this.createAddOns(name, bootstrapped) : undefined;
     const joined = [...nodes.values()].map((node) => node.guard(controlPlane, addOns?.cni));
     addOns?.installGitOps(joined, firstBuild);

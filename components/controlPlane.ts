@@ -4,6 +4,7 @@ import type { ClusterPlan } from '../config/plan';
 import { Component } from './component';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import type { TalosSecrets } from './talosSecrets';
+import type { Dependencies } from './after';
 
 type ControlPlaneArgs = { plan: ClusterPlan; secrets: TalosSecrets; provider: talos.Provider };
 
@@ -21,14 +22,16 @@ export class ControlPlane extends Component<ControlPlaneArgs> {
     this.registerOutputs({});
   }
 
-  /** @param configured the applied configuration of the first control plane, which etcd needs. */
-  bootstrap(configured: pulumi.Resource, firstBuild?: FirstBuild): Bootstrapped {
-    const bootstrap = this.createBootstrap(configured, firstBuild?.hooks);
+  /** @param dependsOn the applied configurations that etcd needs. @param guard see `etcdGuard`. */
+  bootstrap(dependsOn: Dependencies, guard: pulumi.ResourceHook, firstBuild?: FirstBuild): Bootstrapped {
+    const bootstrap = this.createBootstrap(dependsOn, {
+      beforeCreate: [guard, ...(firstBuild?.hooks.beforeCreate ?? [])],
+    });
     firstBuild?.follow(bootstrap);
     return { bootstrap, kubeconfig: this.createKubeconfig(bootstrap) };
   }
 
-  private createBootstrap(configured: pulumi.Resource, hooks?: pulumi.ResourceHookBinding): talos.machine.Bootstrap {
+  private createBootstrap(dependsOn: Dependencies, hooks: pulumi.ResourceHookBinding): talos.machine.Bootstrap {
     const { plan, secrets, provider } = this.args;
     return new talos.machine.Bootstrap(
       `${this.prefix}-bootstrap`,
@@ -41,9 +44,9 @@ export class ControlPlane extends Component<ControlPlaneArgs> {
       {
         parent: this,
         provider,
-        dependsOn: [configured],
+        dependsOn,
         ignoreChanges: ['node', 'endpoint', 'clientConfiguration', 'timeouts'],
-        ...(hooks && { hooks }),
+        hooks,
       },
     );
   }

@@ -15,6 +15,8 @@ export interface NodeChange {
   to: string;
   action: Action;
   differences: Difference[];
+  /** It is added, but the VM that an earlier run has begun for it is replaced. */
+  losesVm?: true;
   /** Why a node that could both keep its VM and be replaced gets the one or the other. */
   choice?: string | undefined;
   /** The part of Kubernetes to update in place. A control plane has one change for each part. */

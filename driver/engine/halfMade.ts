@@ -117,12 +117,15 @@ async function whyInUse(stack: Stack, state: StackState, vm: HalfMadeSuspect): P
     const config = await stackConfig(stack);
     // Nothing can use the VM before a build has finished. After a destroy the state still has old credentials.
     // While the only control plane is replaced, there is no cluster to ask.
-    const isBuilt = state.isBootstrapped() && state.hasCredentials() && savedEtcd(stack, config) === undefined;
+    const isBuilt = state.isBuilt() && state.hasCredentials() && savedEtcd(stack, config) === undefined;
     const session = isBuilt && (await connectCluster(stack, config));
     const { leaseNamespace } = config.rollout;
     const { clock, talos } = clusterPorts(stack);
     const machines = { proxmox: proxmoxOf(stack, vm), talos: talos('') };
-    return await provedInUse(vm, session ? { session, leaseNamespace } : undefined, clock, machines);
+    const why = await provedInUse(vm, session ? { session, leaseNamespace } : undefined, clock, machines);
+    // In a wrong network, a new machine cannot show that it is one.
+    const wayOut = 'If the cluster has never run, stop this VM in Proxmox, and run the same command again';
+    return why === undefined || state.isBuilt() ? why : `${why}. ${wayOut}`;
   } catch (error) {
     return `cannot check whether the VM is in use: ${messageOf(error)}`;
   }

@@ -174,6 +174,11 @@ export class StackState {
     return this.resources().some(({ type }) => type === BOOTSTRAP_TYPE);
   }
 
+  /** Whether a node has ever joined. Until then, the first build is not over, and etcd may never have started. */
+  isBuilt(): boolean {
+    return this.isBootstrapped() && this.entries().some(({ type }) => type === NODE_READY_TYPE);
+  }
+
   /** False for a resource that was deleted and not yet recreated. */
   exists(urn: string): boolean {
     return this.entries().some((resource) => resource.urn === urn && resource.pendingReplacement !== true);

@@ -5,7 +5,10 @@ import { haManagerFindings } from '@prox-ops/operations/preflight/haManager';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/hostCeph';
 import { proxmoxFindings } from '@prox-ops/operations/preflight/proxmox';
 import type { NodeChange, PreflightRequest } from '@prox-ops/operations/preflight/request';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { ended } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -21,6 +24,8 @@ interface Known extends Pick<RolloutContext, 'config' | 'token' | 'halfMade'> {
   site: ProxmoxSite | undefined;
   /** The nodes that are out of service. Undefined: Kubernetes does not answer. */
   inProgress: string[] | undefined;
+  /** No control plane can have the VIP. Default: no node has a VM. */
+  isVipFree?: boolean;
 }
 
 /**
@@ -32,11 +37,15 @@ export async function actionFindings(stack: Stack, request: PreflightRequest, kn
   const ofVms = request.changes.filter(({ metal }) => !metal);
   // A half-made VM has its own finding. Another one, that its address is in use, would only confuse.
   const others = request.changes.filter(({ vmId }) => !halfMade.some(({ vm }) => vm.vmId === vmId));
+  const { nodes } = planCluster(config);
+  const added = others.filter(({ action, vmName, metal }) => action === 'add' && vmName === undefined && !metal);
+  const { isVipFree = added.length === nodes.length } = known;
+  const macs = nodes.flatMap(({ nics }) => nics.map(({ mac }) => mac));
   return [
     ...accessFindings(ofVms, known),
     ...(await keptDisks(stack, ofVms, known)),
     ...(await ofDeletedVms(stack, { ...request, changes: ofVms }, known)),
-    ...(await usedAddresses(others, config)),
+    ...(await usedAddresses(others, { vip: isVipFree ? config.cluster.vip : undefined, macs })),
   ];
 }
 
@@ -46,28 +55,50 @@ const NO_NEXT_VM = ['vm-id-refused', 'cpu-type-unsupported'];
 /**
  * The preflight of `up` and `rollback`: only what blocks the actions of the nodes they change. Both must work on a broken
  * cluster, so it does not read that.
- * @param inProgress nodes that are out of service and must return. Undefined: the cluster is not built yet.
+ * @param inProgress nodes that are out of service and must return.
  */
 export async function actionBlockers(
   stack: Stack,
   plan: Pick<RollPlan, 'nodes' | 'prepare'>,
   config: StackConfig,
-  inProgress: string[] | undefined,
+  inProgress: string[],
 ): Promise<Finding[]> {
   const request = preflightRequest(plan, config);
-  const asksProxmox = inProgress !== undefined && plan.nodes.some((node) => isDrained(node) && !node.metal);
+  const asksProxmox = plan.nodes.some((node) => isDrained(node) && !node.metal);
   const reading = asksProxmox ? (await proxmoxOf(stack, config)).site() : undefined;
   // A host that does not answer must not keep a node from being added on another one.
   const site = await (plan.nodes.some(replacesVm) ? reading : reading?.catch(unreadable));
   const token = site && (await readToken(stack, config));
   const findings = [
-    ...(site ? proxmoxFindings(site, request, inProgress ?? []) : []),
+    ...(site ? proxmoxFindings(site, request, inProgress) : []),
     ...(await actionFindings(stack, request, { config, token, site, inProgress, halfMade: [] })),
   ];
   return findings.filter(
     ({ severity, node, code = '' }) =>
-      severity === 'blocker' && node !== undefined && (!inProgress?.includes(node) || NO_NEXT_VM.includes(code)),
+      severity === 'blocker' && node !== undefined && (!inProgress.includes(node) || NO_NEXT_VM.includes(code)),
   );
+}
+
+/** The preflight of a first build: all rules that need no cluster, with their warnings. */
+export async function firstBuildFindings(
+  stack: Stack,
+  plan: Pick<RollPlan, 'nodes' | 'prepare'>,
+  config: StackConfig,
+  isVipFree: boolean,
+): Promise<Finding[]> {
+  const request = preflightRequest(plan, config);
+  const known = { config, token: undefined, site: undefined, inProgress: undefined, halfMade: [], isVipFree };
+  const ofHosts = await (await proxmoxOf(stack, config)).site().then(
+    (site) => proxmoxFindings(site, request, []),
+    // The host that does not answer may have none of the nodes.
+    onError([ProxmoxError], ({ message }) => [
+      findingsAbout('proxmox').warning('hosts-not-checked', {
+        object: 'the Proxmox hosts',
+        message: `The free space and memory of the hosts were not checked: ${ended(message)}`,
+      }),
+    ]),
+  );
+  return [...ofHosts, ...(await actionFindings(stack, request, known))];
 }
 
 function accessFindings(changes: NodeChange[], { config, token, site }: Known): Finding[] {

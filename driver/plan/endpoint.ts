@@ -7,7 +7,7 @@ import type { StackConfig } from '../../config/schema';
 
 const { blocker, warning } = findingsAbout('node');
 
-type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress'>;
+type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress'> & Partial<Pick<NodeChange, 'action'>>;
 
 /** Changes of the control plane whose own address is the endpoint of the Kubernetes API. */
 export function endpointFindings(
@@ -15,8 +15,8 @@ export function endpointFindings(
   { cluster, nodes }: Pick<StackConfig, 'cluster' | 'nodes'>,
 ): Finding[] {
   const { vip, endpoint } = cluster;
-  const change = changes.find(({ name, role, vmAddress }) => {
-    if (role !== 'controlplane' || vmAddress === undefined) return false;
+  const change = changes.find(({ name, role, action, vmAddress }) => {
+    if (action === 'add' || role !== 'controlplane' || vmAddress === undefined) return false;
     const ipv6 = ipv6Of({ cluster }, { ...nodes[name], address: vmAddress });
     return endpoint === undefined ? vip === undefined : [vmAddress, ipv6].includes(hostOf(endpoint));
   });

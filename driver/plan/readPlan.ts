@@ -55,7 +55,7 @@ const KUBERNETES_IMAGES = { 'cluster.apiServer.image': 'kube-apiserver', 'machin
 
 /** The nodes that differ in a way that can hurt. A preview hides their settings, which are secret, so this adds them. */
 export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Known): Promise<PlannedNode[]> {
-  if (!known.state.isBootstrapped()) return previewed.nodes;
+  if (!known.state.isBuilt()) return previewed.nodes;
   const render = configurationsOf(stack, known.config, known.state);
   const settingsOf = settingsReader(stack, known, render);
   const pending: PlannedNode[] = [];

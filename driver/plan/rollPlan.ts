@@ -29,6 +29,7 @@ import {
 } from '../engine/state';
 import { stackConfig } from '../stack/stackFile';
 import { againstApplied } from '../engine/handChanges';
+import { vmAddress } from '../engine/halfMade';
 
 /** A change of one node, with what its method must know about the node's resources. */
 export interface PlannedNode extends NodeChange {
@@ -38,7 +39,7 @@ export interface PlannedNode extends NodeChange {
   vmName?: string;
   /** Proxmox host of the current VM when the node last joined. */
   vmHost?: string;
-  /** Address of the node when it last joined. */
+  /** Address of the node when it last joined, or that of its half-built VM. */
   vmAddress?: string;
   /** The next VM gets the same data disk, with everything on it. */
   keepsDataDisk?: true;
@@ -234,6 +235,7 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
     ...(vm?.type === IDENTITY_TYPE && { metal: true }),
     vmId: Number(inputs.vmId),
     ...(typeof vm?.before?.name === 'string' && { vmName: vm.before.name }),
+    ...(action === 'add' && halfBuiltVm(vm)),
     ...joinedOn(resources),
     ...(keepsDataDisk(resources) && { keepsDataDisk: true }),
     from,
@@ -246,6 +248,12 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
     urns: resources.map((change) => change.urn),
     known: isKnown(resources),
   };
+}
+
+function halfBuiltVm(vm: Change | undefined): Pick<PlannedNode, 'losesVm' | 'vmAddress'> {
+  if (vm?.type !== VM_TYPE || actionFor(vm) !== 'replace') return {};
+  const address = vmAddress(vm.before ?? {});
+  return { losesVm: true, ...(address !== undefined && { vmAddress: address }) };
 }
 
 function joinedOn(resources: Change[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'> {

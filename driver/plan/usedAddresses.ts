@@ -1,47 +1,78 @@
+import { signOfUse, type SignOfUse } from '@prox-ops/operations/clients/neighbours';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
+import { realClock } from '@prox-ops/operations/runtime/clock';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { TALOS_PORT } from '@prox-ops/operations/clients/talos';
-import { acceptsConnection } from '@prox-ops/operations/clients/tcp';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 
-const { blocker } = findingsAbout('node');
+const { blocker, warning } = findingsAbout('node');
 
-/** Ports on which other devices often answer, and nodes of another cluster (the last two). A new machine does not. */
-const PORTS = [22, 80, 443, 445, 6443, TALOS_PORT];
-/** No device answers here. If one seems to, a VPN or proxy answers for every address. */
-const UNUSED_PORT = 9;
+/** Milliseconds in which Linux finds out that an old entry of its ARP table is wrong. */
+const ARP_CORRECTED = 9_000;
 
-type Accepts = (address: string, port: number) => Promise<boolean>;
+interface Cluster {
+  /** Only while no control plane can have it. If the stack file is a copy, the cluster of the original would lose it. */
+  vip: string | undefined;
+  /** Of all nodes. The ARP table remembers their deleted VMs. */
+  macs: string[];
+}
+
+interface Ports {
+  signOfUse: (address: string) => Promise<SignOfUse | undefined>;
+  delay: (ms: number) => Promise<void>;
+}
 
 /**
  * Nodes that get the address of another device, or of a node that has not given it up yet. Both would lose their connections,
- * and the other node could get the configuration of this one. And the VIP of a cluster without machines:
- * if its stack file is a copy, the cluster of the original would lose the address of its API.
+ * and the other node could get the configuration of this one.
  */
 export async function usedAddresses(
   changes: Pick<NodeChange, 'name' | 'action' | 'address' | 'vmName' | 'vmAddress' | 'metal'>[],
-  { cluster, nodes }: { cluster: { vip?: string | undefined }; nodes: object },
-  accepts: Accepts = acceptsConnection,
+  { vip, macs }: Cluster,
+  ports: Ports = { signOfUse, delay: (ms) => realClock.delay(ms) },
 ): Promise<Finding[]> {
   // The VM of an interrupted first join may answer itself. A machine without a VM must answer, and is known by its UUID.
   const added = changes.filter(({ action, vmName, metal }) => action === 'add' && vmName === undefined && !metal);
   const moved = changes.filter(({ address, vmAddress = address }) => vmAddress !== address);
-  const isFirstBuild = Object.keys(nodes).every((node) => added.some(({ name }) => name === node));
-  const owners = isFirstBuild ? [...added, { name: 'cluster.vip', address: cluster.vip }] : [...added, ...moved];
-  const found = owners.map(async ({ name, address }): Promise<Finding[]> => {
-    // On loopback, this computer answers.
-    if (address === undefined || address.startsWith('127.') || address === '::1') return [];
-    const [all, ...answers] = await Promise.all([UNUSED_PORT, ...PORTS].map((port) => accepts(address, port)));
-    const port = PORTS[answers.indexOf(true)];
-    if (all === true || port === undefined) return [];
-    return [
-      blocker('address-in-use', {
-        node: name,
-        object: `address ${address}`,
-        message: `${name} cannot get the address ${address}, because another device answers there on port ${port}.`,
-        advice: `Set another address for ${name} in the stack file, or give that device another one. If it is a node that leaves or gets another address, change that node first: ${proxOps('roll --nodes NAME')}`,
-      }),
-    ];
+  // A first build deletes all the VMs that it replaces at once.
+  const freed = vip === undefined ? [] : moved.map(({ vmAddress }) => vmAddress);
+  const owners = [...added, ...moved, { name: 'cluster.vip', address: vip }].flatMap(({ name, address }) =>
+    address === undefined || isLoopback(address) || freed.includes(address) ? [] : { name, address },
+  );
+  const signs = await Promise.all(owners.map(({ address }) => currentSign(address, macs, ports)));
+  // A router may answer for all addresses behind it.
+  const isAlike = owners.length > 1 && new Set(signs.map((sign) => JSON.stringify(sign))).size === 1;
+  return owners.flatMap(({ name, address }, index) => {
+    const sign = signs[index];
+    if (!sign) return [];
+    const isCertain = sign.kind === 'accepts' || !isAlike;
+    const mayBeNode = sign.kind === 'accepts' && vip === undefined;
+    return (isCertain ? blocker : warning)('address-in-use', {
+      node: name,
+      object: `address ${address}`,
+      message: `${name} ${isCertain ? 'cannot' : 'may not'} get the address ${address}, because another device ${signText(sign)}.`,
+      advice:
+        `Set another address for ${name} in the stack file, or give that device another one.` +
+        (mayBeNode
+          ? ` If it is a node that leaves or gets another address, change that node first: ${proxOps('roll --nodes NAME')}`
+          : ''),
+    });
   });
-  return (await Promise.all(found)).flat();
+}
+
+/** There, this computer answers. */
+function isLoopback(address: string): boolean {
+  return address.startsWith('127.') || address === '::1';
+}
+
+async function currentSign(address: string, macs: string[], ports: Ports): Promise<SignOfUse | undefined> {
+  const sign = await ports.signOfUse(address);
+  if (sign?.kind !== 'arp') return sign;
+  if (macs.some((mac) => mac.toLowerCase() === sign.mac)) return undefined;
+  await ports.delay(ARP_CORRECTED);
+  return ports.signOfUse(address);
+}
+
+function signText(sign: SignOfUse): string {
+  if (sign.kind === 'accepts') return `answers there on port ${sign.port}`;
+  return sign.kind === 'arp' ? `has it, with the MAC address ${sign.mac}` : 'refuses connections there';
 }

@@ -3,7 +3,7 @@ import pc from 'picocolors';
 import { isGood, type Recorded } from '../run/events';
 import { fluxTable } from './flux';
 import { duration, fromTo, printable } from '../run/format';
-import { expectedMs, fold, remainingMs, type Row } from './rows';
+import { expectedMs, fold, isAwaited, remainingMs, type Row } from './rows';
 import { ALL_PHASES, shownPhase } from '../run/phases';
 import { eventText } from './text';
 import { wrapped } from '../../tools/print';
@@ -89,7 +89,7 @@ export class Picture {
   private head(rows: Row[], now: number): string[] {
     if (this.header === '') return [];
     const finished = rows.filter((row) => row.outcome !== undefined).length;
-    const count = rows.length === 0 ? '' : `  ${finished}/${rows.length} nodes`;
+    const count = rows.every(isAwaited) ? '' : `  ${finished}/${rows.length} nodes`;
     const elapsed = this.startedAt === undefined || this.ended ? '' : `  ${duration(now - this.startedAt)}`;
     const left = this.ended ? undefined : remainingMs(rows, now);
     const ahead = left === undefined ? '' : `, about ${duration(left)} left`;
@@ -125,7 +125,7 @@ export class Picture {
     } else if (event.type === 'progress') {
       const message = printable(event.message);
       if (event.node !== undefined) this.change(event.node, { detail: message.replace(STEP, '') });
-      else this.latest = { count: (this.latest?.count ?? 0) + 1, message };
+      else if (event.detail !== 'wait') this.latest = { count: (this.latest?.count ?? 0) + 1, message };
     } else if (event.type === 'node.finished') {
       this.change(event.node, { outcome: event.outcome, ms: event.ms });
     }
@@ -165,6 +165,10 @@ function rowLines(row: Row, rows: Row[], width: number, columns: number, now: nu
     const mark = isGood(row.outcome) ? pc.green('✓') : pc.red('✗');
     return [`${mark} ${name}  ${versions}  ${row.outcome} in ${duration(row.ms ?? 0)}`];
   }
+  if (isAwaited(row))
+    return wrapped(`· ${name}  ${row.detail}`, columns - 1, 4)
+      .split('\n')
+      .slice(0, 2);
   if (row.startedAt === undefined) return [pc.dim(`· ${name}  ${versions}`)];
   const first = `${pc.cyan('▶')} ${name}  ${versions}  ${timing(row, rows, now)}`;
   const phase =

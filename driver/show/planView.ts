@@ -154,7 +154,9 @@ function reasonLines(nodes: PlannedNode[]): string[] {
 
 function orderText(nodes: PlannedNode[], parallel: number): string {
   const withVm = nodes.filter(({ metal }) => !metal);
-  const deleted = namesOf(withVm.filter(({ action }) => ['replace', 'roll back', 'remove'].includes(action)));
+  const deleted = namesOf(
+    withVm.filter(({ action, losesVm }) => losesVm || ['replace', 'roll back', 'remove'].includes(action)),
+  );
   const kept = namesOf(withVm.filter(keepsVm)).filter((name) => !deleted.includes(name));
   const pace = parallel < 2 ? 'one at a time' : `up to ${parallel} workers at the same time when it is safe`;
   return [

@@ -8,6 +8,7 @@ const PARTS = { 'control plane': 'API server, controller manager, scheduler', ku
 /** Why a node changes, as `plan --json` and the event log have it. */
 export function whyOf(node: NodeChange, wordsFor: (one: Difference) => string | string[] = reasonOf): string[] {
   const { action, differences, choice = [], part } = node;
+  if (node.losesVm) return ['has not joined yet', 'its half-built VM is replaced'];
   if (action === 'add' || action === 'remove')
     return [action === 'add' ? 'has not joined yet' : 'not in the stack file'];
   const all = differences.filter((one) => keepsVm(node) || (action !== 'finish' && isAboutVm(one)));

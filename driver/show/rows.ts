@@ -17,7 +17,12 @@ function isInProgress(row: Row): boolean {
 
 /** A node in progress has a second line for its step. */
 function linesOf(row: Row): number {
-  return isInProgress(row) ? 2 : 1;
+  return isInProgress(row) || isAwaited(row) ? 2 : 1;
+}
+
+/** `up` builds its nodes without a plan or phases, and only reports on them. */
+export function isAwaited({ startedAt, role, detail }: Row): boolean {
+  return startedAt === undefined && role === '' && Boolean(detail);
 }
 
 /**

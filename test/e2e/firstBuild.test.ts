@@ -10,6 +10,7 @@ import type { EngineLab } from '../support/engine-lab';
 import { SMALL, useLab } from '../support/lab-suite';
 import { encrypted, useSops } from '../support/sops';
 import { testFirstCni } from './cases/firstCni';
+import { testFirstMistakes } from './cases/firstMistakes';
 
 const REPOSITORY = 'https://git.example.net/you/home';
 const KEY = 'token-of-the-repository';
@@ -153,4 +154,8 @@ describe('the first build, with Cilium and GitOps', () => {
   });
 
   testFirstCni(engine);
+});
+
+describe('a first build with one mistake after the other', () => {
+  testFirstMistakes(useLab({ ...SMALL, base: 172, nodes: ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-2'] }));
 });

@@ -71,6 +71,23 @@ export class RealLab {
     return this.succeeds('run', 'prox-ops', ...args);
   }
 
+  /** Runs `prox-ops ARGS` until it says this, and then presses Ctrl-C once. */
+  async stopsAt(words: RegExp, ...args: string[]): Promise<void> {
+    const line = [LAB, 'run', '--name', this.target.name, 'prox-ops', ...args];
+    const child = spawn(process.execPath, line, { detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+    let output = '';
+    const hasSaid = (): boolean => words.test(output.replaceAll(/\s+/g, ' '));
+    const read = (chunk: Buffer): void => {
+      const isStopped = hasSaid();
+      output += chunk.toString();
+      appendFileSync(join(this.target.directory.logs, 'commands.log'), chunk);
+      if (!isStopped && hasSaid()) process.kill(-child.pid!, 'SIGINT');
+    };
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', read);
+    await once(child, 'close');
+    assert.ok(hasSaid() && output.includes('Stopping.'), output);
+  }
+
   kubectl(...args: string[]): Promise<string> {
     return this.succeeds('run', 'kubectl', ...args);
   }

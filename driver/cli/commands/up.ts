@@ -18,7 +18,7 @@ import { shellWord } from '../../run/shellWord';
 import { digestOf, isUpToDate, noteFullUpdate } from '../../rollout/common/lastUpdate';
 import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
-import { applyWithoutDrain, NeedsRollout, permissionsOfUp, planUp } from '../../rollout/commands/withoutDrain';
+import { applyWithoutDrain, NeedsRollout, permissionsOfUp } from '../../rollout/commands/withoutDrain';
 import { openToChange } from '../../engine/project';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
@@ -41,6 +41,11 @@ import { say } from '../../../tools/print';
 import { ofKind } from '../../../config/planner/differences';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
+import type { StackConfig } from '../../../config/schema';
+import { recordCredentials } from '../../engine/repairs/repairs';
+import { build } from '../../features/firstBuild/build';
+import { planBuild, type PlannedBuild } from '../../features/firstBuild/planBuild';
+import { confirmed as agrees } from '../ask';
 
 export type UpCommandOptions = RunOptions & PolicyOptions;
 
@@ -54,7 +59,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     const files = await PlannedFiles.read(project);
     const policyPacks = packsFor(options, session.log);
     refuseEmptyEtcd(new RecordFile(project.directory, stack.name).pendingSnapshot());
-    const isNew = !(await readState(stack)).isBootstrapped();
+    const isNew = !(await readState(stack)).isBuilt();
     const [token, config] = await Promise.all([proxmoxToken(stack), stackConfig(stack)]);
     if (isNew) requireBootstrapFiles(config, project.directory);
     await refuseFailures(stack, config);
@@ -62,9 +67,12 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     if (isNew && hasProxmox(config)) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
     await reconcileFirst(stack, session, options.yes);
     if (isNew) await importEncryptedSecrets(stack, config, session.log.reconciled);
+    const state = await readState(stack);
+    if (!isNew && !state.hasCredentials() && Object.keys(config.adopted.nodes).length === 0)
+      await recordCredentials(stack, state, { report: session.log.reconciled });
     const { planDigest, programDigest } = planPorts(stack);
     const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
-    const planned = await planUp(run, config).catch(async (error: unknown) => {
+    const planned = await planBuild(run, config).catch(async (error: unknown) => {
       if (!canAsk || !(error instanceof NeedsRollout)) throw error;
       previewed = { plan: error.previewed, digest: await digestOf(run) };
     });
@@ -73,10 +81,11 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     requireCluster(plan);
     await enforceChangePolicies(run, plan);
     await showValues(session, plan, !options.json);
+    await confirmLossOfEtcd(session, planned.first?.unproven ?? [], options.yes);
     await files.record();
     const confirmed = permitted(run, permissionsOfUp(plan));
     await applyWithoutDrain(confirmed, config, { plan, changes });
-    const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(confirmed);
+    const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(confirmed, config, planned);
     await files.record({ isComplete: true });
     const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
     if (!(await readState(stack)).hasCredentials()) throw new CommandError(withoutExports());
@@ -109,21 +118,39 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   return (await import('./roll.js')).rollCommand(options, 'roll', previewed);
 }
 
+async function confirmLossOfEtcd({ aside }: Session, nodes: string[], yes?: boolean): Promise<void> {
+  const question = `etcd may have data on ${named(nodes)}, and Kubernetes does not answer. Delete the half-built VMs with that data, and start again?`;
+  if (nodes.length > 0 && !(await aside(() => agrees(question, 'yes', yes))))
+    throw new CommandError('Nothing was changed, because you did not confirm.', ExitCode.interrupted);
+}
+
 const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps: false, hasSkippedEntry: false };
 
 /** Updates the whole stack. @returns what the engine's events have shown. */
-async function updateAll(run: Session & ChangeOptions & { policyPacks: string[] }): Promise<typeof NOTHING_SEEN> {
+async function updateAll(
+  run: Session & ChangeOptions & { policyPacks: string[] },
+  config: StackConfig,
+  planned: PlannedBuild,
+): Promise<typeof NOTHING_SEEN> {
   const { signal, permissions = {} } = run;
   refuseOtherProgram(run, 'its update', 'up');
   const seen = { ...NOTHING_SEEN };
-  const onEvent = (event: EngineEvent): void => {
+  const note = (event: EngineEvent): void => {
     seen.hasChanged = logProgress(run, event) || seen.hasChanged;
     seen.withoutNetwork ||= awaitsCni(event);
     seen.installsGitOps ||= isGitOps(event);
     seen.hasSkippedEntry ||= skipsEntry(event);
   };
-  const options = { onEvent, signal, message: 'prox-ops up', deletes: Object.keys(permissions) };
-  await doing('Applying the stack file with Pulumi', () => applyUpdate(run, options));
+  const options = { signal, message: 'prox-ops up', deletes: Object.keys(permissions) };
+  await doing('Applying the stack file with Pulumi', () =>
+    build(run, config, planned, (more) => {
+      const onEvent = (event: EngineEvent): void => {
+        note(event);
+        more.onEvent?.(event);
+      };
+      return applyUpdate(run, { ...options, ...more, onEvent });
+    }),
+  );
   await noteFullUpdate(run);
   return seen;
 }

@@ -44,7 +44,7 @@ const ports = portsOr({ proxmox: (endpoint: string, token: string) => new Proxmo
  */
 export async function readSituation(stack: ReadableStack): Promise<Situation | undefined> {
   const [config, state] = await readStack(stack);
-  if (!state.isBootstrapped()) return withoutCluster(stack, config, state);
+  if (!state.isBuilt()) return withoutCluster(stack, config, state);
   const { apiServers, kubernetes } = await connectCluster(stack, config);
   const trouble = await apiTrouble(apiServers, config);
   if (trouble === undefined) {
@@ -66,7 +66,7 @@ export async function readSituation(stack: ReadableStack): Promise<Situation | u
 /** The same from the state alone, without a request to the cluster or to Proxmox. */
 export async function recordedSituation(stack: ReadableStack): Promise<Situation | undefined> {
   const [config, state] = await readStack(stack);
-  return state.isBootstrapped() ? halfRolled(state.halfReplacedNodes()) : withoutCluster(stack, config, state);
+  return state.isBuilt() ? halfRolled(state.halfReplacedNodes()) : withoutCluster(stack, config, state);
 }
 
 /** @param running the command that runs. It is not advised to itself. */
@@ -90,7 +90,7 @@ function withoutCluster(stack: ReadableStack, { cluster, nodes }: StackConfig, s
   if (hasSecrets && existsSync(new RecordFile(stack.workspace.workDir, stack.name).path))
     return { kind: 'destroyed', cause: `${subject} is not rebuilt yet`, next: ['To rebuild it', 'rebuild'] };
   // A teardown leaves the credentials in the outputs. A first build has none before the bootstrap.
-  if (hasSecrets && state.hasCredentials())
+  if (hasSecrets && state.hasCredentials() && !state.isBootstrapped())
     return hasVms
       ? { kind: 'destroyed', cause: `${subject} is partly destroyed`, next: ['To delete the rest', 'destroy'] }
       : { kind: 'destroyed', cause: `${subject} is destroyed`, next: ['To build it again', 'rebuild'] };

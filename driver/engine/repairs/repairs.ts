@@ -5,12 +5,14 @@ import { mapping } from '../../../config/reading/values';
 import { nodeOf } from '../../run/urn';
 import { type Deployment, editedOutputs, type StateEntry } from '../deployment';
 import { type TargetedUpdate, withLoosened } from '../targets';
-import { StackState, VM_TYPE } from '../state';
+import { NODE_READY_TYPE, StackState, VM_TYPE } from '../state';
 import { changeState, type ChangeOptions } from '../stateChange';
 import { SECRETS_TYPE } from '../stateEntries';
 import { withBootstrap } from './bootstrap';
 import { type Credentials, withCredentials, withCredentialsOf, withRenewed, withTokenSince } from './credentials';
 import { NOT_REFRESHED } from '../appliedVm';
+import { credentialsIn, withOutputs, withoutBootstrap } from './unfinishedBuild';
+import { Blocked } from '../../run/exit';
 
 /*
  * Edits of the state that no update can make. Only this folder calls `changeState`; docs/architecture.md lists the edits.
@@ -79,6 +81,20 @@ export function recordBootstrap(
   options: ChangeOptions,
 ): Promise<void> {
   return changeState(stack, options, (state) => withBootstrap(state, first));
+}
+
+/** Lets the next update bootstrap etcd again, and install the add-ons in it. Only before a node has joined. */
+export function forgetBootstrap(stack: Stack, options: ChangeOptions): Promise<void> {
+  return changeEntries(stack, options, (resources) => {
+    if (resources.some(({ type }) => type === NODE_READY_TYPE))
+      throw new Blocked('Nothing was changed, because another run has built the cluster since this one made its plan.');
+    return withoutBootstrap(resources);
+  });
+}
+
+/** Gives the stack the outputs that a killed first build has not written, although nodes have joined. */
+export function recordCredentials(stack: Stack, state: StackState, options: ChangeOptions): Promise<void> {
+  return changeEntries(stack, options, (resources) => withOutputs(resources, credentialsIn(state)));
 }
 
 /** Allows the engine to delete the Talos secrets. */

@@ -1,34 +1,15 @@
-import { connect, isIPv4 } from 'node:net';
-import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
-import { promisify } from 'node:util';
+import { isIPv4 } from 'node:net';
+import { signOfUse } from '@prox-ops/operations/clients/neighbours';
 import { hostAddressProblem } from '../../../config/nodes/conditions';
 import { addressNumber, addressText, parseNetwork } from '../../../config/values/ip';
 
-/** Milliseconds. A machine in the same network answers within a few. */
-const PATIENCE = 1_500;
 /** Most addresses that are tried at the same time. */
 const TRIED = 254;
 
 /** Whether a machine uses an address. */
 export type Probe = (address: string) => Promise<boolean>;
 
-/**
- * Finds out without privileges whether a machine uses an address: it accepts or refuses a TCP connection, or, if it drops
- * the packet, has at least answered the ARP request before it.
- */
-export const probe: Probe = (address) =>
-  new Promise((resolve) => {
-    const socket = connect({ host: address, port: 22 });
-    const end = (used: boolean): void => {
-      clearTimeout(timer);
-      socket.destroy();
-      resolve(used);
-    };
-    const timer = setTimeout(() => void neighbours().then((known) => end(known.has(address))), PATIENCE);
-    socket.on('connect', () => end(true));
-    socket.on('error', ({ code }: NodeJS.ErrnoException) => end(code === 'ECONNREFUSED' || code === 'ECONNRESET'));
-  });
+export const probe: Probe = async (address) => (await signOfUse(address)) !== undefined;
 
 export interface FreeAddresses {
   /** Addresses of the part of the subnet that was tried. */
@@ -75,25 +56,4 @@ export function range(first: string, count: number): string[] {
 /** Whether the subnet has `count` addresses for machines from this one on. */
 export function hasRoom(subnet: string, address: string, count: number): boolean {
   return isIPv4(address) && range(address, count).every((one) => hostAddressProblem(one, subnet) === undefined);
-}
-
-let reading: Promise<Set<string>> | undefined;
-
-/** Addresses that have answered an ARP request of this computer. Calls at the same time share one reading. */
-function neighbours(): Promise<Set<string>> {
-  reading ??= readTable()
-    .then(answeredIn, () => new Set<string>())
-    .finally(() => (reading = undefined));
-  return reading;
-}
-
-async function readTable(): Promise<string> {
-  if (process.platform === 'linux') return readFile('/proc/net/arp', 'utf8');
-  return (await promisify(execFile)('/usr/sbin/arp', ['-an'], { timeout: 5_000 })).stdout;
-}
-
-/** @param table of Linux or macOS. Without an answer, a row has the flags 0x0 or no MAC address. */
-export function answeredIn(table: string): Set<string> {
-  const rows = table.split('\n').filter((row) => /(:[\da-f]{1,2}){5}/i.test(row) && !/\s0x0\s/.test(row));
-  return new Set(rows.flatMap((row) => /\d+(\.\d+){3}/.exec(row)?.[0] ?? []));
 }

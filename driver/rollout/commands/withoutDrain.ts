@@ -48,12 +48,6 @@ export async function planUp(
 ): Promise<{ plan: RollPlan; changes: PlannedNode[] }> {
   const { stack, policyPacks } = options;
   const preview = (): Promise<RollPlan> => planRoll(stack, contextOf(options), policyPacks);
-  // Before the bootstrap there are no nodes to protect: `up` continues an interrupted first build.
-  if (!(await readState(stack)).isBootstrapped()) {
-    const plan = await preview();
-    refuse(await actionBlockers(stack, withoutBegun(plan, config), config, undefined));
-    return { plan, changes: [] };
-  }
   const [previewed, lease, machines] = await Promise.all([preview(), tryReadLease(stack), machinesOf(stack, config)]);
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
@@ -80,8 +74,9 @@ export function permissionsOfUp(plan: RollPlan): Permissions {
 }
 
 /** A new node has its VM already if it is adopted, or if its first join was interrupted. */
-function withoutBegun(plan: RollPlan, { adopted }: StackConfig): RollPlan {
-  const hasVm = ({ name, vmName }: PlannedNode): boolean => vmName !== undefined || name in adopted.nodes;
+export function withoutBegun(plan: RollPlan, { adopted }: StackConfig): RollPlan {
+  const hasVm = ({ name, vmName, losesVm }: PlannedNode): boolean =>
+    (vmName !== undefined && !losesVm) || name in adopted.nodes;
   return { ...plan, nodes: plan.nodes.filter((node) => node.action !== 'add' || !hasVm(node)) };
 }
 

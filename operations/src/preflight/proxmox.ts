@@ -9,6 +9,7 @@ import type { PreflightRequest, PreparedTemplate, NodeChange } from './request.j
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../runtime/remedy.js';
 import { named } from '../runtime/words.js';
+import { newVmFindings } from './newVms.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -36,6 +37,7 @@ export function proxmoxFindings(
       inProgress.includes(change.name) ? [] : machine(site, change),
       change.action === 'remove' ? [] : newMachine(site, change, prepare),
     ]),
+    newVmFindings(site, withVm),
   ].flat(2);
 }
 
@@ -65,6 +67,8 @@ function host({ hosts }: ProxmoxSite, change: NodeChange): Found {
 function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
   const guest = guests.find(({ vmid }) => vmid === change.vmId);
   const about = { node: change.name, object: `VM ${change.vmId}` } as const;
+  // The state has the VM of a node whose first join was interrupted.
+  if (change.action === 'add' && guest && guest.name === change.vmName) return wrongMachine(change, guest, about);
   if (change.action === 'add' && guest)
     return blocker('vm-id-in-use', {
       ...about,
@@ -122,7 +126,7 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
   return [
     template(site, change, prepare),
     memory(site, change),
-    diskSpace(site, change),
+    change.action === 'add' && change.vmName === undefined ? [] : diskSpace(site, change),
     hostProblems(site, change),
     keepsVm(change) ? [] : [...creationProblems(site, change), ...holderProblems(site, change)],
   ].flat();

@@ -49,6 +49,8 @@ export interface RunContext {
   importSecrets?: string;
   /** Create and configure the machines, but do not bootstrap etcd. Only for a state without a cluster. */
   beforeKubernetes?: boolean;
+  /** The nodes that must have their configuration before etcd is bootstrapped. Until then, any mistake is easy to correct. */
+  beforeBootstrap?: readonly string[];
 }
 
 /** How one update treats one node. */
@@ -159,6 +161,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   nodes: byName('a record', isMapping),
   importSecrets: TEXT,
   beforeKubernetes: FLAG,
+  beforeBootstrap: NAMES,
 };
 
 const NODE_FORMS: Record<keyof NodeInRun, Form> = {

@@ -7,6 +7,7 @@ import { reasonOf } from '../../../config/planner/reasons';
 import { whyOf } from '../../../driver/show/reasons';
 import { production } from '../../support/stack-files';
 import { UNKNOWN } from '../../../operations/src/index';
+import { planText } from '../../../driver/show/planView';
 
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
 const CLUSTER = 'urn:pulumi:lab::prox-ops::prox-ops:cluster:Cluster';
@@ -138,6 +139,12 @@ describe('driver/plan', () => {
       const [node] = planOf(vm(op, 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), leaseStep('create', 'w1')).nodes;
       assert.equal(node?.action, 'add');
     }
+  });
+
+  it('says that it deletes the half-built VM of such a node, if it does', () => {
+    const text = (op: OpType): string => planText(planOf(vm(op, 'w1', 'worker', 8004), leaseStep('create', 'w1')));
+    assert.match(text('replace'), /half-built VM is replaced[^]*The VM of w1 will be deleted/);
+    assert.doesNotMatch(text('same'), /replaced|deleted/);
   });
 
   it('finishes a node that has joined, but has no VM in the state after pulumi refresh', () => {

@@ -1,20 +1,21 @@
 import assert from 'node:assert/strict';
 import { usedAddresses } from '../../../driver/plan/usedAddresses';
+import { signOfUse, type SignOfUse } from '../../../operations/src/clients/neighbours';
+import type { ConnectionResult } from '../../../operations/src/clients/tcp';
 
 type Change = Parameters<typeof usedAddresses>[0][number];
 
 const VIP = '192.168.1.10';
+const noArp = async (): Promise<Map<string, string>> => new Map();
+const delay = (): Promise<void> => Promise.resolve();
 
 describe('driver/plan/usedAddresses', () => {
   const added = { name: 'w4', action: 'add', address: '192.168.1.20' } as const;
-  const found = async (
-    open: number[],
-    change: Change = added,
-    at: string = added.address,
-    nodes: object = { c1: {}, w4: {} },
-  ) => {
-    const accepts = (address: string, port: number) => Promise.resolve(address === at && open.includes(port));
-    return (await usedAddresses([change], { cluster: { vip: VIP }, nodes }, accepts)).flatMap(({ code, found }) => [
+  const found = async (open: number[], change: Change = added, at: string = added.address, vip?: string) => {
+    const connect = async (address: string, port: number): Promise<ConnectionResult> =>
+      address === at && open.includes(port) ? 'accepted' : 'no answer';
+    const ports = { signOfUse: (address: string) => signOfUse(address, connect, noArp), delay };
+    return (await usedAddresses([change], { vip, macs: [] }, ports)).flatMap(({ code, found }) => [
       code,
       /port \d+/.exec(found)?.[0],
     ]);
@@ -39,9 +40,33 @@ describe('driver/plan/usedAddresses', () => {
 
   it('blocks a copied stack file with an address or the VIP of the first cluster', async () => {
     assert.deepEqual(await found([50000]), ['address-in-use', 'port 50000']);
-    assert.deepEqual(await found([6443], added, VIP, { w4: {} }), ['address-in-use', 'port 6443']);
+    assert.deepEqual(await found([6443], added, VIP, VIP), ['address-in-use', 'port 6443']);
     // The cluster exists: it answers itself.
     assert.deepEqual(await found([6443], added, VIP), []);
-    assert.deepEqual(await found([6443], { ...added, vmName: 'w4' }, VIP, { w4: {} }), []);
+    assert.deepEqual(await found([6443], { ...added, vmName: 'w4' }, VIP), []);
+  });
+
+  it('sees a device behind NAT that drops port 22 and refuses the rest, but no firewall that refuses SSH', async () => {
+    const sign = (ssh: ConnectionResult, rest: ConnectionResult): Promise<SignOfUse | undefined> =>
+      signOfUse(added.address, async (_, port) => (port === 22 ? ssh : rest), noArp);
+    assert.deepEqual(await sign('no answer', 'refused'), { kind: 'refuses' });
+    assert.equal(await sign('refused', 'no answer'), undefined);
+  });
+
+  it('blocks for a quiet device, but not for an old ARP entry or a router that answers for all', async () => {
+    const severities = async (signs: SignOfUse[], vip?: string): Promise<string> => {
+      const ports = { signOfUse: async () => signs.shift(), delay };
+      return (await usedAddresses([added], { vip, macs: ['OWN'] }, ports)).map(({ severity }) => severity).join();
+    };
+    const [refuses, other, own] = [
+      { kind: 'refuses' },
+      { kind: 'arp', mac: 'a' },
+      { kind: 'arp', mac: 'own' },
+    ] as const;
+    assert.equal(await severities([refuses], VIP), 'blocker');
+    assert.equal(await severities([other, other]), 'blocker');
+    assert.equal(await severities([other]), '');
+    assert.equal(await severities([own, own]), '');
+    assert.equal(await severities([refuses, refuses], VIP), 'warning,warning');
   });
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { assertBlocks, change, cluster, preflight } from '../support/preflight';
 import type { World } from '../support/world';
+import { newVmFindings } from '../../../operations/src/preflight/newVms';
 
 describe('preflight of a rollout: Proxmox', () => {
   let world: World;
@@ -30,6 +31,31 @@ describe('preflight of a rollout: Proxmox', () => {
     assertBlocks(await found(), 'vm-id-in-use', 'Never delete it');
     Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
     assertBlocks(await found(), 'vm-id-in-use', 'another vmId');
+  });
+
+  it('continues with the VM that the state has from an interrupted first join', async () => {
+    const found = await preflight(world, [change(world, 'w1', { action: 'add', vmName: 'w1' })]);
+    assert.deepEqual(
+      found.filter(({ topic }) => topic === 'proxmox'),
+      [],
+    );
+  });
+
+  it('adds up the memory and all disks of new VMs', async () => {
+    const site = await world.proxmox.site();
+    const disks = [20, 30].map((size) => ({ storage: 'ceph', size }));
+    const one = change(world, 'w1', { action: 'add', hardware: { cores: 1, memory: 4096, disks, bridges: [] } });
+    const found = (kind: string, space: number, memory = 8): string => {
+      const storages = site.storages.map((storage) => ({ ...storage, kind, free: space * 2 ** 30 }));
+      const hosts = site.hosts.map((host) => ({ ...host, memory: memory * 2 ** 30, memoryUsed: 0 }));
+      const findings = newVmFindings({ ...site, storages, hosts }, [one, { ...one, name: 'w2' }]);
+      return findings.map(({ severity, code }) => `${severity} ${code}`).join();
+    };
+    assert.equal(found('lvm', 100), '');
+    assert.equal(found('lvm', 99), 'blocker no-space-for-new-disks');
+    assert.equal(found('lvmthin', 99), 'warning no-space-for-new-disks');
+    assert.equal(found('lvmthin', 0), 'blocker no-space-for-new-disks');
+    assert.equal(found('lvm', 100, 7), 'warning memory-scarce-for-all');
   });
 
   it('says how to get a missing template back, and never to refresh the state', async () => {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { keychainStep } from '../../../../driver/features/init/keychain';
-import { answeredIn } from '../../../../driver/features/init/addresses';
+import { parseArp } from '../../../../operations/src/clients/neighbours';
 
 describe('prox-ops init on macOS', () => {
   it('prints a command for the keychain, with a path that a shell finds', () => {
@@ -22,6 +22,10 @@ describe('prox-ops init on macOS', () => {
   it('finds silent machines in the ARP table, as on Linux', () => {
     const macos = '? (192.0.2.1) at 0:1b:2:c:4d:5 on en0 ifscope [ethernet]\n? (192.0.2.2) at (incomplete) on en0';
     const linux = '192.0.2.1  0x1  0x2  00:1b:02:0c:4d:05  *  eth0\n192.0.2.2  0x1  0x0  00:00:00:00:00:00  *  eth0';
-    for (const table of [macos, linux]) assert.deepEqual([...answeredIn(table)], ['192.0.2.1']);
+    for (const table of [macos, linux])
+      assert.deepEqual(Object.fromEntries(parseArp(table)), {
+        '192.0.2.1': '00:1b:02:0c:4d:05',
+        '192.0.2.2': undefined,
+      });
   });
 });

@@ -1,0 +1,38 @@
+import { valueAt } from '../../../config/reading/values';
+import { splitUrn } from '../../run/urn';
+import { plain, secret, type StateEntry, withKnownDependencies } from '../deployment';
+import { BOOTSTRAP_TYPE, IDENTITY_TYPE, type StackState } from '../state';
+import { KUBECONFIG_TYPE } from '../stateEntries';
+
+const STACK_TYPE = 'pulumi:pulumi:Stack';
+const ADD_ONS_TYPE = 'prox-ops:addons:AddOns';
+
+type Credentials = Record<'kubeconfig' | 'talosconfig', string | undefined>;
+
+/** The credentials in the resources. The engine writes the stack's outputs only when an update ends. Never print them. */
+export function credentialsIn(state: Pick<StackState, 'resources'>): Credentials {
+  const outputOf = (type: string, ...path: string[]): string | undefined => {
+    const entry = (state.resources() as StateEntry[]).find((one) => one.type === type);
+    return valueAt(plain(entry?.outputs), path) as string | undefined;
+  };
+  return {
+    kubeconfig: outputOf(KUBECONFIG_TYPE, 'kubeconfigRaw'),
+    talosconfig: outputOf(IDENTITY_TYPE, 'access', 'talosconfig'),
+  };
+}
+
+/** Sets the credentials among the stack's outputs. Undefined removes one. */
+export function withOutputs(resources: StateEntry[], credentials: Partial<Credentials>): StateEntry[] {
+  const set = Object.entries(credentials).map(([name, text]) => [name, text && secret(text)] as const);
+  return resources.map((entry) =>
+    entry.type === STACK_TYPE ? { ...entry, outputs: { ...entry.outputs, ...Object.fromEntries(set) } } : entry,
+  );
+}
+
+/** Without the bootstrap and what was stored in that etcd. The kubeconfig goes, too, because it has the earlier VIP. */
+export function withoutBootstrap(resources: StateEntry[]): StateEntry[] {
+  const left = resources.filter(
+    ({ type, urn }) => ![BOOTSTRAP_TYPE, KUBECONFIG_TYPE].includes(type) && !splitUrn(urn).types.includes(ADD_ONS_TYPE),
+  );
+  return withOutputs(withKnownDependencies(left), { kubeconfig: undefined });
+}

@@ -1,0 +1,117 @@
+import { HAS_ETCD_DATA } from '@prox-ops/operations/etcd/firstBootstrap';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import type { EngineEvent } from '@pulumi/pulumi/automation';
+import { type NodePlan, planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { destroy, UpdateError, type UpdateOptions, waitForStackLock } from '../../engine/engine';
+import { endUpdates } from '../../engine/engineCommand';
+import { clusterPorts } from '../../engine/ports';
+import { forgetBootstrap, recordBootstrap } from '../../engine/repairs/repairs';
+import { readState } from '../../engine/state';
+import { type ChangeOptions, contextOf } from '../../rollout/common/update';
+import { CommandError, ExitCode } from '../../run/exit';
+import { BuildWatch } from './buildWatch';
+import { diagnose, type Diagnosis } from './diagnosis';
+import { type Machines, machinesOf } from './machines';
+import type { PlannedBuild } from './planBuild';
+import { isConfigured } from './survey';
+
+/** Updates the whole stack. */
+type Update = (options: Pick<UpdateOptions, 'replace' | 'run' | 'onEvent'>) => Promise<void>;
+
+/** Runs the update of `up`, with what new nodes need before it and beside it. */
+export async function build(
+  run: ChangeOptions,
+  config: StackConfig,
+  planned: PlannedBuild,
+  update: Update,
+): Promise<void> {
+  const { stack, log } = run;
+  const { plan, first } = planned;
+  const added = plan.nodes.filter(({ action }) => action === 'add');
+  if (added.length === 0) return update({});
+  for (const { name } of added.filter(({ losesVm }) => losesVm))
+    log.notice(name, 'Its half-built VM will be deleted, and the node gets a new one.');
+  if (first?.etcd === 'empty') await clearForBootstrap(run, config, planned);
+  if (first?.etcd === 'runs') await recordRunningEtcd(run, config);
+  const state = await readState(stack);
+  const blank = added.filter(({ name, losesVm, metal }) => losesVm || !(metal || isConfigured(name, state)));
+  const replace = added.flatMap(({ forced }) => forced ?? []);
+  const options = {
+    ...(replace.length > 0 && { replace }),
+    ...(first?.etcd === 'empty' && { run: { beforeBootstrap: blank.map(({ name }) => name) } }),
+  };
+  await watched(run, config, planned, async (onEvent) => {
+    try {
+      await update({ ...options, onEvent });
+    } catch (error) {
+      if (!(error instanceof UpdateError) || !error.message.includes(HAS_ETCD_DATA) || run.signal.aborted) throw error;
+      // The machine had accepted the bootstrap of an earlier run, and has started etcd since the plan.
+      await recordRunningEtcd(run, config);
+      await update({ onEvent });
+    }
+  });
+}
+
+async function recordRunningEtcd({ stack, log }: ChangeOptions, config: StackConfig): Promise<void> {
+  const [state, { first }] = [await readState(stack), planCluster(config)];
+  if (state.isBootstrapped() || !isConfigured(first.name, state)) return;
+  await recordBootstrap(stack, first, { report: log.reconciled });
+  log.reconciled('an earlier run has bootstrapped etcd: recorded in the state');
+}
+
+/** The engine deletes removed nodes last. By then they would have joined etcd, and taken memory from the others. */
+async function clearForBootstrap(run: ChangeOptions, { cluster }: StackConfig, { plan }: PlannedBuild): Promise<void> {
+  const { stack, log, signal } = run;
+  if ((await readState(stack)).isBootstrapped()) {
+    await forgetBootstrap(stack, { report: log.reconciled });
+    log.reconciled('etcd will be bootstrapped again, because no control plane that stays has its data');
+  }
+  const removed = plan.nodes.filter(({ action, metal }) => action === 'remove' && !metal);
+  if (removed.length === 0) return;
+  for (const { name } of removed)
+    log.notice(name, 'Its half-built VM will be deleted, because the stack file no longer has this node.');
+  const targets = removed.flatMap(({ urns }) => urns);
+  await destroy(stack, { targets, cluster: cluster.name, run: contextOf(run), signal }, log.reconciled);
+  log.noteChange();
+}
+
+async function watched(
+  { stack, log, signal }: ChangeOptions,
+  config: StackConfig,
+  { plan, first }: PlannedBuild,
+  update: (onEvent: (event: EngineEvent) => void) => Promise<void>,
+): Promise<void> {
+  const { nodes, endpoint } = planCluster(config);
+  let machines: Machines | undefined;
+  const ask = async (node: NodePlan): Promise<Diagnosis> =>
+    diagnose({ ...(machines ??= await machinesOf(stack, config)), node, cluster: config.cluster, endpoint });
+  const added = nodes.filter((node) => plan.nodes.some(({ name, action }) => name === node.name && action === 'add'));
+  const watch = new BuildWatch(added, first === undefined, { log, clock: clusterPorts(stack).clock, diagnose: ask });
+  const over = new AbortController();
+  // After Ctrl-C, the engine would wait for each step's timeout.
+  const endIfStopped = (): void => {
+    if (signal.aborted && watch.onlyWaits) endUpdates();
+  };
+  signal.addEventListener('abort', endIfStopped, { signal: over.signal });
+  watch.start(over.signal);
+  try {
+    signal.throwIfAborted();
+    await update((event) => {
+      watch.add(event);
+      endIfStopped();
+    });
+  } catch (error) {
+    if (signal.aborted) {
+      // A run in another container could not prove that the engine with this lock is gone.
+      await waitForStackLock(stack, () => undefined);
+      const next = `The build was stopped. To continue, also after a correction: ${proxOps('up')}`;
+      throw new CommandError([...watch.lastWords(), next].join('\n'), ExitCode.interrupted);
+    }
+    const next = `The build is not finished. Correct the cause, then continue it: ${proxOps('up')}`;
+    if (error instanceof UpdateError) error.message = [error.message, ...watch.lastWords(), next].join('\n');
+    throw error;
+  } finally {
+    over.abort();
+  }
+}

@@ -1,0 +1,154 @@
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
+import type { Clock } from '@prox-ops/operations/runtime/contract';
+import { LIFECYCLE, lifecycleType } from '@prox-ops/operations/runtime/table';
+import { ended, named } from '@prox-ops/operations/runtime/words';
+import type { EngineEvent } from '@pulumi/pulumi/automation';
+import type { NodePlan } from '../../../config/plan';
+import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, HEALTH_GATE_TYPE, VM_TYPE } from '../../engine/state';
+import { KUBECONFIG_TYPE } from '../../engine/stateEntries';
+import { groupedBy } from '../../run/format';
+import type { RunLog } from '../../run/runLog';
+import { nodeOf } from '../../run/urn';
+import { resourcesText } from '../../show/resourceWords';
+import type { Diagnosis } from './diagnosis';
+import { STILL_WAITING } from '../../show/text';
+
+/** Milliseconds. */
+const REPORT_EVERY = 20_000;
+const ASK_EVERY = 10_000;
+/** Most machines have booted by then. */
+const SILENT_FOR = 45_000;
+
+/** Creating these only waits for a machine, and can be repeated. */
+const WAITS = [
+  CONFIGURATION_TYPE,
+  BOOTSTRAP_TYPE,
+  KUBECONFIG_TYPE,
+  'pulumi:providers:kubernetes',
+  ...LIFECYCLE.map(({ step }) => lifecycleType(step)),
+];
+
+const AWAITED = {
+  vm: 'for Proxmox to create its VM',
+  configuration: 'for it to boot and take its configuration',
+  join: 'for it to join the cluster',
+};
+
+interface Awaited {
+  node: NodePlan;
+  phase: keyof typeof AWAITED;
+  /** When it got to this phase, or last had a reason to be silent. */
+  since: number;
+  last?: Diagnosis;
+}
+
+interface WatchPorts {
+  log: Pick<RunLog, 'emit' | 'notice'>;
+  clock: Clock;
+  diagnose: (node: NodePlan) => Promise<Diagnosis>;
+}
+
+/** Says what an update waits for while it builds nodes. The providers say nothing until their time is up. */
+export class BuildWatch {
+  private readonly awaited = new Map<string, Awaited>();
+  /** The steps that the engine runs, by their URN. */
+  private readonly running = new Map<string, { urn: string; isWait: boolean }>();
+  private readonly shown = new Set<string>();
+
+  /** @param hasControlPlane whether one serves already. */
+  constructor(
+    nodes: NodePlan[],
+    private hasControlPlane: boolean,
+    private readonly ports: WatchPorts,
+  ) {
+    const since = ports.clock.elapsed();
+    for (const node of nodes) this.awaited.set(node.name, { node, phase: 'vm', since });
+  }
+
+  add({ resourcePreEvent, resOutputsEvent, resOpFailedEvent }: EngineEvent): void {
+    const step = (resourcePreEvent ?? resOutputsEvent ?? resOpFailedEvent)?.metadata;
+    const resource = step?.new ?? step?.old;
+    if (!step || !resource?.custom || step.op === 'replace') return;
+    const { urn, type, op } = step;
+    const name = nodeOf(urn, resource.parent);
+    const { node } = this.awaited.get(name ?? '') ?? {};
+    const isWait = WAITS.includes(type) && !op.startsWith('delete') && (name === undefined || node !== undefined);
+    const isDone = resOutputsEvent !== undefined || op === 'same';
+    if (resourcePreEvent && !isDone) this.running.set(urn, { urn, isWait });
+    else this.running.delete(urn);
+    if (!node || op.startsWith('delete') || resOpFailedEvent) return;
+    if (type === VM_TYPE && isDone) this.enter(node, 'configuration');
+    if (type === CONFIGURATION_TYPE) this.enter(node, isDone ? 'join' : 'configuration');
+    if (type === HEALTH_GATE_TYPE && isDone) this.finish(node);
+  }
+
+  /** Whether the engine could be ended now without leaving anything half made. */
+  get onlyWaits(): boolean {
+    return this.running.size > 0 && [...this.running.values()].every(({ isWait }) => isWait);
+  }
+
+  /** Reports until the signal is aborted. A machine that answers slowly does not delay the reports. */
+  start(signal: AbortSignal): void {
+    const repeat = async (every: number, act: () => unknown): Promise<void> => {
+      while (!signal.aborted) await this.ports.clock.delay(every, signal).then(act, () => undefined);
+    };
+    void repeat(REPORT_EVERY, () => this.report());
+    void repeat(ASK_EVERY, () => this.ask(signal));
+  }
+
+  /** For the error of the update: each machine that has not joined, with what is known about it. */
+  lastWords(): string[] {
+    const asked = [...this.awaited.values()].filter(({ last }) => last !== undefined);
+    return [...groupedBy(asked, ({ last }) => `${ended(last?.reported ?? '')} ${last?.cause ?? ''}`.trim())].map(
+      ([text, same]) => `${named(same.map(({ node }) => node.name))} did not join: ${text}`,
+    );
+  }
+
+  private enter(node: NodePlan, phase: Awaited['phase']): void {
+    this.awaited.set(node.name, { node, phase, since: this.ports.clock.elapsed() });
+  }
+
+  private finish({ name, role }: NodePlan): void {
+    this.awaited.delete(name);
+    this.hasControlPlane ||= role === 'controlplane';
+    this.ports.log.emit({ type: 'progress', node: name, message: 'has joined the cluster', detail: 'routine' });
+  }
+
+  private report(): void {
+    const say = (message: string, node?: string): void =>
+      this.ports.log.emit({ type: 'progress', node, message, detail: 'wait' });
+    const work = resourcesText([...this.running.values()].filter(({ isWait }) => !isWait));
+    if (work !== '' || this.awaited.size === 0) say(`waiting for ${work || 'Pulumi'}`);
+    for (const { node, phase, last } of this.awaited.values())
+      if (phase !== 'vm' || !node.metal) say(`waiting ${AWAITED[phase]}${last ? `: ${last.reported}` : ''}`, node.name);
+  }
+
+  private async ask(signal: AbortSignal): Promise<void> {
+    const { clock, diagnose } = this.ports;
+    const due = [...this.awaited.values()].filter(
+      ({ phase, since }) => phase !== 'vm' && clock.elapsed() - since >= ASK_EVERY,
+    );
+    await fewAtOnce(due, async (one) => {
+      const found = signal.aborted ? undefined : await diagnose(one.node).catch(() => undefined);
+      if (found && !signal.aborted && this.awaited.get(one.node.name) === one) this.note(one, found);
+    });
+  }
+
+  private note(one: Awaited, found: Diagnosis): void {
+    const { clock, log } = this.ports;
+    const { name, role } = one.node;
+    const isSilent = found.stage === undefined;
+    this.hasControlPlane ||= role === 'controlplane' && found.stage === 'running';
+    if (isSilent && role === 'worker' && one.phase === 'join' && !this.hasControlPlane) {
+      one.last = { reported: 'its Talos API opens only when a control plane gives it a certificate' };
+      one.since = clock.elapsed();
+      return;
+    }
+    one.last = found;
+    // One mistake in the stack file concerns all nodes. The quoted error differs from one attempt to the next.
+    const key = found.cause?.replace(/\(.*\)/, '');
+    if (key === undefined || this.shown.has(key) || (isSilent && clock.elapsed() - one.since < SILENT_FOR)) return;
+    this.shown.add(key);
+    log.notice(name, `${STILL_WAITING} (to correct the stack file, press Ctrl-C). ${found.cause}`);
+  }
+}

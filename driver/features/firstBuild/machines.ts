@@ -1,0 +1,23 @@
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { TalosCli } from '@prox-ops/operations/clients/talos';
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { StackConfig } from '../../../config/schema';
+import { proxmoxToken } from '../../engine/access';
+import { clusterPorts } from '../../engine/ports';
+import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
+import { readState } from '../../engine/state';
+import { secrets } from '../../run/secretFilter';
+
+export interface Machines {
+  talos: TalosCli;
+  proxmox: ProxmoxClient;
+}
+
+/** The clients for a cluster that has no outputs yet. Call it once the state has a node. */
+export async function machinesOf(stack: Stack, config: StackConfig): Promise<Machines> {
+  const { talosconfig } = credentialsIn(await readState(stack));
+  if (talosconfig === undefined) throw new Error('The state has no talosconfig yet.');
+  secrets.addDocument(talosconfig);
+  const { talos, proxmox } = clusterPorts(stack);
+  return { talos: talos(talosconfig), proxmox: proxmox(config.proxmox.endpoint, await proxmoxToken(stack)) };
+}

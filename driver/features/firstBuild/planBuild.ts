@@ -1,0 +1,70 @@
+import { nodePath } from '@prox-ops/operations/node/cordon';
+import type { StackConfig } from '../../../config/schema';
+import { connectKubernetes } from '../../engine/access';
+import { NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../../engine/state';
+import { firstBuildFindings } from '../../plan/actionNeeds';
+import { type PlannedNode, planRoll, type RollPlan } from '../../plan/rollPlan';
+import { planUp, withoutBegun } from '../../rollout/commands/withoutDrain';
+import { type ChangeOptions, contextOf } from '../../rollout/common/update';
+import { refuse } from '../../rollout/guards/blockers';
+import { doing } from '../../run/activity';
+import { type Continuation, continuation } from './halfBuilt';
+import { plannedFor, surveyBuild } from './survey';
+
+export interface PlannedBuild {
+  plan: RollPlan;
+  /** The changes of settings among it. */
+  changes: PlannedNode[];
+  /** Only while no node has joined. */
+  first?: Continuation;
+}
+
+/** The plan of `up`. @throws Blocked. */
+export async function planBuild(run: ChangeOptions, config: StackConfig): Promise<PlannedBuild> {
+  const { stack, log, policyPacks } = run;
+  const state = await readState(stack);
+  if (state.isBuilt()) {
+    const { plan, changes } = await planUp(run, config);
+    return { plan: withNewVms(plan, await correctedWorkers(run, config, state, plan), state), changes };
+  }
+  const previewed = await planRoll(stack, contextOf(run), policyPacks);
+  const found = await doing('Asking the machines', () => surveyBuild(stack, config, state, previewed));
+  const first = continuation(found);
+  const isVipFree = found.machines.every(
+    ({ etcd, isConfigured }) => etcd === 'no' || (etcd === 'unknown' && !isConfigured),
+  );
+  const plan = withNewVms(previewed, first.renewed, state);
+  const findings = await firstBuildFindings(stack, withoutBegun(plan, config), config, isVipFree);
+  const blockers = findings.filter(({ severity }) => severity === 'blocker');
+  const warnings = findings.filter((one) => !blockers.includes(one));
+  if (findings.length > 0) log.emit({ type: 'preflight', blockers, warnings, replicas: {} });
+  refuse(blockers);
+  return { plan, changes: [], first };
+}
+
+/** Workers with a new configuration that Kubernetes has never seen, so that nothing can be on their VMs. */
+async function correctedWorkers(
+  { stack }: ChangeOptions,
+  config: StackConfig,
+  state: StackState,
+  plan: RollPlan,
+): Promise<string[]> {
+  const names = plan.nodes
+    .filter(({ name, action, role }) => action === 'add' && role === 'worker' && plannedFor(name, plan) === 'configure')
+    .map(({ name }) => name)
+    .filter(
+      (name) => !(name in config.adopted.nodes) && !state.ofNode(name).some(({ type }) => type === NODE_READY_TYPE),
+    );
+  const isUnknown = async (name: string): Promise<boolean> =>
+    (await (await connectKubernetes(stack, config)).get(nodePath(name))) === undefined;
+  const answers = await Promise.all(names.map((name) => isUnknown(name).catch(() => false)));
+  return names.filter((_, index) => answers[index]);
+}
+
+function withNewVms(plan: RollPlan, names: string[], state: StackState): RollPlan {
+  const nodes = plan.nodes.map((node): PlannedNode => {
+    const vm = names.includes(node.name) ? state.ofNode(node.name).find(({ type }) => type === VM_TYPE) : undefined;
+    return vm ? { ...node, forced: vm.urn, losesVm: true } : node;
+  });
+  return { ...plan, nodes };
+}

@@ -1,0 +1,69 @@
+import { apiServerUrl } from '@prox-ops/operations/clients/apiServers';
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
+import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
+import { etcdOn } from '@prox-ops/operations/etcd/firstBootstrap';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { vmAddress } from '../../engine/halfMade';
+import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, type StackState, VM_TYPE } from '../../engine/state';
+import { recordedNodes } from '../../plan/renamedNodes';
+import type { RollPlan } from '../../plan/rollPlan';
+import type { BegunMachine, HalfBuilt } from './halfBuilt';
+import { type Machines, machinesOf } from './machines';
+
+/** Asks the machines that earlier runs of a first build have left. */
+export async function surveyBuild(
+  stack: Stack,
+  config: StackConfig,
+  state: StackState,
+  plan: RollPlan,
+): Promise<HalfBuilt> {
+  const recorded = state.resources().find(({ type }) => type === BOOTSTRAP_TYPE)?.inputs.node;
+  const bootstrap =
+    recorded === undefined ? 'none' : recorded === planCluster(config).first.address ? 'first' : 'other';
+  const nodes = recordedNodes(state).flatMap((node) => (state.hasVm(node.name) ? asCreated(node, state) : []));
+  if (nodes.length === 0) return { machines: [], bootstrap, isUsed: undefined };
+  const clients = await machinesOf(stack, config);
+  const machines = await fewAtOnce(nodes, async (node): Promise<BegunMachine> => {
+    const { name, metal, role, address } = node;
+    const known = { name, metal, planned: plannedFor(name, plan), isConfigured: isConfigured(name, state) };
+    if (role === 'controlplane') {
+      const { hasData } = await etcdOn(node, clients);
+      return { ...known, etcd: hasData === undefined ? 'unknown' : hasData ? 'yes' : 'no' };
+    }
+    const isLost = !known.isConfigured && !(await clients.talos.maintenanceStatus(address).catch(() => false));
+    return { ...known, isLost, etcd: 'no' };
+  });
+  const member = nodes.find((_, index) => machines[index]?.etcd === 'yes');
+  return { machines, bootstrap, isUsed: member && (await isUsed(member, clients).catch(() => undefined)) };
+}
+
+/** The identity has a new address or VM id before the machine does. */
+function asCreated(node: NodeTarget, state: StackState): NodeTarget {
+  const { inputs } = state.ofNode(node.name).find(({ type }) => type === VM_TYPE) ?? {};
+  return inputs ? { ...node, vmId: Number(inputs.vmId), address: vmAddress(inputs) ?? node.address } : node;
+}
+
+export function isConfigured(node: string, state: StackState): boolean {
+  return state.ofNode(node).some(({ type, urn }) => type === CONFIGURATION_TYPE && state.exists(urn));
+}
+
+export function plannedFor(name: string, { nodes, changes = [] }: RollPlan): BegunMachine['planned'] {
+  if (nodes.some((node) => node.name === name && (node.losesVm || node.action === 'remove'))) return 'delete';
+  const configuration = changes.find(({ node, type }) => node === name && type === CONFIGURATION_TYPE);
+  return configuration?.paths?.includes('machineConfigurationInput') ? 'configure' : 'keep';
+}
+
+/** It asks the machine itself, because the VIP may be the mistake. */
+async function isUsed({ address }: NodeTarget, { talos }: Machines): Promise<boolean> {
+  const kubeconfig = (await talos.kubeconfig(address)).replace(/(?<=\bserver: )\S+/, apiServerUrl(address));
+  const kubernetes = new KubernetesClient(kubeconfig, realClock, 0);
+  const lists = await Promise.all([
+    kubernetes.list('/api/v1/persistentvolumes'),
+    kubernetes.list('/api/v1/pods', { fieldSelector: 'metadata.namespace!=kube-system' }),
+  ]);
+  return lists.some((items) => items?.length !== 0);
+}

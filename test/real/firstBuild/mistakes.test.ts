@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { GATEWAY, PORTS } from '../../../lab/real/site';
+import { MINUTE, RealLab } from '../harness';
+
+/** In the lab's network, where nothing has it. */
+const NOBODY = '192.168.77.3';
+
+describe('a first build of real Talos nodes, with one mistake after the other', function () {
+  this.timeout(20 * MINUTE);
+  let lab: RealLab;
+
+  before(async () => (lab = await RealLab.start('test-first-build', 1, 1)));
+  after(() => lab?.close());
+
+  function pullFrom(host: string): void {
+    const mirrors = ['registry.k8s.io', 'ghcr.io', 'gcr.io'].map((name) => [
+      name,
+      [`http://${host}:${PORTS.registry}`],
+    ]);
+    lab.set('talos.registryMirrors', Object.fromEntries(mirrors));
+  }
+
+  it('names the network of a VM that never answers', async () => {
+    lab.set('cluster.vlan', 930);
+    await lab.stopsAt(/runs, but does not answer at [\d.]+, on the bridge vmbr0 in VLAN 930\..* Console/, 'up');
+    lab.set('cluster.vlan', undefined);
+  });
+
+  it('names a gateway that does not answer', async () => {
+    lab.set('cluster.gateway', NOBODY);
+    pullFrom('192.0.2.5');
+    await lab.stopsAt(/The gateway 192\.168\.77\.3 does not answer/, 'up');
+    lab.set('cluster.gateway', GATEWAY);
+  });
+
+  it('names a dead name server', async () => {
+    lab.set('cluster.nameservers', [NOBODY]);
+    pullFrom('mirror.test');
+    await lab.stopsAt(/No name server answers .* Check cluster\.nameservers/, 'up');
+    lab.set('cluster.nameservers', [GATEWAY]);
+  });
+
+  it('names a registry that cannot be reached', async () => {
+    pullFrom(NOBODY);
+    await lab.stopsAt(/failed to pull .* Check talos\.registryMirrors/, 'up');
+    pullFrom(GATEWAY);
+  });
+
+  it('finishes after the corrections, although it is stopped in its bootstrap', async () => {
+    await lab.stopsAt(/created etcd cluster/, 'up');
+    const output = await lab.proxOps('up');
+    assert.match(output, /The cluster lab is built/);
+    assert.doesNotMatch(output, /will be deleted/);
+    await lab.proxOps('health', '--wait');
+  });
+});

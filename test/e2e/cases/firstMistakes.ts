@@ -21,6 +21,8 @@ export function testFirstMistakes(engine: EngineLab): void {
     return finished;
   }
 
+  before(() => setKey(engine, 'linstor', undefined));
+
   it('creates nothing if the disks cannot fit', async () => {
     const { volumes } = engine.lab.parts.proxmox.site;
     const order = { storage: 'local-lvm', host: 'baldar', vmid: 300, bytes: 1800 * 2 ** 30 };

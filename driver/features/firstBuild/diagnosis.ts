@@ -101,7 +101,7 @@ async function nameTrouble({ talos, node, cluster }: Asked): Promise<string | un
 async function timeTrouble({ talos, node, cluster }: Asked): Promise<string | undefined> {
   const error = await talos.clock(node.address).then(() => undefined, messageOf);
   if (error === undefined) return undefined;
-  return `No time server answers the machine (${named(cluster.timeServers)}: ${reasonIn(error)}). Check cluster.timeServers, and that cluster.gateway lets NTP (UDP port 123) through.`;
+  return `No time server answers the machine (${named(cluster.timeServers)}: ${reasonIn(error)}). Check ${withNames('cluster.timeServers', error)}, and that cluster.gateway lets NTP (UDP port 123) through.`;
 }
 
 /** The log has the images and mirrors that the machine really uses. */
@@ -110,7 +110,7 @@ async function imageTrouble({ talos, node }: Asked, log: string): Promise<string
   if (line === undefined) return undefined;
   const check = line.includes('not found')
     ? 'the versions in prox-ops:releases, and talos.registryMirrors'
-    : 'talos.registryMirrors, and that cluster.gateway lets the machine reach the registry';
+    : `${withNames('talos.registryMirrors', line)}, and that cluster.gateway lets the machine reach the registry`;
   return `The machine has failed to pull ${FAILED_PULL.exec(line)?.[1]} from its registry (${reasonIn(line)}). Check ${check}.`;
 }
 
@@ -127,6 +127,11 @@ async function endpointTrouble(asked: Asked): Promise<string | undefined> {
   if (await accepts(hostOf(endpoint), Number(new URL(endpoint).port || 443))) return undefined;
   const check = cluster.endpoint === undefined ? 'cluster.vip: no other device may have it' : 'cluster.endpoint';
   return `The Kubernetes API answers on the machine, but not at ${endpoint}. Check ${check}.`;
+}
+
+/** A name server may answer, and still not know the name. */
+function withNames(key: string, error: string): string {
+  return error.includes('lookup ') ? `${key} and cluster.nameservers` : key;
 }
 
 /** Go puts the reason of an error after all that it was doing. */

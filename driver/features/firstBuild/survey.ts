@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import { apiServerUrl } from '@prox-ops/operations/clients/apiServers';
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
@@ -5,8 +7,10 @@ import { etcdOn } from '@prox-ops/operations/etcd/firstBootstrap';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { ciliumRelease } from '../../../config/addOns/ciliumRelease';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
+import { plain } from '../../engine/deployment';
 import { vmAddress } from '../../engine/halfMade';
 import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, type StackState, VM_TYPE } from '../../engine/state';
 import { recordedNodes } from '../../plan/renamedNodes';
@@ -27,9 +31,15 @@ export async function surveyBuild(
   const nodes = recordedNodes(state).flatMap((node) => (state.hasVm(node.name) ? asCreated(node, state) : []));
   if (nodes.length === 0) return { machines: [], bootstrap, isUsed: undefined };
   const clients = await machinesOf(stack, config);
+  const otherwise = hasOtherCilium(stack, config, state) ? 'configure' : 'keep';
   const machines = await fewAtOnce(nodes, async (node): Promise<BegunMachine> => {
     const { name, metal, role, address } = node;
-    const known = { name, metal, planned: plannedFor(name, plan), isConfigured: isConfigured(name, state) };
+    const known = {
+      name,
+      metal,
+      planned: plannedFor(name, plan) ?? otherwise,
+      isConfigured: isConfigured(name, state),
+    } as const;
     if (role === 'controlplane') {
       const { hasData } = await etcdOn(node, clients);
       return { ...known, etcd: hasData === undefined ? 'unknown' : hasData ? 'yes' : 'no' };
@@ -51,10 +61,21 @@ export function isConfigured(node: string, state: StackState): boolean {
   return state.ofNode(node).some(({ type, urn }) => type === CONFIGURATION_TYPE && state.exists(urn));
 }
 
-export function plannedFor(name: string, { nodes, changes = [] }: RollPlan): BegunMachine['planned'] {
+export function plannedFor(name: string, { nodes, changes = [] }: RollPlan): 'configure' | 'delete' | undefined {
   if (nodes.some((node) => node.name === name && (node.losesVm || node.action === 'remove'))) return 'delete';
   const configuration = changes.find(({ node, type }) => node === name && type === CONFIGURATION_TYPE);
-  return configuration?.paths?.includes('machineConfigurationInput') ? 'configure' : 'keep';
+  return configuration?.paths?.includes('machineConfigurationInput') ? 'configure' : undefined;
+}
+
+/** Cilium is installed only once, so a correction of it needs a new etcd. No preview shows it. */
+function hasOtherCilium({ workspace }: Stack, config: StackConfig, state: StackState): boolean {
+  const installed = state
+    .resources()
+    .find(({ type, inputs }) => type === 'kubernetes:helm.sh/v3:Release' && inputs.name === FIRST_CNI.name);
+  const wanted = installed && ciliumRelease(config, workspace.workDir);
+  if (!wanted) return false;
+  const { version, values } = installed.inputs;
+  return (wanted.version ?? version) !== version || !isDeepStrictEqual(plain(values), wanted.values);
 }
 
 /** It asks the machine itself, because the VIP may be the mistake. */
@@ -63,7 +84,7 @@ async function isUsed({ address }: NodeTarget, { talos }: Machines): Promise<boo
   const kubernetes = new KubernetesClient(kubeconfig, realClock, 0);
   const lists = await Promise.all([
     kubernetes.list('/api/v1/persistentvolumes'),
-    kubernetes.list('/api/v1/pods', { fieldSelector: 'metadata.namespace!=kube-system' }),
+    kubernetes.list('/api/v1/pods', { fieldSelector: 'metadata.namespace!=kube-system,status.phase!=Pending' }),
   ]);
   return lists.some((items) => items?.length !== 0);
 }

@@ -105,7 +105,8 @@ export class PlannedCluster extends Component<ClusterArgs> {
       throw new Error(`the plan names ${plan.first.name} as the first control plane, and no such node exists`);
     const firstBuild = plan.addons.bootstrap ? new FirstBuild() : undefined;
     const awaited = (runContext().beforeBootstrap ?? []).flatMap((node) => nodes.get(node)?.configured ?? []);
-    const guard = etcdGuard(plan, this.access(), forThisRun(config).rollout.nodeReadyTimeout);
+    const asked = { first: targetOf(plan.first), controlPlanes: plan.controlPlanes.map(targetOf) };
+    const guard = etcdGuard(asked, this.access(), forThisRun(config).rollout.nodeReadyTimeout);
     const bootstrapped = controlPlane.bootstrap(after(awaited, [first.configured]), guard, firstBuild);
     const addOns = wantsAddOns(plan) ? this.createAddOns(name, bootstrapped) : undefined;
     const joined = [...nodes.values()].map((node) => node.guard(controlPlane, addOns?.cni));

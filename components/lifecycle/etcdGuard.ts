@@ -2,21 +2,20 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { awaitEmptyEtcd } from '@prox-ops/operations/etcd/firstBootstrap';
 import { realClock } from '@prox-ops/operations/runtime/clock';
-import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract';
 import * as pulumi from '@pulumi/pulumi';
-import { type ClusterPlan, targetOf } from '../../config/plan';
 import { valueOf } from './settingsGuards';
 
 /** A hook that lets the provider bootstrap etcd only if no control plane has its data. @param timeout in seconds. */
 export function etcdGuard(
-  plan: ClusterPlan,
+  nodes: { first: NodeTarget; controlPlanes: NodeTarget[] },
   access: pulumi.Output<ClusterAccess>,
   timeout: number,
 ): pulumi.ResourceHook {
   return new pulumi.ResourceHook('etcd-is-empty', async () => {
     const { talosconfig, proxmoxEndpoint, proxmoxToken } = await valueOf(access);
     await awaitEmptyEtcd(
-      { first: targetOf(plan.first), controlPlanes: plan.controlPlanes.map(targetOf) },
+      nodes,
       { talos: new TalosCli(talosconfig), proxmox: new ProxmoxClient(proxmoxEndpoint, proxmoxToken) },
       { clock: realClock, timeout, report: (message) => void pulumi.log.info(message) },
     );

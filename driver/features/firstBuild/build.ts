@@ -19,7 +19,7 @@ import { isConfigured } from './survey';
 /** Updates the whole stack. */
 type Update = (options: Pick<UpdateOptions, 'replace' | 'run' | 'onEvent'>) => Promise<void>;
 
-/** Runs the update of `up`, with what new nodes need before it and beside it. */
+/** Runs the update of `up`, with what new nodes need before and during it. */
 export async function build(
   run: ChangeOptions,
   config: StackConfig,

@@ -51,13 +51,16 @@ export function testFirstMistakes(engine: EngineLab): void {
     assert.deepEqual(Object.keys(generations(engine)).sort(), ['k8s-ctrl-1', 'k8s-work-2']);
   });
 
-  it('bootstraps again on corrected machines, and waits for a worker that hangs', async () => {
+  it('bootstraps again after a correction and after a lost request, and waits for a worker that hangs', async () => {
     await withEdits(engine, async () => {
       setKey(engine, 'nodes.k8s-work-2.patches', [{ machine: { kubelet: { extraArgs: { 'max-pods': '90' } } } }]);
       engine.lab.world.faults.set('boot-stalls', 'k8s-work-2');
+      engine.lab.world.faults.set('bootstrap-lost', '', 1);
+      const lost = await upUntil('created kubeconfig', 'SIGINT');
+      assert.match(lost.output, /k8s-ctrl-1: Its half-built VM will be deleted/);
       const { output } = await upUntil('k8s-ctrl-1 has joined.*k8s-work-2: waiting for it to join', 'SIGKILL');
       engine.lab.world.faults.clear();
-      assert.match(output, /k8s-ctrl-1: Its half-built VM will be deleted.*created etcd/s);
+      assert.doesNotMatch(output, /will be deleted/);
     });
   });
 

@@ -1,13 +1,19 @@
 import assert from 'node:assert/strict';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { Change } from '../../../driver/engine/changes';
-import { BOOTSTRAP_TYPE, DATA_DISK_SIZE_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
+import {
+  BOOTSTRAP_TYPE,
+  DATA_DISK_SIZE_TYPE,
+  NODE_READY_TYPE,
+  StackState,
+  VM_TYPE,
+} from '../../../driver/engine/state';
 import { readPlan } from '../../../driver/plan/readPlan';
 import { production } from '../../support/stack-files';
 
 describe('a larger disk', () => {
-  const bootstrap = { urn: `urn:pulumi:lab::p::${BOOTSTRAP_TYPE}::bootstrap`, type: BOOTSTRAP_TYPE };
-  const state = new StackState({ version: 3, deployment: { resources: [bootstrap] } });
+  const resources = [BOOTSTRAP_TYPE, NODE_READY_TYPE].map((type) => ({ urn: `urn:pulumi:lab::p::${type}::one`, type }));
+  const state = new StackState({ version: 3, deployment: { resources } });
   const CASES: Record<string, Pick<Change, 'type' | 'before' | 'after'>> = {
     system: { type: VM_TYPE, before: { disks: [{ size: 50 }] }, after: { disks: [{ size: 60 }] } },
     data: { type: DATA_DISK_SIZE_TYPE, before: { size: 20 }, after: { size: 30 } },

@@ -23,7 +23,7 @@ export interface BootstrapArgs extends OwnedArgs {
 
 /**
  * Installs the manifests and charts of `prox-ops:bootstrap` once, one after the other. From then on they belong to the
- * GitOps tool. The state has nothing of a manifest but its path.
+ * GitOps tool. The state has nothing of a manifest but its path. For the bootstrap of etcd, see etcdBootstrap.ts.
  */
 export class Bootstrap extends Component<BootstrapArgs> {
   /** Resolves when the last entry is installed. */

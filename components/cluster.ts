@@ -1,143 +1,142 @@
-import * as proxmox from '@muhlba91/pulumi-proxmoxve';
-import type { LifecycleInputs } from '@prox-ops/operations/runtime/contract';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
+import { teardownLeftBehind } from '@prox-ops/operations/runtime/teardown';
 import * as pulumi from '@pulumi/pulumi';
-import * as talos from '@pulumiverse/talos';
-import type { CiliumRelease } from '../config/addOns/ciliumRelease';
-import { linstorAccess } from '../config/addOns/linstorAccess';
-import { targetOf, wantsAddOns, type ClusterPlan } from '../config/plan';
-import { forThisRun } from '../config/run/overrides';
+import { named } from '@prox-ops/operations/runtime/words';
+import { load } from '../config/load';
+import { markNodes } from '../config/run/marks';
+import { narrowToTargets } from '../config/run/narrowing';
+import { planCluster, type ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
-import { Component } from './component';
-import type { AddOns } from './addOns';
-import { bootWait } from './lifecycle/bootWait';
-import { FirstBuild } from './lifecycle/firstBuild';
-import { vmGuards, type VmGuards } from './lifecycle/vmGuards';
-import { ControlPlane, type Bootstrapped } from './controlPlane';
-import { NodeTemplates } from './nodeTemplates';
-import { TalosNode } from './talosNode';
-import { TalosSecrets } from './talosSecrets';
-import { hasProxmox } from '../config/nodes/metal';
 import { after } from './after';
-import { etcdGuard } from './lifecycle/etcdGuard';
+import { PlannedCluster } from './plannedCluster';
 
-export interface ClusterArgs {
-  config: StackConfig;
-  plan: ClusterPlan;
-  /** Secret: USER@REALM!ID=UUID */
-  proxmoxToken: pulumi.Output<string>;
-  /** Undefined if prox-ops does not install the pod network. */
-  cilium?: CiliumRelease | undefined;
-  /** Token for the repository of the GitOps tool. Secret. */
-  gitopsKey?: pulumi.Output<string> | undefined;
-  /** Create only the machines, and do not bootstrap etcd. */
-  beforeKubernetes?: boolean | undefined;
+// Released under this path.
+export { type ClusterArgs, PlannedCluster } from './plannedCluster';
+
+/** A node as the stack file describes it. */
+export interface ClusterNode {
+  /** Its name in Kubernetes. */
+  name: string;
+  role: 'controlplane' | 'worker';
+  /** The machine has no VM. */
+  metal?: true;
+  /** Id of its VM in Proxmox; 0 if it has none. */
+  vmId: number;
+  /** The Proxmox host of its VM; empty if it has none. */
+  host: string;
+  /** Its IP address, without a prefix length. */
+  address: string;
+  /** The versions that it should run, like v1.13.9. */
+  release: { talos: string; kubernetes: string };
 }
 
-/** The whole cluster: templates, secrets, nodes with their lifecycle, control plane. */
-export class PlannedCluster extends Component<ClusterArgs> {
-  /** Secret. Undefined in an update that ends before etcd is bootstrapped. */
-  readonly kubeconfig: pulumi.Output<string> | undefined;
-  readonly secrets: TalosSecrets;
-  /** The bootstrap of etcd, and the last join step of each node. Undefined like `kubeconfig`. */
-  protected running: { bootstrap: pulumi.Resource; joined: pulumi.Resource[] } | undefined;
-  private readonly proxmox: proxmox.Provider;
-  private readonly talos: talos.Provider;
-  private readonly guards: VmGuards;
+/** A summary of the stack file, without secrets. */
+export interface ClusterFacts {
+  name: string;
+  /** URL of the Kubernetes API. */
+  endpoint: string;
+  /** The two release slots, and which one is active. */
+  releases: StackConfig['releases'];
+  nodes: ClusterNode[];
+}
 
-  constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    super('prox-ops:cluster:Cluster', name, args, opts);
-    this.proxmox = this.createProxmoxProvider();
-    const { config, plan, proxmoxToken } = args;
-    const below = { parent: this };
-    this.talos = new talos.Provider('talos', { imageFactoryUrl: config.talos.imageFactory }, below);
-    this.guards = vmGuards(config.proxmox.endpoint, proxmoxToken, config.releases, async (access, inputs) =>
-      (await import('./replacementWarning.js')).replacementWarning(forThisRun(config), access, inputs),
-    );
-    const templates = this.createTemplates(name);
-    this.secrets = new TalosSecrets(name, { config, plan, provider: this.talos }, below);
-    const nodes = this.createNodes(templates);
-    const controlPlane = new ControlPlane(name, { plan, secrets: this.secrets, provider: this.talos }, below);
-    this.kubeconfig = args.beforeKubernetes === true ? undefined : this.bootstrap(name, controlPlane, nodes);
-    this.registerOutputs({});
-  }
+/** Pulumi's options for a component. A cluster has no parent, because `prox-ops` finds its resources by their URNs. */
+export type ClusterOptions = Omit<pulumi.ComponentResourceOptions, 'parent'>;
 
-  private createProxmoxProvider(): proxmox.Provider {
-    const { config, proxmoxToken } = this.args;
-    // A provider would connect to Proxmox. No resource of such a cluster uses it.
-    if (!hasProxmox(config)) return undefined as never;
-    return new proxmox.Provider(
-      'proxmox',
-      { endpoint: config.proxmox.endpoint, apiToken: proxmoxToken, insecure: false },
-      { parent: this },
-    );
-  }
+/** Without a kubeconfig, Pulumi's Kubernetes provider would use the cluster in ~/.kube/config. */
+const NO_CLUSTER = 'apiVersion: v1\nkind: Config\n';
 
-  private createTemplates(name: string): NodeTemplates {
-    const { config, plan } = this.args;
-    const { guards, proxmox, talos } = this;
-    const args = { config, templates: plan.templates, guards, proxmox, talos };
-    return new NodeTemplates(`${name}-templates`, args, { parent: this });
-  }
+/**
+ * The Talos cluster that the stack file describes. A stack has one. The program must export `kubeconfig` and
+ * `talosconfig`, because the `prox-ops` command reads them from the stack.
+ *
+ * @example
+ * const cluster = new Cluster('home');
+ * export const { kubeconfig, talosconfig } = cluster;
+ */
+export class Cluster extends PlannedCluster {
+  /** Admin kubeconfig. Secret. It has no value while a restore has not started etcd; that update skips your resources. */
+  declare readonly kubeconfig: pulumi.Output<string>;
+  /** Admin talosconfig. Secret. */
+  readonly talosconfig: pulumi.Output<string>;
+  /** All nodes, also while a rollout updates only one of them. */
+  readonly nodes: pulumi.Output<ClusterNode[]>;
+  /** Plain values, to create a resource for each node. */
+  readonly facts: ClusterFacts;
+  private inKubernetes: pulumi.CustomResourceOptions | undefined;
 
-  private createNodes(templates: NodeTemplates): Map<string, TalosNode> {
-    const { config, plan } = this.args;
-    const { secrets, guards, proxmox, talos } = this;
-    const common = {
-      config,
-      endpoint: plan.endpoint,
-      templates,
-      secrets,
-      access: this.access(),
-      guards,
-      booted: bootWait(forThisRun(config).rollout.nodeReadyTimeout),
-      proxmox,
-      talos,
-    };
-    return new Map(plan.nodes.map((node) => [node.name, new TalosNode({ ...common, node }, { parent: this })]));
-  }
-
-  /** Bootstraps the cluster and adds the lifecycle steps to its nodes. @returns the kubeconfig. */
-  private bootstrap(name: string, controlPlane: ControlPlane, nodes: Map<string, TalosNode>): pulumi.Output<string> {
-    const { config, plan } = this.args;
-    const first = nodes.get(plan.first.name);
-    if (!first)
-      throw new Error(`the plan names ${plan.first.name} as the first control plane, and no such node exists`);
-    const firstBuild = plan.addons.bootstrap ? new FirstBuild() : undefined;
-    const awaited = (runContext().beforeBootstrap ?? []).flatMap((node) => nodes.get(node)?.configured ?? []);
-    const asked = { first: targetOf(plan.first), controlPlanes: plan.controlPlanes.map(targetOf) };
-    const guard = etcdGuard(asked, this.access(), forThisRun(config).rollout.nodeReadyTimeout);
-    const bootstrapped = controlPlane.bootstrap(after(awaited, [first.configured]), guard, firstBuild);
-    const addOns = wantsAddOns(plan) ? this.createAddOns(name, bootstrapped) : undefined;
-    const joined = [...nodes.values()].map((node) => node.guard(controlPlane, addOns?.cni));
-    addOns?.installGitOps(joined, firstBuild);
-    this.running = { bootstrap: bootstrapped.bootstrap, joined };
-    return bootstrapped.kubeconfig;
-  }
-
-  /** Loaded only when needed: an update of one node has no add-ons, and the Kubernetes SDK is large. */
-  private createAddOns(name: string, { kubeconfig, bootstrap }: Bootstrapped): AddOns {
-    const { config, plan, cilium, gitopsKey } = this.args;
-    // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, on purpose
-    const { AddOns } = require('./addOns') as typeof import('./addOns');
-    const args = { config, plan, kubeconfig, cilium, gitopsKey, cluster: bootstrap };
-    return new AddOns(`${name}-add-ons`, args, { parent: this });
+  /**
+   * @param name must be `prox-ops:cluster.name` of the stack file. Leave it out in a program that serves several stacks.
+   * @param args none: all settings are in the stack file, where the `prox-ops` command reads them, too.
+   * @throws RunError with all problems of the stack file.
+   */
+  constructor(name?: string, args: Record<string, never> = {}, opts?: ClusterOptions) {
+    // With PROX_OPS_TEARDOWN, an update would skip the lifecycle steps, and delete nodes without draining them.
+    const teardown = teardownLeftBehind();
+    if (teardown !== undefined) throw new pulumi.RunError(teardown);
+    const loaded = load();
+    const { config } = loaded;
+    checkArguments(config.cluster.name, name, args, opts);
+    const run = runContext();
+    const plan = markNodes(planCluster(config), run);
+    const planned = { ...loaded, plan: narrowToTargets(plan, run.onlyNodes), beforeKubernetes: run.beforeKubernetes };
+    super(config.cluster.name, planned, opts);
+    this.kubeconfig ??= pulumi.output<string>(undefined as never);
+    this.talosconfig = this.secrets.talosconfig;
+    this.facts = factsOf(config, plan);
+    this.nodes = pulumi.output(this.facts.nodes);
   }
 
   /**
-   * Without a kubeconfig: the lifecycle steps request one from a control plane. A node's identity is created before the
-   * first kubeconfig, and a copy in each lifecycle resource would make the state several times larger.
+   * Options for your own Kubernetes resources. These are then created after the nodes have joined, and survive a renewed
+   * kubeconfig. `destroy` does not delete them one by one, which would wipe their volumes on the data disks.
    */
-  private access(): pulumi.Output<LifecycleInputs['access']> {
-    const { config, plan, proxmoxToken } = this.args;
-    return pulumi.all([this.secrets.talosconfig, proxmoxToken]).apply(([machines, token]) => ({
-      clusterName: config.cluster.name,
-      kubeconfig: '',
-      talosconfig: machines,
-      controlPlanes: plan.controlPlanes.map((node) => targetOf(node).address),
-      proxmoxEndpoint: config.proxmox.endpoint,
-      proxmoxToken: token,
-      ...(config.linstor && { linstor: linstorAccess(config.linstor) }),
-    }));
+  get kubernetesOptions(): pulumi.CustomResourceOptions {
+    if (this.inKubernetes) return this.inKubernetes;
+    // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, because the Kubernetes SDK is large
+    const { kubernetesProvider } = require('./addOns') as typeof import('./addOns');
+    const { prefix, running } = this;
+    const kubeconfig = running ? this.kubeconfig : NO_CLUSTER;
+    const options = { parent: this, dependsOn: after(running?.joined ?? [], []) };
+    const provider = kubernetesProvider(`${prefix}-applications`, prefix, kubeconfig, options);
+    this.inKubernetes = { provider, ...(running && { deletedWith: running.bootstrap }) };
+    return this.inKubernetes;
   }
+}
+
+/** Pulumi does not check the types of the program, and another name or parent would give every machine another URN. */
+function checkArguments(
+  wanted: string,
+  name: string | undefined,
+  args: object,
+  opts: pulumi.ComponentResourceOptions = {},
+): void {
+  const refuse = (problem: string): never => {
+    throw new pulumi.RunError(`new Cluster(): ${problem}`);
+  };
+  if (name !== undefined && name !== wanted)
+    refuse(
+      `The name ${JSON.stringify(name)} differs from "${wanted}" in prox-ops:cluster.name. ` +
+        'Use that name, or none.',
+    );
+  const keys = Object.keys(args);
+  if (keys.length > 0) refuse(`It takes no settings from the program. Put ${named(keys)} into the stack file.`);
+  if (opts.parent) refuse('It cannot have a parent. Create the cluster at the top of the program.');
+}
+
+function factsOf({ cluster, releases }: StackConfig, { endpoint, nodes }: ClusterPlan): ClusterFacts {
+  return {
+    name: cluster.name,
+    endpoint,
+    releases,
+    nodes: nodes.map(({ name, role, vmId, host, address, release, metal }) => ({
+      name,
+      role,
+      vmId,
+      host,
+      address,
+      release,
+      ...(metal && { metal: true as const }),
+    })),
+  };
 }

@@ -2,6 +2,7 @@ import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import type { ClusterPlan } from '../config/plan';
 import { Component } from './component';
+import { bootstrapEtcd } from './etcdBootstrap';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import type { TalosSecrets } from './talosSecrets';
 import type { Dependencies } from './after';
@@ -24,31 +25,12 @@ export class ControlPlane extends Component<ControlPlaneArgs> {
 
   /** @param dependsOn the applied configurations that etcd needs. @param guard see `etcdGuard`. */
   bootstrap(dependsOn: Dependencies, guard: pulumi.ResourceHook, firstBuild?: FirstBuild): Bootstrapped {
-    const bootstrap = this.createBootstrap(dependsOn, {
-      beforeCreate: [guard, ...(firstBuild?.hooks.beforeCreate ?? [])],
-    });
+    const { plan, secrets, provider } = this.args;
+    const hooks = { beforeCreate: [guard, ...(firstBuild?.hooks.beforeCreate ?? [])] };
+    const options = { parent: this, provider, dependsOn, hooks };
+    const bootstrap = bootstrapEtcd(`${this.prefix}-bootstrap`, plan.first.address, secrets, options);
     firstBuild?.follow(bootstrap);
     return { bootstrap, kubeconfig: this.createKubeconfig(bootstrap) };
-  }
-
-  private createBootstrap(dependsOn: Dependencies, hooks: pulumi.ResourceHookBinding): talos.machine.Bootstrap {
-    const { plan, secrets, provider } = this.args;
-    return new talos.machine.Bootstrap(
-      `${this.prefix}-bootstrap`,
-      {
-        node: plan.first.address,
-        clientConfiguration: secrets.clientConfiguration,
-        timeouts: { create: '10m' },
-      },
-      // It must never be replaced: a second bootstrap fails with AlreadyExists, after retries until its timeout.
-      {
-        parent: this,
-        provider,
-        dependsOn,
-        ignoreChanges: ['node', 'endpoint', 'clientConfiguration', 'timeouts'],
-        hooks,
-      },
-    );
   }
 
   private createKubeconfig(bootstrap: pulumi.Resource): pulumi.Output<string> {

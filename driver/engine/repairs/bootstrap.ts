@@ -7,7 +7,7 @@ const ID = 'machine_bootstrap';
 
 /**
  * Adds the bootstrap resource to the state after etcd was restored from a snapshot. The provider cannot restore etcd:
- * it would try to bootstrap it for ten minutes and fail. The entry must match what components/controlPlane.ts would
+ * it would try to bootstrap it for ten minutes and fail. The entry must match what components/etcdBootstrap.ts would
  * create.
  * @throws Error if the state lacks the resources that the entry refers to.
  */

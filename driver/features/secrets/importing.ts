@@ -34,7 +34,7 @@ export async function importEncryptedSecrets(
   await importSecrets(stack, await readCopy(resolve(workDir, file), [], workDir), onReconciled);
 }
 
-/** URNs of the secrets and their parent components (components/cluster.ts, talosSecrets.ts). */
+/** URNs of the secrets and their parent components (components/plannedCluster.ts, talosSecrets.ts). */
 async function secretsUrns(stack: Stack): Promise<string[]> {
   const { name: project } = await stack.workspace.projectSettings();
   const { name } = (await stackConfig(stack)).cluster;

@@ -1,6 +1,6 @@
 /* eslint-disable @typescript-eslint/no-explicit-any -- inputs as providers get them, which have no types */
 import * as pulumi from '@pulumi/pulumi';
-import { PlannedCluster } from '../../../components/cluster';
+import { PlannedCluster } from '../../../components/plannedCluster';
 import { ciliumRelease } from '../../../config/addOns/ciliumRelease';
 import { planCluster, type ClusterPlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';

@@ -1,12 +1,12 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { ForeignVmError, removeHalfMadeVm, vmExists, type HalfMadeVm } from '@prox-ops/operations/vm/halfMadeVm';
+import { ForeignVmError, removeHalfMadeVm, type HalfMadeVm } from '@prox-ops/operations/vm/halfMadeVm';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { Blocked, CommandError, messageOf, ExitCode, failAs } from '../../run/exit';
+import { ExitCode, failAs } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
-import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../halfMade';
-import { StackState, VM_TYPE, type StateResource } from '../state';
+import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade } from '../halfMade';
+import { StackState } from '../state';
 import { changeState } from '../stateChange';
 import { valueAt } from '../../../config/reading/values';
 import { proxmoxToken } from '../access';
@@ -14,6 +14,7 @@ import { type Deployment, plain } from '../deployment';
 import { withTokenSince } from './credentials';
 import { withToken } from './restored';
 import { settleDiskCopies } from './diskCopies';
+import { forgetLostHosts, noteDeletedVms } from './goneVms';
 import { followMovedChart } from './movedChart';
 import { followMovedVms } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
@@ -32,6 +33,76 @@ interface ReconcileOptions {
 
 type Report = (what: string) => void;
 
+interface Context {
+  stack: Stack;
+  exported: Deployment;
+  /** A view of `exported`, or a copy if that has the types of an earlier release. */
+  state: StackState;
+  /** Undefined if Proxmox was not read. */
+  found: ProxmoxVms | undefined;
+  report: Report;
+}
+
+/** Whether the state was edited, or in how many places. */
+type Edited = boolean | number | undefined;
+
+interface Correction {
+  make: (context: Context) => Edited | Promise<Edited>;
+  /** For a correction that does not report by itself. */
+  says?: (count: number) => string;
+}
+
+/** These edit `exported`. They come first, because the search for half-made VMs needs each VM's place. */
+const OF_PLACES: Correction[] = [
+  {
+    make: ({ stack, exported }) => followMovedChart(stack, exported),
+    says: () => 'the Cilium chart was moved: its new path is recorded in the state',
+  },
+  { make: ({ exported, report }) => restoreRefreshedVms(exported, report) },
+  {
+    make: ({ exported, found, report }) => found && followMovedVms(exported.deployment.resources ?? [], found, report),
+  },
+];
+
+/** In their order. */
+const CORRECTIONS: Correction[] = [
+  {
+    make: ({ state }) => state.spareUnreferencedDisks(),
+    says: (count) =>
+      `corrected ${counted(count, 'VM')} in the state, so that deleting a VM keeps disks that it does not use`,
+  },
+  {
+    make: ({ state }) => state.hadEarlierTypes,
+    says: () => 'updated names in the state that an earlier release had written',
+  },
+  {
+    make: ({ state }) => state.forgetFailedCni(),
+    says: () => 'the installation of a Helm chart failed before: the next update repeats it',
+  },
+  {
+    make: ({ state, found, report }) =>
+      found && forgetLostHosts(state, found, report).catch(onError([ProxmoxError], () => 0)),
+  },
+  { make: ({ stack, state, report }) => noteDeletedVms(stack, state, report) },
+  { make: ({ exported, found, report }) => found && settleDiskCopies(exported, found, report) },
+  {
+    // Every write of the state leaves them out.
+    make: ({ state }) => state.pendingOperations().length,
+    says: (count) => `cleared ${counted(count, 'pending operation')} of a killed run`,
+  },
+];
+
+/** @returns how many edits they have made. */
+async function correct(corrections: Correction[], context: Context): Promise<number> {
+  let edits = 0;
+  for (const { make, says } of corrections) {
+    const count = Number((await make(context)) ?? 0);
+    if (count > 0 && says) context.report(says(count));
+    edits += count;
+  }
+  return edits;
+}
+
 /**
  * Makes the state match the machines after an interrupted run; every command that changes the cluster does so first. It
  * removes half-made VMs, notes VMs that were deleted, and clears the engine's pending operations. While another run
@@ -44,11 +115,10 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
   const report: Report = options.log.reconciled;
   let kept: HalfMade[] = [];
   await changeState(stack, { report, signal }, async (exported) => {
-    const moved = await followMovedChart(stack, exported);
-    const found = await readVms(stack, new StackState(exported));
-    const { resources = [] } = exported.deployment as Deployment['deployment'];
-    const refreshed = restoreRefreshedVms(exported, report);
-    const migrated = found !== undefined && (await followMovedVms(resources, found, report));
+    const written = new StackState(exported);
+    const found = await readVms(stack, written);
+    const context = { stack, exported, state: written, found, report };
+    const placed = await correct(OF_PLACES, context);
     const state = new StackState(exported);
     if (found) await refuseOtherProxmox(stack, state, found);
     const halfMade = await halfMadeVms(stack, state, { destroys });
@@ -59,21 +129,7 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
       return undefined;
     }
     for (const { urn, vm } of halfMade) await remove(stack, state, urn, vm, report);
-    const spared = state.spareUnreferencedDisks();
-    if (spared > 0)
-      report(`corrected ${counted(spared, 'VM')} in the state, so that deleting a VM keeps disks that it does not use`);
-    if (state.hadEarlierTypes) report('updated names in the state that an earlier release had written');
-    const retried = state.forgetFailedCni();
-    if (retried) report('the installation of a Helm chart failed before: the next update repeats it');
-    if (moved) report('the Cilium chart was moved: its new path is recorded in the state');
-    const lost = found ? await forgetLostHosts(state, found, report).catch(onError([ProxmoxError], () => 0)) : 0;
-    const deleted = await noteDeletedVms(stack, state, report);
-    const copied = found !== undefined && (await settleDiskCopies(exported, found, report));
-    const cleared = state.pendingOperations().length;
-    if (cleared > 0) report(`cleared ${counted(cleared, 'pending operation')} of a killed run`);
-    const corrected =
-      cleared + deleted + lost + spared + halfMade.length > 0 ||
-      [retried, moved, refreshed, migrated, copied, state.hadEarlierTypes].includes(true);
+    const corrected = placed + halfMade.length + (await correct(CORRECTIONS, { ...context, state })) > 0;
     const renewed = found && (await withCurrentToken(stack, state.withoutPending() as Deployment));
     if (renewed) report('the new API token of Proxmox is recorded in the state');
     return renewed ?? (corrected ? state.withoutPending() : undefined);
@@ -101,63 +157,4 @@ async function remove(stack: Stack, state: StackState, urn: string, vm: HalfMade
   const removal = removeHalfMadeVm(vm, clusterPorts(stack).clock, proxmoxOf(stack, vm).writer);
   report(await removal.catch(failAs([ForeignVmError], ExitCode.blocked)));
   state.markDeleted(urn);
-}
-
-/**
- * Forgets what was on hosts that were removed from the Proxmox cluster: no request can delete it there. @returns how many
- * resources.
- */
-async function forgetLostHosts(state: StackState, { proxmox, vms }: ProxmoxVms, report: Report): Promise<number> {
-  const hosts = await Promise.all(
-    state.hosts().map(async (host) => {
-      // Without a connection to the cluster, Proxmox lists only the host that answers, but still the VMs of all.
-      const hasVms = vms.some(({ node }) => node === host);
-      return !hasVms && (await proxmox.hostState(host)) === 'removed' ? [host] : [];
-    }),
-  );
-  const lost = hosts.flat();
-  const vmIds = vms.map(({ vmid }) => vmid);
-  const { length } = state.forgetHosts(lost, vmIds);
-  if (length > 0)
-    report(`${lost.join(', ')} left the Proxmox cluster, so the state forgets ${counted(length, 'resource')} there`);
-  return length;
-}
-
-/** Notes VMs and templates that were deleted without the state knowing. @returns how many. */
-async function noteDeletedVms(stack: Stack, state: StackState, report: Report): Promise<number> {
-  const deleting = state
-    .pendingOperations()
-    .filter(({ type, resource }) => type === 'deleting' && resource.type === VM_TYPE)
-    .map(({ resource: { urn, inputs = {} } }) => ({ urn, inputs }));
-  let deleted = 0;
-  for (const vm of [...deleting, ...state.unguardedVms()])
-    if (state.exists(vm.urn) && (await noteIfDeleted(stack, state, vm, report))) deleted += 1;
-  // A template on a host that is offline must not block nodes on other hosts.
-  const falseIfNoAnswer = onError([CommandError], () => false);
-  // In parallel: several templates on a host that does not answer cost one timeout.
-  const templates = state.templates().map((vm) => noteIfDeleted(stack, state, vm, report).catch(falseIfNoAnswer));
-  return deleted + (await Promise.all(templates)).filter(Boolean).length;
-}
-
-/**
- * Proxmox finishes a delete even when the run that asked for it was killed, and the provider cannot delete a VM that no
- * longer exists. So the state must know that it is gone.
- * @returns whether it is gone. @throws CommandError when Proxmox does not answer.
- */
-async function noteIfDeleted(
-  stack: Stack,
-  state: StackState,
-  { urn, inputs }: Pick<StateResource, 'urn' | 'inputs'>,
-  report: Report,
-): Promise<boolean> {
-  const vm = await vmAccess(stack, inputs);
-  const exists = await vmExists(vm, proxmoxOf(stack, vm)).catch((error: unknown) => {
-    const question = `Proxmox cannot show whether VM ${vm.vmId} (${vm.name}) still exists`;
-    const why = messageOf(error);
-    throw new Blocked(`${question}: ${why}. Nothing was changed.`);
-  });
-  if (exists) return false;
-  state.markDeleted(urn);
-  report(`VM ${vm.vmId} (${vm.name}) no longer exists: recorded in the state`);
-  return true;
 }

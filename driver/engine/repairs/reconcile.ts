@@ -48,7 +48,7 @@ type Edited = boolean | number | undefined;
 
 interface Correction {
   make: (context: Context) => Edited | Promise<Edited>;
-  /** For a correction that does not report by itself. */
+  /** For a correction that does not call `report`. */
   says?: (count: number) => string;
 }
 

@@ -126,7 +126,7 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
   return [
     template(site, change, prepare),
     memory(site, change),
-    change.action === 'add' && change.vmName === undefined ? [] : diskSpace(site, change),
+    diskSpace(site, change),
     hostProblems(site, change),
     keepsVm(change) ? [] : [...creationProblems(site, change), ...holderProblems(site, change)],
   ].flat();

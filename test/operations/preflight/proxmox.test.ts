@@ -41,6 +41,15 @@ describe('preflight of a rollout: Proxmox', () => {
     );
   });
 
+  it("keeps the released code for a new node's system disk that does not fit", async () => {
+    const site = await world.proxmox.site();
+    const storages = site.storages.map((storage) => ({ ...storage, kind: 'lvm', free: 2 ** 30 }));
+    world.proxmox.site = () => Promise.resolve({ ...site, storages });
+    const hardware = { cores: 1, memory: 4096, disks: [{ storage: 'ceph', size: 20 }], bridges: [] };
+    const found = await preflight(world, [change(world, 'w1', { action: 'add', vmId: 999, hardware })]);
+    assert.ok(found.some(({ code }) => code === 'disk-does-not-fit'));
+  });
+
   it('adds up the memory and all disks of new VMs', async () => {
     const site = await world.proxmox.site();
     const disks = [20, 30].map((size) => ({ storage: 'ceph', size }));

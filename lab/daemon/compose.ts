@@ -9,11 +9,10 @@ import { makeWorld, type WorldOptions } from './world.js';
 import { KubernetesCluster, LAB_USERS, PROGRAMS } from '../kubernetes/index.js';
 import { LinstorController, startLinstor } from '../linstor/index.js';
 import { auditPolicy, SafetyMonitor } from '../monitor/index.js';
-import { ProxmoxCluster, startProxmox } from '../proxmox/index.js';
+import { hostCertificate, ProxmoxCluster, startProxmox } from '../proxmox/index.js';
 import { SystemDisk } from '../talos/disk.js';
 import { ImageFactory, TalosFleet } from '../talos/index.js';
 import type { ToolName } from '../../tools/index.js';
-import { issue } from '../world/certificates.js';
 import type { Machine, World } from '../world/world.js';
 import { BareMetal } from '../world/bare-metal.js';
 
@@ -159,17 +158,11 @@ export async function listenAsSite(
   credentials: Credentials,
   closers: Closers,
 ): Promise<void> {
-  const { inventory } = world;
   await parts.images.start();
   closers.add(() => parts.images.close());
-  const tls = await issue(credentials.authority, {
-    commonName: inventory.hosts[0]?.name ?? 'pve',
-    dns: inventory.hosts.map(({ name }) => name),
-    ips: inventory.hosts.map(({ address }) => address),
-  });
   const proxmox = await startProxmox(world, {
     cluster: parts.proxmox,
-    tls,
+    tls: (host) => hostCertificate(credentials.authority, host),
     authority: credentials.authority.crt,
     tokens: [credentials.proxmoxToken],
   });

@@ -30,7 +30,7 @@ export function productionInventory(network: LabNetwork): Inventory {
         name: 'local',
         type: 'dir',
         shared: false,
-        content: ['import', 'iso', 'vztmpl', 'snippets'],
+        content: ['import', 'iso', 'vztmpl', 'snippets', 'backup'],
         capacity: 400 * GIB,
       },
       { name: 'local-lvm', type: 'lvmthin', shared: false, content: ['images'], capacity: 1_800 * GIB },

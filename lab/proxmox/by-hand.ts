@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { TalosImage } from '../world/world.js';
 import { refusal } from './errors.js';
+import { killHost, removeHost, removeHostFolder } from './lost-host.js';
 import type { Site } from './site.js';
+import { backupOf, restoreVm, type Backup, type RestoreOrder } from './vm/backup.js';
 import { freeVolumes, removeVm } from './vm/destroy.js';
 import { applyOptions } from './vm/create.js';
 import { relocate } from './vm/migrate.js';
@@ -128,6 +130,31 @@ export class ByHand {
     this.site.powerOff(vm, HAND);
     if (!keepDisks) freeVolumes(this.site, vm, false);
     removeVm(this.site, vm, HAND);
+  }
+
+  /** vzdump to a place outside the cluster, so that the backup outlives every host. */
+  backup(vmid: number): Backup {
+    return backupOf(this.site, this.vm(vmid));
+  }
+
+  /** qmrestore. */
+  restore(backup: Backup, order: RestoreOrder): void {
+    restoreVm(this.site, backup, order, HAND);
+  }
+
+  /** Cuts a host's power. Clearing the fault host-offline brings the host back, with its VMs stopped. */
+  killHost(name: string): void {
+    killHost(this.site, name);
+  }
+
+  /** `pvecm delnode` after the host has died with its disks. The cluster still lists its VMs. */
+  removeHost(name: string): void {
+    removeHost(this.site, name);
+  }
+
+  /** `rm -r /etc/pve/nodes/HOST` for a removed host. */
+  removeHostFolder(name: string): void {
+    removeHostFolder(this.site, name);
   }
 
   private vm(vmid: number): Vm {

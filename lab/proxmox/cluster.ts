@@ -1,5 +1,6 @@
 import type { Hardware, Hypervisors, World } from '../world/world.js';
 import { ByHand } from './by-hand.js';
+import { watchLostHosts } from './lost-host.js';
 import { keepReporting } from './reporting.js';
 import { watchReusedIds } from './reused-id.js';
 import { Site, type ResolveImage } from './site.js';
@@ -16,8 +17,8 @@ export class ProxmoxCluster implements Hypervisors {
   constructor(world: World, options: { resolveImage: ResolveImage }) {
     this.site = new Site(world, options.resolveImage);
     this.byHand = new ByHand(this.site);
-    const stop = watchReusedIds(this.site, this.byHand);
-    world.signal.addEventListener('abort', stop, { once: true });
+    for (const stop of [watchReusedIds(this.site, this.byHand), watchLostHosts(this.site)])
+      world.signal.addEventListener('abort', stop, { once: true });
     void keepReporting(this.site);
   }
 

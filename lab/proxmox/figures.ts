@@ -17,6 +17,10 @@ export class Figures {
     this.reported.set(id, { at: this.world.clock.now(), row });
   }
 
+  forget(id: string): void {
+    this.reported.delete(id);
+  }
+
   /** Undefined if there was no report in the last five minutes. */
   of(id: string): Record<string, unknown> | undefined {
     const found = this.reported.get(id);

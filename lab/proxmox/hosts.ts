@@ -14,8 +14,9 @@ export class Hosts {
     return this.all().find((host) => host.name === name);
   }
 
+  /** A host that was removed from the cluster is offline for good. */
   offline(name: string): boolean {
-    return this.world.faults.has('host-offline', name);
+    return !this.find(name) || this.world.faults.has('host-offline', name);
   }
 
   /**

@@ -1,10 +1,12 @@
 import type { Server } from 'node:https';
-import type { Pem } from '../world/certificates.js';
+import { issue, type Authority, type Pem } from '../world/certificates.js';
+import type { ProxmoxHost } from '../world/inventory.js';
 import type { World } from '../world/world.js';
 import type { ProxmoxCluster } from './cluster.js';
 import { Router } from './http/router.js';
 import { listen } from './http/server.js';
 import { accessRoutes } from './routes/access.js';
+import { backupRoutes } from './routes/backup.js';
 import { cephRoutes } from './routes/ceph.js';
 import { clusterRoutes } from './routes/cluster.js';
 import { firewallRoutes } from './routes/firewall.js';
@@ -24,12 +26,17 @@ export type { ImageSource, ResolveImage } from './site.js';
 
 export interface ProxmoxOptions {
   cluster: ProxmoxCluster;
-  /** The server certificate for all hosts' addresses. */
-  tls: Pem;
+  /** Issues a host's own certificate; or one certificate for all hosts' addresses. */
+  tls: ((host: ProxmoxHost) => Promise<Pem>) | Pem;
   /** The authority that signed it, in PEM. */
   authority?: string;
   /** Each as USER@REALM!ID=UUID. */
   tokens: string[];
+}
+
+/** A host's pve-ssl.pem, which is valid for no other member's name or address. */
+export function hostCertificate(authority: Authority, { name, address }: ProxmoxHost): Promise<Pem> {
+  return issue(authority, { commonName: name, dns: ['localhost', name], ips: ['127.0.0.1', address] });
 }
 
 /**
@@ -42,6 +49,7 @@ export async function startProxmox(
 ): Promise<{ close(): Promise<void> }> {
   const routes = [
     accessRoutes,
+    backupRoutes,
     clusterRoutes,
     membershipRoutes,
     nodeRoutes,
@@ -63,7 +71,8 @@ export async function startProxmox(
   for (const token of tokens) cluster.site.tokens.add(token);
   const servers: Server[] = [];
   try {
-    for (const host of world.inventory.hosts) servers.push(await listen(api, host, tls));
+    for (const host of world.inventory.hosts)
+      servers.push(await listen(api, host, typeof tls === 'function' ? await tls(host) : tls));
   } catch (error) {
     await closeAll(servers);
     throw error;

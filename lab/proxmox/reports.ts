@@ -193,7 +193,7 @@ export function storageStatus(site: Site, name: string, host: string): Row {
 }
 
 export function volumeRow(site: Site, volume: Volume): Row {
-  const { volid, type, format, bytes, created, owner, parent } = volume;
+  const { volid, type, format, bytes, created, owner, parent, backup } = volume;
   return {
     volid,
     content: type,
@@ -202,6 +202,7 @@ export function volumeRow(site: Site, volume: Volume): Row {
     // Proxmox passes on the text that LVM prints.
     ctime: site.volumes.storage(volume.storage).type === 'lvmthin' ? String(created) : created,
     ...(owner === undefined ? {} : { vmid: owner }),
+    ...(backup && { vmid: backup.vmid, subtype: 'qemu' }),
     ...(parent === undefined ? {} : { parent: parent.slice(parent.indexOf(':') + 1) }),
   };
 }

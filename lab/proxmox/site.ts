@@ -90,7 +90,13 @@ export class Site {
     if (type === 'vm.stopped') this.world.events.emit({ type, ...who });
     else if (type === 'vm.started') this.world.events.emit({ type, ...who, host });
     else if (type === 'vm.created') this.world.events.emit({ type, ...who, host, uuid, template });
-    else this.world.events.emit({ type, ...who, host, uuid, template, dataDiskKept: !ownsDataDisk(vm) });
+    else this.world.events.emit({ type, ...who, host, uuid, template, dataDiskKept: this.keepsDataDisks(vm) });
+  }
+
+  /** Whether the data disks outlive the VM. With a removed host, only those on shared storage do. */
+  private keepsDataDisks(vm: Vm): boolean {
+    if (this.hosts.find(vm.host)) return !dataDisks(vm).some((volid) => volid.includes(`vm-${vm.vmid}-`));
+    return dataDisks(vm).every((volid) => this.volumes.find(volid, vm.host));
   }
 
   /** The running VM that has a volume attached. */
@@ -140,12 +146,9 @@ function busyText(type: 'rbd' | 'lvmthin', name: string): string {
   return `lvremove 'pve/${name}' error:   Logical volume pve/${name} in use.`;
 }
 
-/** Whether a disk other than the system disk belongs to the VM, by the VM id in its name. */
-function ownsDataDisk({ vmid, config }: Vm): boolean {
-  return ownDrives(config, true).some(
-    ({ key, drive }) =>
-      /^(scsi[1-9]|virtio[1-9]|sata|unused)/.test(key) &&
-      !isCloudInitDrive(drive) &&
-      drive.file.includes(`vm-${vmid}-`),
-  );
+/** The volumes of the disks other than the system disk. */
+function dataDisks({ config }: Vm): string[] {
+  return ownDrives(config, true)
+    .filter(({ key, drive }) => /^(scsi[1-9]|virtio[1-9]|sata|unused)/.test(key) && !isCloudInitDrive(drive))
+    .map(({ drive }) => drive.file);
 }

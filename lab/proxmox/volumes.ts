@@ -1,6 +1,7 @@
 import type { ProxmoxStorage } from '../world/inventory.js';
 import type { DiskContent, World } from '../world/world.js';
 import { refusal } from './errors.js';
+import type { Backup } from './vm/backup.js';
 
 export type ContentType = ProxmoxStorage['content'][number];
 
@@ -23,6 +24,8 @@ export interface Volume {
   /** Seconds since the epoch. */
   created: number;
   content: DiskContent;
+  /** What an archive of vzdump contains. */
+  backup?: Backup;
 }
 
 export interface Allocation {
@@ -88,7 +91,7 @@ export class Volumes {
   store(
     storageName: string,
     host: string,
-    file: Pick<Volume, 'name' | 'type' | 'format' | 'bytes' | 'content'>,
+    file: Pick<Volume, 'name' | 'type' | 'format' | 'bytes' | 'content' | 'backup'>,
   ): Volume {
     return this.add(this.enabled(storageName, host), host, file);
   }
@@ -109,6 +112,11 @@ export class Volumes {
   free(volume: Volume): void {
     if (this.isUsed(volume)) throw refusal(`base volume '${volume.volid}' is still in use by linked clones`);
     this.volumes.delete(place(this.storage(volume.storage), volume.host ?? '', volume.volid));
+  }
+
+  /** Drops the volumes on a host's local storages. */
+  loseHost(host: string): void {
+    for (const [key, volume] of this.volumes) if (volume.host === host) this.volumes.delete(key);
   }
 
   isUsed(volume: Volume): boolean {

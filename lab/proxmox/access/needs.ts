@@ -81,7 +81,19 @@ export function demandPrivileges(route: Route, call: Call): void {
 }
 
 function optionsOf(raw: Record<string, string>): Record<string, string> {
-  const own = ['vmid', 'pool', 'start', 'force', 'unique', 'storage', 'bwlimit', 'delete', 'digest', 'skiplock'];
+  const own = [
+    'archive',
+    'vmid',
+    'pool',
+    'start',
+    'force',
+    'unique',
+    'storage',
+    'bwlimit',
+    'delete',
+    'digest',
+    'skiplock',
+  ];
   return Object.fromEntries(Object.entries(raw).filter(([key]) => !own.includes(key)));
 }
 

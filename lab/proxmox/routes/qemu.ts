@@ -10,6 +10,7 @@ import { migrateVm } from '../vm/migrate.js';
 import { dnsName } from '../vm/options.js';
 import { reassignDisk } from '../vm/reassign.js';
 import { makeTemplate } from '../vm/template.js';
+import { restore } from './backup.js';
 
 const VM = '/nodes/{node}/qemu/{vmid}';
 
@@ -24,7 +25,10 @@ export const qemuRoutes: Route[] = [
   {
     method: 'POST',
     path: '/nodes/{node}/qemu',
-    run: ({ site, vars, params, user }) => createVm(site, readCreate(vars.node!, params.raw), user),
+    run: (call) =>
+      call.params.optional('archive') === undefined
+        ? createVm(call.site, readCreate(call.vars.node!, call.params.raw), call.user)
+        : restore(call),
   },
   {
     method: 'DELETE',

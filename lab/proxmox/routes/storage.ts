@@ -48,7 +48,7 @@ export const storageRoutes: Route[] = [
       site.volumes
         .list(vars.storage!, vars.node!)
         .filter(({ type }) => [undefined, type].includes(params.optional('content') as ContentType | undefined))
-        .filter(({ owner }) => [undefined, owner].includes(params.number('vmid')))
+        .filter(({ owner, backup }) => [undefined, owner ?? backup?.vmid].includes(params.number('vmid')))
         .map((volume) => volumeRow(site, volume)),
   },
   {

@@ -1,7 +1,7 @@
 import { badParameters, refusal } from '../errors.js';
 import { parseSize, printSize } from '../property-string.js';
 import type { Site } from '../site.js';
-import { isCdrom, isCloudInitDrive, isDrive, parseDrive, printDrive } from './drives.js';
+import { addUnused, isCdrom, isCloudInitDrive, isDrive, parseDrive, printDrive } from './drives.js';
 import type { Vm } from './model.js';
 import { assertUnlocked } from './registry.js';
 
@@ -47,9 +47,7 @@ export function moveDisk(site: Site, vm: Vm, order: MoveOrder, user: string): st
       setDrive(vm, order.disk, { ...drive, file: moved.volid, size: printSize(moved.bytes) });
       if (order.removeOriginal) return site.volumes.free(original);
       original.content = structuredClone(content);
-      let number = 0;
-      while (vm.config[`unused${number}`] !== undefined) number += 1;
-      vm.config[`unused${number}`] = original.volid;
+      addUnused(vm.config, original.volid);
     }),
   );
 }

@@ -149,8 +149,12 @@ export function detachDrive(site: DriveSite, config: Config, value: string): voi
   const volume = site.volumes.find(drive.file, site.host);
   if (!volume) return;
   if (isCloudInitDrive(drive)) return site.volumes.free(volume);
-  if (volume.owner !== site.vmid) return;
+  if (volume.owner === site.vmid) addUnused(config, volume.volid);
+}
+
+/** Lists a volume as the next free `unusedN`. */
+export function addUnused(config: Config, volid: string): void {
   let number = 0;
   while (config[`unused${number}`] !== undefined) number += 1;
-  config[`unused${number}`] = volume.volid;
+  config[`unused${number}`] = volid;
 }

@@ -3,13 +3,13 @@ import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { productionInventory } from '../../../lab/inventory/production.js';
-import { ProxmoxCluster, startProxmox, type ImageSource } from '../../../lab/proxmox/index.js';
-import { createAuthority, issue, type Authority } from '../../../lab/world/certificates.js';
+import { hostCertificate, ProxmoxCluster, startProxmox, type ImageSource } from '../../../lab/proxmox/index.js';
+import { createAuthority, type Authority } from '../../../lab/world/certificates.js';
 import { realClock } from '../../../lab/world/clock.js';
 import { FASTEST, type Durations } from '../../../lab/world/durations.js';
 import { EventLog, type Recorded, type WorldEvent } from '../../../lab/world/events.js';
 import { Faults } from '../../../lab/world/faults.js';
-import type { Inventory } from '../../../lab/world/inventory.js';
+import type { Inventory, ProxmoxHost } from '../../../lab/world/inventory.js';
 import type { World } from '../../../lab/world/world.js';
 import { ManualClock } from '../../support/manualClock';
 import { testBase, testNetwork } from '../../support/network';
@@ -36,7 +36,7 @@ export class Lab {
   private constructor(
     readonly world: World,
     readonly cluster: ProxmoxCluster,
-    authority: Authority,
+    readonly authority: Authority,
     private readonly server: { close(): Promise<void> },
     private readonly stop: AbortController,
   ) {
@@ -61,8 +61,7 @@ export class Lab {
     };
     const cluster = new ProxmoxCluster(world, { resolveImage });
     const authority = await createAuthority({ commonName: 'lab', algorithm: 'ecdsa' });
-    const ips = world.inventory.hosts.map(({ address }) => address);
-    const tls = await issue(authority, { commonName: 'proxmox', ips });
+    const tls = (host: ProxmoxHost) => hostCertificate(authority, host);
     const server = await startProxmox(world, { cluster, tls, authority: authority.crt, tokens: [TOKEN] });
     return new Lab(world, cluster, authority, server, stop);
   }

@@ -17,12 +17,14 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   ],
   adopt: [['adopt --dry-run', 'show the stack file of an existing cluster']],
   'config check': [['config check --online', 'also check the privileges of the API token']],
+  'config render': [['config render k8s-work-1', 'see what all patches make of one node']],
   'config schema': [['config schema > stack.schema.json', 'save the schema for your editor']],
   roll: [
     ['roll', 'change all outdated nodes'],
     ['roll --nodes k8s-work-1', 'change one node, if it is outdated'],
     ['roll --replace k8s-work-1', 'replace one node that is broken'],
     ['roll --role worker', 'change only outdated workers'],
+    ['roll --strategy in-place', 'upgrade outdated nodes, and keep their VMs'],
   ],
   upgrade: [
     ['upgrade k8s-work-1', 'upgrade one node'],
@@ -47,7 +49,10 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['plan', 'show what roll would do'],
     ['plan --out plan.md', 'write it to a file as well'],
   ],
-  status: [['status', 'show all nodes']],
+  status: [
+    ['status', 'show all nodes'],
+    ['status --exit-code', 'let a script find out whether a node differs'],
+  ],
   health: [
     ['health --wait', 'wait until all checks pass'],
     ['health k8s-work-1', 'check one node'],

@@ -99,11 +99,14 @@ function build(program: Command): void {
     .option('--overwrite', 'replace an existing stack file and the state of its stack')
     .option('-y, --yes', 'do not ask any question')
     .action(run(async () => (await import('./commands/adopt.js')).adoptCommand));
-  const config = program.command('config').description('check the stack file, or print its JSON Schema');
+  const config = program.command('config').description('check the stack file, or print what follows from it');
   common(config.command('check'))
     .description('check the stack file and summarize the planned cluster')
     .option('--online', 'also ask Proxmox which privileges the API token lacks')
     .action(run(async () => (await import('./commands/config.js')).configCheckCommand));
+  common(config.command('render <node>'))
+    .description('print the machine configuration that the stack file gives a node, without its secrets')
+    .action(run(async () => (await import('./commands/configRender.js')).configRenderCommand));
   config
     .command('schema')
     .description('print a JSON Schema')
@@ -118,7 +121,8 @@ function rollouts(program: Command): void {
     .option('--only-in-windows', 'like --unattended, but without rollout.windows it only reports what waits')
     .option('--skip-backup', 'save no archive to backup.destination')
     .action(run(async () => (await import('./commands/roll.js')).rollCommand));
-  confirmable(withPolicies(audited(program.command('upgrade [nodes...]'))))
+  // For scripts of earlier releases. The help teaches `roll --strategy in-place`.
+  confirmable(withPolicies(audited(program.command('upgrade [nodes...]', { hidden: true }))))
     .description('install the Talos release of the stack file on nodes, which keep their VMs')
     .option('--all', 'upgrade every node that runs another release')
     .option('--max-nodes <n>', 'stop after N nodes', positive)
@@ -168,9 +172,11 @@ function inspect(program: Command): void {
   withPlanFlags(common(program.command('plan')))
     .description('show what roll would do, how long it takes and what blocks it')
     .option('--out <files...>', 'write the plan to files: .txt, .json, .md')
+    .option('--exit-code', 'end with exit code 7 if something is pending, and with 1 if that is not known')
     .action(run(async () => (await import('./commands/plan.js')).planCommand));
   common(program.command('status'))
     .description('show whether the cluster runs, how its nodes differ from the stack file, and a rollout in progress')
+    .option('--exit-code', 'end with exit code 7 if a node differs or is unfinished, and with 1 if that is not known')
     .action(run(async () => (await import('./commands/status.js')).statusCommand));
   common(program.command('health'))
     .description('run the health checks; the exit code is 2 if one fails')
@@ -336,39 +342,40 @@ function automation(program: Command): void {
     .description('print Kubernetes manifests: the desired machines, and the trigger for a management cluster')
     .option('--namespace <name>', 'namespace (default: automation.trigger.namespace, or argo)')
     .action(run(async () => (await import('./commands/templates.js')).templatesCommand));
-  const ci = program.command('ci').description('set up GitHub workflows, and run their steps');
+  const ci = program.command('ci').description('set up GitHub workflows');
   common(ci.command('init'))
     .description('write the workflows and a Renovate preset for this stack; show what to set up')
     .option('--overwrite', 'replace files that were edited, or written for another stack')
     .option('--public', 'for a public repository: only checks without credentials; the cluster pulls what is merged')
     .option('--no-public', 'go back to the workflows of a private repository')
     .action(run(async () => (await import('./commands/ci.js')).ciInitCommand));
-  ci.command('guard <environment>')
+  // The workflows of `ci init` run the following steps. Nobody types them, so the help leaves them out.
+  ci.command('guard <environment>', { hidden: true })
     .description('fail if forks or branches could reach the runner or the secrets of this job')
     .action(run(async () => (await import('./commands/ci.js')).ciGuardCommand));
-  common(ci.command('release <commit>'))
+  common(ci.command('release <commit>', { hidden: true }))
     .description('move a release that this branch wrote into the active slot to the other slot')
     .action(run(async () => (await import('./commands/ci.js')).ciReleaseCommand));
-  ci.command('comment <name> <file>')
+  ci.command('comment <name> <file>', { hidden: true })
     .description('create or update a pull request comment from a file')
     .action(run(async () => (await import('./commands/ci.js')).ciCommentCommand));
-  common(ci.command('checks <file>').alias('look'))
+  common(ci.command('checks <file>', { hidden: true }).alias('look'))
     .description('check health, versions and ages of secrets; write the results to a file')
     .action(run(async () => (await import('./commands/ci.js')).ciChecksCommand));
-  ci.command('issues [file]')
+  ci.command('issues [file]', { hidden: true })
     .description('open an issue for each failed check of that file, and close those of checks that pass')
     .option('--job <name=result>', 'also open or close an issue for this job and its result; can be repeated', repeated)
     .action(run(async () => (await import('./commands/ci.js')).ciIssuesCommand));
-  common(ci.command('decide <commit>'))
+  common(ci.command('decide <commit>', { hidden: true }))
     .description('decide whether the changes since a commit start a rollout')
     .action(run(async () => (await import('./commands/ci.js')).ciDecideCommand));
-  common(ci.command('take <directory>'))
+  common(ci.command('take <directory>', { hidden: true }))
     .description('copy the stack file and versions.yaml of a pull request here, so that plan uses them')
     .action(run(async () => (await import('./commands/ci.js')).ciTakeCommand));
-  audited(ci.command('roll'))
+  audited(ci.command('roll', { hidden: true }))
     .description('start a rollout with the inputs of the job (ROLL_* variables)')
     .action(run(async () => (await import('./commands/ci.js')).ciRollCommand));
-  audited(ci.command('stopped'))
+  audited(ci.command('stopped', { hidden: true }))
     .description('restore a node that a cancelled job has left drained, and show how to continue')
     .action(run(async () => (await import('./commands/ci.js')).ciStoppedCommand));
 }

@@ -13,6 +13,7 @@ const WORK: Record<string, string> = {
   orphans: 'Searching for leftovers',
   release: 'Checking the release',
   config: 'Checking the stack file',
+  'config render': 'Rendering the machine configuration',
   ci: 'Running the step of the workflow',
   'ci init': 'Writing the workflows',
 };

@@ -14,6 +14,7 @@ export const ExitCode = {
   outOfService: 4,
   held: 5,
   handedOver: 6,
+  pending: 7,
   interrupted: 130,
 } as const;
 
@@ -28,6 +29,7 @@ export const EXIT_CODES: Record<ExitCode, string> = {
   [ExitCode.outOfService]: 'a node is not finished, and no other one is touched; the message shows how to continue',
   [ExitCode.held]: 'another run holds the stack or the rollout lease; no further node was changed',
   [ExitCode.handedOver]: 'the next node is the one that runs this command, so continue on another one',
+  [ExitCode.pending]: 'status or plan with --exit-code has found a difference, or an unfinished rollout',
   [ExitCode.interrupted]: 'it was stopped with Ctrl-C, or not confirmed',
 };
 

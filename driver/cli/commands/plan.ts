@@ -16,10 +16,11 @@ import { openStack } from '../../engine/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
 import { withPlanOptions, type PlanFlags } from './planOptions';
-import { plannedComponents } from '../../rollout/cluster/talosManifests';
+import { type ExitCodeFlag, exitCodeOfPlan } from '../pending';
+import { hasOutdatedComponents, plannedComponents } from '../../rollout/cluster/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 
-export interface PlanCommandOptions extends CommonOptions, PlanFlags {
+export interface PlanCommandOptions extends CommonOptions, PlanFlags, ExitCodeFlag {
   /** Files to write. The file extension selects the format. */
   out?: string[];
 }
@@ -53,7 +54,10 @@ export async function planCommand(flags: PlanCommandOptions): Promise<ExitCode> 
   for (const file of files) await writeFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
   addSummary(planMarkdown(stack.name, plan, report));
   sayResult(options, planJson(stack.name, plan, report), planText(plan, report));
-  return report.blockers.length > 0 ? ExitCode.blocked : ExitCode.ok;
+  if (report.blockers.length > 0) return ExitCode.blocked;
+  if (flags.exitCode !== true) return ExitCode.ok;
+  const known = { machines: cluster.machines, lease: leaseIn(cluster) };
+  return exitCodeOfPlan(plan, known, () => hasOutdatedComponents(stack));
 }
 
 function refuseCurrent({ pending }: FullPlan, names: string[] = []): void {

@@ -15,6 +15,7 @@ import { pauseText, readPause } from '../../rollout/guards/pause';
 import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';
 import { readSituation, type Situation, situationText } from '../situation/read';
+import { type ExitCodeFlag, exitCodeOfStatus } from '../pending';
 import { whyWaiting } from '../waiting';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
@@ -23,7 +24,7 @@ import { editLines, handFindings, unreadText } from '../../plan/drift/findings';
 import { warningLines } from '../../show/findings';
 
 /** `prox-ops status`: shows the situation of the cluster, and how each node differs from the stack file. */
-export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
+export async function statusCommand(options: CommonOptions & ExitCodeFlag): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = readableStack(project);
   const situation = await readSituation(stack);
@@ -42,7 +43,8 @@ export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
     const lines = status ? [statusText(status, situation, waiting), ...notes] : [...notes, shown?.message];
     say(lines.join('\n'));
   }
-  return status ? ExitCode.ok : ExitCode.error;
+  if (!status) return ExitCode.error;
+  return options.exitCode === true ? exitCodeOfStatus(status, situation) : ExitCode.ok;
 }
 
 /** The nodes of the stack file, for a cluster that cannot be asked. */

@@ -42,6 +42,7 @@ export const REACTIONS: Record<string, Row> = {
   release: { when: ({ undo }) => undo === true, 'half rolled': 'refuses' },
   adopt: ALWAYS,
   'config check': ALWAYS,
+  'config render': ALWAYS,
   'config schema': ALWAYS,
 
   roll: { ...CHANGES_NODES, inRun: true },

@@ -31,21 +31,24 @@ export function configurationsOf(
   let sources: Promise<[Plaintexts, string]> | undefined;
   // Planned once, because that takes longer with every node.
   let planned: Planned | undefined;
-  const readSecrets = (): Promise<string> => {
-    const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
-      ({ role }) => role === 'controlplane',
-    );
-    const [applied = ''] = controlPlanes.flatMap(({ name }) => appliedConfiguration(state, name) ?? []);
-    return clusterPorts(stack).talos(String(state.outputs()['talosconfig'])).secretsOf(applied);
-  };
   return async (name, { schematic, ...release } = {}) => {
-    const [plaintexts, secrets] = await (sources ??= Promise.all([known ?? nestedSecrets(stack), readSecrets()]));
+    sources ??= Promise.all([known ?? nestedSecrets(stack), clusterSecrets(stack, config, state)]);
+    const [plaintexts, secrets] = await sources;
     const node = config.nodes[name];
     const own = node && ownImageOf(config, imageKeyOf(config, node));
     const id = schematic ?? own?.installer ?? wantedSchematics(state)[node?.variant ?? ''];
     planned ??= withPlan(withPlaintexts(config, plaintexts));
     return renderPlanned(planned, name, secrets, id, release, renderPorts(stack));
   };
+}
+
+/** The text of the secrets.yaml of a built cluster. */
+export function clusterSecrets(stack: ReadableStack, config: StackConfig, state: StackState): Promise<string> {
+  const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
+    ({ role }) => role === 'controlplane',
+  );
+  const [applied = ''] = controlPlanes.flatMap(({ name }) => appliedConfiguration(state, name) ?? []);
+  return clusterPorts(stack).talos(String(state.outputs()['talosconfig'])).secretsOf(applied);
 }
 
 /** In place of an id that the image factory has yet to compute. */

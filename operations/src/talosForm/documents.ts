@@ -8,7 +8,8 @@ export function documentsOf(configuration: string): Mapping[] {
   return inOlderForm(asWritten(configuration));
 }
 
-function asWritten(configuration: string): Mapping[] {
+/** The same, each in the form that the text has. */
+export function asWritten(configuration: string): Mapping[] {
   return parseAllDocuments(configuration, { merge: true, logLevel: 'silent' })
     .map((document) => {
       // A machine keeps the text that it was given, and Talos reads 0644 as an octal number.

@@ -1,0 +1,43 @@
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { named } from '@prox-ops/operations/runtime/words';
+import { foundNode } from '../../../config/nodes/adopted';
+import { warn } from '../../../tools/print';
+import { readableStack } from '../../engine/project';
+import { nestedSecrets } from '../../engine/stackSecrets';
+import { readState, StackState } from '../../engine/state';
+import { provideTalosctl } from '../../engine/talosctl';
+import { NoState } from '../../engine/unreadableState';
+import { previewRollbacks } from '../../features/backup/rollbacks';
+import { clusterSecrets } from '../../plan/machines/render';
+import { yamlDocument } from '../../plan/machines/shown';
+import { shownConfiguration } from '../../plan/machines/whole';
+import { CommandError } from '../../run/exit';
+import { newSecrets } from '../../stack/renderMachine';
+import { stackConfig } from '../../stack/stackFile';
+import { type CommonOptions, projectFrom } from './options';
+
+/** `prox-ops config render NODE`: prints a node's machine configuration without its secrets. It asks no machine. */
+export async function configRenderCommand(name: string, options: CommonOptions): Promise<void> {
+  const project = projectFrom(options);
+  const stack = readableStack(project);
+  await previewRollbacks(project, stack);
+  const config = await stackConfig(stack);
+  const names = Object.keys(config.nodes);
+  if (!names.includes(name))
+    throw new CommandError(`The stack file has no node ${name}. Its nodes are ${named(names, Infinity)}.`);
+  const [state, plaintexts] = await Promise.all([
+    readState(stack).catch(onError([NoState], () => new StackState({ version: 3, deployment: {} }))),
+    nestedSecrets(stack),
+    provideTalosctl(),
+  ]);
+  // Before the first build, any secrets will do, because none of them is shown.
+  const bundle = await (state.isBuilt() ? clusterSecrets(stack, config, state) : newSecrets());
+  const documents = await shownConfiguration({ config, state, bundle, plaintexts }, name);
+  if (foundNode(config, name)?.keepConfiguration)
+    warn(`${name} still runs the configuration with which it was adopted. This is its next one.`);
+  const text =
+    options.json === true
+      ? `${JSON.stringify(documents, null, 2)}\n`
+      : documents.map((document) => yamlDocument(document).toString({ lineWidth: 0 })).join('---\n');
+  process.stdout.write(text);
+}

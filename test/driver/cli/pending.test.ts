@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
+import { exitCodeOfPlan, exitCodeOfStatus } from '../../../driver/cli/pending';
+import type { Situation } from '../../../driver/cli/situation/read';
+import { driftOf } from '../../../driver/plan/drift/drift';
+import type { RollPlan } from '../../../driver/plan/rollPlan';
+import type { StackStatus } from '../../../driver/plan/stackStatus';
+
+const EDIT = driftOf({ node: 'w1', of: 'release', setting: 'talos' }, 'v1.12.4', 'v1.13.0');
+const BY_HAND = { ...EDIT, ways: { undo: { text: 'To undo it: this' } } };
+const NODE_OUT = { inProgress: [{ node: 'w1' }] } as RolloutLease;
+const NOT_KNOWN = { exitCode: 1, message: /^It is not known whether something is pending\./ };
+
+describe('status --exit-code', () => {
+  const codeOf = (status: Partial<StackStatus>, situation?: Situation): number =>
+    exitCodeOfStatus({ nodes: [], state: { nodes: [] }, installed: {}, drifts: [], unread: [], ...status }, situation);
+
+  it('is 0 if all nodes were read and none differs', () => assert.equal(codeOf({}), 0));
+
+  it('is 7 for an edit and for a change by hand', () => {
+    assert.deepEqual([codeOf({ drifts: [EDIT] }), codeOf({ drifts: [BY_HAND] })], [7, 7]);
+  });
+
+  it('is 7 while a node is out of service', () => {
+    assert.equal(codeOf({ state: { nodes: [], lease: NODE_OUT } }), 7);
+    assert.equal(codeOf({}, { kind: 'half rolled', cause: '', next: ['', 'roll'], answers: true }), 7);
+  });
+
+  it('is 1 for a node that does not answer, unless another one differs', () => {
+    assert.throws(() => codeOf({ unread: ['w2'] }), NOT_KNOWN);
+    assert.equal(codeOf({ unread: ['w2'], drifts: [EDIT] }), 7);
+  });
+});
+
+describe('plan --exit-code', () => {
+  type Known = Parameters<typeof exitCodeOfPlan>[1];
+  const codeOf = (plan: Partial<RollPlan>, known: Partial<Known> = {}, mayBeOutdated = false): Promise<number> =>
+    exitCodeOfPlan(
+      { nodes: [], prepare: [], remaining: [], ...plan },
+      { machines: { drifts: [], unread: [] }, lease: undefined, ...known },
+      () => Promise.resolve(mayBeOutdated),
+    );
+
+  it('is 0 if everything was read and nothing differs', async () => assert.equal(await codeOf({}), 0));
+
+  for (const part of ['nodes', 'prepare', 'remaining', 'removed', 'components', 'takenBack', 'byHand'])
+    it(`is 7 for a plan with ${part}`, async () => assert.equal(await codeOf({ [part]: [{}] }), 7));
+
+  it('is 7 for a change by hand, and while a node is out of service', async () => {
+    assert.equal(await codeOf({}, { machines: { drifts: [BY_HAND], unread: [] } }), 7);
+    assert.equal(await codeOf({}, { lease: NODE_OUT }), 7);
+  });
+
+  it('is 1 if Kubernetes, a machine or the components could not be read', async () => {
+    await assert.rejects(codeOf({}, { machines: undefined }), NOT_KNOWN);
+    await assert.rejects(codeOf({}, { machines: { drifts: [], unread: ['w1'] } }), NOT_KNOWN);
+    await assert.rejects(codeOf({}, {}, true), NOT_KNOWN);
+  });
+});

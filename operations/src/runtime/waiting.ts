@@ -8,8 +8,9 @@ export type Left = Record<string, number>;
 /**
  * Result of one check: done, or why not yet, as a clause for the operator: `its kubelet has not reported yet`.
  * Without `left`, nothing was measured. `error` is expected for a while, so only a timeout shows it.
+ * `endsIn`: milliseconds after which the next check is due at the latest, for a wait of a fixed time.
  */
-export type Look<T> = { done: T } | { waiting: string; left?: Left | undefined; error?: string };
+export type Look<T> = { done: T } | { waiting: string; left?: Left | undefined; error?: string; endsIn?: number };
 
 /** An API does not answer, as is usual while a machine boots. */
 export function silent(api: 'its Talos API' | 'the Kubernetes API', error: unknown): Look<never> {
@@ -125,7 +126,7 @@ export async function until<T>(options: Waiting<T>): Promise<T> {
       const left = progress.since + timeout - lookedAt;
       const why = found.error === undefined ? found.waiting : `${found.waiting} (${found.error})`;
       if (left <= 0) return (options.onTimeout ?? fail)(timedOut(why, timeout, progress));
-      const pause = Math.min(gap, left);
+      const pause = Math.min(gap, left, found.endsIn ?? Infinity);
       // An abort ends the pause. The next round throws its reason.
       if (!changes) await clock.delay(pause, signal).catch(() => undefined);
       else if (await changes.heard(pause)) await clock.delay(Math.min(BURST, left), signal);

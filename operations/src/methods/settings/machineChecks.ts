@@ -13,7 +13,7 @@ import { ended } from '../../runtime/words.js';
 type Ability = (step: Step) => Promise<string | undefined>;
 
 /** Seconds. Talos needs a moment to restart what a setting concerns, and until then everything still works. */
-const STABLE_FOR = 10;
+export const STABLE_FOR = 10;
 const REGISTRY_ANSWERS = 15;
 const MOST_REGISTRIES = 8;
 /** No registry has it. Talos does not ask the registry for an image that the machine has already. */
@@ -57,8 +57,8 @@ export class MachineChecks {
     const look = async (): Promise<Look<void>> => {
       const [trouble] = await Promise.all([this.troubleOfTalos(step), failures?.assertNoneLasts(step)]);
       if (trouble !== undefined) stableSince = clock.elapsed();
-      if (clock.elapsed() - stableSince < STABLE_FOR * 1000)
-        return trouble ?? { waiting: `its services must stay healthy for ${STABLE_FOR} s` };
+      const endsIn = stableSince + STABLE_FOR * 1000 - clock.elapsed();
+      if (endsIn > 0) return trouble ?? { waiting: `its services must stay healthy for ${STABLE_FOR} s`, endsIn };
       const lost = (await Promise.all(this.abilities.map((ability) => ability(step)))).flatMap((one) => one ?? []);
       return lost.length === 0 ? { done: undefined } : { waiting: listed(lost) };
     };

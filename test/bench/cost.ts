@@ -29,6 +29,14 @@ export async function cheapest(repeats: number, act: () => Promise<unknown>): Pr
   return best(found);
 }
 
+/** The lowest cost of each. They take turns, so that other load on the machine affects all of them. */
+export async function inTurns(repeats: number, acts: (() => Promise<unknown>)[]): Promise<Cost[]> {
+  const costs = acts.map((): Cost[] => []);
+  for (let repeat = 0; repeat < repeats; repeat++)
+    for (const [index, act] of acts.entries()) costs[index]!.push(await costOf(act));
+  return costs.map(best);
+}
+
 export function best(found: Cost[]): Cost {
   return { ms: Math.min(...found.map(({ ms }) => ms)), cpu: Math.min(...found.map(({ cpu }) => cpu)) };
 }

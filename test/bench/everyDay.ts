@@ -1,5 +1,5 @@
-import { EngineLab, type Finished } from '../support/engine-lab';
-import { best, costOf, type Cost } from './cost';
+import { EngineLab } from '../support/engine-lab';
+import { inTurns } from './cost';
 import { USUAL_MEMORY } from './memory';
 import { ratioTable, seconds, succeeded } from './report';
 
@@ -16,11 +16,11 @@ export async function everyDay(): Promise<string> {
     await succeeded(engine.proxOps('up'));
     await engine.lab.armed();
     Object.assign(engine.environment, USUAL_MEMORY);
-    const [preview, up, check, status] = await inTurns([
-      () => engine.pulumi(['preview']),
-      () => engine.proxOps('up'),
-      () => engine.proxOps('check'),
-      () => engine.proxOps('status'),
+    const [preview, up, check, status] = await inTurns(REPEATS, [
+      () => succeeded(engine.pulumi(['preview'])),
+      () => succeeded(engine.proxOps('up')),
+      () => succeeded(engine.proxOps('check')),
+      () => succeeded(engine.proxOps('status')),
     ]);
     const rows = Object.entries({ 'up with nothing to change': up!, check: check! }).flatMap(([what, { ms, cpu }]) => [
       { what, value: ms, against: preview!.ms, goal: GOAL },
@@ -31,12 +31,4 @@ export async function everyDay(): Promise<string> {
   } finally {
     await engine.close();
   }
-}
-
-/** The lowest cost of each command. They take turns, so that other load on the machine affects all of them. */
-async function inTurns(commands: (() => Promise<Finished>)[]): Promise<Cost[]> {
-  const costs = commands.map((): Cost[] => []);
-  for (let repeat = 0; repeat < REPEATS; repeat++)
-    for (const [index, command] of commands.entries()) costs[index]!.push(await costOf(() => succeeded(command())));
-  return costs.map(best);
 }

@@ -9,6 +9,7 @@ import { firstStart } from './firstStart';
 import { growth } from './growth';
 import { plaintext } from './plaintext';
 import { policies } from './policies';
+import { furtherNode, pending, sysctl } from './smallChange';
 import { speed } from './speed';
 import { storage } from './storage';
 
@@ -18,6 +19,9 @@ const TOPICS: Record<string, () => Promise<string>> = {
   'nodes-60': () => speed(60),
   'nodes-200': () => speed(200),
   'every-day': everyDay,
+  pending,
+  sysctl,
+  'further-node': furtherNode,
   growth,
   away,
   'away-real': awayReal,

@@ -55,6 +55,16 @@ export function decryptedSecrets(value: unknown, decrypt: (ciphertext: string) =
   return Object.fromEntries(Object.entries(entries).map(([key, inner]) => [key, decryptedSecrets(inner, decrypt)]));
 }
 
+/** Encrypts the values that `secret` has made. Those that are encrypted stay as they are. */
+export function encryptedSecrets(value: unknown, encrypt: (plaintext: string) => string): unknown {
+  if (Array.isArray(value)) return value.map((inner) => encryptedSecrets(inner, encrypt));
+  if (typeof value !== 'object' || value === null) return value;
+  const entries = value as Record<string, unknown>;
+  if (entries[SIGNATURE] === SECRET && typeof entries['plaintext'] === 'string')
+    return { [SIGNATURE]: SECRET, ciphertext: encrypt(entries['plaintext']) };
+  return Object.fromEntries(Object.entries(entries).map(([key, inner]) => [key, encryptedSecrets(inner, encrypt)]));
+}
+
 /** The provider's record of the Terraform state. It is valid only for outputs that the provider wrote itself. */
 const TERRAFORM_RECORD = '__pulumi_raw_state_delta';
 

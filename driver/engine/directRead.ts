@@ -3,12 +3,12 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { yamlValue } from '../../config/reading/yaml';
-import { decryptedSecrets } from './deployment';
-import { filesAt } from './locks/files';
+import { decryptedSecrets, encryptedSecrets, type StateEntry } from './deployment';
+import { type BackendFiles, filesAt } from './locks/files';
 import { stateLocation } from './locks/location';
 import { SilentBucket } from './locks/s3Files';
 import type { StackPlace } from '../stack/settings';
-import { passphraseDecrypter, type Decrypt } from './passphrase';
+import { passphraseDecrypter, passphraseEncrypter, type Decrypt } from './passphrase';
 import { keptFile } from '../../config/reading/keptFiles';
 
 /*
@@ -32,22 +32,59 @@ interface StateFile {
 
 interface Encrypted {
   secrets_providers?: { type: string; state?: { salt?: string } };
+  resources?: StateEntry[];
 }
 
 /** The same as `stack.exportStack()`: the state, with its secrets in plain text. */
 export async function stateWithoutCli(stack: ReadableStack): Promise<Deployment | undefined> {
   return orUndefined(async () => {
-    const { name: project, backend } = await projectFile(stack);
-    const location = stateLocation(environmentOf(stack)['PULUMI_BACKEND_URL'] ?? '', stack.workspace.workDir);
-    if (!location || backend !== undefined) return undefined;
-    const text = await filesAt(location).read(`.pulumi/stacks/${project}/${stack.name}.json`);
-    const { checkpoint, ...versions } = JSON.parse(text ?? '') as StateFile;
-    const latest = checkpoint.latest ?? checkpoint.Latest;
-    const { type, state } = latest?.secrets_providers ?? {};
-    if (!VERSIONS.includes(versions.version) || type !== 'passphrase' || state?.salt === undefined) return undefined;
-    const decrypt = await decrypterFor(stack, state.salt);
-    return { ...versions, deployment: decryptedSecrets(latest, decrypt) };
+    const { file, latest, salt } = await readStateFile(stack);
+    const { version, features } = file;
+    const deployment = decryptedSecrets(latest, await decrypterFor(stack, salt));
+    return { version, ...(features && { features }), deployment };
   });
+}
+
+/** The resources of a state, whose secrets are still encrypted. */
+export interface StoredEntries {
+  entries: StateEntry[];
+  /** Call it while holding the stack's lock. It encrypts new secrets, and leaves the rest of the file as it is. */
+  write: (entries: StateEntry[]) => Promise<void>;
+}
+
+export async function entriesWithoutCli(stack: ReadableStack): Promise<StoredEntries | undefined> {
+  return orUndefined(async () => {
+    const { files, path, file, latest, salt } = await readStateFile(stack);
+    const encrypt = await passphraseEncrypter(salt, environmentOf(stack), stack.workspace.workDir);
+    const write = (entries: StateEntry[]): Promise<void> => {
+      latest.resources = encryptedSecrets(entries, encrypt) as StateEntry[];
+      return files.write(path, JSON.stringify(file));
+    };
+    return { entries: latest.resources ?? [], write };
+  });
+}
+
+interface ReadFile {
+  files: BackendFiles;
+  path: string;
+  file: StateFile;
+  /** A part of `file`. */
+  latest: Encrypted;
+  salt: string;
+}
+
+/** @throws Error if only the CLI can read it. */
+async function readStateFile(stack: ReadableStack): Promise<ReadFile> {
+  const { name: project, backend } = await projectFile(stack);
+  const location = stateLocation(environmentOf(stack)['PULUMI_BACKEND_URL'] ?? '', stack.workspace.workDir);
+  if (!location || backend !== undefined) throw new Error('expected a folder or a bucket');
+  const [files, path] = [filesAt(location), `.pulumi/stacks/${project}/${stack.name}.json`];
+  const file = JSON.parse((await files.read(path)) ?? '') as StateFile;
+  const latest = file.checkpoint.latest ?? file.checkpoint.Latest ?? {};
+  const { type, state: { salt } = {} } = latest.secrets_providers ?? {};
+  if (!VERSIONS.includes(file.version) || type !== 'passphrase' || salt === undefined)
+    throw new Error('expected a known version, encrypted with a passphrase');
+  return { files, path, file, latest, salt };
 }
 
 interface ProjectFile {

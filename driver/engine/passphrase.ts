@@ -1,4 +1,4 @@
-import { createDecipheriv, pbkdf2 } from 'node:crypto';
+import { createCipheriv, createDecipheriv, pbkdf2, randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -10,6 +10,7 @@ export type Decrypt = (ciphertext: string) => string;
 const ITERATIONS = 1_000_000;
 const KEY_BYTES = 32;
 const TAG_BYTES = 16;
+const NONCE_BYTES = 12;
 /** An encrypted known text follows the salt. It shows whether the passphrase is right. */
 const KNOWN_TEXT = 'pulumi';
 
@@ -27,6 +28,26 @@ export async function passphraseDecrypter(
   environment: NodeJS.ProcessEnv,
   directory: string,
 ): Promise<Decrypt> {
+  const key = await keyFor(salt, environment, directory);
+  return (ciphertext) => decrypted(ciphertext, key);
+}
+
+/** The opposite of `passphraseDecrypter`. */
+export async function passphraseEncrypter(
+  salt: string,
+  environment: NodeJS.ProcessEnv,
+  directory: string,
+): Promise<(plaintext: string) => string> {
+  const key = await keyFor(salt, environment, directory);
+  return (plaintext) => {
+    const nonce = randomBytes(NONCE_BYTES);
+    const cipher = createCipheriv('aes-256-gcm', key, nonce, { authTagLength: TAG_BYTES });
+    const bytes = Buffer.concat([cipher.update(plaintext, 'utf8'), cipher.final(), cipher.getAuthTag()]);
+    return `v1:${nonce.toString('base64')}:${bytes.toString('base64')}`;
+  };
+}
+
+async function keyFor(salt: string, environment: NodeJS.ProcessEnv, directory: string): Promise<Buffer> {
   const [version, saltText = '', ...text] = salt.split(':');
   if (version !== 'v1') throw new Error(`expected a salt of version v1, found ${version}`);
   const phrase = await passphraseIn(environment, directory);
@@ -37,10 +58,9 @@ export async function passphraseDecrypter(
     keys.get(id) ?? promisify(pbkdf2)(phrase, Buffer.from(saltText, 'base64'), ITERATIONS, KEY_BYTES, 'sha256');
   keys.set(id, deriving);
   const key = await deriving;
-  const decrypt: Decrypt = (ciphertext) => decrypted(ciphertext, key);
-  if (decrypt(text.join(':')) !== KNOWN_TEXT)
+  if (decrypted(text.join(':'), key) !== KNOWN_TEXT)
     throw new Error('expected the passphrase of the stack, found another one');
-  return decrypt;
+  return key;
 }
 
 /** The CLI reads the variables in the same order. */

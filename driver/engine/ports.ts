@@ -3,7 +3,7 @@ import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { OWN_RUN, realDeps } from '@prox-ops/operations/step/step';
 import { portsOr } from '../stack/ports';
-import { configWithoutCli, stateWithoutCli } from './directRead';
+import { configWithoutCli, entriesWithoutCli, stateWithoutCli } from './directRead';
 import { ownership } from './locks/owner';
 import { lockStore } from './locks/store';
 import { installPlugins } from './programs';
@@ -12,6 +12,7 @@ import { requireCurrentLayout, writeState } from './stateFile';
 /** What Pulumi keeps on this machine and in its backend. */
 export const backendPorts = portsOr({
   stateWithoutCli,
+  entriesWithoutCli,
   configWithoutCli,
   requireCurrentLayout,
   writeState,

@@ -1,7 +1,9 @@
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
+import type { Deployment as ExportedState, StateEntry } from './deployment';
 import { stateWithoutCli } from './directRead';
 import { waitForStackLock } from './engine';
 import { CommandError, ExitCode } from '../run/exit';
+import type { BackendFiles } from './locks/files';
 import type { StackLock, StackLocks } from './locks/store';
 import { unreadableState } from './unreadableState';
 import { backendPorts } from './ports';
@@ -17,10 +19,41 @@ export interface ChangeOptions {
  * @param change returns the new state, or undefined to keep the old one.
  * @throws CommandError when another run holds the lock, or the state cannot be read.
  */
-export async function changeState(
+export function changeState(
+  stack: Stack,
+  options: ChangeOptions,
+  change: (state: Deployment) => Promise<Deployment | undefined> | Deployment | undefined,
+): Promise<void> {
+  return whileLocked(stack, options, async (files) => {
+    // What is written back comes from the CLI: a mistake in decrypting must never reach the state.
+    const changed = await change(await exportWithCli(stack));
+    if (changed) await backendPorts(stack).writeState(files, stack, changed);
+  });
+}
+
+/**
+ * Like `changeState`, for an edit that reads no secret. Nothing is decrypted, so it mostly needs no start of the CLI.
+ * @param change may find secrets encrypted, and may add new ones with `secret`.
+ */
+export function setInState(
+  stack: Stack,
+  options: ChangeOptions,
+  change: (entries: StateEntry[]) => Promise<StateEntry[]>,
+): Promise<void> {
+  const ports = backendPorts(stack);
+  return whileLocked(stack, options, async (files) => {
+    const stored = await ports.entriesWithoutCli(stack);
+    if (stored) return stored.write(await change(stored.entries));
+    const { deployment, ...versions } = (await exportWithCli(stack)) as ExportedState;
+    const resources = await change(deployment.resources ?? []);
+    await ports.writeState(files, stack, { ...versions, deployment: { ...deployment, resources } });
+  });
+}
+
+async function whileLocked(
   stack: Stack,
   { report, signal }: ChangeOptions,
-  change: (state: Deployment) => Promise<Deployment | undefined> | Deployment | undefined,
+  act: (files: BackendFiles) => Promise<void>,
 ): Promise<void> {
   await waitForStackLock(stack, report, signal);
   const ports = backendPorts(stack);
@@ -28,9 +61,7 @@ export async function changeState(
   await ports.requireCurrentLayout(store.files);
   const lock = await takeLock(store);
   try {
-    // What is written back comes from the CLI: a mistake in directRead.ts must never reach the state.
-    const changed = await change(await exportWithCli(stack));
-    if (changed) await ports.writeState(store.files, stack, changed);
+    await act(store.files);
   } finally {
     await store.remove(lock);
   }

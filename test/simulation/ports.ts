@@ -79,6 +79,7 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
       return lock.engine.engine?.alive === false ? 'orphaned' : 'at work';
     },
     stateWithoutCli: () => awake(() => backend.exported()),
+    entriesWithoutCli: nothing,
     configWithoutCli: nothing,
     requireCurrentLayout: nothing,
     writeState: (_files, _stack, state) => awake(() => backend.write(state)),

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
-import type { LifecycleStep, LifecycleInputs, NodeTarget, ReleaseTarget } from '../runtime/contract.js';
+import type { LifecycleStep, LifecycleInputs, NodeTarget, ReleaseTarget, VmNeeds } from '../runtime/contract.js';
 import {
   announceReplacement,
   noteGuard,
@@ -34,6 +34,7 @@ export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings
   macs: string[];
   /** Of the next VM, see `deviceSlots`. */
   devices?: VmOptions;
+  needs?: VmNeeds;
   /** Why the node cannot get a new VM. */
   noNewVm?: string;
   /** An output: the ids of the devices of earlier updates. */
@@ -42,14 +43,18 @@ export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings
   formerReleases?: ReleaseTarget[];
 };
 
-/** The `formerReleases` after this update. Two are kept, because the latest is the current one again after an `abort`. */
+/** The `formerReleases` after this update. */
 export function formerReleasesOf(
   { node, formerReleases }: IdentityInputs,
   env: Environment = process.env,
 ): ReleaseTarget[] | undefined {
   const ran = nodeInRun(node.name, env).ranBefore;
-  if (!ran) return formerReleases;
-  return [...(formerReleases ?? []).filter((one) => !isDeepStrictEqual(one, ran)), ran].slice(-2);
+  return ran ? withFormerRelease(formerReleases, ran) : formerReleases;
+}
+
+/** Two are kept, because the latest is the current one again after an `abort`. */
+export function withFormerRelease(former: ReleaseTarget[] | undefined, ran: ReleaseTarget): ReleaseTarget[] {
+  return [...(former ?? []).filter((one) => !isDeepStrictEqual(one, ran)), ran].slice(-2);
 }
 
 /** The ids of all devices that the stack file has described for the node. Undefined in a state up to format 2. */

@@ -1,4 +1,4 @@
-import type { LifecycleStep, StepContext, Watch } from '../runtime/contract.js';
+import type { LifecycleStep, StepContext, Watch, WhenPassed } from '../runtime/contract.js';
 import { OWN_RUN, type Step, type StepDeps, type StepInputs } from '../step/step.js';
 import { continueStep, join, leave, stepWithoutLease } from './steps.js';
 import { entryOf, LIFECYCLE, stepsFor, type InPlacePhase } from '../runtime/table.js';
@@ -59,8 +59,8 @@ export class NodeSteps {
   }
 
   /** The same for a node that was changed, which is watched before the lease is released. */
-  finish(steps = stepsFor('lease', 'drain')): Promise<void> {
-    return this.join(steps, this.inputs, { watch: this.watch });
+  finish(steps = stepsFor('lease', 'drain'), whenPassed?: WhenPassed): Promise<void> {
+    return this.join(steps, this.inputs, { watch: this.watch, whenPassed });
   }
 
   underLease<T>(name: string, act: (step: Step) => Promise<T>): Promise<T> {

@@ -96,7 +96,8 @@ export async function expectedBack(step: Step): Promise<Served[]> {
 
 /** Releases the lease, and keeps the node's record for the next nodes. */
 export async function releaseWithRecord(step: Step, how: 'healthy' | 'removed'): Promise<void> {
-  const { runId: run, clock } = step.ctx;
+  const { runId: run, clock, whenPassed } = step.ctx;
+  await whenPassed?.(() => requireLease(step));
   await releaseLease(step, ({ earlier = [], inProgress, batch = [] }, { served }) => {
     const due = inProgress.length > 1;
     const removed = how === 'removed' && { dueUntil: clock.now() + REMOVAL_COUNTS_FOR };

@@ -205,11 +205,28 @@ export interface StepContext {
   wantsNewVm?: boolean;
   /** Absent: as long as the run context says, or not at all. */
   watch?: Watch;
+  /** Called when the node has passed its checks, right before its lease is released. */
+  whenPassed?: WhenPassed | undefined;
   /** The stack file gives the next VM a data disk on the same host. */
   wantsDataDisk?: boolean;
   /** Those of the next VM, and the ids of those that the stack file described before. Absent: not known. */
   devices?: { next: Record<string, Record<string, string>>; former: string[] | undefined };
+  /** What Proxmox must have before the VM is deleted. Absent: not known. */
+  needs?: VmNeeds;
 }
+
+/** What the next VM of a node names in Proxmox, besides its devices. */
+export interface VmNeeds {
+  templateVmId: number;
+  storages: string[];
+  bridges: string[];
+  pool?: string;
+  /** Its data disks that exist already, by their key in the VM: `scsi1`. */
+  volumes?: Record<string, string>;
+}
+
+/** @param requireLease throws if the run no longer holds the lease. */
+export type WhenPassed = (requireLease: () => Promise<unknown>) => Promise<void>;
 
 /** How long the health checks keep running after a changed node has passed them. */
 export interface Watch {

@@ -1,4 +1,5 @@
 import type { Deployment } from '@pulumi/pulumi/automation';
+import { plain } from '../../../driver/engine/deployment';
 import type { Process } from '../process';
 import { schematicOf } from '../world/machines';
 import type { Entry, Pending } from './model';
@@ -50,7 +51,8 @@ export class Backend {
       resources: Entry[];
       pending_operations?: Pending[];
     };
-    this.entries = resources.slice(this.shared.length);
+    // The model has no secrets.
+    this.entries = plain(resources.slice(this.shared.length)) as Entry[];
     this.pending = pending;
   }
 }

@@ -58,10 +58,15 @@ export class ProxmoxTasks {
     else machines.shutDownWithin(vm, 1000 * Number(timeout));
   }
 
-  /** Attaches a data disk: no other change is needed here. */
+  /** Sets the description, or attaches a data disk: no other change is needed here. */
   private configure(path: string): void {
     const vm = this.guestAt(path);
-    const disk = new URLSearchParams(path.split('?')[1]).get('scsi1');
+    const options = new URLSearchParams(path.split('?')[1]);
+    const [disk, description] = [options.get('scsi1'), options.get('description')];
+    if (vm && vm.lock === undefined && description !== null) {
+      if (vm.inputs) vm.inputs = { ...vm.inputs, description };
+      return;
+    }
     if (!vm || disk === null) throw new ProxmoxError(`PUT ${path}: 500`, 500);
     vm.disks = { scsi1: disk.split(',')[0] ?? '' };
   }

@@ -3,7 +3,7 @@ import type { RebootMode } from '../../clients/talos.js';
 import { pullImage } from '../../node/downloads.js';
 import { assertOlderEtcdStarts } from '../../etcd/olderEtcd.js';
 import { fenced, ownRecord, recordProgress, requireLease } from '../../lease/rolloutLease.js';
-import type { LifecycleInputs, ReleaseTarget } from '../../runtime/contract.js';
+import type { LifecycleInputs, ReleaseTarget, WhenPassed } from '../../runtime/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { schematicOf } from '../../node/runningRelease.js';
 import type { Method } from '../../procedure/changeNodes.js';
@@ -20,6 +20,8 @@ import { machineOf, unlessDown } from '../../node/unlessDown.js';
 export abstract class InPlace implements Method {
   readonly name: string;
   readonly steps: NodeSteps;
+  /** May write the change to the state. If the run is killed before that, the lease still names the node. */
+  whenPassed?: WhenPassed;
   protected machine: Progress['machine'] = 'untouched';
 
   constructor(inputs: StepInputs, options: InPlaceOptions) {
@@ -38,7 +40,7 @@ export abstract class InPlace implements Method {
   async join(): Promise<void> {
     this.machine = 'changed';
     await this.steps.join(stepsFor('machine'));
-    await this.steps.finish();
+    await this.steps.finish(stepsFor('lease', 'drain'), this.whenPassed);
   }
 
   restore(): Promise<void> {

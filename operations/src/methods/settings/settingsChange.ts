@@ -5,7 +5,8 @@ import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import { InPlace } from '../inPlace/inPlace.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import type { Undo } from '../../lease/leaseRecord.js';
-import { acquireLease, ownRecord, recordProgress, releaseLease } from '../../lease/rolloutLease.js';
+import { acquireLease, ownRecord, recordProgress, releaseLease, requireLease } from '../../lease/rolloutLease.js';
+import type { WhenPassed } from '../../runtime/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { LeaseLost, messageOf, PreconditionFailed, StepError } from '../../runtime/errors.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
@@ -133,16 +134,22 @@ export class SettingsChange extends InPlace {
     const { steps, before, settings } = this;
     const awaitMachine = (): Promise<void> =>
       this.step(async (step) => before?.machine.awaitWorking(step, settings.timeout));
+    const whenPassed: WhenPassed = async (isHeld) => {
+      // Once the state may have the new settings, the old ones would count as a change by hand.
+      this.isReversible = !this.whenPassed;
+      await this.whenPassed?.(isHeld);
+    };
     await this.explained(async () => {
       if (this.isDrained) {
         await steps.join(stepsFor('machine'));
         await steps.phase('join', awaitMachine);
-        return steps.finish();
+        return steps.finish(stepsFor('lease', 'drain'), whenPassed);
       }
       await steps.phase('health', async () => {
         if (settings.configuration === undefined) await awaitMachine();
         await this.step(async (step) => {
           await before?.cluster?.awaitHealthy(step, steps.watch);
+          await whenPassed(() => requireLease(step));
           await releaseLease(step);
         });
       });

@@ -1,0 +1,56 @@
+import { withFormerRelease } from '@prox-ops/operations/lifecycle/diff';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { mapping } from '../../../config/reading/values';
+import { nodeOf } from '../../run/urn';
+import { editedOutputs, secret, type StateEntry } from '../deployment';
+import { CONFIGURATION_TYPE, IDENTITY_TYPE, VM_TYPE } from '../state';
+import { type ChangeOptions, setInState } from '../stateChange';
+
+/** What a node has since Talos has changed it. Undefined: as before. */
+export interface ChangedMachine {
+  /** A secret. */
+  configuration?: string | undefined;
+  release?: ReleaseTarget | undefined;
+  /** The release that it has left. */
+  ranBefore?: ReleaseTarget | undefined;
+  /** Of its VM. With the old description or template, the next update would replace the VM. */
+  description?: string | undefined;
+  templateVmId?: number | undefined;
+}
+
+/** @param first runs under the stack's lock, and throws to prevent the write. */
+export function recordMachine(
+  stack: Stack,
+  node: string,
+  machine: ChangedMachine,
+  { first, ...options }: ChangeOptions & { first: () => Promise<void> },
+): Promise<void> {
+  return setInState(stack, options, async (entries) => {
+    await first();
+    return entries.map((entry) => (nodeOf(entry.urn, entry.parent) === node ? withMachine(entry, machine) : entry));
+  });
+}
+
+function withMachine(entry: StateEntry, machine: ChangedMachine): StateEntry {
+  const { configuration, release, ranBefore, description, templateVmId: vmId } = machine;
+  const { type, inputs = {}, outputs = {} } = entry;
+  const edited = (both: object, more = {}): StateEntry => ({
+    ...entry,
+    inputs: { ...inputs, ...both },
+    outputs: editedOutputs({ ...outputs, ...both, ...more }),
+  });
+  if (type === CONFIGURATION_TYPE && configuration !== undefined)
+    return edited(
+      { machineConfigurationInput: secret(configuration) },
+      { machineConfiguration: secret(configuration) },
+    );
+  if (type === IDENTITY_TYPE && ranBefore)
+    return edited({}, { formerReleases: withFormerRelease(outputs['formerReleases'] as ReleaseTarget[], ranBefore) });
+  if (type === VM_TYPE && (description ?? vmId) !== undefined) {
+    const cloneIn = (side: typeof inputs): object =>
+      vmId !== undefined && side['clone'] ? { clone: { ...mapping(side['clone']), vmId } } : {};
+    return edited({ ...(description !== undefined && { description }), ...cloneIn(inputs) }, cloneIn(outputs));
+  }
+  return release && inputs['release'] !== undefined ? edited({ release }) : entry;
+}

@@ -3,16 +3,14 @@ import type { ExpectedCluster } from '@prox-ops/operations/verify/expected';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
-import { extensionsOf } from '../../../config/nodes/variants';
 
 /**
  * The cluster that the stack file describes, with the certificates from the state.
- * @param schematics ids in the state by variant. @param snapshotDirectory an absolute path.
+ * @param snapshotDirectory an absolute path.
  */
 export function expectedCluster(
   config: StackConfig,
   access: Pick<ClusterAccess, 'kubeconfig' | 'talosconfig'>,
-  schematics: Record<string, string>,
   snapshotDirectory: string,
 ): ExpectedCluster {
   const { nodes, endpoint } = planCluster(config);
@@ -24,15 +22,7 @@ export function expectedCluster(
     { what: 'Talos CA', base64: talos.caCertificate },
   ];
   return {
-    nodes: nodes.map((node) => {
-      // An adopted machine keeps the image that it was found with, and an own image has no schematic.
-      const schematic = node.found || node.installer !== undefined ? undefined : schematics[node.variant];
-      return {
-        ...node,
-        extensions: extensionsOf(config, node.variant),
-        ...(schematic !== undefined && { schematic }),
-      };
-    }),
+    nodes,
     endpoint,
     snapshotDirectory,
     backupDataDisks: config.proxmox.backupDataDisks,

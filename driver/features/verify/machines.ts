@@ -1,26 +1,139 @@
-import { type Check, symptom, verdict } from '@prox-ops/operations/cluster/check';
+import { type Check, type Symptom, symptom, verdict } from '@prox-ops/operations/cluster/check';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { counted } from '@prox-ops/operations/runtime/words';
-import type { ReadableStack } from '../../engine/directRead';
+import { counted, named } from '@prox-ops/operations/runtime/words';
+import type { ComparedChecks } from '@prox-ops/operations/verify/verify';
+import { extensionsOf } from '../../../config/nodes/variants';
+import { type NodePlan, planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import type { Comparison } from '../../plan/drift/compare';
+import type { Drift } from '../../plan/drift/drift';
 import { editLines, handFindings, unreadText } from '../../plan/drift/findings';
-import { stackStatus } from '../../plan/stackStatus';
+import { liveSchematic, type Sides } from '../../plan/drift/sides';
 
-/** What `status` shows, as a check. */
-export function stackFileCheck(stack: ReadableStack): Check {
+/** A check that shows a part of the comparison. */
+interface Part extends Pick<Check, 'id' | 'describe' | 'how'> {
+  expected: string;
+  /** What it reports if nothing differs. */
+  good: string;
+  has: (drift: Drift) => boolean;
+  /** The nodes about which the comparison lacks the facts for this part. */
+  unknown: (comparison: Comparison) => string[];
+}
+
+/** What `status` shows, as checks. @param compare is called once. */
+export function comparedChecks(
+  config: StackConfig,
+  compare: () => Promise<Comparison>,
+): ComparedChecks & { stackFile: Check } {
+  const { nodes } = planCluster(config);
+  let compared: Promise<Comparison> | undefined;
+  const check = ({ expected, good, has, unknown, ...about }: Part): Check => ({
+    ...about,
+    run: async () => {
+      const comparison = await (compared ??= compare());
+      return verdict(
+        [...problemsOf(comparison.drifts.filter(has)), ...notCompared(unknown(comparison), comparison)],
+        expected,
+        good,
+      );
+    },
+  });
+  return {
+    versions: check(versions(nodes)),
+    images: check(images(config, nodes)),
+    vlans: check(vlans(config, nodes)),
+    stackFile: check(everything(nodes)),
+  };
+}
+
+function problemsOf(drifts: Drift[]): Symptom[] {
+  return [
+    ...editLines(drifts).map((line) => symptom(line, `${line}. To apply that: ${proxOps('roll')}`)),
+    ...handFindings(drifts).map(({ node, object, message, advice }) =>
+      symptom(`${node}: ${object}`, `${message}\n${advice}`),
+    ),
+  ];
+}
+
+function notCompared(nodes: string[], { unread }: Comparison): Symptom[] {
+  if (nodes.length === 0) return [];
+  const message = nodes.every((name) => unread.includes(name))
+    ? unreadText(nodes)
+    : `${named(nodes)} could not be compared with the stack file. To see why: ${proxOps('status')}`;
+  return [symptom(`not compared: ${nodes.join(', ')}`, message)];
+}
+
+/** No difference is found on a node that has not joined, that a run has out of service, or that did not answer. */
+function unknownAmong(nodes: NodePlan[], isRead: (sides: Sides) => boolean): Part['unknown'] {
+  return ({ sides }) =>
+    nodes.flatMap(({ name }) => {
+      const own = sides.get(name);
+      return own && !own.isOut && isRead(own) ? [] : name;
+    });
+}
+
+function hasAnswered({ live }: Sides): boolean {
+  return liveSchematic(live) !== undefined;
+}
+
+function versions(nodes: NodePlan[]): Part {
+  const releases = new Set(nodes.map(({ release }) => `Talos ${release.talos}, kubelet ${release.kubernetes}`));
+  return {
+    id: 'versions',
+    describe: 'every node runs the Talos and Kubernetes releases of the stack file',
+    how: 'Kubernetes: osImage and kubeletVersion of every Node',
+    expected: 'the releases of the stack file',
+    good: `${counted(nodes.length, 'node')}: ${[...releases].join('; ')}`,
+    has: ({ of, found, wanted }) => of === 'release' && found !== wanted,
+    // A Node keeps its versions while its machine is down.
+    unknown: unknownAmong(nodes, (sides) => hasAnswered(sides) && sides.live.kubelet !== undefined),
+  };
+}
+
+function images(config: StackConfig, nodes: NodePlan[]): Part {
+  const variants = [...new Set(nodes.map(({ variant }) => variant))];
+  const extensions = new Set(variants.flatMap((variant) => extensionsOf(config, variant)));
+  const contents = `${counted(variants.length, 'variant')}, ${counted(extensions.size, 'extension')}`;
+  return {
+    id: 'images',
+    describe: 'every node runs the schematic and the extensions of its variant',
+    how: 'talosctl get extensionstatuses on every node, compared with the schematic in the state',
+    expected: 'the schematic and extensions of the stack file',
+    good: `${contents} on ${counted(nodes.length, 'node')}${exceptAdopted(config, nodes)}`,
+    has: ({ of }) => of === 'image',
+    unknown: unknownAmong(nodes, hasAnswered),
+  };
+}
+
+function vlans(config: StackConfig, nodes: NodePlan[]): Part {
+  const vms = nodes.filter(({ metal }) => !metal);
+  const tags = [...new Set(vms.flatMap(({ nics }) => nics.flatMap(({ vlan }) => vlan ?? [])))];
+  const list = tags.sort((left, right) => left - right).join(', ') || 'none';
+  return {
+    id: 'vlans',
+    describe: "every VM's NICs are on the bridges and VLANs of the stack file",
+    how: 'Proxmox: netN of every VM',
+    expected: 'bridges and VLANs of the stack file',
+    good: `VLANs ${list} on ${counted(vms.length, 'VM')}${exceptAdopted(config, vms)}`,
+    has: ({ of, setting }) => of === 'hardware' && /^net\d/.test(setting),
+    unknown: unknownAmong(vms, ({ live }) => live.options !== undefined),
+  };
+}
+
+/** An adopted machine keeps the image and the NICs that it was found with, until it is replaced. */
+function exceptAdopted({ adopted }: StackConfig, nodes: NodePlan[]): string {
+  const names = nodes.map(({ name }) => name).filter((name) => name in adopted.nodes);
+  return names.length > 0 ? `; adopted, and not compared: ${named(names)}` : '';
+}
+
+function everything(nodes: NodePlan[]): Part {
   return {
     id: 'stack-file',
     describe: 'every node has the release, machine configuration, host and hardware of the stack file, and runs',
     how: 'the stack file, the state, the machines and their VMs',
-    run: async () => {
-      const { nodes, drifts, unread } = await stackStatus(stack);
-      const problems = [
-        ...editLines(drifts).map((line) => symptom(line, `${line}. To apply that: ${proxOps('roll')}`)),
-        ...handFindings(drifts).map(({ node, object, message, advice }) =>
-          symptom(`${node}: ${object}`, `${message}\n${advice}`),
-        ),
-        ...(unread.length > 0 ? [symptom(`not compared: ${unread.join(', ')}`, unreadText(unread))] : []),
-      ];
-      return verdict(problems, 'no difference', `${counted(nodes.length, 'node')} as in the stack file`);
-    },
+    expected: 'no difference',
+    good: `${counted(nodes.length, 'node')} as in the stack file`,
+    has: () => true,
+    unknown: ({ unread }) => unread,
   };
 }

@@ -1,4 +1,4 @@
-import type { ReleaseTarget, Role } from '../runtime/contract.js';
+import type { Role } from '../runtime/contract.js';
 
 /** A planned NIC. */
 export interface ExpectedNic {
@@ -19,11 +19,6 @@ export interface ExpectedNode {
   /** SMBIOS UUID, lower case. */
   uuid: string;
   address: string;
-  release: Omit<ReleaseTarget, 'schematic'>;
-  /** Absent if it is not in the state. */
-  schematic?: string;
-  /** Names of the image factory, e.g. siderolabs/drbd. */
-  extensions: string[];
   /** In the order of the VM's configuration. */
   nics: ExpectedNic[];
   dataDisks?: { slot: number }[];

@@ -1,5 +1,5 @@
 import type { TalosCli } from '../clients/talos.js';
-import type { ClockReading, Extension, Link, LinkAddress } from '../clients/talosOutput.js';
+import type { ClockReading, Link, LinkAddress } from '../clients/talosOutput.js';
 import { askNodes, type Answer } from '../clients/askNodes.js';
 import type { ExpectedNode } from './expected.js';
 import { symptom, type Symptom } from '../cluster/check.js';
@@ -7,17 +7,12 @@ import { ended } from '../runtime/words.js';
 
 /** What a machine reports about itself. */
 export interface MachineFacts {
-  version: string;
-  extensions: Extension[];
   links: Link[];
   addresses: LinkAddress[];
 }
 
 /** The parts of the Talos API that a verification reads. */
-export type MachineReader = Pick<
-  TalosCli,
-  'version' | 'extensions' | 'links' | 'linkAddresses' | 'discovered' | 'clock'
->;
+export type MachineReader = Pick<TalosCli, 'links' | 'linkAddresses' | 'discovered' | 'clock'>;
 
 /** Asks every machine only once, and shares the answers between checks. */
 export class Machines {
@@ -31,8 +26,6 @@ export class Machines {
   facts(): Promise<Map<string, Answer<MachineFacts>>> {
     this.asked ??= askNodes(this.nodes, async ({ address }) => ({
       // One request after the other: if a machine does not answer, this costs only one timeout.
-      version: await this.reader.version(address),
-      extensions: await this.reader.extensions(address),
       links: await this.reader.links(address),
       addresses: await this.reader.linkAddresses(address),
     }));
@@ -49,11 +42,11 @@ export class Machines {
  * The problems of every node: what `look` finds, or the error if the node did not answer.
  * @param wrong what its problems mean, to follow the name of the node.
  */
-export function nodeProblems<T>(
-  nodes: readonly ExpectedNode[],
+export function nodeProblems<N extends ExpectedNode, T>(
+  nodes: readonly N[],
   answers: ReadonlyMap<string, Answer<T>>,
   wrong: string,
-  look: (node: ExpectedNode, found: T) => string[],
+  look: (node: N, found: T) => string[],
 ): Symptom[] {
   return nodes.flatMap((node) => {
     const answer = answers.get(node.name) ?? { trouble: 'not asked' };

@@ -4,7 +4,7 @@ import { kubernetesNodesCheck } from '../cluster/nodes.js';
 import { CHECKS, type HealthReport, runChecks } from '../checks/runner.js';
 import { userVolumesCheck } from '../checks/userVolumes.js';
 import { certificatesCheck } from './certificates.js';
-import { clocksCheck, imagesCheck, versionsCheck } from './versions.js';
+import { clocksCheck } from './clocks.js';
 import { diskBackupsCheck } from './diskBackups.js';
 import { etcdSnapshotsCheck } from './etcdSnapshots.js';
 import type { ExpectedCluster } from './expected.js';
@@ -12,30 +12,28 @@ import { ingressCheck } from './ingress.js';
 import { type MachineReader, Machines } from './machines.js';
 import { manifestsCheck } from './manifests.js';
 import { membersCheck } from './members.js';
-import { linksCheck, multusCheck, vlansCheck, type VmReader } from './network.js';
+import { linksCheck, multusCheck } from './network.js';
 import { claimsCheck, replicasCheck, volsyncCheck, volumeSnapshotsCheck } from './volumes.js';
 
-export interface VerifyReaders {
-  talos: MachineReader;
-  proxmox: VmReader;
-}
+/** The checks that compare the nodes with the stack file. The driver has that comparison. */
+export type ComparedChecks = Record<'versions' | 'images' | 'vlans', Check>;
 
 /** Time limit of one check in seconds. It includes timeouts of machines that do not answer, four at a time. */
 const TIMEOUT = 180;
 
 /** All checks for a rebuilt cluster, including the health checks that only read. */
-export function verifyChecks(expected: ExpectedCluster, readers: VerifyReaders): Check[] {
-  const machines = new Machines(readers.talos, expected.nodes);
+export function clusterChecks(expected: ExpectedCluster, talos: MachineReader, compared: ComparedChecks): Check[] {
+  const machines = new Machines(talos, expected.nodes);
   const health = (id: string): Check[] => CHECKS.filter((check) => check.id === id);
   return [
-    versionsCheck(expected, machines),
-    imagesCheck(expected, machines),
+    compared.versions,
+    compared.images,
     manifestsCheck,
-    membersCheck(expected, readers.talos),
+    membersCheck(expected, talos),
     kubernetesNodesCheck,
     etcdCheck,
     linksCheck(expected, machines),
-    vlansCheck(expected, readers.proxmox),
+    compared.vlans,
     multusCheck(expected, machines),
     userVolumesCheck,
     ...health('storage'),
@@ -57,12 +55,6 @@ export function verifyChecks(expected: ExpectedCluster, readers: VerifyReaders):
 }
 
 /** Runs all checks once. Changes nothing and never throws. */
-export async function verifyCluster(
-  ctx: CheckContext,
-  expected: ExpectedCluster,
-  readers: VerifyReaders,
-  more: Check[] = [],
-): Promise<HealthReport> {
-  const settings = { ...ctx.settings, healthCheckTimeout: TIMEOUT };
-  return runChecks({ ...ctx, settings }, [...verifyChecks(expected, readers), ...more]);
+export function runVerification(ctx: CheckContext, checks: Check[]): Promise<HealthReport> {
+  return runChecks({ ...ctx, settings: { ...ctx.settings, healthCheckTimeout: TIMEOUT } }, checks);
 }

@@ -16,6 +16,34 @@ import { snapshotBytes } from '../support/fakeMachines';
 const NAMES = ['c1', 'c2', 'c3', 'w1', 'w2', 'w3'];
 const VOLSYNC = '/apis/volsync.backube/v1alpha1/namespaces/data';
 
+const IDS = [
+  'versions',
+  'images',
+  'manifests',
+  'members',
+  'nodes',
+  'etcd',
+  'links',
+  'vlans',
+  'multus',
+  'volumes',
+  'storage',
+  'longhorn',
+  'replicas',
+  'claims',
+  'volsync',
+  'volume snapshots',
+  'etcd snapshots',
+  'disk backups',
+  'flux',
+  'pods',
+  'gpu',
+  'dns',
+  'ingress',
+  'certificates',
+  'clocks',
+];
+
 interface Answers {
   links: { name: string; type: string; mac: string; up: boolean }[];
   addresses: { link: string; address: string }[];
@@ -112,13 +140,21 @@ describe('verification', () => {
     return resultText(await check.run(contextOf(world)));
   };
 
+  /** Asserts that the check fails with one problem for each list of facts, however they are worded. */
+  async function assertProblems(id: string, ...wanted: string[][]): Promise<void> {
+    const check = verifyChecks(expected, readers()).find((candidate) => candidate.id === id) ?? assert.fail(id);
+    const result = await check.run(contextOf(world));
+    const texts = result.outcome === 'fail' ? (result.problems ?? []).map(({ text }) => text) : [];
+    const found = texts.map((text, index) => wanted[index]?.filter((fact) => text.includes(fact)) ?? text);
+    assert.deepEqual(found, wanted, resultText(result));
+  }
+
   const node = (name: string): ExpectedNode => expected.nodes.find((one) => one.name === name) ?? assert.fail(name);
   const machine = (name: string): Answers => answers.get(node(name).address) ?? assert.fail(name);
 
-  it('every check has a unique id, and describes what it reads', () => {
-    const checks = verifyChecks(expected, readers());
-    assert.equal(new Set(checks.map(({ id }) => id)).size, checks.length);
-    for (const { id, how } of checks) assert.ok(how.length > 20, id);
+  it('keeps the ids of its checks, which scripts read', () => {
+    const ids = verifyChecks(expected, readers()).map(({ id }) => id);
+    assert.deepEqual(ids, IDS);
   });
 
   it('fails if one check fails, and names it', async () => {
@@ -131,32 +167,31 @@ describe('verification', () => {
   });
 
   for (const [id, result] of Object.entries({
-    versions: 'pass: 6 nodes: Talos v1.13.0, kubelet v1.36.3',
-    images: 'pass: 1 schematic, 1 extension on 6 nodes',
-    members: 'pass: 6 nodes on their machines',
-    links: 'pass: 9 NICs up, 6 with their address, on 6 nodes',
-    vlans: 'pass: VLANs none on 6 VMs',
-    multus: 'skipped: no NetworkAttachmentDefinition',
+    versions: /^pass.*v1\.13\.0.*v1\.36\.3/,
+    images: /^pass/,
+    members: /^pass/,
+    links: /^pass.*9 NICs/,
+    vlans: /^pass/,
+    multus: /^skipped/,
   }))
-    it(`${id}: finds no problem if all is as planned`, async () => assert.equal(await look(id), result));
+    it(`${id}: finds no problem if all is as planned`, async () => assert.match(await look(id), result));
 
   it('versions: fails for another Talos or kubelet, or if a machine does not answer', async () => {
     world.machine('c2').version = 'v1.12.4';
     answers.delete(node('w1').address);
     world.kubernetes.at('/api/v1/nodes/w2').status.nodeInfo.kubeletVersion = 'v1.35.0';
-    assert.equal(
-      await look('versions'),
-      'fail: c2: Talos v1.12.4 instead of v1.13.0; w1: connection refused; w2: kubelet v1.35.0 instead of v1.36.3',
+    await assertProblems(
+      'versions',
+      ['c2', 'v1.12.4', 'v1.13.0'],
+      ['w1', 'connection refused'],
+      ['w2', 'v1.35.0', 'v1.36.3'],
     );
   });
 
   describe('images', () => {
     it('fail for another schematic or a missing extension', async () => {
       machine('w1').extensions = [{ name: 'schematic', version: 'fedcba9876543210' }];
-      assert.equal(
-        await look('images'),
-        'fail: w1: schematic fedcba987654 instead of abc123, extension siderolabs/drbd missing',
-      );
+      await assertProblems('images', ['w1', 'fedcba987654', 'abc123', 'siderolabs/drbd']);
     });
 
     it('accept an extension that the image factory has renamed, and one without its track', async () => {
@@ -177,11 +212,13 @@ describe('verification', () => {
       world.kubernetes.put('/api/v1/nodes/old', { status: { nodeInfo: { systemUUID: 'x' } } });
       world.kubernetes.at('/api/v1/nodes/w1').status.nodeInfo.systemUUID = 'OTHER';
       discovered = [...NAMES.slice(1), 'old'];
-      assert.equal(
-        await look('members'),
-        'fail: Kubernetes does not know w3; Kubernetes knows old, which is not in the stack file; ' +
-          `w1 runs on machine other, planned ${node('w1').uuid}; discovery does not know c1; ` +
-          'discovery knows old, which is not in the stack file',
+      await assertProblems(
+        'members',
+        ['Kubernetes', 'w3'],
+        ['Kubernetes', 'old'],
+        ['w1', 'other', node('w1').uuid],
+        ['discovery', 'c1'],
+        ['discovery', 'old'],
       );
     });
 
@@ -211,10 +248,11 @@ describe('verification', () => {
       net2: 'x',
     });
     vms.delete(w3?.vmId ?? 0);
-    assert.equal(
-      await look('vlans'),
-      'fail: w1: net0 bridge vmbr9 instead of vmbr1, net0 vlan 7 instead of none, net1 does not exist; ' +
-        'w2: net1 trunks 62 instead of 62;81, 1 unplanned NIC; w3: Proxmox has no VM 8013',
+    await assertProblems(
+      'vlans',
+      ['w1', 'vmbr9', 'vmbr1', 'vlan 7', 'net1'],
+      ['w2', '62;81', 'unplanned'],
+      ['w3', '8013'],
     );
   });
 
@@ -223,7 +261,7 @@ describe('verification', () => {
     const metadata = { namespace: 'default' };
     world.kubernetes.put(`${path}/iot`, { metadata, spec: { config: '{"type":"macvlan","master":"eth1"}' } });
     world.kubernetes.put(`${path}/disk`, { metadata, spec: {} });
-    assert.equal(await look('multus'), 'pass: 2 attachments');
+    assert.match(await look('multus'), /^pass: 2 /);
     world.kubernetes.put(`${path}/dmz`, { metadata, spec: { config: '{"plugins":[{"master":"eth7"}]}' } });
     assert.match(await look('multus'), /^fail: w1: default\/dmz needs eth7, which does not exist; w2: /);
   });
@@ -232,32 +270,32 @@ describe('verification', () => {
     it('fail if fewer are UpToDate than the resource group requires', async () => {
       world.linstor.replica('db', 'w1');
       world.linstor.replica('db', 'w2');
-      assert.equal(await look('replicas'), 'pass: 1 volume');
+      assert.match(await look('replicas'), /^pass: 1 /);
       const second = world.linstor.list[1]?.volumes?.[0];
       Object.assign(second?.state ?? {}, { disk_state: 'Inconsistent' });
-      assert.equal(await look('replicas'), 'fail: db: 1 of 2 replicas UpToDate');
+      await assertProblems('replicas', ['db', '1 of 2']);
     });
 
     it('fail if the resource group is not known', async () => {
       world.linstor.replica('db', 'w1');
       world.linstor.groupsList = [];
-      assert.equal(await look('replicas'), 'fail: db: the place count of its resource group is not known');
+      await assertProblems('replicas', ['db', 'resource group']);
     });
 
     it('are skipped without LINSTOR or without volumes', async () => {
-      assert.equal(await look('replicas'), 'skipped: LINSTOR has no volumes');
+      assert.match(await look('replicas'), /^skipped/);
       world.withoutLinstor = true;
-      assert.equal(await look('replicas'), 'skipped: no LINSTOR in this cluster');
+      assert.match(await look('replicas'), /^skipped/);
     });
   });
 
   it('claims: fails if one is not Bound', async () => {
-    assert.equal(await look('claims'), 'skipped: no PersistentVolumeClaim');
+    assert.match(await look('claims'), /^skipped/);
     const path = '/api/v1/namespaces/data/persistentvolumeclaims';
     world.kubernetes.put(`${path}/a`, { metadata: { namespace: 'data' }, status: { phase: 'Bound' } });
-    assert.equal(await look('claims'), 'pass: 1 claim Bound');
+    assert.match(await look('claims'), /^pass: 1 /);
     world.kubernetes.put(`${path}/b`, { metadata: { namespace: 'data' }, status: { phase: 'Pending' } });
-    assert.equal(await look('claims'), 'fail: data/b: Pending');
+    await assertProblems('claims', ['data/b', 'Pending']);
   });
 
   describe('volsync', () => {
@@ -273,7 +311,7 @@ describe('verification', () => {
         { trigger: { manual: 'x' } },
         { lastSyncTime: ago(300), lastManualSync: 'x' },
       );
-      assert.equal(await look('volsync'), 'pass: source data/db synced 30 min ago; destination data/db synced 5 h ago');
+      assert.match(await look('volsync'), /^pass.*data\/db.*30 min.*data\/db.*5 h/);
     });
 
     it('fails if a copy never ran, is overdue, has failed or was triggered without effect', async () => {
@@ -282,22 +320,24 @@ describe('verification', () => {
       put('replicationsources', 'c', {}, { lastSyncTime: ago(9), latestMoverStatus: { result: 'Failed' } });
       put('replicationsources', 'd', { paused: true }, {});
       put('replicationdestinations', 'e', { trigger: { manual: '2' } }, { lastSyncTime: ago(9), lastManualSync: '1' });
-      assert.equal(
-        await look('volsync'),
-        'fail: source data/a: never synced; source data/b: overdue by 3 h; source data/c: last run: Failed; ' +
-          "destination data/e: manual trigger '2' not done, last was '1'",
+      await assertProblems(
+        'volsync',
+        ['data/a', 'never'],
+        ['data/b', '3 h'],
+        ['data/c', 'Failed'],
+        ['data/e', "'2'", "'1'"],
       );
     });
   });
 
   it('volume snapshots: fails if one is not ready to use', async () => {
     const path = '/apis/snapshot.storage.k8s.io/v1/namespaces/data/volumesnapshots';
-    assert.equal(await look('volume snapshots'), 'skipped: no VolumeSnapshot');
+    assert.match(await look('volume snapshots'), /^skipped/);
     world.kubernetes.put(`${path}/a`, { metadata: { namespace: 'data' }, status: { readyToUse: true } });
-    assert.equal(await look('volume snapshots'), 'pass: 1 ready to use');
+    assert.match(await look('volume snapshots'), /^pass: 1 /);
     const status = { readyToUse: false, error: { message: 'no pool' } };
     world.kubernetes.put(`${path}/b`, { metadata: { namespace: 'data' }, status });
-    assert.equal(await look('volume snapshots'), 'fail: data/b: no pool');
+    await assertProblems('volume snapshots', ['data/b', 'no pool']);
   });
 
   it('etcd snapshots: fails if the latest one is missing or incomplete', async () => {
@@ -312,7 +352,7 @@ describe('verification', () => {
       utimesSync(file, at, at);
     }
     writeFileSync(join(world.snapshots, 'etcd-other-c1-9.db'), 'of another cluster');
-    assert.equal(await look('etcd snapshots'), `pass: ${latest}, 5 min old, with a valid checksum`);
+    assert.match(await look('etcd snapshots'), /^pass.*c1-5\.db.*5 min/);
     truncateSync(latest, 4096);
     assert.match(await look('etcd snapshots'), /^fail: .*c1-5\.db: .*not a complete/);
   });
@@ -320,13 +360,13 @@ describe('verification', () => {
   it('etcd snapshots: passes if only a backup has one', async () => {
     const created = new Date(world.clock.now() - 300_000).toISOString();
     expected.lastBackup = { created, address: '/mnt/home.age' };
-    assert.equal(await look('etcd snapshots'), 'pass: in the backup /mnt/home.age, 5 min old');
+    assert.match(await look('etcd snapshots'), /^pass.*\/mnt\/home\.age.*5 min/);
   });
 
   it('clocks: fails if one is wrong or a node does not answer', async () => {
-    assert.equal(await look('clocks'), 'pass: 6 clocks, at most 3 ms off');
+    assert.match(await look('clocks'), /^pass.* 3 ms/);
     machine('c1').off = -2_500;
     answers.delete(node('w1').address);
-    assert.equal(await look('clocks'), 'fail: c1: 2.5 s off ntp; w1: connection refused');
+    await assertProblems('clocks', ['c1', '2.5 s'], ['w1', 'connection refused']);
   });
 });

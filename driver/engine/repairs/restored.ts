@@ -4,9 +4,9 @@ import { isSameRelease } from '../../../config/releases/slots';
 import type { Release } from '../../../config/schema';
 import { isUsersResource, nodeOf } from '../../run/urn';
 import { type Deployment, editedOutputs, type StateEntry, withKnownDependencies } from '../deployment';
-import { BOOTSTRAP_TYPE, VM_TYPE } from '../state';
+import { VM_TYPE } from '../state';
 import { changeState, type ChangeOptions } from '../stateChange';
-import { KUBECONFIG_TYPE } from '../stateEntries';
+import { withoutEtcd } from './lostEtcd';
 
 /** A node whose VM is not the one that the state describes. */
 export interface ChangedNode {
@@ -105,26 +105,13 @@ function edited(entry: StateEntry, edit: (old: Properties) => Properties): State
   return { ...entry, inputs: { ...inputs, ...edit(inputs) }, outputs: editedOutputs({ ...outputs, ...edit(outputs) }) };
 }
 
-const GONE_WITH_MACHINES = [BOOTSTRAP_TYPE, KUBECONFIG_TYPE, 'pulumi:providers:kubernetes'];
-
 /**
  * The state of a cluster whose VMs are all gone: without its nodes, and without what was in its etcd. The Talos secrets,
  * templates and the user's resources in other systems stay.
  */
 export function withoutCluster(state: Deployment): Deployment {
-  const gone = new Set<unknown>();
-  const all = state.deployment.resources ?? [];
-  // A state lists what a resource needs before the resource.
-  for (const { urn, type, parent, provider, deletedWith } of all) {
-    const isAddOn = type.startsWith('prox-ops:addons:');
-    const isLost = nodeOf(urn, parent) !== undefined || isAddOn || GONE_WITH_MACHINES.includes(type);
-    const needs = [parent, provider?.replace(/::[^:]*$/, ''), deletedWith];
-    if ((isLost && !isUsersResource(urn)) || needs.some((other) => gone.has(other))) gone.add(urn);
-  }
-  return withResources(
-    state,
-    all.filter(({ urn }) => !gone.has(urn)),
-  );
+  const isOfNode = ({ urn, parent }: StateEntry): boolean => nodeOf(urn, parent) !== undefined;
+  return withResources(state, withoutEtcd(state.deployment.resources ?? [], isOfNode));
 }
 
 function withResources(state: Deployment, resources: StateEntry[]): Deployment {

@@ -1,11 +1,10 @@
 import { valueAt } from '../../../config/reading/values';
-import { splitUrn } from '../../run/urn';
-import { plain, secret, type StateEntry, withKnownDependencies } from '../deployment';
-import { BOOTSTRAP_TYPE, IDENTITY_TYPE, type StackState } from '../state';
+import { plain, secret, type StateEntry } from '../deployment';
+import { IDENTITY_TYPE, type StackState } from '../state';
 import { KUBECONFIG_TYPE } from '../stateEntries';
+import { withoutEtcd } from './lostEtcd';
 
 const STACK_TYPE = 'pulumi:pulumi:Stack';
-const ADD_ONS_TYPE = 'prox-ops:addons:AddOns';
 
 type Credentials = Record<'kubeconfig' | 'talosconfig', string | undefined>;
 
@@ -29,10 +28,7 @@ export function withOutputs(resources: StateEntry[], credentials: Partial<Creden
   );
 }
 
-/** Without the bootstrap and what was stored in that etcd. The kubeconfig goes, too, because it has the earlier VIP. */
+/** For a first build that bootstraps etcd again on the same machines. */
 export function withoutBootstrap(resources: StateEntry[]): StateEntry[] {
-  const left = resources.filter(
-    ({ type, urn }) => ![BOOTSTRAP_TYPE, KUBECONFIG_TYPE].includes(type) && !splitUrn(urn).types.includes(ADD_ONS_TYPE),
-  );
-  return withOutputs(withKnownDependencies(left), { kubeconfig: undefined });
+  return withOutputs(withoutEtcd(resources), { kubeconfig: undefined });
 }

@@ -4,6 +4,7 @@ import { unfinishedWork } from '../../../../driver/features/backup/save';
 import { changeText, openPoints, surveyProxmox } from '../../../../driver/features/backup/survey';
 import type { Deployment, StateEntry } from '../../../../driver/engine/deployment';
 import { withMachines, withoutCluster, withToken } from '../../../../driver/engine/repairs/restored';
+import { withoutBootstrap } from '../../../../driver/engine/repairs/unfinishedBuild';
 import { BOOTSTRAP_TYPE, NODE_READY_TYPE, StackState, VM_TYPE } from '../../../../driver/engine/state';
 import { SECRETS_TYPE } from '../../../../driver/engine/stateEntries';
 import { splitUrn } from '../../../../driver/run/urn';
@@ -88,6 +89,17 @@ describe('the state of an archive', () => {
     const state = byName(withoutCluster(STATE));
     assert.deepEqual(Object.keys(state), ['stack', 'home', 'shared', 'secrets', 'template-a', 'dns']);
     assert.deepEqual(state.dns?.dependencies, []);
+  });
+
+  it("forgets the user's objects in Kubernetes with the bootstrap, too, but keeps the machines", () => {
+    const deletedWith = byName(STATE).bootstrap?.urn;
+    const resources = [...RESOURCES, entry(undefined, 'kubernetes:core/v1:Secret', 'login', {}, { deletedWith })];
+    const left = withoutBootstrap(resources);
+    const gone = resources.filter(({ urn }) => !left.some((one) => one.urn === urn));
+    assert.deepEqual(
+      gone.map(({ urn }) => splitUrn(urn).name),
+      ['applications', 'bootstrap', 'photos', 'login'],
+    );
   });
 
   it('gets a new token', () => {

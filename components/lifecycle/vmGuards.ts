@@ -3,6 +3,7 @@ import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { assertImageExists, removeStaleImage } from '@prox-ops/operations/vm/staleImage';
 import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
+import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/progress';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
@@ -78,7 +79,7 @@ export function vmGuards(
   const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
     const url = String(field(newInputs, 'url'));
     const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases[one]?.talos}/`));
-    await assertImageExists(url, slot, { report: (message) => void pulumi.log.info(message) });
+    await assertImageExists(url, slot, { report: (message) => void pulumi.log.info(HOOK_PROGRESS + message) });
     await removeStaleImage(await access(), {
       host: String(field(newInputs, 'nodeName')),
       storage: String(field(newInputs, 'datastoreId')),

@@ -175,6 +175,7 @@ export const runEvent = z.discriminatedUnion('type', [
   event('notice', 'a problem that does not stop the run, such as a notification that could not be sent', {
     subject: z.string(),
     message: z.string(),
+    hint: z.literal(true).optional().describe('it says why a wait may never end, and is shown at once'),
   }),
   event('run.finished', 'the command has ended', {
     outcome: z

@@ -78,6 +78,10 @@ export class RunLog {
   /** Logs a problem that does not stop the run, or what the user should do afterwards. */
   readonly notice = (subject: string, message: string): void => this.emit({ type: 'notice', subject, message });
 
+  /** Logs why a wait may never end. */
+  readonly hint = (subject: string, message: string): void =>
+    this.emit({ type: 'notice', subject, message, hint: true });
+
   listen(listener: (event: Recorded) => void): void {
     this.listeners.push(listener);
   }

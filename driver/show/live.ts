@@ -9,7 +9,6 @@ import { onlyOnce, warningLines } from './findings';
 import { StepLog } from './stepLog';
 import { say } from '../../tools/print';
 import { printable } from '../run/format';
-import { STILL_WAITING } from './text';
 
 /** Erases the current line and moves the cursor up. */
 const ERASE_AND_UP = '\u001B[2K\u001B[1A';
@@ -25,7 +24,7 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
   const isNew = onlyOnce();
   log.listen((event) => {
     // The picture would cut it, and the user needs it before the run ends.
-    const isHint = event.type === 'notice' && event.message.startsWith(STILL_WAITING);
+    const isHint = event.type === 'notice' && event.hint === true;
     if (!isHint) picture.add(event);
     const lines = event.type === 'preflight' ? warningLines(event.warnings.filter(isNew)) : [];
     if (isHint) lines.push(printable(`${event.subject}: ${event.message}`));

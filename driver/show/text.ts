@@ -85,6 +85,3 @@ export function parallelText(parallel: number | undefined): string {
 function because(text: string | undefined): string {
   return text === undefined ? '' : `: ${text}`;
 }
-
-/** Begins a notice that says why a wait may never end. */
-export const STILL_WAITING = 'Still waiting';

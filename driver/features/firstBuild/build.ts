@@ -1,4 +1,3 @@
-import { HAS_ETCD_DATA } from '@prox-ops/operations/etcd/firstBootstrap';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { type NodePlan, planCluster } from '../../../config/plan';
@@ -14,7 +13,7 @@ import { BuildWatch } from './buildWatch';
 import { diagnose, type Diagnosis } from './diagnosis';
 import { type Machines, machinesOf } from './machines';
 import type { PlannedBuild } from './planBuild';
-import { isConfigured } from './survey';
+import { hasUnrecordedEtcd, isConfigured } from './survey';
 
 /** Updates the whole stack. */
 type Update = (options: Pick<UpdateOptions, 'replace' | 'run' | 'onEvent'>) => Promise<void>;
@@ -45,8 +44,11 @@ export async function build(
     try {
       await update({ ...options, onEvent });
     } catch (error) {
-      if (!(error instanceof UpdateError) || !error.message.includes(HAS_ETCD_DATA) || run.signal.aborted) throw error;
-      // The machine had accepted the bootstrap of an earlier run, and has started etcd since the plan.
+      if (!(error instanceof UpdateError) || run.signal.aborted) throw error;
+      // A machine may have accepted the bootstrap of an earlier run, and have started etcd since the plan.
+      const controlPlanes = planCluster(config).controlPlanes.map(({ name }) => name);
+      const kept = controlPlanes.filter((name) => !blank.some((one) => one.name === name));
+      if (!(await hasUnrecordedEtcd(stack, config, kept))) throw error;
       await recordRunningEtcd(run, config);
       await update({ onEvent });
     }

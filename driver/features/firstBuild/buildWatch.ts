@@ -11,7 +11,6 @@ import type { RunLog } from '../../run/runLog';
 import { nodeOf } from '../../run/urn';
 import { resourcesText } from '../../show/resourceWords';
 import type { Diagnosis } from './diagnosis';
-import { STILL_WAITING } from '../../show/text';
 
 /** Milliseconds. */
 const REPORT_EVERY = 20_000;
@@ -43,7 +42,7 @@ interface Awaited {
 }
 
 interface WatchPorts {
-  log: Pick<RunLog, 'emit' | 'notice'>;
+  log: Pick<RunLog, 'emit' | 'hint'>;
   clock: Clock;
   diagnose: (node: NodePlan) => Promise<Diagnosis>;
 }
@@ -149,6 +148,6 @@ export class BuildWatch {
     const key = found.cause?.replace(/\(.*\)/, '');
     if (key === undefined || this.shown.has(key) || (isSilent && clock.elapsed() - one.since < SILENT_FOR)) return;
     this.shown.add(key);
-    log.notice(name, `${STILL_WAITING} (to correct the stack file, press Ctrl-C). ${found.cause}`);
+    log.hint(name, `Still waiting (to correct the stack file, press Ctrl-C). ${found.cause}`);
   }
 }

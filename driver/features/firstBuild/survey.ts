@@ -12,7 +12,7 @@ import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { plain } from '../../engine/deployment';
 import { vmAddress } from '../../engine/halfMade';
-import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, type StackState, VM_TYPE } from '../../engine/state';
+import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, readState, type StackState, VM_TYPE } from '../../engine/state';
 import { recordedNodes } from '../../plan/renamedNodes';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { BegunMachine, HalfBuilt } from './halfBuilt';
@@ -49,6 +49,15 @@ export async function surveyBuild(
   });
   const member = nodes.find((_, index) => machines[index]?.etcd === 'yes');
   return { machines, bootstrap, isUsed: member && (await isUsed(member, clients).catch(() => undefined)) };
+}
+
+/** Whether one of these control planes has the data of etcd, although the state has no bootstrap. */
+export async function hasUnrecordedEtcd(stack: Stack, config: StackConfig, names: string[]): Promise<boolean> {
+  const state = await readState(stack);
+  const nodes = recordedNodes(state).filter(({ name }) => names.includes(name));
+  if (state.isBootstrapped() || nodes.length === 0) return false;
+  const clients = await machinesOf(stack, config);
+  return (await fewAtOnce(nodes, (node) => etcdOn(asCreated(node, state), clients))).some(({ hasData }) => hasData);
 }
 
 /** The identity has a new address or VM id before the machine does. */

@@ -1,10 +1,10 @@
-import { buildWaitIn } from '@prox-ops/operations/vm/imageBuild';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { narrowsTo } from '../../../config/run/narrowing';
 import type { StateEntry } from '../../engine/deployment';
 import { type Permissions, update, type UpdateOptions } from '../../engine/engine';
+import { hookProgressIn } from '../../engine/hookProgress';
 import { loosenDependencies } from '../../engine/repairs/repairs';
 import { readState, type StackState } from '../../engine/state';
 import { targetedUpdate } from '../../engine/targets';
@@ -132,12 +132,12 @@ export async function applyUpdate(options: ChangeOptions, rollUpdate: RollUpdate
     run: { ...contextOf(options), ...(targets && { controlPlanes: state.members() }), ...rollUpdate.run },
     ...(policyPacks && { policyPacks: policyPacks.filter((pack) => !isBetweenChanges || pack !== OWN_PACK) }),
   };
-  const withImageWaits: UpdateOptions['onEvent'] = (event) => {
-    const wait = buildWaitIn(event.diagnosticEvent?.message ?? '');
-    if (wait !== undefined) log.progress(wait);
+  const withHookProgress: UpdateOptions['onEvent'] = (event) => {
+    const progress = hookProgressIn(event);
+    if (progress !== undefined) log.progress(progress);
     rest.onEvent?.(event);
   };
-  await withoutReadBack(stack, state, { report: log.reconciled, onEvent: withImageWaits }, (onEvent) =>
+  await withoutReadBack(stack, state, { report: log.reconciled, onEvent: withHookProgress }, (onEvent) =>
     update(stack, { ...given, onEvent }, log.reconciled),
   );
 }

@@ -50,9 +50,6 @@ function falseIfMissing(error: unknown): false {
   return false;
 }
 
-/** The driver recognizes this refusal by these words. */
-export const HAS_ETCD_DATA = 'already has the data of etcd';
-
 /**
  * Waits until the first control plane accepts a bootstrap, and all have shown that they have no data. Talos checks only its own
  * disk, so it would start a second cluster. And the provider would repeat a refused request for ten minutes.
@@ -68,7 +65,7 @@ export function awaitEmptyEtcd(
     const holder = all.find(({ hasData }) => hasData);
     if (holder)
       throw new Error(
-        `etcd was not bootstrapped again, because ${holder.name} ${HAS_ETCD_DATA}. To continue with that cluster: ${proxOps('up')}`,
+        `etcd was not bootstrapped again, because ${holder.name} already has the data of etcd. To continue with that cluster: ${proxOps('up')}`,
       );
     const unknown = all.find(({ hasData }) => hasData === undefined);
     if (unknown) return { waiting: `${unknown.name} has not shown whether it has data`, error: unknown.reported };

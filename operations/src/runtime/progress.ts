@@ -6,3 +6,6 @@ export type Report = (message: string, detail?: Detail) => void;
 
 /** A step in the engine has only its standard output, so a mark begins such a line. */
 export const MARKS: Record<Detail, string> = { routine: '· ', wait: '… ' };
+
+/** Begins a message of a hook that the driver shows as the progress of its run. */
+export const HOOK_PROGRESS = '» ';

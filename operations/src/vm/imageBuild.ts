@@ -9,7 +9,6 @@ const REQUEST_TIMEOUT = 25_000;
 const PAUSE = 5000;
 /** A proxy in front of the factory has given up waiting. */
 const GATEWAY_TIMEOUTS = [504, 524];
-const WAITING = 'Waiting for the image factory';
 
 export interface BuildWait {
   clock?: Clock;
@@ -29,7 +28,7 @@ export function awaitImage(url: string, { clock = realClock, report }: BuildWait
     if (!isLate || release === undefined) return { done: refusal };
     const seconds = Math.round((clock.elapsed() - began) / 1000);
     return {
-      waiting: `${WAITING} to build Talos ${release} (${seconds} s of at most ${LONGEST_BUILD / 60_000} minutes).`,
+      waiting: `Waiting for the image factory to build Talos ${release} (${seconds} s of at most ${LONGEST_BUILD / 60_000} minutes).`,
     };
   };
   return until({
@@ -40,11 +39,6 @@ export function awaitImage(url: string, { clock = realClock, report }: BuildWait
     onWaiting: (text) => report?.(text),
     onTimeout: () => undefined,
   });
-}
-
-/** The line about that wait in the output of the engine. */
-export function buildWaitIn(output: string): string | undefined {
-  return new RegExp(`${WAITING} .*?\\)\\.`).exec(output)?.[0];
 }
 
 async function ask(url: string): Promise<{ isLate: boolean; refusal?: string }> {

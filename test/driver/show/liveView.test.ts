@@ -41,6 +41,16 @@ describe('driver/show/live', () => {
     assert.equal(output.split(message).length, 2);
   });
 
+  it('prints a hint above the picture and in full, however it is worded', () => {
+    const log = new RunLog(folder.path, 'run');
+    const screen = Object.assign(new PassThrough(), { columns: 30, rows: 30, isTTY: true });
+    const view = liveView(log, screen as unknown as NodeJS.WriteStream);
+    log.emit(OPENED);
+    log.hint('w1', 'Its VM is on a bridge that does not reach this machine.');
+    assert.match(String(screen.read()).replaceAll(/\s+/g, ' '), /w1: Its VM .* reach this machine\./);
+    view.close();
+  });
+
   it('assumes a usual size if the terminal reports none, such as a serial console', () => {
     assert.match(outputFor({ columns: 0, rows: 0 }), /· k8s-ctrl-1 {2}v1\.11\.3 -> v1\.12\.4/);
   });

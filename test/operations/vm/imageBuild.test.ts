@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
-import { buildWaitIn } from '../../../operations/src/vm/imageBuild';
+import { hookProgressIn } from '../../../driver/engine/hookProgress';
+import { HOOK_PROGRESS } from '../../../operations/src/runtime/progress';
 import { assertImageExists } from '../../../operations/src/vm/staleImage';
 import { VirtualClock } from '../support/virtualClock';
 
@@ -28,7 +29,15 @@ describe('an image that the factory must build first', () => {
     const [report = ''] = await wait('image/built/v1.13.9/x.raw', answers);
     assert.deepEqual(answers, []);
     assert.match(report, /image factory to build Talos v1\.13\.9/);
-    assert.equal(buildWaitIn(`<{%reset%}>${report}<{%reset%}>\n`), report);
+    const shown = (text: string): string | undefined => {
+      const message = `<{%reset%}>${text}<{%reset%}>\n`;
+      return hookProgressIn({
+        sequence: 1,
+        timestamp: 0,
+        diagnosticEvent: { message, color: 'raw', severity: 'info' },
+      });
+    };
+    assert.deepEqual([HOOK_PROGRESS + report, report].map(shown), [report, undefined]);
   });
 
   it('is refused if the factory refuses it later', () =>

@@ -73,7 +73,7 @@ describe('the wait for new nodes', () => {
     const [reports, hints]: [Recorded[], string[]] = [[], []];
     const log = {
       emit: (one: object) => reports.push(one as Recorded),
-      notice: (_: string, text: string) => hints.push(text),
+      hint: (_: string, text: string) => hints.push(text),
     };
     const watch = new BuildWatch([node], false, { log, clock, diagnose: () => answer });
     watch.add(event);

@@ -81,16 +81,21 @@ jobs:
           node: 24 # A schedule takes 40 % less time than with Node 20.
       # Each night runs other schedules.
       - run: npm run simulate -- --minutes 60 --from "${GITHUB_RUN_NUMBER}0000000" --findings simulation.json
-        continue-on-error: true # The next step opens an issue.
-      - run: npm run simulate -- --histories --minutes 30 --from "${GITHUB_RUN_NUMBER}0000000"
+        continue-on-error: true # A later step opens an issue with the seed.
+      - run: npm run simulate -- --histories --minutes 30 --from "${GITHUB_RUN_NUMBER}0000000" --findings histories.json
+        continue-on-error: true
+      # A simulation that has crashed leaves no file. Then its step fails, and the job `report` opens an issue.
       - run: npx prox-ops ci issues simulation.json
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
+      - run: npx prox-ops ci issues histories.json
         if: ${{ !cancelled() }}
         env:
           GITHUB_TOKEN: ${{ github.token }}
 
   report:
     name: report
-    needs: [rehearse, slow]
+    needs: [rehearse, slow, simulate]
     if: always()
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -102,8 +107,9 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: npx prox-ops ci issues --job "rehearsal=$REHEARSAL" --job "slow-tests=$SLOW"
+      - run: npx prox-ops ci issues --job "rehearsal=$REHEARSAL" --job "slow-tests=$SLOW" --job "simulation-job=$SIMULATION"
         env:
           GITHUB_TOKEN: ${{ github.token }}
           REHEARSAL: ${{ needs.rehearse.result }}
           SLOW: ${{ needs.slow.result }}
+          SIMULATION: ${{ needs.simulate.result }}

@@ -27,6 +27,7 @@ function jobsOf(all: Record<string, Workflow>): [where: string, job: Job][] {
   );
 }
 
+const scripts = (job?: Job) => job?.steps.map(({ run }) => run).join('\n') ?? '';
 const usesSecret = (job: Job) => JSON.stringify(job).includes('secrets.');
 
 describe('the workflows of this repository', () => {
@@ -36,11 +37,19 @@ describe('the workflows of this repository', () => {
   });
 
   it('run the gate and all other tests with the commands of a contributor', () => {
-    const scripts = (job?: Job) => job?.steps.map(({ run }) => run).join('\n') ?? '';
     assert.match(scripts(workflows().ci?.jobs.gate), / bash \.ci\/run "\$PART"$/m);
     const parts = readFileSync(join(REPOSITORY, '.ci/run'), 'utf8').match(/(?<=^ {2}\[)\w+(?=\]=)/gm);
     assert.deepEqual(valueAt(workflows().ci?.jobs.gate, ['strategy', 'matrix', 'part']), parts);
     assert.match(scripts(workflows().nightly?.jobs.slow), / npm run test:slow$/m);
+  });
+
+  it('open an issue for each nightly job and each simulation that fails', () => {
+    const { report, ...others } = workflows().nightly?.jobs ?? {};
+    assert.deepEqual(report?.needs, Object.keys(others));
+    for (const job of Object.keys(others)) assert.ok(JSON.stringify(report).includes(`needs.${job}.result`), job);
+    const simulate = scripts(others.simulate);
+    const written = simulate.match(/npm run simulate.*/g)?.map((line) => /--findings (\S+)/.exec(line)?.[1]);
+    assert.deepEqual(simulate.match(/(?<=ci issues )\S+/g), written);
   });
 
   it('fetch the earlier releases, which those tests check out', () => {

@@ -53,7 +53,7 @@ async function main(): Promise<number> {
     until,
     histories,
   });
-  if (values.findings !== undefined) writeFindings(values.findings, failed, text);
+  if (values.findings !== undefined) writeFindings(values.findings, histories, { failed, text });
   return show({ failed, text });
 }
 
@@ -72,10 +72,12 @@ function show({ failed, text }: Report): number {
   return failed ? 1 : 0;
 }
 
-/** For `prox-ops ci issues`. */
-function writeFindings(file: string, failed: boolean, text: string): void {
-  const title = 'A simulated rollout breaks a safety rule';
-  writeFileSync(file, JSON.stringify([{ id: 'simulation', title, ok: !failed, text: `\`\`\`\n${text}\n\`\`\`` }]));
+/** For `prox-ops ci issues`. Each kind has its own id, or the one that passes would close the issue of the other. */
+function writeFindings(file: string, histories: boolean, { failed, text }: Report): void {
+  const issue = histories
+    ? { id: 'histories', title: 'A simulated history breaks a rule' }
+    : { id: 'simulation', title: 'A simulated rollout breaks a safety rule' };
+  writeFileSync(file, JSON.stringify([{ ...issue, ok: !failed, text: `\`\`\`\n${text}\n\`\`\`` }]));
 }
 
 async function search(all: Part): Promise<Report> {

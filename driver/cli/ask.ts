@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { pastedToken } from '../../config/values/secretKeys';
-import { wrapped } from '../../tools/print';
+import { warn, wrapped } from '../../tools/print';
 import { CommandError, ExitCode } from '../run/exit';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../run/outOfGit';
 import { secrets } from '../run/secretFilter';
@@ -26,7 +26,11 @@ export async function confirmed(question: string, word: string, yes = false): Pr
   const ask = (text: string): Promise<string> =>
     answerOf(createInterface({ input: process.stdin, output: process.stdout }), text);
   let answer = await ask(`${wrapped(question)}\nType '${word}': `);
-  if (word !== 'yes') return answer === word;
+  if (word !== 'yes') {
+    if (answer !== word)
+      warn(`Stopped, because you did not type '${word}'. To confirm, run the command again and type that.`);
+    return answer === word;
+  }
   while (!/^(yes|no?|)$/i.test(answer)) answer = await ask("Type 'yes' or 'no': ");
   return answer.toLowerCase() === word;
 }

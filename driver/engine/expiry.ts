@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { proxOps, runningCommand } from '@prox-ops/operations/runtime/remedy';
 import { warn } from '../../tools/print';
 import { kubeconfigClient, talosClient } from './stateEntries';
 
@@ -28,7 +28,7 @@ let warned = false;
 
 /** For commands that only read, and so renew nothing. Warns once. */
 export function warnOfExpiry(outputs: Record<string, unknown>): void {
-  const end = warned ? undefined : nearExpiry(outputs);
+  const end = warned || runningCommand().name === 'secrets rotate' ? undefined : nearExpiry(outputs);
   if (!end) return;
   warned = true;
   const when = `${end < new Date() ? 'expired' : 'expire'} on ${end.toISOString().slice(0, 10)}`;

@@ -1,6 +1,7 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
+import semver from 'semver';
 import { wrapped } from '../../tools/print';
 import type { PlannedNode, RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
@@ -125,24 +126,31 @@ const ONLY_RECORDS = 'Nothing changes in the cluster: prox-ops only updates its 
 
 /** What changes before the nodes and after them. Empty if it exists only in the state. */
 function otherChanges({ nodes, prepare, remaining }: RollPlan): [before: string, after: string] {
-  const [first, last] = [prepare, remaining].map(resourcesText);
+  const [first, last] = [resourcesText(prepare), remainingText(remaining)];
   const [before, after] =
     nodes.length > 0 ? ['Before the first node, the', 'After the last node, the'] : ['The', 'The'];
   return [
     first ? `${before} rollout prepares ${first}.` : '',
-    last ? `${after} rollout changes ${last}. That replaces no node.` : '',
+    last ? `${after} rollout ${last}. That replaces no node.` : '',
   ];
 }
 
+/** `changes 1 kubeconfig, and deletes 2 VM templates` */
+function remainingText(remaining: RollPlan['remaining']): string {
+  const byVerb = groupedBy(remaining, ({ ops, retained }) =>
+    ops.includes('delete') && !retained ? 'deletes' : 'changes',
+  );
+  return [...byVerb]
+    .map(([verb, same]) => [verb, resourcesText(same)])
+    .flatMap(([verb, what]) => (what ? `${verb} ${what}` : []))
+    .join(', and ');
+}
+
 function nodesTable(nodes: PlannedNode[]): string {
-  const rows = nodes.map(({ name, role, vmId, from, to, action }, index) => [
-    index + 1,
-    name,
-    role,
-    vmId || '',
-    fromTo(from, to),
-    action,
-  ]);
+  const rows = nodes.map((node, index) => {
+    const { name, role, vmId, from, to } = node;
+    return [index + 1, name, role, vmId || '', fromTo(from, to), shownAction(node)];
+  });
   return textTable(['', 'node', 'role', 'VM', 'release', 'action'], rows);
 }
 
@@ -184,13 +192,26 @@ function watchLines(nodes: PlannedNode[]): string[] {
   ];
 }
 
-export const VERBS: Record<PlannedNode['action'], string> = {
+type ShownAction = PlannedNode['action'] | 'downgrade';
+
+/** Talos installs an older release like a newer one, so both are the action `upgrade`, also in JSON. */
+function shownAction({ action, from, to }: PlannedNode): ShownAction {
+  const isOlder = action === 'upgrade' && from !== undefined && semver.valid(from) && semver.lt(to, from);
+  return isOlder ? 'downgrade' : action;
+}
+
+export function verbOf(node: PlannedNode): string {
+  return VERBS[shownAction(node)];
+}
+
+const VERBS: Record<ShownAction, string> = {
   replace: 'replace',
   add: 'add',
   remove: 'remove',
   finish: 'finish',
   'roll back': 'roll back',
   upgrade: 'upgrade',
+  downgrade: 'downgrade',
   kubernetes: 'update Kubernetes on',
   apply: 'apply new settings to',
   drain: 'drain and reconfigure',
@@ -199,7 +220,7 @@ export const VERBS: Record<PlannedNode['action'], string> = {
 };
 
 export function namesByVerb(nodes: PlannedNode[]): [verb: string, names: string[]][] {
-  return [...groupedBy(nodes, ({ action }) => VERBS[action])].map(([verb, same]) => [verb, namesOf(same)]);
+  return [...groupedBy(nodes, verbOf)].map(([verb, same]) => [verb, namesOf(same)]);
 }
 
 /** Workers that could be replaced at the same time now. A rollout checks again before each batch. */
@@ -286,7 +307,8 @@ function headline(plan: RollPlan, report: PreflightReport): string {
 
 function nodes(planned: PlannedNode[], { expected }: PreflightReport): string {
   const rows = planned.map((node, index) => {
-    const { name, role, vmId, from, to, action } = node;
+    const { name, role, vmId, from, to } = node;
+    const action = shownAction(node);
     const { ms } = expected[name] ?? {};
     const expectedText = ms === undefined ? 'unknown' : duration(ms);
     return [`${index + 1}`, name, role, `${vmId || ''}`, fromTo(from, to), action, reasonsText(node), expectedText];

@@ -66,7 +66,9 @@ describe('a cluster with Cilium that gets older', () => {
     const { output } = await engine.proxOps('plan');
     assert.match(output, /client certificates.*expire/);
     assert.doesNotMatch(output, /changed since the first build|error/i);
-    await engine.exits(0, 'secrets', 'rotate', '--yes');
+    const rotation = await engine.proxOps('secrets', 'rotate', '--yes');
+    assert.equal(rotation.code, 0, rotation.output);
+    assert.doesNotMatch(rotation.output, /To renew them/);
     assert.equal(nearExpiry(await outputs()), undefined);
   });
 

@@ -16,7 +16,7 @@ import { refuse, refuseLostSettings } from '../guards/blockers';
 import { changeBatch } from '../methods/changeBatch';
 import { tryReadLease } from '../common/lease';
 import { readPlan } from '../../plan/readPlan';
-import { VERBS } from '../../show/planView';
+import { verbOf } from '../../show/planView';
 import { changesSettings, settingsAction } from '../../../config/planner/change';
 import { interruptedSettings, namesInProgress, takeBackInterrupted } from '../methods/nodesInProgress';
 import { afterSettings, exitCodeOf } from '../common/outcome';
@@ -97,7 +97,7 @@ function withoutReboot(node: PlannedNode): PlannedNode[] {
 
 function refuseRollout(nodes: PlannedNode[], previewed: RollPlan): void {
   const ofRollout = nodes.filter(({ action, forced }) => action !== 'apply' && (action !== 'add' || forced));
-  const groups = [...groupedBy(ofRollout, ({ action }) => VERBS[action === 'finish' ? 'replace' : action])];
+  const groups = [...groupedBy(ofRollout, (node) => (node.action === 'finish' ? 'replace' : verbOf(node)))];
   const what = groups.map(([verb, same]) => `${verb} ${named([...new Set(same.map(({ name }) => name))])}`);
   if (what.length > 0)
     throw new NeedsRollout(

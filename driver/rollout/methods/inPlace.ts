@@ -43,7 +43,7 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
   method.record = async () => {
     await recordInState(options, planned, node, {
       what: `Talos ${node.to}`,
-      again: proxOps(`upgrade ${name}`),
+      again: proxOps(`roll --strategy in-place --nodes ${name}`),
       inRun: keepsRelease ? { inPlace: { release } } : { isUpgraded: true },
     });
     await filePorts(stack).forgetAdopted(stackFileOf(stack), name);

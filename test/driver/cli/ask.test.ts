@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline/promises';
 import { PassThrough } from 'node:stream';
-import { answerOf } from '../../../driver/cli/ask';
+import { mock } from 'node:test';
+import { answerOf, confirmed } from '../../../driver/cli/ask';
 
 describe('driver/cli/ask: a question at a terminal', () => {
   function typed(keys: string): Promise<string> {
@@ -13,6 +14,20 @@ describe('driver/cli/ask: a question at a terminal', () => {
 
   it('has the answer without the spaces around it', async () => {
     assert.equal(await typed(' yes \r'), 'yes');
+  });
+
+  it("says why it stops if the answer is 'yes' instead of the name of the cluster", async () => {
+    const input = Object.assign(new PassThrough(), { isTTY: true });
+    mock.getter(process, 'stdin', () => input);
+    mock.method(process.stdout, 'write', () => true);
+    const { mock: written } = mock.method(process.stderr, 'write', () => true);
+    const answer = confirmed('Rotate?', 'home');
+    input.write('yes\n');
+    const isConfirmed = await answer;
+    const text = written.calls.map((call) => String(call.arguments[0])).join('');
+    mock.restoreAll();
+    assert.equal(isConfirmed, false);
+    assert.match(text, /did not type 'home'/);
   });
 
   for (const [name, key] of Object.entries({ 'Ctrl-C': '\x03', 'Ctrl-D': '\x04' }))

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { Command, Option } from 'commander';
 import { acceptSpellings, seconds } from '../../../driver/cli/options';
+import { rollQuestion } from '../../../driver/cli/questions';
 import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import type { PlannedNode, RollPlan } from '../../../driver/plan/rollPlan';
 import { changesOf } from '../../support/planner';
@@ -35,6 +36,21 @@ describe('the terminal', () => {
       assert.equal(text.match(/guest/g)?.length, columns * 5);
       assert.equal(text.includes('│'), columns < 9);
     }
+  });
+
+  it('calls the installation of an older release a downgrade', () => {
+    const planFor = (to: string): RollPlan => planOf(plannedNode('w1', { action: 'upgrade', from: 'v1.13.9', to }));
+    assert.match(planText(planFor('v1.13.8')), /│ downgrade │/);
+    assert.equal(rollQuestion(planFor('v1.13.8')), 'Downgrade w1?');
+    assert.equal(rollQuestion(planFor('v1.13.10')), 'Upgrade w1?');
+  });
+
+  it('says which resources the end of a rollout deletes, and which it changes', () => {
+    const template = (name: string, op: 'delete' | 'update'): RollPlan['remaining'][number] => {
+      return { urn: urn(`prox-ops:template:NodeTemplates$${VM_TYPE}`, name), type: VM_TYPE, name, ops: [op] };
+    };
+    const remaining = [template('a', 'update'), template('b', 'delete'), template('c', 'delete')];
+    assert.match(planText({ ...planOf(), remaining }), /changes 1 VM template, and deletes 2 VM templates\./);
   });
 
   it('shows how long each node is watched', () => {

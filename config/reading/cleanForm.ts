@@ -11,7 +11,8 @@ import { isMapping, type Mapping } from './values';
  */
 export function cleanForm(outer: unknown, value: unknown, outerUnit?: Unit): unknown {
   if (!(outer instanceof z.ZodType) || accepts(outer, value)) return value;
-  // A key without a value gets its default. Without one, it could mean both none and an empty one.
+  // A key that was typed without a value gets its default. If the key has no default, the null stays and is refused:
+  // the user may have meant to leave the section out, or to have it with no settings.
   if (value === null) return outer.safeParse(undefined).data === undefined ? null : undefined;
   const shape = unwrap(outer);
   const unit = unitOf(outer, outerUnit);

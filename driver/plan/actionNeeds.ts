@@ -1,5 +1,5 @@
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
-import { isDrained, keepsVm, replacesVm } from '@prox-ops/operations/preflight/action';
+import { isDrained, isUnbuilt, keepsVm, replacesVm } from '@prox-ops/operations/preflight/action';
 import { dataDiskFindings, unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { haManagerFindings } from '@prox-ops/operations/preflight/haManager';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/hostCeph';
@@ -38,7 +38,7 @@ export async function actionFindings(stack: Stack, request: PreflightRequest, kn
   // A half-made VM has its own finding. Another one, that its address is in use, would only confuse.
   const others = request.changes.filter(({ vmId }) => !halfMade.some(({ vm }) => vm.vmId === vmId));
   const { nodes } = planCluster(config);
-  const added = others.filter(({ action, vmName, metal }) => action === 'add' && vmName === undefined && !metal);
+  const added = others.filter((change) => isUnbuilt(change) && !change.metal);
   const { isVipFree = added.length === nodes.length } = known;
   const macs = nodes.flatMap(({ nics }) => nics.map(({ mac }) => mac));
   return [

@@ -1,4 +1,5 @@
 import { signOfUse, type SignOfUse } from '@prox-ops/operations/clients/neighbours';
+import { isUnbuilt } from '@prox-ops/operations/preflight/action';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
@@ -31,7 +32,7 @@ export async function usedAddresses(
   ports: Ports = { signOfUse, delay: (ms) => realClock.delay(ms) },
 ): Promise<Finding[]> {
   // The VM of an interrupted first join may answer itself. A machine without a VM must answer, and is known by its UUID.
-  const added = changes.filter(({ action, vmName, metal }) => action === 'add' && vmName === undefined && !metal);
+  const added = changes.filter((change) => isUnbuilt(change) && !change.metal);
   const moved = changes.filter(({ address, vmAddress = address }) => vmAddress !== address);
   // A first build deletes all the VMs that it replaces at once.
   const freed = vip === undefined ? [] : moved.map(({ vmAddress }) => vmAddress);

@@ -26,31 +26,37 @@ export async function undoRelease(
   if (!active || !inactive)
     throw new Blocked('There is no release to take back, because the stack file has only one. Nothing was changed.');
   const names = Object.keys(running);
-  const runners = (release: Release): string[] => names.filter((name) => isSameRelease(release, running[name]));
+  const nodesOn = (release: Release): string[] => names.filter((name) => isSameRelease(release, running[name]));
   // `release` with the earlier version has made that one active again, and has left the mistake in the other slot.
-  const isLeftOver = names.length > 0 && runners(inactive).length === 0 && isNewer(inactive, active);
+  const isLeftOver = names.length > 0 && nodesOn(inactive).length === 0 && isNewer(inactive, active);
   const [slot, dropped, keptSlot, kept] = isLeftOver
     ? ([other, inactive, releases.active, active] as const)
     : ([releases.active, active, other, inactive] as const);
-  refuseUsedRelease(dropped, runners(dropped), names, kept);
-  const strangers = names.filter((name) => !runners(kept).includes(name));
+  refuseUsedRelease(dropped, nodesOn(dropped), names, kept);
+  const withoutSlot = names.filter((name) => !nodesOn(kept).includes(name));
   // Two releases without a rollout, and without a look at the state, have overwritten the one that the nodes run.
-  const [common] = Object.values(running);
-  const lost = strangers.length > 0 && !inactive.images && common && runners(common).length === names.length && common;
-  if (strangers.length > 0 && !lost)
+  // The state has its versions, but not the user's own images.
+  const overwritten = withoutSlot.length > 0 && !inactive.images ? commonRelease(running) : undefined;
+  if (withoutSlot.length > 0 && !overwritten)
     throw new Blocked(
-      `The release cannot be taken back, because no slot has the release of ${named(strangers)} any more. Nothing was ` +
+      `The release cannot be taken back, because no slot has the release of ${named(withoutSlot)} any more. Nothing was ` +
         `changed. Restore prox-ops:releases in the stack file from Git. To see what the nodes run: ${proxOps('status')}`,
     );
   // With one slot left, a node cannot be kept on another one.
   const pinned = Object.keys(nodes).filter((name) => nodes[name]?.release !== undefined);
   await writeIfValid(path, [
     [['releases', 'active'], keptSlot],
-    ...(lost ? slotEdits(keptSlot, lost) : []),
+    ...(overwritten ? slotEdits(keptSlot, overwritten) : []),
     [['releases', slot], undefined],
     ...pinned.map((name): Edit => [['nodes', name, 'release'], undefined]),
   ]);
-  return { kept: lost || kept, dropped };
+  return { kept: overwritten ?? kept, dropped };
+}
+
+/** Undefined unless all nodes run the same release. */
+function commonRelease(running: Record<string, Release>): Release | undefined {
+  const [first, ...others] = Object.values(running);
+  return first && others.every((other) => isSameRelease(first, other)) ? first : undefined;
 }
 
 function isNewer(release: Release, than: Release): boolean {

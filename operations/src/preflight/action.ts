@@ -41,3 +41,8 @@ export function isDrained({ action }: WithAction): boolean {
 export function leaves(change: WithAction): boolean {
   return isDrained(change) && change.action !== 'add';
 }
+
+/** The node is new, and no earlier run has begun a VM for it. A new physical node counts, too. */
+export function isUnbuilt({ action, vmName }: WithAction & { vmName?: string }): boolean {
+  return action === 'add' && vmName === undefined;
+}

@@ -3,6 +3,7 @@ import { holderName } from '../clients/diskSlots.js';
 import { type Finding, findingsAbout } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
 import { gib } from '../storage/linstor/placement.js';
+import { isUnbuilt } from './action.js';
 import type { NodeChange } from './request.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
@@ -12,7 +13,7 @@ const MIB = 2 ** 20;
 
 /** Whether the VMs of all new nodes fit together. The other rules look at one VM, and only at its system disk. */
 export function newVmFindings(site: ProxmoxSite, changes: NodeChange[]): Finding[] {
-  const added = changes.filter(({ action, vmName }) => action === 'add' && vmName === undefined);
+  const added = changes.filter(isUnbuilt);
   // Each host lists a shared storage.
   const storages = new Map(
     site.storages.filter(({ available }) => available).map((one) => [`${one.shared || one.host} ${one.name}`, one]),

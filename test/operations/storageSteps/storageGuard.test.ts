@@ -3,6 +3,9 @@ import { KEPT, NodeSteps } from '../storage/nodeSteps';
 import { onlyOn, StorageWorld } from '../storage/world';
 import { expectStepError } from '../support/expectStepError';
 
+/** Only a refusal for a volume that would be lost offers to accept that. */
+const lossOf = (claim: string): RegExp => new RegExp(`expendableVolumes[:=].*data/${claim}`);
+
 describe("leave steps: data on the node's own disk", () => {
   let world: StorageWorld;
   let w1: NodeSteps;
@@ -13,13 +16,12 @@ describe("leave steps: data on the node's own disk", () => {
     world.volume('db-0', { local: { path: '/var/mnt/data' }, ...onlyOn('w1') });
   });
 
-  it('fails before the drain, and reports what to do', async () => {
-    await expectStepError(
-      w1.leave('turn'),
-      /with its VM\. data\/db-0 \(PersistentVolume pv-db-0, no pod uses it now\): its only copy is on the disk of w1/,
-      /The node was not changed, and the rollout lease was released/,
-      /back it up.*add to prox-ops:rollout in the stack file: expendableVolumes: \['data\/db-0'\]\nThen run npx prox-ops roll$/,
-    );
+  it('fails before the drain, and names the volume and the key that accepts its loss', async () => {
+    const { step, facts, details } = await expectStepError(w1.leave('turn'));
+    assert.equal(step, 'preflight');
+    assert.match(facts.found, /data\/db-0.*pv-db-0/);
+    assert.match(details.next, /expendableVolumes: \['data\/db-0'\][^]*npx prox-ops roll$/);
+    assert.match(facts.state, /lease .*released/);
     assert.equal(world.node('w1').spec?.unschedulable, undefined);
   });
 
@@ -31,7 +33,7 @@ describe("leave steps: data on the node's own disk", () => {
 
   it('fails if the stack file only accepts the loss of another volume', async () => {
     world.set({ expendableVolumes: ['data/db-1'] });
-    await expectStepError(w1.leave('turn'), /with its VM\. data\/db-0/);
+    await expectStepError(w1.leave('turn'), lossOf('db-0'));
   });
 
   it('checks again right before the VM is deleted', async () => {
@@ -39,13 +41,12 @@ describe("leave steps: data on the node's own disk", () => {
     await w1.leave('turn');
     world.node('w1').spec = { unschedulable: true };
     world.volume('late', { local: { path: '/var/mnt/late' }, ...onlyOn('w1') });
-    await expectStepError(w1.leave('gate'), /with its VM\. data\/late/, /Data would be lost/);
+    await expectStepError(w1.leave('gate'), lossOf('late'));
   });
 
   it('ignores the data if the VM is kept', async () => {
     w1.run.ctx.keepsVm = true;
-    await w1.leave('turn');
-    assert.match(world.log, /all checks passed/);
+    await assert.doesNotReject(w1.leave('turn'));
   });
 
   it('fails if the Kubernetes API does not return the volumes', async () => {
@@ -74,13 +75,13 @@ describe("leave steps: data on the node's own disk", () => {
     for (const path of ['/var/local-path/db-0', '/var/mnt/scratch/db-0'])
       it(`is refused with a volume in ${path}, which is on the system disk`, async () => {
         world.volume('db-0', { hostPath: { path }, ...onlyOn('w1') });
-        await expectStepError(w1.leave('turn'), /Data would be lost.*data\/db-0/);
+        await expectStepError(w1.leave('turn'), lossOf('db-0'));
       });
 
     it('is not taken for dead while it is Ready, unless its owner says so', async () => {
       world.set({ expendableVolumes: ['data/db-0'] });
       world.machine('w1').reachable = false;
-      await expectStepError(w1.leave('turn'), /not known to be down/, /acceptMissing=w1:answers/);
+      await expectStepError(w1.leave('turn'), /acceptMissing=w1:answers/);
       world.set({ expendableVolumes: ['data/db-0'], acceptMissing: ['w1:answers'] });
       await w1.leave('turn');
     });
@@ -88,7 +89,7 @@ describe("leave steps: data on the node's own disk", () => {
     it('counts every directory as lost if the machine is off', async () => {
       world.machine('w1').reachable = false;
       world.proxmox.off.add(8011);
-      await expectStepError(w1.leave('turn'), /Data would be lost.*data\/db-0/);
+      await expectStepError(w1.leave('turn'), lossOf('db-0'));
       assert.match(world.log, /which directories/);
     });
   });

@@ -106,7 +106,7 @@ describe('mistakes in the settings of real Talos nodes', function () {
   });
 
   // In a container, Talos refuses `forwardKubeDNSToHost: false`. This flag gives new pods the same name server.
-  it('leaves pods with outside names when CoreDNS no longer forwards to the host', async () => {
+  it('recreates the CoreDNS pods after a new resolv.conf of the kubelet, so that they ask the new name server', async () => {
     const dnsPods = async () =>
       (await lab.get<V1PodList>('pods', '--namespace=kube-system', '--selector=k8s-app=kube-dns')).items;
     const boots = async (): Promise<unknown[]> =>

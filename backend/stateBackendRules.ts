@@ -24,9 +24,11 @@ export function encryptionRule(encryption: Encryption): s3.BucketServerSideEncry
 
 /** Locks of the Pulumi CLI. */
 const LOCKS = '.pulumi/locks/';
+/** Its copies of the state, which prox-ops deletes when they are old. */
+const HISTORY = '.pulumi/history/';
 
 /**
- * The bucket's lifecycle rules. Locks need a separate one: each is a new object that is deleted after its update, so its
+ * The bucket's lifecycle rules. Locks and the history need separate ones: each of their objects is written once, so its
  * single old version would never exceed the number to keep.
  */
 export function lifecycleRules(retention: Retention) {
@@ -47,6 +49,12 @@ export function lifecycleRules(retention: Retention) {
       status: 'Enabled',
       filter: { prefix: LOCKS },
       noncurrentVersionExpiration: { noncurrentDays: 1 },
+    },
+    {
+      id: 'forget-deleted-history',
+      status: 'Enabled',
+      filter: { prefix: HISTORY },
+      noncurrentVersionExpiration: { noncurrentDays: retention.days },
     },
   ];
 }

@@ -17,6 +17,7 @@ import { keepOutOfGit, keepOwnFolderOutOfGit, keepSnapshotsOutOfGit } from '../r
 import { type Recorded, RunLog } from '../run/runLog';
 import { secrets } from '../run/secretFilter';
 import { logOpened, type Session, withFinishedEvent } from '../run/session';
+import { expireOldFiles } from '../features/expiry/afterRun';
 import { renewIfDue } from '../features/secrets/renewal';
 import { jsonView, liveView, plainView, type View } from '../show/live';
 import { Notifier } from '../show/notify/notifier';
@@ -52,6 +53,9 @@ const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk', 'catch-up'];
 
 /** Their nodes are not in service, so no alert needs a silence. */
 const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up'];
+
+/** These store files week after week. What the others store, such as the last snapshot of `destroy`, never expires. */
+const RECURRING = ['up', 'roll', 'upgrade'];
 
 /** Milliseconds to wait at the end of a run for notifications and silences that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;
@@ -96,6 +100,7 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
     } finally {
       await Promise.all([notifier.close(NOTIFIER_TIMEOUT), silences?.close(NOTIFIER_TIMEOUT)]);
       await unattended?.end(session);
+      if (RECURRING.includes(command)) await expireOldFiles({ project, runId, log, isUnattended: Boolean(unattended) });
     }
   } finally {
     const files = writeReports(log, options);

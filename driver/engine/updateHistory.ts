@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { requireBackend } from './backend';
-import { filesAt } from './locks/files';
+import { type BackendFiles, filesAt } from './locks/files';
 import { stateLocation } from './locks/location';
 import type { Project } from './project';
 
@@ -22,17 +22,29 @@ const shape = z.object({
 export type PastUpdate = z.infer<typeof shape> & { id: string; isDirect: boolean };
 
 /** Each is a request to the bucket. */
-const MOST = 20;
+export const UPDATES_READ = 20;
+
+/** The folder in which Pulumi keeps each update, with a copy of the state after it. Undefined for other backends. */
+export async function historyOf({ directory, stackName }: Project): Promise<History | undefined> {
+  const location = stateLocation(requireBackend(directory).url, directory);
+  if (!location) return undefined;
+  const { name } = parse(await readFile(join(directory, 'Pulumi.yaml'), 'utf8')) as { name: string };
+  return { files: filesAt(location), path: `.pulumi/history/${name}/${stackName}` };
+}
+
+interface History {
+  files: BackendFiles;
+  path: string;
+}
 
 /** The stack's last updates after the one with this id, the oldest first. Pulumi also records those that fail. */
-export async function updatesAfter({ directory, stackName }: Project, after = ''): Promise<PastUpdate[]> {
-  const location = stateLocation(requireBackend(directory).url, directory);
-  if (!location) return [];
-  const files = filesAt(location);
-  const { name } = parse(await readFile(join(directory, 'Pulumi.yaml'), 'utf8')) as { name: string };
-  const all = await files.list(`.pulumi/history/${name}/${stackName}`);
+export async function updatesAfter(project: Project, after = ''): Promise<PastUpdate[]> {
+  const history = await historyOf(project);
+  if (!history) return [];
+  const { files } = history;
+  const all = await files.list(history.path);
   const paths = all.filter((path) => path.endsWith('.history.json') && basename(path) > after).sort();
-  const updates = paths.slice(-MOST).map(async (path): Promise<PastUpdate[]> => {
+  const updates = paths.slice(-UPDATES_READ).map(async (path): Promise<PastUpdate[]> => {
     const text = await files.read(path);
     const update = orUndefined(() => shape.parse(JSON.parse(text ?? '')));
     if (!update) return [];

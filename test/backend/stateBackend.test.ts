@@ -127,6 +127,12 @@ describe('StateBackend', () => {
       assert.deepEqual([states.status, locks.status], ['Enabled', 'Enabled']);
     });
 
+    it('deletes the last version of a deleted file of the history by age, and no file that still exists', () => {
+      const [, , history] = only('BucketLifecycleConfiguration').inputs.rules;
+      assert.deepEqual(history?.filter, { prefix: '.pulumi/history/' });
+      assert.deepEqual([history.noncurrentVersionExpiration, history.expiration], [{ noncurrentDays: 7 }, undefined]);
+    });
+
     it('creates the lifecycle rules after versioning is enabled', () => {
       assert.deepEqual(dependencies('BucketLifecycleConfiguration'), ['BucketVersioning']);
     });

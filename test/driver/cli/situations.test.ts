@@ -258,7 +258,7 @@ describe('the cause of a situation', () => {
     for (const command of Object.keys(REACTIONS)) assert.notEqual((await found.reaction(command))[0], 'R', command);
   });
 
-  it('is for health to find if the control planes run, and health does not advise itself', async () => {
+  it('advises health if the control planes run and the API is silent, except in health itself', async () => {
     const found = await Found.running();
     found.site.world.machines.controlPlanes.serving = () => [];
     const cause = 'The cluster simulated does not answer, although its control planes run (connection refused).';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { memorySettings } from '../../../driver/engine/cliEnvironment';
+import { cliEnvironment, memorySettings } from '../../../driver/engine/cliEnvironment';
 import { runPulumi } from '../../../driver/engine/pulumiCli';
 import { script, temporaryFolder } from '../../tools/fakes';
 
@@ -13,6 +13,12 @@ describe('the environment of the Pulumi CLI', () => {
 
   for (const command of ['up', 'destroy', 'refresh', 'import'])
     it(`keeps them in ${command}`, async () => assert.equal(await skips(command, '--message', 'preview'), ''));
+
+  it('has no second copy of the state after an update, unless the user wants it', () => {
+    const name = 'PULUMI_DIY_BACKEND_DISABLE_CHECKPOINT_BACKUPS';
+    const values = [{}, { [name]: 'false' }].map((own) => cliEnvironment(['up'], own)[name]);
+    assert.deepEqual(values, ['true', 'false']);
+  });
 });
 
 describe('the memory settings of an engine', () => {

@@ -1,0 +1,108 @@
+import { readFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { z } from 'zod';
+import type { StackConfig } from '../../../config/schema';
+import { filesAt, unlessMissing } from '../../engine/locks/files';
+import type { Project } from '../../engine/project';
+import { StackNote } from '../../engine/stackNote';
+import { historyOf, UPDATES_READ } from '../../engine/updateHistory';
+import { ExitCode, messageOf } from '../../run/exit';
+import { type Recorded, type RunLog, runsDirectory } from '../../run/runLog';
+import { writeAtomically } from '../../show/report/files';
+import { readStackFile } from '../../stack/stackFile';
+import { expire, type GrowingFolder, type Occasion, type Stored } from './expiring';
+
+interface Run {
+  project: Project;
+  runId: string;
+  log: Pick<RunLog, 'events' | 'notice'>;
+  isUnattended: boolean;
+}
+
+const KEPT_SNAPSHOTS = 10;
+const KEPT_LOGS = 20;
+
+/** The events of a run that has only looked. All other logs stay: they show who changed what, and `orphans` needs them. */
+const WITHOUT_CHANGE: Recorded['type'][] = ['run.opened', 'preflight', 'notice', 'run.finished'];
+
+const names = z.array(z.string());
+
+/** Notes what a run has stored, and deletes what earlier ones have stored long ago. Call it last. Never throws. */
+export async function expireOldFiles({ project, runId, log, isUnattended }: Run, now = Date.now()): Promise<void> {
+  const { events } = log;
+  const began = Date.parse(events[0]?.at ?? '');
+  // While runs fail, a recovery may need a copy from before the first of them.
+  const mayDelete = events.findLast((event) => event.type === 'run.finished')?.exitCode === ExitCode.ok;
+  const hasLooked = events.every(({ type }) => WITHOUT_CHANGE.includes(type));
+  const ofLog: Occasion = { isOwn: ({ name }) => isUnattended && hasLooked && name === runId, now, mayDelete: true };
+  const tried = (what: string, act: () => Promise<void>): Promise<void> =>
+    act().catch((error: unknown) => log.notice('clean-up', `Old ${what} were not deleted: ${messageOf(error)}`));
+  await tried('event logs', () => expireNoted(eventLogs(project), localNote(project, 'logs'), ofLog));
+  // Such a run has stored nothing else, and may have failed because the bucket does not answer.
+  if (hasLooked && !mayDelete) return;
+  await tried('etcd snapshots', async () => {
+    const config = await readStackFile(project.stackFile);
+    // The folder may also have the snapshots of a person, and those of another cluster.
+    const nodes = events.flatMap((event) => (event.type === 'run.started' ? event.nodes : []));
+    const isOwn = ({ name, at }: Stored): boolean =>
+      at >= began && nodes.some((node) => name.startsWith(`etcd-${config.cluster.name}-${node.name}-`));
+    await expireNoted(snapshots(project, config), localNote(project, 'snapshots'), { isOwn, now, mayDelete });
+  });
+  await tried('copies of the state', async () => {
+    const history = await historyOf(project);
+    if (!history) return;
+    const folder = { ...history, storedOf: updateOf, keep: UPDATES_READ };
+    const note = new StackNote(project, 'expiring-history', names);
+    await expireNoted(folder, note, { isOwn: ({ at }) => at >= began, now, mayDelete });
+  });
+}
+
+type Note = Pick<StackNote<string[]>, 'read' | 'write'>;
+
+async function expireNoted(folder: GrowingFolder, note: Note, occasion: Occasion): Promise<void> {
+  const before = (await note.read()) ?? [];
+  const after = await expire(folder, before, occasion);
+  // In a bucket with versions, each write stays.
+  if (!isDeepStrictEqual(after, before)) await note.write(after);
+}
+
+/** For files of this machine. */
+function localNote({ directory, stackName }: Project, what: string): Note {
+  const file = join(directory, '.prox-ops', `expiring-${what}-${stackName}.json`);
+  return {
+    read: async () => {
+      const text = await readFile(file, 'utf8').catch(unlessMissing<string>);
+      return orUndefined(() => names.parse(JSON.parse(text ?? '')));
+    },
+    write: (value) => Promise.resolve(writeAtomically(file, JSON.stringify(value), 0o600)),
+  };
+}
+
+/** Pulumi writes `STACK-NANOSECONDS.history.json` and `.checkpoint.json`, and in a folder `.attrs` for each. */
+function updateOf(file: string): Stored | undefined {
+  const [, name, milliseconds] = /^(.+-(\d{13})\d{6})\.(history|checkpoint)\.json/.exec(file) ?? [];
+  return name === undefined ? undefined : { name, at: Number(milliseconds) };
+}
+
+/** The snapshot for a next VM has no time in its name. */
+function snapshots({ directory }: Project, { rollout }: StackConfig): GrowingFolder {
+  const storedOf = (name: string): Stored | undefined => {
+    const found = /-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)-(\d{3}Z)\.db$/.exec(name);
+    return found ? { name, at: Date.parse(`${found[1]}:${found[2]}:${found[3]}.${found[4]}`) } : undefined;
+  };
+  const files = filesAt({ kind: 'file', directory: resolve(directory, rollout.snapshotDirectory) });
+  return { files, path: '', storedOf, keep: KEPT_SNAPSHOTS };
+}
+
+function eventLogs({ directory }: Project): GrowingFolder {
+  const storedOf = (file: string): Stored | undefined => {
+    const [, name, ...time] = /^((\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)-\w+)\.jsonl$/.exec(file) ?? [];
+    const [year, month, dayAndHour, minute, second] = time;
+    return name === undefined
+      ? undefined
+      : { name, at: Date.parse(`${year}-${month}-${dayAndHour}:${minute}:${second}Z`) };
+  };
+  return { files: filesAt({ kind: 'file', directory: runsDirectory(directory) }), path: '', storedOf, keep: KEPT_LOGS };
+}

@@ -31,7 +31,7 @@ const EXCERPTS: Record<string, Excerpt> = {
   rollback: ['rolled-back-rollout', 'roll', /the change has failed[^]*rolling back/, /rolled back in[^]*--clear/],
   unfinished: ['failed-rollout', 'status', /┌[^]*prox-ops roll/],
   'no room': ['runbook-troubleshooting', 'replicas must move, and the pools are full: plan', BLOCKER],
-  'no Talos': ['runbook-troubleshooting', 'talos-unreachable: verify', /✗ images/],
+  'no Talos': ['runbook-troubleshooting', 'talos-unreachable: verify', /✗ links/],
   'no API': ['runbook-break-glass', 'kubernetes-api-down: plan', SITUATION],
   'no quorum': ['runbook-break-glass', 'two control planes are off: plan', SITUATION],
   'no LINSTOR': ['runbook-break-glass', 'linstor-unreachable: health', /✗ storage/],

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { TalosImage } from '../world/world.js';
 import { refusal } from './errors.js';
-import { killHost, removeHost, removeHostFolder } from './lost-host.js';
+import { bootHost, killHost, removeHost, removeHostFolder } from './lost-host.js';
 import type { Site } from './site.js';
 import { backupOf, restoreVm, type Backup, type RestoreOrder } from './vm/backup.js';
 import { freeVolumes, removeVm } from './vm/destroy.js';
@@ -11,6 +11,7 @@ import type { Vm } from './vm/model.js';
 import { powerOn } from './vm/power.js';
 import { parseDrive, printDrive } from './vm/drives.js';
 import { parseNic, printNic } from './vm/nics.js';
+import { deleteSnapshot, takeSnapshot } from './vm/snapshots.js';
 
 const HAND = 'hand';
 
@@ -121,7 +122,8 @@ export class ByHand {
   /** Takes a snapshot, or deletes all of them. */
   snapshot(vmid: number, name?: string): void {
     const vm = this.vm(vmid);
-    vm.snapshots = name === undefined ? [] : [...(vm.snapshots ?? []), name];
+    if (name !== undefined) return takeSnapshot(this.site, vm, name);
+    for (const snapshot of vm.snapshots ?? []) deleteSnapshot(vm, snapshot.name);
   }
 
   /** Removes a VM even if it is running or protected. `keepDisks` leaves its images behind, unreferenced. */
@@ -142,9 +144,14 @@ export class ByHand {
     restoreVm(this.site, backup, order, HAND);
   }
 
-  /** Cuts a host's power. Clearing the fault host-offline brings the host back, with its VMs stopped. */
+  /** Cuts a host's power. */
   killHost(name: string): void {
     killHost(this.site, name);
+  }
+
+  /** A host that was off boots, and starts its VMs that have `onboot`. */
+  bootHost(name: string): void {
+    bootHost(this.site, name);
   }
 
   /** `pvecm delnode` after the host has died with its disks. The cluster still lists its VMs. */

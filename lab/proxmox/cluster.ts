@@ -1,5 +1,6 @@
 import type { Hardware, Hypervisors, World } from '../world/world.js';
 import { ByHand } from './by-hand.js';
+import { Console } from './console.js';
 import { watchLostHosts } from './lost-host.js';
 import { keepReporting } from './reporting.js';
 import { watchReusedIds } from './reused-id.js';
@@ -12,11 +13,14 @@ export class ProxmoxCluster implements Hypervisors {
   readonly site: Site;
   /** Changes that people make without the API. */
   readonly byHand: ByHand;
+  /** Changes that people make in the web interface, or with `qm`. */
+  readonly console: Console;
 
   /** `resolveImage` returns what an image URL serves. A URL that it doesn't know can't be downloaded. */
   constructor(world: World, options: { resolveImage: ResolveImage }) {
     this.site = new Site(world, options.resolveImage);
     this.byHand = new ByHand(this.site);
+    this.console = new Console(this.site);
     for (const stop of [watchReusedIds(this.site, this.byHand), watchLostHosts(this.site)])
       world.signal.addEventListener('abort', stop, { once: true });
     void keepReporting(this.site);
@@ -28,7 +32,8 @@ export class ProxmoxCluster implements Hypervisors {
   }
 
   running(vmid: number): boolean {
-    return this.site.vms.find(vmid)?.power !== undefined;
+    const power = this.site.vms.find(vmid)?.power;
+    return power !== undefined && !power.isPaused;
   }
 
   guestPowerOff(vmid: number): void {

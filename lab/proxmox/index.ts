@@ -2,23 +2,9 @@ import type { Server } from 'node:https';
 import { issue, type Authority, type Pem } from '../world/certificates.js';
 import type { ProxmoxHost } from '../world/inventory.js';
 import type { World } from '../world/world.js';
+import { API } from './api.js';
 import type { ProxmoxCluster } from './cluster.js';
-import { Router } from './http/router.js';
 import { listen } from './http/server.js';
-import { accessRoutes } from './routes/access.js';
-import { backupRoutes } from './routes/backup.js';
-import { cephRoutes } from './routes/ceph.js';
-import { clusterRoutes } from './routes/cluster.js';
-import { firewallRoutes } from './routes/firewall.js';
-import { guestRoutes } from './routes/guest.js';
-import { mappingRoutes } from './routes/mappings.js';
-import { membershipRoutes } from './routes/memberships.js';
-import { nodeRoutes } from './routes/nodes.js';
-import { poolRoutes } from './routes/pools.js';
-import { qemuRoutes } from './routes/qemu.js';
-import { storageRoutes } from './routes/storage.js';
-import { taskRoutes } from './routes/tasks.js';
-import { demandPrivileges, visible } from './access/needs.js';
 
 export { ByHand, type HandMadeVm } from './by-hand.js';
 export { ProxmoxCluster } from './cluster.js';
@@ -47,25 +33,10 @@ export async function startProxmox(
   world: World,
   { cluster, tls, authority, tokens }: ProxmoxOptions,
 ): Promise<{ close(): Promise<void> }> {
-  const routes = [
-    accessRoutes,
-    backupRoutes,
-    clusterRoutes,
-    membershipRoutes,
-    nodeRoutes,
-    storageRoutes,
-    taskRoutes,
-    qemuRoutes,
-    guestRoutes,
-    firewallRoutes,
-    cephRoutes,
-    mappingRoutes,
-    poolRoutes,
-  ];
   if (authority !== undefined) cluster.site.authority = authority;
   const api = {
     site: cluster.site,
-    router: new Router(routes.flat(), { demandPrivileges, visible }),
+    router: API,
     tokens: cluster.site.tokens,
   };
   for (const token of tokens) cluster.site.tokens.add(token);

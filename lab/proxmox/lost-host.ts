@@ -1,6 +1,8 @@
 import { FaultError } from '../world/faults.js';
 import { refusal } from './errors.js';
 import type { Site } from './site.js';
+import { isTemplate } from './vm/model.js';
+import { startVm } from './vm/power.js';
 
 const HAND = 'hand';
 
@@ -9,6 +11,13 @@ export function killHost(site: Site, name: string): void {
   assertMember(site, name);
   site.world.faults.set('host-offline', name);
   for (const vm of site.vms.on(name)) site.powerOff(vm, HAND);
+}
+
+/** The host starts its VMs that have `onboot`. One that cannot start stays off. */
+export function bootHost(site: Site, name: string): void {
+  assertMember(site, name);
+  site.world.faults.clear('host-offline', name);
+  for (const vm of site.vms.on(name)) if (vm.config.onboot === '1' && !isTemplate(vm)) startVm(site, vm, HAND);
 }
 
 /**

@@ -32,6 +32,10 @@ export class PciMappings {
     return devices;
   }
 
+  remove(id: string): void {
+    this.mappings.delete(id);
+  }
+
   /** `pvesh create /cluster/mapping/pci` */
   addDevice(host: string, device: ProxmoxHost['pci'][number]): void {
     const { id, path, subsystemId, iommuGroup, mapping: name, description } = device;

@@ -1,4 +1,5 @@
 import { isIPv4 } from 'node:net';
+import type { ProxmoxStorage } from '../world/inventory.js';
 import type { Site } from './site.js';
 import type { Volume } from './volumes.js';
 import { ownDrives, parseDrive } from './vm/drives.js';
@@ -74,7 +75,7 @@ export function vmStatus(site: Site, vm: Vm): Row {
   const row = vmRow(site, vm);
   return {
     ...row,
-    qmpstatus: row.status,
+    qmpstatus: vm.power?.isPaused ? 'paused' : row.status,
     ha: { managed: 0 },
     ...(agentEnabled(vm) ? { agent: 1 } : {}),
     ...(vm.power
@@ -91,6 +92,7 @@ export function vmStatus(site: Site, vm: Vm): Row {
 export function vmFigures(site: Site, vm: Vm): Row {
   return {
     ...figures(site, vm),
+    ...(vm.power?.isPaused && { status: 'paused' }),
     ...DISK_TRAFFIC,
     maxcpu: coresOf(vm.power?.config ?? vm.config),
     template: isTemplate(vm) ? 1 : 0,
@@ -190,6 +192,12 @@ export function storageStatus(site: Site, name: string, host: string): Row {
     used,
     avail: capacity - used,
   };
+}
+
+/** A storage that is disabled, or meant for other hosts. */
+export function unusableStorage({ type, shared, content }: ProxmoxStorage): Row {
+  const figures = { enabled: 0, active: 0, total: 0, used: 0, avail: 0 };
+  return { type, content: content.join(','), shared: shared ? 1 : 0, ...figures };
 }
 
 export function volumeRow(site: Site, volume: Volume): Row {

@@ -133,8 +133,9 @@ export class Site {
   /** Cuts the VM's power. */
   powerOff(vm: Vm, by: string): void {
     if (!vm.power) return;
+    const { isPaused } = vm.power;
     delete vm.power;
-    this.announce('vm.stopped', vm, by);
+    if (!isPaused) this.announce('vm.stopped', vm, by);
     const watchers = this.powerWatchers.get(vm);
     this.powerWatchers.delete(vm);
     for (const watcher of watchers ?? []) watcher();

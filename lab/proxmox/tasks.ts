@@ -36,7 +36,10 @@ export interface Task extends TaskOrder {
 export class Tasks {
   private readonly tasks = new Map<string, Task>();
   private readonly running = new Map<string, AbortController>();
+  private readonly results = new Map<string, Promise<void>>();
   private nextPid = 4242;
+  /** Starts a worker after the API has answered. Virtual time needs its own way to do that. */
+  defer: (start: () => void) => void = (start) => void setImmediate(start);
 
   constructor(private readonly world: World) {}
 
@@ -58,14 +61,13 @@ export class Tasks {
       },
       signal: AbortSignal.any([this.world.signal, stop.signal]),
     };
-    setImmediate(() => {
-      Promise.resolve()
-        .then(() => worker(handle))
-        .then(
-          () => this.finish(task, warnings === 0 ? 'OK' : `WARNINGS: ${warnings}`),
-          (error: unknown) => this.finish(task, stop.signal.aborted ? 'received interrupt' : reasonOf(error)),
-        );
-    });
+    const result = new Promise<void>((resolve) => this.defer(resolve))
+      .then(() => worker(handle))
+      .then(
+        () => this.finish(task, warnings === 0 ? 'OK' : `WARNINGS: ${warnings}`),
+        (error: unknown) => this.finish(task, stop.signal.aborted ? 'received interrupt' : reasonOf(error)),
+      );
+    this.results.set(task.upid, result);
     return task.upid;
   }
 
@@ -76,6 +78,12 @@ export class Tasks {
     const task = this.tasks.get(upid);
     if (!task || task.node !== node) throw badParameters({ upid: 'no such task' });
     return task;
+  }
+
+  /** Waits for a task. @returns its exit status. */
+  async ended(upid: string): Promise<string> {
+    await this.results.get(upid);
+    return this.tasks.get(upid)?.exitstatus ?? 'unexpected status';
   }
 
   /** Newest first. */

@@ -56,22 +56,28 @@ export class Volumes {
 
   /** The storages that a host can use. */
   on(host: string): ProxmoxStorage[] {
-    return this.world.inventory.storages.filter(({ hosts }) => hosts === undefined || hosts.includes(host));
+    return this.world.inventory.storages.filter(({ hosts, disabled }) => !disabled && (hosts?.includes(host) ?? true));
   }
 
   /** @throws PveError when the storage doesn't exist or isn't available on that host. */
   enabled(name: string, host: string): ProxmoxStorage {
     const storage = this.storage(name);
+    if (storage.disabled) throw refusal(`storage '${name}' is disabled`);
     if (!this.on(host).includes(storage)) throw refusal(`storage '${name}' is not available on node '${host}'`);
     const capacity = this.world.inventory.hosts.find((one) => one.name === host)?.capacities?.[name];
     return capacity === undefined ? storage : { ...storage, capacity };
   }
 
+  /** @throws PveError when the host can't use the storage for disks of VMs. */
+  forImages(name: string, host: string): ProxmoxStorage {
+    const storage = this.enabled(name, host);
+    if (!storage.content.includes('images')) throw refusal(`storage '${name}' does not support content-type 'images'`);
+    return storage;
+  }
+
   /** Creates a disk image. @throws PveError when the storage can't hold it or its name is taken. */
   allocate(order: Allocation): Volume {
-    const storage = this.enabled(order.storage, order.host);
-    if (!storage.content.includes('images'))
-      throw refusal(`storage '${storage.name}' does not support content-type 'images'`);
+    const storage = this.forImages(order.storage, order.host);
     const label = order.suffix ? `vm-${order.vmid}-${order.suffix}` : this.freeName(order);
     const format = storage.type === 'dir' && order.suffix === 'cloudinit' ? 'qcow2' : 'raw';
     const name = imagePath(storage, order.vmid, label, format);
@@ -103,8 +109,8 @@ export class Volumes {
 
   /** @throws PveError with the storage's own message when the volume doesn't exist. */
   get(volid: string, host: string): Volume {
-    const volume = this.find(volid, host);
-    if (!volume) throw refusal(missingText(this.enabled(volid.split(':')[0]!, host), volid));
+    const [storage, volume] = [this.enabled(volid.split(':')[0]!, host), this.find(volid, host)];
+    if (!volume) throw refusal(missingText(storage, volid));
     return volume;
   }
 

@@ -50,6 +50,7 @@ export interface ProxmoxStorage {
   shared: boolean;
   /** Hosts that can use the storage; all by default. */
   hosts?: string[];
+  disabled?: true;
   content: ('images' | 'import' | 'iso' | 'vztmpl' | 'snippets' | 'backup')[];
   /** Bytes. */
   capacity: number;

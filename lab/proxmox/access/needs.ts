@@ -9,7 +9,10 @@ const CONFIGURE =
   'VM.Config.Disk|VM.Config.CDROM|VM.Config.CPU|VM.Config.Memory|VM.Config.Network|VM.Config.HWType|VM.Config.Options|' +
   'VM.Config.Cloudinit';
 
-/** Required privileges of each call, as `/path Privilege`. Calls that are not listed require none. */
+/**
+ * Required privileges of each call, as `/path Privilege`. Calls that are not listed require none. Among these are the
+ * calls that only an owner makes: backups, snapshots, a host's power and bridges. Any token may play the owner.
+ */
 const NEEDS: Record<string, string[]> = {
   [`GET ${VM}/config`]: ['/vms/{vmid} VM.Audit'],
   [`GET ${VM}/pending`]: ['/vms/{vmid} VM.Audit'],
@@ -23,6 +26,9 @@ const NEEDS: Record<string, string[]> = {
   [`POST ${VM}/status/shutdown`]: ['/vms/{vmid} VM.PowerMgmt'],
   [`POST ${VM}/status/reboot`]: ['/vms/{vmid} VM.PowerMgmt'],
   [`POST ${VM}/status/reset`]: ['/vms/{vmid} VM.PowerMgmt'],
+  [`POST ${VM}/status/suspend`]: ['/vms/{vmid} VM.PowerMgmt'],
+  [`POST ${VM}/status/resume`]: ['/vms/{vmid} VM.PowerMgmt'],
+  [`PUT ${VM}/unlink`]: ['/vms/{vmid} VM.Config.Disk'],
   [`GET ${VM}/agent/network-get-interfaces`]: ['/vms/{vmid} VM.GuestAgent.Audit|VM.GuestAgent.Unrestricted'],
   [`POST ${VM}/agent/ping`]: ['/vms/{vmid} VM.GuestAgent.Audit|VM.GuestAgent.Unrestricted'],
   [`DELETE ${VM}`]: ['/vms/{vmid} VM.Allocate'],
@@ -36,6 +42,9 @@ const NEEDS: Record<string, string[]> = {
   [`POST ${CONTENT}`]: ['/storage/{storage} Datastore.AllocateSpace'],
   [`DELETE ${CONTENT}/{volume*}`]: ['/storage/{storage} Datastore.Allocate'],
   'POST /nodes/{node}/storage/{storage}/download-url': ['/storage/{storage} Datastore.AllocateTemplate'],
+  'POST /storage': ['/storage Datastore.Allocate'],
+  'PUT /storage/{storage}': ['/storage Datastore.Allocate'],
+  'DELETE /storage/{storage}': ['/storage Datastore.Allocate'],
   'GET /nodes/{node}/status': ['/nodes/{node} Sys.Audit'],
   'GET /nodes/{node}/dns': ['/nodes/{node} Sys.Audit'],
   'GET /nodes/{node}/hardware/pci': ['/ Sys.Audit|Sys.Modify'],

@@ -7,6 +7,7 @@ import { changeConfig, digestOf, pendingKeys, readChange } from '../vm/config.js
 import type { Vm } from '../vm/model.js';
 import { rebootVm, rebuildCloudInit, resetVm, shutdownVm, startVm, stopVm } from '../vm/power.js';
 import { typed } from '../vm/schema.js';
+import { hibernateVm, pauseVm, resumeVm } from '../vm/suspend.js';
 
 const VM = '/nodes/{node}/qemu/{vmid}';
 
@@ -19,20 +20,6 @@ export const guestRoutes: Route[] = [
     run: (call) => readConfig(vmOf(call), call.params.flag('current')),
   },
   { method: 'GET', path: `${VM}/pending`, params: {}, run: (call) => readPending(vmOf(call)) },
-  {
-    method: 'GET',
-    path: `${VM}/snapshot`,
-    params: {},
-    run: (call) => [
-      ...(vmOf(call).snapshots ?? []).map((name) => ({ name, description: '', snaptime: 0 })),
-      {
-        name: 'current',
-        description: 'You are here!',
-        digest: digestOf(vmOf(call).config),
-        running: vmOf(call).power ? 1 : 0,
-      },
-    ],
-  },
   {
     method: 'PUT',
     path: `${VM}/config`,
@@ -89,6 +76,27 @@ export const guestRoutes: Route[] = [
     path: `${VM}/status/reset`,
     params: { skiplock: 'flag?' },
     run: (call) => resetVm(call.site, vmOf(call), call.user),
+  },
+  {
+    method: 'POST',
+    path: `${VM}/status/suspend`,
+    params: { todisk: 'flag?' },
+    run: (call) => (call.params.flag('todisk') ? hibernateVm : pauseVm)(call.site, vmOf(call), call.user),
+  },
+  {
+    method: 'POST',
+    path: `${VM}/status/resume`,
+    params: {},
+    run: (call) => resumeVm(call.site, vmOf(call), call.user),
+  },
+  {
+    method: 'PUT',
+    path: `${VM}/unlink`,
+    params: { idlist: 'string', force: 'flag?' },
+    run: (call) => {
+      const change = readChange({ delete: call.params.text('idlist'), ...call.params.pick('force') });
+      return changeConfig(call.site, vmOf(call), change);
+    },
   },
   {
     method: 'GET',

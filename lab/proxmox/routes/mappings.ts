@@ -12,6 +12,15 @@ export const mappingRoutes: Route[] = [
   listing('pci', (site) => site.mappings.all()),
   listing('usb', (site) => namedMappings(site, 'usb', 'id=10c4:ea60')),
   listing('dir', (site) => namedMappings(site, 'dir', 'path=/srv')),
+  {
+    method: 'DELETE',
+    path: '/cluster/mapping/{type}/{id}',
+    params: {},
+    run: ({ site, vars: { type, id = '' } }) => {
+      if (type !== 'usb' && type !== 'dir') return site.mappings.remove(id);
+      for (const host of site.hosts.all()) host[type] = (host[type] ?? []).filter((other) => other !== id);
+    },
+  },
 ];
 
 function listing(type: MappingKind, mappingsOf: (site: Site) => Mapping[]): Route {

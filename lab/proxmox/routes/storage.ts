@@ -2,7 +2,7 @@ import { downloadUrl } from '../downloads.js';
 import { badParameters, refusal } from '../errors.js';
 import type { Call, Route } from '../http/router.js';
 import { splitList } from '../property-string.js';
-import { storageStatus, volumeRow } from '../reports.js';
+import { storageStatus, unusableStorage, volumeRow } from '../reports.js';
 import type { ContentType } from '../volumes.js';
 
 const AT = '/nodes/{node}/storage/{storage}';
@@ -10,28 +10,18 @@ const AT = '/nodes/{node}/storage/{storage}';
 export const storageRoutes: Route[] = [
   {
     method: 'GET',
-    path: '/storage',
-    params: { type: 'string?' },
-    run: ({ site }) =>
-      site.world.inventory.storages.map(({ name, type, content, shared, hosts }) => ({
-        storage: name,
-        type,
-        content: content.join(','),
-        ...(shared ? { shared: 1 } : {}),
-        ...(hosts ? { nodes: hosts.join(',') } : {}),
-      })),
-  },
-  {
-    method: 'GET',
     path: '/nodes/{node}/storage',
     params: { storage: 'string?', content: 'string?', target: 'string?', enabled: 'flag?', format: 'flag?' },
     run: ({ site, vars, params }) => {
       const wanted = splitList(params.text('content'));
-      return site.volumes
-        .on(vars.node!)
+      const usable = site.volumes.on(vars.node!);
+      return (wanted.length > 0 || params.flag('enabled') ? usable : site.world.inventory.storages)
         .filter(({ name }) => [undefined, name].includes(params.optional('storage')))
         .filter(({ content }) => wanted.length === 0 || content.some((type) => wanted.includes(type)))
-        .map(({ name }) => ({ storage: name, ...storageStatus(site, name, vars.node!) }));
+        .map((one) => ({
+          storage: one.name,
+          ...(usable.includes(one) ? storageStatus(site, one.name, vars.node!) : unusableStorage(one)),
+        }));
     },
   },
   {
@@ -47,6 +37,7 @@ export const storageRoutes: Route[] = [
     run: ({ site, vars, params }) =>
       site.volumes
         .list(vars.storage!, vars.node!)
+        .filter(({ type }) => site.volumes.storage(vars.storage!).content.includes(type))
         .filter(({ type }) => [undefined, type].includes(params.optional('content') as ContentType | undefined))
         .filter(({ owner, backup }) => [undefined, owner ?? backup?.vmid].includes(params.number('vmid')))
         .map((volume) => volumeRow(site, volume)),

@@ -137,8 +137,8 @@ function identityOf(saved: Config, unique: boolean): Config {
 }
 
 /** `qm rescan`: lists the VM's own volumes that its configuration doesn't name as unused. */
-function rescan(site: Site, vm: Vm): void {
+export function rescan(site: Site, vm: Vm): void {
   const named = ownDrives(vm.config, true).map(({ drive }) => drive.file);
   for (const { volid } of site.volumes.ownedBy(vm.vmid, vm.host))
-    if (!named.includes(volid) && !isCloudInitDrive({ file: volid })) addUnused(vm.config, volid);
+    if (!named.includes(volid) && !/-(cloudinit|state-)/.test(volid)) addUnused(vm.config, volid);
 }

@@ -94,7 +94,9 @@ function cloneVolume(site: Site, source: Vm, order: CloneOrder, volid: string, c
  */
 function clonedOptions(config: Config, sourceName: string, order: CloneOrder): Config & { name: string } {
   const own = ownDrives(config).map(({ key }) => key);
-  const entries = Object.entries(config).filter(([key]) => !own.includes(key) && !/^(unused\d+|template)$/.test(key));
+  const entries = Object.entries(config).filter(
+    ([key]) => !own.includes(key) && !/^(unused\d+|template|parent)$/.test(key),
+  );
   const options = Object.fromEntries(
     entries.map(([key, value]) => [key, /^net\d+$/.test(key) ? freshNic(key, value) : value]),
   );

@@ -5,7 +5,7 @@ import type { Site } from '../site.js';
 import { attachDrive, checkDevices, checkDrives, detachDrive, isCdrom, isDrive, parseDrive } from './drives.js';
 import { watchHardware } from './hardware-changes.js';
 import { isCloudInit, isOption, normalise } from './schema.js';
-import { memoryOf, nameOf, type Config, type Vm } from './model.js';
+import { isInSnapshot, memoryOf, nameOf, type Config, type Vm } from './model.js';
 import { assertUnlocked, assertUnprotected } from './registry.js';
 
 /** A requested configuration change. */
@@ -22,7 +22,7 @@ export interface ConfigChange {
 
 /** Keys that a running guest applies at once, with the default hotplug of network, disk and usb. */
 const HOT =
-  /^(description|hookscript|lock|migrate_(downtime|speed)|name|onboot|protection|shares|startup|tags|vmstatestorage|cpuunits|cpulimit|tablet|net\d+|unused\d+|(scsi|virtio)\d+)$/;
+  /^(description|hookscript|lock|migrate_(downtime|speed)|name|onboot|parent|protection|shares|startup|tags|vmstatestorage|cpuunits|cpulimit|tablet|net\d+|unused\d+|(scsi|virtio)\d+)$/;
 
 /** Parameters of the call, not of the VM. */
 const NO_OPTIONS = new Set(['delete', 'force', 'digest', 'cdrom', 'skiplock', 'background_delay']);
@@ -110,7 +110,10 @@ function removeKey(site: Site, vm: Vm, key: string, force: boolean): void {
   if (/^unused/.test(key)) {
     const volume = site.volumes.find(parseDrive(value).file, vm.host);
     assertUnprotected(vm.config, `can't remove unused disk '${value}'`);
-    if (volume) site.volumes.free(volume);
+    if (volume?.owner === vm.vmid && isInSnapshot(vm, volume.volid))
+      throw refusal(`unable to delete '${volume.volid}' - volume is still in use (snapshot?)`);
+    // Of a volume that belongs to another id, only the entry is removed.
+    if (volume?.owner === vm.vmid) site.removeVolume(volume);
   } else if (isDrive(key)) assertUnprotected(vm.config, `can't remove drive '${key}'`);
   write(vm, key, undefined);
   dropFromBoot(vm, key);

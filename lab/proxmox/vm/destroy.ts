@@ -25,7 +25,7 @@ export function destroyVm(site: Site, vm: Vm, { unreferenced, purge }: Destructi
       site.vms.assertPresent(vm);
       assertRemovable(vm);
       if (!purge) site.memberships.assertFree(vm.vmid);
-      assertUnlocked(vm);
+      if (vm.lock !== 'suspended') assertUnlocked(vm);
       assertNoLinkedClones(site, vm);
       freeVolumes(site, vm, unreferenced, task);
       if (purge) site.memberships.purge(vm.vmid);
@@ -48,12 +48,14 @@ export function freeVolumes(site: Site, vm: Vm, unreferenced: boolean, task?: Ta
   const free = (volume: Volume | undefined): void => {
     if (volume?.owner !== vm.vmid) return;
     try {
+      site.volumes.enabled(volume.storage, vm.host);
       site.removeVolume(volume);
     } catch (error) {
       task?.warn(`Could not remove disk '${volume.volid}', check manually: ${reasonOf(error)}`);
     }
   };
   for (const { drive } of ownDrives(vm.config, true)) free(site.volumes.find(drive.file, vm.host));
+  free(site.volumes.find(vm.config.vmstate ?? '', vm.host));
   if (unreferenced) for (const volume of site.volumes.ownedBy(vm.vmid, vm.host)) free(volume);
 }
 

@@ -2,8 +2,9 @@ import { badParameters, refusal } from '../errors.js';
 import { parseSize, printSize } from '../property-string.js';
 import type { Site } from '../site.js';
 import { addUnused, isCdrom, isCloudInitDrive, isDrive, parseDrive, printDrive } from './drives.js';
-import type { Vm } from './model.js';
+import { isInSnapshot, isTemplate, type Vm } from './model.js';
 import { assertUnlocked } from './registry.js';
+import { convertDisks } from './template.js';
 
 /** Grows a disk to an absolute size, or by `+size`. Disks never shrink. */
 export function resizeDisk(site: Site, vm: Vm, disk: string, size: string, user: string): string {
@@ -43,8 +44,18 @@ export function moveDisk(site: Site, vm: Vm, order: MoveOrder, user: string): st
       const original = site.volumes.get(drive.file, vm.host);
       // The same object, not a copy: the running guest still writes to it.
       const { bytes, content } = original;
-      const moved = site.volumes.allocate({ storage: order.storage, host: vm.host, vmid: vm.vmid, bytes, content });
-      setDrive(vm, order.disk, { ...drive, file: moved.volid, size: printSize(moved.bytes) });
+      const suffix = isCloudInitDrive(drive) && { suffix: 'cloudinit' };
+      const moved = site.volumes.allocate({
+        storage: order.storage,
+        host: vm.host,
+        vmid: vm.vmid,
+        bytes,
+        content,
+        ...suffix,
+      });
+      const size = isDrive(order.disk) && { size: printSize(moved.bytes) };
+      setDrive(vm, order.disk, { ...drive, file: moved.volid, ...size });
+      if (isTemplate(vm)) convertDisks(site, vm);
       if (order.removeOriginal) return site.volumes.free(original);
       original.content = structuredClone(content);
       addUnused(vm.config, original.volid);
@@ -52,17 +63,20 @@ export function moveDisk(site: Site, vm: Vm, order: MoveOrder, user: string): st
   );
 }
 
-function checkMove(site: Site, vm: Vm, { disk, storage }: MoveOrder): void {
+function checkMove(site: Site, vm: Vm, { disk, storage, removeOriginal }: MoveOrder): void {
   assertUnlocked(vm);
   const drive = driveOf(vm, disk);
   if (isCdrom(drive)) throw refusal("you can't move a cdrom");
   site.volumes.enabled(storage, vm.host);
   if (drive.file.split(':')[0] === storage) throw refusal("you can't move to the same storage with same format");
+  if (removeOriginal && isInSnapshot(vm, drive.file))
+    throw refusal("you can't move a disk with snapshots and delete the source");
 }
 
 function driveOf(vm: Vm, disk: string): ReturnType<typeof parseDrive> {
   const value = vm.config[disk];
-  if (!isDrive(disk) || value === undefined) throw refusal(`disk '${disk}' does not exist`);
+  if (!(isDrive(disk) || disk.startsWith('unused')) || value === undefined)
+    throw refusal(`disk '${disk}' does not exist`);
   return parseDrive(value);
 }
 

@@ -1,3 +1,5 @@
+import type { DiskContent } from '../../world/world.js';
+
 /** A VM's configuration as in its file: one text for each key, without the lock. */
 export type Config = Record<string, string>;
 
@@ -10,10 +12,20 @@ export interface Vm {
   config: Config;
   /** clone, create, migrate ...: the operation that locks the VM. */
   lock?: string;
-  /** Names of its snapshots, which only people create. */
-  snapshots?: string[];
+  /** Only people create them. */
+  snapshots?: Snapshot[];
   /** Set while the VM runs. */
   power?: Power;
+}
+
+export interface Snapshot {
+  name: string;
+  /** Seconds since the epoch. */
+  time: number;
+  config: Config;
+  /** By volume id. */
+  contents: Record<string, DiskContent>;
+  hasMemory: boolean;
 }
 
 /** A running VM as its guest sees it: without configuration changes since its start. */
@@ -27,6 +39,8 @@ export interface Power {
   cloudInit: Config;
   /** Its PCI devices: addresses on the host by hostpciN. */
   pci: Record<string, string>;
+  /** QEMU runs, but the guest does not. */
+  isPaused?: true;
 }
 
 export function nameOf(vm: Vm): string {
@@ -35,6 +49,10 @@ export function nameOf(vm: Vm): string {
 
 export function isTemplate(vm: Vm): boolean {
   return vm.config.template === '1';
+}
+
+export function isInSnapshot(vm: Vm, volid: string): boolean {
+  return vm.snapshots?.some(({ contents }) => volid in contents) ?? false;
 }
 
 /** Bytes. Default: 512 MiB. `memory` may be written as `current=N`. */

@@ -29,7 +29,7 @@ export function startVm(site: Site, vm: Vm, user: string): string {
     site.locks.hold(vm.vmid, () => {
       site.vms.assertPresent(vm);
       if (isTemplate(vm)) throw refusal("you can't start a vm if it's a template");
-      assertUnlocked(vm);
+      if (vm.lock !== 'suspended') assertUnlocked(vm);
       if (vm.power) throw refusal(`VM ${vm.vmid} already running`);
       if (cloudInitKey(vm.config) !== undefined) task.log('generating cloud-init ISO');
       if (site.world.faults.occurs('start-fails', nameOf(vm))) {
@@ -48,7 +48,8 @@ export function powerOn(site: Site, vm: Vm, by: string): void {
   const host = site.hosts.reach(vm.host);
   if (coresOf(vm.config) > host.cores) throw refusal(`MAX ${host.cores} vcpus allowed per VM on this node`);
   if (memoryOf(vm.config) > host.memory) throw refusal('start failed: QEMU exited with code 1');
-  for (const { drive } of ownDrives(vm.config)) site.volumes.get(drive.file, vm.host);
+  for (const { drive } of ownDrives(vm.config))
+    site.volumes.forImages(site.volumes.get(drive.file, vm.host).storage, vm.host);
   for (const key of Object.keys(vm.config).filter((name) => /^net\d+$/.test(name))) {
     const { bridge, mtu } = parseNic(key, vm.config[key]!).options;
     if (bridge !== undefined && !host.bridges.includes(bridge)) throw refusal(`bridge '${bridge}' does not exist`);
@@ -63,6 +64,7 @@ export function powerOn(site: Site, vm: Vm, by: string): void {
     if (problem !== undefined) throw refusal(`${kind} Mapping invalid (hardware probably changed): ${problem} `);
   }
   const pci = reservePci(site, vm);
+  forgetMemory(site, vm);
   vm.power = {
     pid: 10_000 + vm.generation,
     since: site.world.clock.now(),
@@ -71,6 +73,14 @@ export function powerOn(site: Site, vm: Vm, by: string): void {
     pci,
   };
   site.announce('vm.started', vm, by);
+}
+
+/** The start of a VM that hibernates deletes the volume with its memory. */
+function forgetMemory(site: Site, vm: Vm): void {
+  const memory = site.volumes.find(vm.config.vmstate ?? '', vm.host);
+  if (memory) site.volumes.free(memory);
+  for (const key of ['vmstate', 'runningmachine', 'runningcpu']) delete vm.config[key];
+  if (vm.lock === 'suspended') delete vm.lock;
 }
 
 /** A device can be used by one VM at a time. A mapping with several devices on the host provides the first free one. */
@@ -114,6 +124,10 @@ export function stopVm(site: Site, vm: Vm, user: string, overruleShutdown: boole
 
 /** Asks the guest to shut down, through its agent or ACPI, and waits. */
 export function shutdownVm(site: Site, vm: Vm, order: ShutdownOrder, user: string): string {
+  if (vm.power?.isPaused) {
+    if (!order.forceStop) throw refusal('VM is paused - cannot shutdown');
+    return stopVm(site, vm, user, false);
+  }
   return site.tasks.fork({ node: vm.host, type: 'qmshutdown', id: String(vm.vmid), user }, (task) =>
     site.locks.hold(vm.vmid, () => shutDown(site, vm, order, user, task)),
   );

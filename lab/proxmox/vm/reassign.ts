@@ -2,7 +2,7 @@ import { badParameters, refusal } from '../errors.js';
 import type { Site } from '../site.js';
 import { changeConfig } from './config.js';
 import { isCdrom, parseDrive, printDrive } from './drives.js';
-import { isTemplate, type Vm } from './model.js';
+import { isInSnapshot, isTemplate, type Vm } from './model.js';
 import { assertUnlocked } from './registry.js';
 
 export interface Reassignment {
@@ -49,6 +49,7 @@ function checkReassignment(site: Site, vm: Vm, disk: string, target: number, tar
   if (other.config[targetDisk] !== undefined)
     throw refusal(`Target disk key '${targetDisk}' is already in use for VM '${target}'`);
   if (isCdrom(parseDrive(value))) throw refusal("CD drive contents can't be moved to another VM");
+  if (isInSnapshot(vm, parseDrive(value).file)) throw refusal("Can't move disk used by a snapshot to another VM");
   if (vm.power && !/^unused\d+$/.test(disk))
     throw refusal('Cannot move disk to another VM while the source VM is running - detach first');
   return other;

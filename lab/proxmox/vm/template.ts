@@ -30,6 +30,7 @@ export function convertDisks(site: Site, vm: Vm): void {
 
 function assertConvertible(vm: Vm): void {
   assertUnlocked(vm);
+  if (vm.snapshots?.length) throw refusal('unable to create template, because VM contains snapshots');
   if (isTemplate(vm)) throw refusal("you can't convert a template to a template");
   if (vm.power) throw refusal("you can't convert a VM to template if VM is running");
 }

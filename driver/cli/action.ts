@@ -12,6 +12,9 @@ import { workOf } from './work';
 /** Takes a command's arguments and options. It returns no exit code if it can only succeed or throw. */
 type Act<A extends unknown[]> = (...args: A) => Promise<ExitCode | void> | void;
 
+/** They end or show something within a second or two, of which the key of the state would take a fifth. */
+const QUICK_READERS = ['status', 'plan'];
+
 /** Loads a command's code only when it runs, so that `--help` and `--version` are fast. */
 export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args: unknown[]) => Promise<void> {
   return async (...args) => {
@@ -22,6 +25,7 @@ export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args:
     const isForScript = options.json === true && !process.stderr.isTTY;
     const endReports = isForScript ? undefined : reportActivity(workOf(path));
     try {
+      if (QUICK_READERS.includes(path)) await (await import('./earlyKey.js')).deriveKeyEarly(options);
       const act = await load();
       announce(command);
       if (!REACTIONS[path]?.inRun && dependsOnSituation(path, options))

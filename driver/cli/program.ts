@@ -173,7 +173,7 @@ function inspect(program: Command): void {
     .description('show what roll would do, how long it takes and what blocks it')
     .option('--out <files...>', 'write the plan to files: .txt, .json, .md')
     .option('--exit-code', 'end with exit code 7 if something is pending, and with 1 if that is not known')
-    .action(run(async () => (await import('./commands/plan.js')).planCommand));
+    .action(run(async () => (await import('./commands/planAtTerminal.js')).planWithFirstValues));
   common(program.command('status'))
     .description('show whether the cluster runs, how its nodes differ from the stack file, and a rollout in progress')
     .option('--exit-code', 'end with exit code 7 if a node differs or is unfinished, and with 1 if that is not known')

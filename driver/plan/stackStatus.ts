@@ -1,14 +1,16 @@
-import { clusterState, type ClusterState } from '@prox-ops/operations/node/status';
+import { readNodes, type ClusterState } from '@prox-ops/operations/node/status';
 import type { Schematics } from '@prox-ops/operations/preflight/installed';
 import { LinstorError, LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
 import { onError } from '@prox-ops/operations/runtime/errors';
+import { faults } from '@prox-ops/operations/storage/linstor/rules';
 import { planCluster, type NodePlan } from '../../config/plan';
-import { clusterAccess } from '../engine/access';
+import { connectCluster } from '../engine/access';
 import type { ReadableStack } from '../engine/directRead';
 import { groupedBy } from '../run/format';
 import { stackConfig } from '../stack/stackFile';
 import { readState } from '../engine/state';
-import { compareCluster, type Comparison } from './drift/compare';
+import { provideTalosctl } from '../engine/talosctl';
+import { compareCluster, type Comparison, type WithValues } from './drift/compare';
 import type { Drift } from './drift/drift';
 
 /** A stack's nodes in the stack file and in the cluster. */
@@ -23,27 +25,29 @@ export interface StackStatus extends Pick<Comparison, 'drifts' | 'unread'> {
 }
 
 /** Reads the cluster and its machines. Changes nothing. */
-export async function stackStatus(stack: ReadableStack): Promise<StackStatus> {
+export async function stackStatus(stack: ReadableStack): Promise<StackStatus & WithValues> {
   // The state first: it has the cluster's credentials.
   const [config, resources] = await Promise.all([stackConfig(stack), readState(stack)]);
   const { nodes } = planCluster(config);
-  const access = await clusterAccess(stack, config);
-  let linstorTrouble: string | undefined;
-  const withoutLinstor = ({ message }: Error): Promise<ClusterState> => {
-    linstorTrouble = message;
-    const others = { ...access };
-    delete others.linstor;
-    return clusterState(others, config.rollout);
+  const { kubernetes, linstor } = await connectCluster(stack, config);
+  const compare = async (): Promise<[ClusterState, Comparison & WithValues]> => {
+    const [cluster] = await Promise.all([readNodes(kubernetes, config.rollout), provideTalosctl()]);
+    return [cluster, await compareCluster(stack, { config, state: resources, cluster }, 'all')];
   };
-  const state = await clusterState(access, config.rollout).catch(
-    onError([LinstorUnreachable, LinstorError], withoutLinstor),
-  );
-  const { sides, drifts, unread } = await compareCluster(stack, { config, state: resources, cluster: state }, 'all');
+  let linstorTrouble: string | undefined;
+  const noteWhy = onError([LinstorUnreachable, LinstorError], ({ message }): undefined => {
+    linstorTrouble = message;
+  });
+  const [[cluster, { sides, drifts, unread, values }], stored] = await Promise.all([
+    compare(),
+    linstor?.resources().catch(noteWhy),
+  ]);
+  const state = { ...cluster, ...(stored && { faulty: faults(stored) }) };
   const installed = Object.fromEntries(
     [...sides].flatMap(([name, { live }]) => (live.image ? [[name, live.image]] : [])),
   );
   const kept = nodes.filter(({ slot }) => slot !== config.releases.active).map(({ name }) => name);
-  return { nodes, state, installed, drifts, unread, kept, linstorTrouble };
+  return { nodes, state, installed, drifts, unread, kept, linstorTrouble, values };
 }
 
 /** The nodes that run another release or image than the stack file has, with the differences in words. */

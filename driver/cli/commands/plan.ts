@@ -8,7 +8,7 @@ import { CommandError, ExitCode } from '../../run/exit';
 import { leaseIn } from '../../rollout/common/lease';
 import { interruptedSettings, unfinishedOfBatch } from '../../rollout/methods/nodesInProgress';
 import { refuseWrongNodes } from '../../rollout/commands/roll';
-import { planRoll, type RollPlan } from '../../plan/rollPlan';
+import { type MachineDifference, planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planJson, planMarkdown, planText } from '../../show/planView';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
 import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
@@ -31,8 +31,14 @@ const FORMATS: Record<string, (stack: string, plan: RollPlan, report: PreflightR
   '.txt': (_, plan, report) => `${planText(plan, report)}\n`,
 };
 
-/** `prox-ops plan`: shows what `roll` would do and what blocks it. Changes nothing. */
-export async function planCommand(flags: PlanCommandOptions): Promise<ExitCode> {
+/**
+ * `prox-ops plan`: shows what `roll` would do and what blocks it. Changes nothing.
+ * @param notShownYet is called right before the plan is printed.
+ */
+export async function planCommand(
+  flags: PlanCommandOptions,
+  notShownYet: (differences: MachineDifference[]) => MachineDifference[],
+): Promise<ExitCode> {
   const files = filesToWrite(flags.out, FORMATS);
   const project = projectFrom(flags);
   const stack = await openStack(project);
@@ -53,7 +59,8 @@ export async function planCommand(flags: PlanCommandOptions): Promise<ExitCode> 
     report.parallelPlan = { parallel, batches: planBatches(plan.nodes, cluster, { parallel, ownNode }) };
   for (const file of files) await writeFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
   addSummary(planMarkdown(stack.name, plan, report));
-  sayResult(options, planJson(stack.name, plan, report), planText(plan, report));
+  const text = planText(plan, { ...report, differences: notShownYet(report.differences ?? []) });
+  sayResult(options, planJson(stack.name, plan, report), text);
   if (report.blockers.length > 0) return ExitCode.blocked;
   if (flags.exitCode !== true) return ExitCode.ok;
   const known = { machines: cluster.machines, lease: leaseIn(cluster) };

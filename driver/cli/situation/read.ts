@@ -14,7 +14,7 @@ import { clusterPorts } from '../../engine/ports';
 import { readState, type StackState } from '../../engine/state';
 import { SECRETS_TYPE } from '../../engine/stateEntries';
 import { RecordFile } from '../../features/rebuild/record';
-import { namesInProgress } from '../../rollout/methods/nodesInProgress';
+import { namesInProgress } from '../../rollout/common/namesInProgress';
 import { portsOr } from '../../stack/ports';
 import { stackConfig } from '../../stack/stackFile';
 

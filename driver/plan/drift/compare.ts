@@ -16,11 +16,13 @@ import type { StackState } from '../../engine/state';
 import { compareImage, readImage } from '../machines/image';
 import { configurationsOf } from '../machines/render';
 import { removedNodes } from '../renamedNodes';
+import type { MachineDifference } from '../rollPlan';
 import { builtSchematic } from '../schematics';
 import { changesByHand, hasOtherImage, hasOtherSettings } from './byHand';
 import type { Drift } from './drift';
 import { editsOf } from './edits';
 import { liveSchematic, readLive, recordedOf, type Sides } from './sides';
+import { editedValues } from './values';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
@@ -29,6 +31,11 @@ export interface Comparison {
   drifts: Drift[];
   /** Nodes whose machine or VM did not answer, although nothing explains that. */
   unread: string[];
+}
+
+export interface WithValues {
+  /** The old and new values of the edited Talos settings, which `drifts` only name. */
+  values: () => MachineDifference[];
 }
 
 interface Known {
@@ -41,15 +48,29 @@ interface Known {
  * Changes nothing, and needs no preview.
  * @param what `by hand`: the caller has a preview, which shows the edits of the stack file.
  */
-export async function compareCluster(stack: ReadableStack, known: Known, what: 'all' | 'by hand'): Promise<Comparison> {
+export async function compareCluster(
+  stack: ReadableStack,
+  known: Known,
+  what: 'all' | 'by hand',
+): Promise<Comparison & WithValues> {
   const { config, state } = known;
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
-  const [all, plaintexts] = await Promise.all([readSides(stack, known, what === 'by hand'), nestedSecrets(stack)]);
-  const render = configurationsOf(stack, config, state, plaintexts);
+  const plaintexts = await nestedSecrets(stack);
+  const configurationOf = configurationsOf(stack, config, state, plaintexts);
+  const rendered = new Map<string, string | undefined>();
+  const render = async ({ wanted, recorded }: Pick<Sides, 'wanted' | 'recorded'>): Promise<void> => {
+    if (recorded.configuration && !wanted.found?.keepConfiguration)
+      rendered.set(wanted.name, await configurationOf(wanted.name, recorded.release));
+  };
+  const joined = joinedNodes(known);
+  const [all] = await Promise.all([
+    readSides(stack, known, joined, what === 'by hand'),
+    what === 'all' && fewAtOnce(joined, render),
+  ]);
   const found = await fewAtOnce(all, async (sides): Promise<Drift[]> => {
     const { wanted, recorded, live } = sides;
-    const isRendered = (what === 'all' || hasOtherSettings(sides)) && !wanted.found?.keepConfiguration;
-    const next = isRendered && recorded.configuration ? await render(wanted.name, recorded.release) : undefined;
+    if (what === 'by hand' && hasOtherSettings(sides)) await render(sides);
+    const next = rendered.get(wanted.name);
     // A machine that has the image of the stack file only waits for the state.
     const isOther = hasOtherImage(sides) && liveSchematic(live) !== builtSchematic(state, wanted.variant)?.id;
     const image = isOther
@@ -67,23 +88,31 @@ export async function compareCluster(stack: ReadableStack, known: Known, what: '
   const unread = all
     .filter((one) => !one.isOut && !isDown(one.wanted.name) && !isRead(one))
     .map(({ wanted }) => wanted.name);
-  return { sides: new Map(all.map((sides) => [sides.wanted.name, sides])), drifts, unread };
+  const values = (): MachineDifference[] =>
+    secrets.clean(
+      all.flatMap((one) => editedValues(one, rendered.get(one.wanted.name), drifts, [...plaintexts.values()])),
+    );
+  return { sides: new Map(all.map((sides) => [sides.wanted.name, sides])), drifts, unread, values };
+}
+
+function joinedNodes({ config, state, cluster }: Known): Omit<Sides, 'live'>[] {
+  const out = new Set([...(cluster.lease?.inProgress ?? []).map(({ node }) => node), ...state.halfReplacedNodes()]);
+  return planCluster(config).nodes.flatMap((wanted) => {
+    const recorded = recordedOf(state, wanted.name);
+    return recorded ? [{ wanted, recorded, isOut: out.has(wanted.name) }] : [];
+  });
 }
 
 async function readSides(
   stack: ReadableStack,
   { config, state, cluster }: Known,
+  joined: Omit<Sides, 'live'>[],
   onlyReady: boolean,
 ): Promise<Sides[]> {
   const ports = clusterPorts(stack);
   const proxmox = ports.proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
   const rows = hasProxmox(config) ? await proxmox.list().catch(onError([ProxmoxError], () => undefined)) : [];
   const readers = { talos: ports.talos(String(state.outputs()['talosconfig'])), proxmox, rows, onlyReady };
-  const out = new Set([...(cluster.lease?.inProgress ?? []).map(({ node }) => node), ...state.halfReplacedNodes()]);
-  const joined = planCluster(config).nodes.flatMap((wanted) => {
-    const recorded = recordedOf(state, wanted.name);
-    return recorded ? [{ wanted, recorded, isOut: out.has(wanted.name) }] : [];
-  });
   const nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
   return fewAtOnce(joined, async (one) => ({
     ...one,

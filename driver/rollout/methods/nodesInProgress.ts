@@ -1,4 +1,3 @@
-import { ORPHAN_STEP } from '@prox-ops/operations/lease/leaseDecision';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery, type Facts } from '@prox-ops/operations/procedure/recovery';
@@ -13,6 +12,7 @@ import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { replacements } from './changeBatch';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
+import { namesInProgress } from '../common/namesInProgress';
 import { isInUse, leaseIn, readLease, tryReadLease, type Asker } from '../common/lease';
 import { Restorable, removedNode } from './restorable';
 import { exitCodeOf, type Result } from '../common/outcome';
@@ -21,11 +21,7 @@ import { runningNode } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';
 import { toRestore } from '../../plan/permissions';
 
-/** What earlier runs have left out of service. Only the lease shows a change in place. */
-export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: string[] = []): string[] {
-  const held = (lease?.inProgress ?? []).filter(({ step }) => step !== ORPHAN_STEP);
-  return [...new Set([...held.map(({ node }) => node), ...halfReplaced])];
-}
+export { namesInProgress };
 
 /**
  * Restores every node that is out of service, or only `node`. Call `reconcile` first.

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { parse } from 'yaml';
 import { REPOSITORY } from '../support/stack-files';
 import { temporaryFolder } from '../tools/fakes';
 
@@ -61,6 +62,14 @@ describe('prox-ops-project', () => {
   it('refuses a checkout without a stack file', () => {
     rmSync(join(folder.path, 'git/Pulumi.home.yaml'));
     assert.match(inProject(['true']).stderr, /git: expected a stack file/);
+  });
+
+  it('runs its own program in the project’s folder, where a local chart has the same path as in a clone', () => {
+    write('git/charts/cilium/Chart.yaml', '');
+    const { stdout, stderr } = inProject(['cat', 'Pulumi.yaml']);
+    const main = resolve(folder.path, 'run', (parse(stdout) as { main: string }).main);
+    assert.ok(existsSync(join(dirname(main), 'charts/cilium/Chart.yaml')), stderr);
+    assert.ok(readFileSync(main, 'utf8').includes(`require(${JSON.stringify(REPOSITORY)})`));
   });
 
   it('lets the engine add plugins without writing to those of the image', () => {

@@ -87,6 +87,8 @@ export function rollouts(podman: Podman, folder: string): void {
     const summary = await argoStep(withCheckout());
     const replaced = SMALL.nodes.filter((node) => generations(engine)[node] !== before[node]);
     assert.deepEqual(replaced, ['k8s-work-2'], summary);
+    // The state now has the pod's path of the local chart, and a plan cannot correct that.
+    await engine.exits(0, 'plan');
     await assertInvariants(engine);
   });
 

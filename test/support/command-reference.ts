@@ -12,16 +12,17 @@ const SHARED = ['--cwd', '--stack', '--json', '--reason', '--metrics-file', '--s
 export function commandIndex(program: Command): string {
   const link = (one: Command): string => `[${commandPath(one)}](#${anchorFor(pathOf(one))})`;
   const rows = [...groupedBy(commandsOf(program), (one) => one.helpGroup())].map(([group, commands]) => {
-    const all = commands.flatMap((one) => (one.commands.length > 0 ? one.commands : one));
+    const all = commands.flatMap((one) => (one.commands.length > 0 ? commandsOf(one) : one));
     return [group.replace(/:$/, ''), all.map(link).join(', ')];
   });
   return markdownTable([['group', 'commands'], ...rows]);
 }
 
-/** The exit codes and the commands of a program as Markdown, one section per command. Only workflows run the last ones. */
+/** The exit codes and the commands of a program as Markdown, one section per command. Like the help, it leaves out hidden ones. */
 export function commandReference(program: Command): string {
-  const commands = commandsOf(program).toSorted((left, right) => +(left.name() === 'ci') - +(right.name() === 'ci'));
-  const sections = commands.flatMap((command) => [command, ...command.commands]).map(section);
+  const sections = commandsOf(program)
+    .flatMap((command) => [command, ...commandsOf(command)])
+    .map(section);
   return [markdownTable([['exit code', 'meaning'], ...Object.entries(EXIT_CODES)]), ...sections].join('\n\n');
 }
 

@@ -16,6 +16,7 @@ import type { Deadline } from '../common/deadline';
 import { pullKubernetesImages } from '../methods/kubernetesImages';
 import { isLeaseHeldByAnotherRun, tryReadLease } from '../common/lease';
 import { namesInProgress, resume } from '../methods/nodesInProgress';
+import { updateRecorded } from '../methods/recordAtOnce';
 import { afterRollback } from '../methods/rollback';
 import { afterSettings, exitCodeOf, outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import type { FullPlan } from '../../plan/readPlan';
@@ -38,14 +39,15 @@ interface Rollout extends Confirmed {
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
-const STAGES = [prepare, resumeNodes, changeBatches, applyRemainingChanges, checkEffect];
+const STAGES = [prepare, resumeNodes, changeBatches, finishRecorded, applyRemainingChanges, checkEffect];
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
 export async function rollOut(options: RollOptions, config: StackConfig, confirmed: Confirmed): Promise<Result> {
   const status = new RolloutStatus(await connectKubernetes(options.stack, config), options);
   await status.flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
   await status.rolling(`${counted(confirmed.nodes.length, 'node')} to go`);
-  const rollout = { ...confirmed, options: { ...options, beforeUpdate: () => status.flux.suspendAgain() }, status };
+  const run: RollOptions = { ...options, beforeUpdate: () => status.flux.suspendAgain(), awaitingUpdate: new Map() };
+  const rollout = { ...confirmed, options: run, status };
   let result: Result | undefined;
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
@@ -119,16 +121,33 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
   return undefined;
 }
 
+/** An update of the whole stack does that, too. */
+async function finishRecorded(rollout: Rollout): Promise<undefined> {
+  const { options } = rollout;
+  if (!options.awaitingUpdate?.size || (hasAllNodes(rollout) && needsWholeUpdate(rollout))) return;
+  refuseOtherProgram(options, 'its last changes', 'roll');
+  await updateRecorded(options);
+}
+
+function hasAllNodes({ plan, nodes }: Confirmed): boolean {
+  return new Set(nodes.map(({ name }) => name)).size >= plan.pending.length;
+}
+
+/** The state may have forgotten dependencies because of a removed node. */
+function needsWholeUpdate({ plan, nodes }: Confirmed): boolean {
+  return plan.remaining.length > 0 || nodes.some(({ action }) => action === 'remove');
+}
+
 /** Applies changes that replace no node, and deletes templates that are no longer used, if no node is left to change. */
-async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout): Promise<Result | undefined> {
+async function applyRemainingChanges(rollout: Rollout): Promise<Result | undefined> {
+  const { options, plan, deadline } = rollout;
   const { stack, signal } = options;
-  if (new Set(nodes.map(({ name }) => name)).size < plan.pending.length) return undefined;
+  if (!hasAllNodes(rollout)) return undefined;
   const pause = await options.whyPaused?.();
   if ((pause !== undefined || deadline.isOver()) && (plan.remaining.length > 0 || (await hasOutdatedComponents(stack))))
     return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
   const message = 'prox-ops roll: apply remaining changes';
-  // The state may have forgotten dependencies because of a removed node.
-  if (plan.remaining.length > 0 || nodes.some(({ action }) => action === 'remove')) {
+  if (needsWholeUpdate(rollout)) {
     refuseOtherProgram(options, 'its last changes', 'roll');
     await applyUpdate(options, { message, signal, deletes: plan.remaining.flatMap(({ node }) => node ?? []) });
   }

@@ -118,7 +118,8 @@ export async function applyWithoutDrain(
   config: StackConfig,
   { plan, changes: nodes }: Awaited<ReturnType<typeof planUp>>,
 ): Promise<void> {
-  const options = withPreview(given, plan);
+  // The update of the whole stack follows.
+  const options: ChangeOptions = { ...withPreview(given, plan), awaitingUpdate: new Map() };
   const { log, runId, holder, stack } = options;
   if (nodes.length === 0) return;
   const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
@@ -138,10 +139,7 @@ export async function applyWithoutDrain(
     if (options.signal.aborted)
       throw new CommandError(`Stopped before ${node.name}. To continue: ${proxOps('up')}`, ExitCode.interrupted);
     refuseOtherProgram(options, node.name, 'up');
-    // The update of the whole stack records the last node, unless it would replace its VM.
-    const isReplaced = plan.changes?.some((one) => one.node === node.name && one.ops.includes('replace'));
-    const run = { ...options, isRecordedNext: node === watched.at(-1) && !isReplaced };
-    const exitCode = exitCodeOf(await changeBatch(run, [node], [index, nodes.length]), options.signal);
+    const exitCode = exitCodeOf(await changeBatch(options, [node], [index, nodes.length]), options.signal);
     if (exitCode !== ExitCode.ok) throw new CommandError(afterSettings(exitCode, node.name, index, 'up'), exitCode);
   }
 }

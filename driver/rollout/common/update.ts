@@ -1,4 +1,4 @@
-import type { RunContext } from '@prox-ops/operations/runtime/runContext';
+import type { NodeInRun, RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { narrowsTo } from '../../../config/run/narrowing';
@@ -47,8 +47,8 @@ export interface ChangeOptions {
   copied?: readonly string[];
   /** Seconds that a changed node is watched once it is healthy. */
   watch?: number;
-  /** An update of the whole stack follows at once, and records the node's new machine configuration. */
-  isRecordedNext?: boolean;
+  /** Collects the nodes that were recorded without the engine, by name. Undefined: no update follows for them. */
+  awaitingUpdate?: Map<string, { node: PlannedNode; inRun: NodeInRun }>;
   /** URNs that the run's preview deletes. Undefined: it has made no preview. */
   deleted?: readonly string[];
 }

@@ -1,5 +1,6 @@
 import { Upgrade } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernetesInPlace';
+import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
@@ -9,6 +10,7 @@ import type { Release, Slot } from '../../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { stepOf } from '../../../config/planner/differences';
 import { whyOf } from '../../show/reasons';
+import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { wantedSchematics } from '../../plan/schematics';
@@ -20,7 +22,8 @@ import { withRollback } from './rollback';
 import { runningNode, type RunningNode } from '../node/runningNode';
 import { applyUpdate, type ChangeOptions } from '../common/update';
 import { talosRollback } from './wayBack';
-import { recordInState } from './recordInState';
+import { withRecord } from './recordAtOnce';
+import { type Recorded, recordInState } from './recordInState';
 
 export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): Promise<Method> {
   const { stack } = options;
@@ -34,20 +37,22 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
   // A new Kubernetes follows as another change.
   const release = { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
   const image = installerImage(config, schematic, release.talos, planned);
-  const next =
-    readsNewForm(inputs.release.talos) || !readsNewForm(release.talos)
-      ? ''
-      : await configurationsOf(stack, config, state)(name, release);
+  const render = configurationsOf(stack, config, state);
+  const next = readsNewForm(inputs.release.talos) || !readsNewForm(release.talos) ? '' : await render(name, release);
   const configuration = forOlderTalos(next) === next ? undefined : next;
-  const method: Method = new Upgrade({ ...inputs, release }, stepOptions(options, name), image, configuration);
-  method.record = async () => {
-    await recordInState(options, planned, node, {
-      what: `Talos ${node.to}`,
-      again: proxOps(`roll --strategy in-place --nodes ${name}`),
-      inRun: keepsRelease ? { inPlace: { release } } : { isUpgraded: true },
-    });
-    await filePorts(stack).forgetAdopted(stackFileOf(stack), name);
+  const upgrade = new Upgrade({ ...inputs, release }, stepOptions(options, name), image, configuration);
+  const recorded: Recorded = {
+    what: `Talos ${node.to}`,
+    again: proxOps(`roll --strategy in-place --nodes ${name}`),
+    inRun: keepsRelease ? { inPlace: { release } } : { isUpgraded: true },
+    endsAdoption: true,
   };
+  const method = withRecord(upgrade, options, { planned, node, recorded }, async () => {
+    const applied = appliedConfiguration(state, name);
+    if (applied === undefined || configuration !== undefined) return undefined;
+    // The last update names the new installer in the configuration. Anything more must reach one node first.
+    return riskyChanges(applied, await render(name, release)).length === 0 ? { release } : undefined;
+  });
   return withRollback(method, options, node, (run, back) =>
     talosRollback(run, { ...running, joined: back.release }, release, back.withoutApi),
   );

@@ -6,7 +6,7 @@ import { CommandError, messageOf } from '../../run/exit';
 import { applyUpdate, policyPacksFor, type ChangeOptions } from '../common/update';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 
-interface Recorded {
+export interface Recorded {
   /** What the node runs now, in words. */
   what: string;
   /** The command that repeats the change. */
@@ -14,6 +14,8 @@ interface Recorded {
   inRun: NodeInRun;
   /** The update itself makes the change, so the node may not have it after a failure. */
   isChange?: boolean;
+  /** An adopted VM gets our description with this update. */
+  endsAdoption?: boolean;
 }
 
 /** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
@@ -21,7 +23,7 @@ export async function recordInState(
   options: ChangeOptions,
   planned: NodePlan,
   node: PlannedNode,
-  { what, again, inRun, isChange }: Recorded,
+  { what, again, inRun, isChange, endsAdoption }: Recorded,
 ): Promise<void> {
   const { name, urns, keepsRelease, newTemplate } = node;
   const report = (message: string): void => options.log.progress(message, name);
@@ -37,7 +39,9 @@ export async function recordInState(
       policyPacks,
       isBetweenChanges: keepsRelease,
     });
-    if (planned.metal && !planned.found) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
+    options.awaitingUpdate?.delete(name);
+    if (endsAdoption || (planned.metal && !planned.found))
+      await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   } catch (error) {
     if (isChange) throw error;
     const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then run ${again}`;

@@ -15,6 +15,7 @@ import { propertyOf } from '../../../config/planner/vmProperties';
 import { valueAt } from '../../../config/reading/values';
 import { vmHardware } from '../../../config/machines/vmHardware';
 import { plain } from '../../engine/deployment';
+import { clusterPorts } from '../../engine/ports';
 import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../engine/state';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
@@ -23,7 +24,8 @@ import { isInUse, tryReadLease } from '../common/lease';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { applyUpdate, unstoppable, type ChangeOptions } from '../common/update';
-import { recordInState } from './recordInState';
+import { withRecord } from './recordAtOnce';
+import { type Recorded, recordInState } from './recordInState';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { SAVED_AGAIN } from '../../plan/drift/followMachines';
 
@@ -32,14 +34,13 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
   const { stack, log } = options;
   const { name, differences } = node;
   const [{ config, planned, inputs, joined }, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
-  const record = (isChange = true): Promise<void> =>
-    recordInState(options, planned, node, {
-      what: 'its new settings',
-      again: proxOps(`roll --nodes ${name}`),
-      isChange,
-      inRun: { inPlace: node.keepsRelease && joined ? { release: joined } : {} },
-    });
-  if (differences.length === 0) return recording(name, record);
+  const recorded: Recorded = {
+    what: 'its new settings',
+    again: proxOps(`roll --nodes ${name}`),
+    inRun: { inPlace: node.keepsRelease && joined ? { release: joined } : {} },
+  };
+  const update = (): Promise<void> => recordInState(options, planned, node, { ...recorded, isChange: true });
+  if (differences.length === 0) return recording(name, update);
   const method = node.action as NewSettings['method'];
   const vm = [...new Set(ofKind(differences, 'vm').map(({ path }) => propertyOf(path)))];
   const settings = ofKind(differences, 'setting');
@@ -63,11 +64,20 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
   const provesBoot = settings.some(({ staged }) => staged) && !readsNewForm(node.from ?? node.to);
   const isDue = method !== 'apply' && !provesBoot;
   const why = isDue ? undefined : await needsNoGate(options, inputs, steps, wanted);
-  const recordIfDue = (): Promise<void> =>
-    options.isRecordedNext && !options.signal.aborted ? nothing() : record(false);
-  if (why === undefined) return Object.assign(new SettingsChange(inputs, steps, wanted), { record: recordIfDue });
-  log.progress(why, name);
-  return recording(name, record);
+  if (why !== undefined) {
+    log.progress(why, name);
+    return recording(name, update);
+  }
+  const change = new SettingsChange(inputs, steps, wanted);
+  return withRecord(change, options, { planned, node, recorded }, async () => {
+    const { configuration: next } = wanted;
+    // The node may have got its new release by hand.
+    const isReleaseDue = node.ran !== undefined && !node.keepsRelease;
+    if (next === undefined || !joined || previous || grows || isReleaseDue) return undefined;
+    const talos = clusterPorts(stack).talos(inputs.access.talosconfig);
+    const configuration = await talos.machineConfiguration(inputs.node.address);
+    return riskyChanges(configuration, next).length === 0 ? { configuration, release: joined } : undefined;
+  });
 }
 
 /** What Proxmox changes on a running VM, of the arguments `memory` and `cpu`. */

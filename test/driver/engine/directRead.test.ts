@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Deployment, secret } from '../../../driver/engine/deployment';
 import { decryptedConfig } from '../../../driver/engine/stackSecrets';
-import { configWithoutCli, stateWithoutCli, type ReadableStack } from '../../../driver/engine/directRead';
+import {
+  configWithoutCli,
+  entriesWithoutCli,
+  stateWithoutCli,
+  type ReadableStack,
+} from '../../../driver/engine/directRead';
 import { temporaryFolder } from '../../tools/fakes';
 
 /** Files that the Pulumi CLI wrote, and what it printed for them with --show-secrets. */
@@ -27,6 +33,22 @@ describe('driver/engine/directRead', () => {
     assert.deepEqual(await stateWithoutCli(stack()), printed('exported.json'));
   });
 
+  it('adds a secret to the state, encrypted, and leaves the rest of the file as it is', async () => {
+    const path = join(folder.path, '.pulumi/stacks/example/lab.json');
+    const added = { urn: 'urn:added', type: 'example:index:Added', custom: true, inputs: { text: secret('pässword') } };
+    const stored = (await entriesWithoutCli(stack())) ?? assert.fail();
+    await stored.write([...stored.entries, added]);
+
+    const expected = printed('exported.json') as Deployment;
+    expected.deployment.resources?.push(added);
+    assert.deepEqual(await stateWithoutCli(stack()), expected);
+    const text = readFileSync(path, 'utf8');
+    assert.doesNotMatch(text, /ssword|"plaintext"/);
+    const withoutAdded = (_: string, value: unknown): unknown =>
+      Array.isArray(value) ? value.filter((one: { urn?: string }) => one.urn !== added.urn) : value;
+    assert.deepEqual(JSON.parse(text, withoutAdded), printed('state.json'));
+  });
+
   it('reads the same configuration as the CLI', async () => {
     const config = printed('config.json') as Record<string, { value: string; secret: boolean }>;
     const expected = Object.entries(config).map(([key, { value, secret }]) => [key, { value, secret }]);
@@ -36,6 +58,7 @@ describe('driver/engine/directRead', () => {
   it('leaves what it cannot decrypt to the CLI, which reports the reason', async () => {
     const wrong = stack({ PULUMI_CONFIG_PASSPHRASE: 'wrong' });
     assert.deepEqual([await stateWithoutCli(wrong), await configWithoutCli(wrong)], [undefined, undefined]);
+    assert.equal(await entriesWithoutCli(wrong), undefined);
   });
 
   it('lists the problems of an invalid stack file instead of the error of the CLI', async () => {

@@ -1,0 +1,110 @@
+import { guestPath } from '@prox-ops/operations/clients/proxmox/reads';
+import type { InPlace } from '@prox-ops/operations/methods/inPlace/inPlace';
+import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
+import { bootConfiguration } from '../../../config/nodes/bootConfiguration';
+import { hasSecureBoot } from '../../../config/nodes/images';
+import { describeMachine, type NodePlan } from '../../../config/plan';
+import { proxmoxToken } from '../../engine/access';
+import { clusterPorts } from '../../engine/ports';
+import { type ChangedMachine, recordMachine } from '../../engine/repairs/changedMachine';
+import { nestedSecrets } from '../../engine/stackSecrets';
+import { readState, VM_TYPE } from '../../engine/state';
+import { inputsOf } from '../../plan/machines/compare';
+import { withPlaintexts } from '../../plan/machines/render';
+import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
+import { CommandError, messageOf } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { applyUpdate, type ChangeOptions, policyPacksFor } from '../common/update';
+import { type Recorded, recordInState } from './recordInState';
+
+/*
+ * An update takes many seconds, also if it only records what Talos has done. So the driver writes that to the state itself,
+ * and one update at the end of the run does the rest for all nodes. If that never comes, the state is still right.
+ */
+
+/** What the machine has after its change. The state keeps the configuration that it has, unless this names one. */
+type Machine = Pick<ChangedMachine, 'configuration'> & { release: ReleaseTarget };
+
+/**
+ * Lets a method record its change without the engine, or else with an update of the node.
+ * @param read returns undefined if the update would still change something that can hurt the machine.
+ */
+export function withRecord(
+  method: InPlace,
+  options: ChangeOptions,
+  { planned, node, recorded }: { planned: NodePlan; node: PlannedNode; recorded: Recorded },
+  read: () => Promise<Machine | undefined>,
+): Method {
+  const { stack, log, awaitingUpdate } = options;
+  const report = (message: string): void => log.progress(message, node.name);
+  let isRecorded = false;
+  const recordAtOnce = async (requireLease: () => Promise<unknown>): Promise<void> => {
+    // The update of an adopted node also ends its adoption.
+    const machine = node.name in (await stackConfig(stack)).adopted.nodes ? undefined : await read();
+    if (!machine) return;
+    const description = await newDescription(options, planned, machine.release);
+    const templateVmId = node.newTemplate && !node.keepsRelease ? planned.templateVmId : undefined;
+    const first = async (): Promise<void> => {
+      await requireLease();
+      if (description !== undefined) await describeVm(options, planned, description);
+    };
+    const changed = { ...machine, ...ranBefore(node), description, templateVmId };
+    await recordMachine(stack, node.name, changed, { report, first });
+    awaitingUpdate?.set(node.name, { node, inRun: recorded.inRun });
+    isRecorded = true;
+  };
+  if (awaitingUpdate && !node.liveVm)
+    method.whenPassed = (requireLease) =>
+      recordAtOnce(requireLease).catch((error: unknown) =>
+        report(`Pulumi has to record its change, which takes longer: ${messageOf(error)}`),
+      );
+  const record = (): Promise<void> =>
+    isRecorded ? Promise.resolve() : recordInState(options, planned, node, recorded);
+  return Object.assign(method, { record });
+}
+
+/** As the program describes the node's VM. Undefined if the state has that already, or if there is no VM. */
+async function newDescription(
+  { stack }: ChangeOptions,
+  { name, variant }: NodePlan,
+  release: ReleaseTarget,
+): Promise<string | undefined> {
+  const config = withPlaintexts(await stackConfig(stack), await nestedSecrets(stack));
+  const [node, vm] = [config.nodes[name], inputsOf(await readState(stack), name, VM_TYPE)];
+  if (!node || !vm) return undefined;
+  const boot = bootConfiguration(config, node);
+  const description = describeMachine(release, release.schematic, boot, hasSecureBoot(config, variant));
+  return description === vm['description'] ? undefined : description;
+}
+
+/** No update sends the description later, because the state has it then. */
+async function describeVm({ stack }: ChangeOptions, { vmId, uuid }: NodePlan, description: string): Promise<void> {
+  const proxmox = clusterPorts(stack).proxmox((await stackConfig(stack)).proxmox.endpoint, await proxmoxToken(stack));
+  const vm = await proxmox.vm(vmId);
+  if (vm?.uuid !== uuid.toLowerCase()) throw new CommandError(`VM ${vmId} is not the VM of this node.`);
+  const path = `${guestPath({ host: vm.host, vmId })}/config?description=${encodeURIComponent(description)}`;
+  await proxmox.writer.call('PUT', path);
+}
+
+/** Gives the nodes that were recorded without the engine what cannot hurt them, like tags. @throws CommandError. */
+export async function updateRecorded(options: ChangeOptions): Promise<void> {
+  const waiting = [...(options.awaitingUpdate?.values() ?? [])];
+  const nodes = waiting.map(({ node }) => node);
+  const names = nodes.map(({ name }) => name);
+  options.log.progress(`finishing with one Pulumi update of ${named(names)}`);
+  try {
+    await applyUpdate(options, {
+      targets: nodes.flatMap(({ urns }) => urns),
+      run: { onlyNodes: names, nodes: Object.fromEntries(waiting.map(({ node, inRun }) => [node.name, inRun])) },
+      message: `prox-ops: finish ${named(names)}`,
+      signal: undefined,
+      policyPacks: policyPacksFor(options, nodes),
+    });
+  } catch (error) {
+    const next = `Only the last update has failed. The changed nodes are in service. Fix the error, then run ${proxOps('roll')}`;
+    throw new CommandError(`${messageOf(error)}\n${next}`);
+  }
+}

@@ -1,5 +1,4 @@
 import type { Deployment } from '@pulumi/pulumi/automation';
-import { plain } from '../../../driver/engine/deployment';
 import type { Process } from '../process';
 import { schematicOf } from '../world/machines';
 import type { Entry, Pending } from './model';
@@ -51,8 +50,18 @@ export class Backend {
       resources: Entry[];
       pending_operations?: Pending[];
     };
-    // The model has no secrets.
-    this.entries = plain(resources.slice(this.shared.length)) as Entry[];
+    this.entries = resources
+      .slice(this.shared.length)
+      .map((entry) => ({ ...entry, inputs: revealed(entry.inputs), outputs: revealed(entry.outputs) }));
     this.pending = pending;
   }
+}
+
+/** The model has no secrets. */
+function revealed(properties: Entry['inputs']): Entry['inputs'] {
+  const plain = (value: unknown): unknown => {
+    const { plaintext } = (value ?? {}) as { plaintext?: string };
+    return plaintext === undefined ? value : JSON.parse(plaintext);
+  };
+  return Object.fromEntries(Object.entries(properties).map(([key, value]) => [key, plain(value)]));
 }

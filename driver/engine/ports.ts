@@ -6,7 +6,7 @@ import { portsOr } from '../stack/ports';
 import { configWithoutCli, entriesWithoutCli, stateWithoutCli } from './directRead';
 import { ownership } from './locks/owner';
 import { lockStore } from './locks/store';
-import { installPlugins } from './programs';
+import type * as Programs from './programs';
 import { requireCurrentLayout, writeState } from './stateFile';
 
 /** What Pulumi keeps on this machine and in its backend. */
@@ -18,7 +18,9 @@ export const backendPorts = portsOr({
   writeState,
   lockStore,
   ownership,
-  installPlugins,
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- it loads Pulumi's SDK, which `status` does not need
+  installPlugins: (project: string): Promise<void> =>
+    (require('./programs') as typeof Programs).installPlugins(project),
 });
 export type BackendPorts = ReturnType<typeof backendPorts>;
 

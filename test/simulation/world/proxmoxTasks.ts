@@ -77,15 +77,18 @@ export class ProxmoxTasks {
       return vms.map(({ vmId, host, name, running, tags = '' }) => {
         return { vmid: vmId, node: host, name, type: 'qemu', tags, status: running ? 'running' : 'stopped' };
       });
-    if (path === '/storage') return [{ storage: 'ceph', shared: 1 }];
+    if (path === '/storage') return [{ storage: 'ceph', shared: 1, content: 'images' }];
     // No room to copy a system disk before the drain: the model of the engine has no hook that would hand it over.
     if (/^\/nodes\/[^/]+\/storage$/.test(path)) return [{ storage: 'ceph', avail: 0 }];
+    if (/^\/nodes\/[^/]+\/tasks\?/.test(path)) return [];
+    if (path.includes('/content?')) return path.includes('/ceph/') ? vms.flatMap(volumesOf) : [];
     const vm = this.guestAt(path);
     if (!vm) throw new ProxmoxError(`GET ${path}: 500`, 500);
     if (path.endsWith('/snapshot')) return [{ name: 'current' }];
     const lock = vm.lock !== undefined && { lock: vm.lock };
-    if (path.endsWith('/config')) return { ...lock, ...(!lock && { name: vm.name }), ...vm.disks };
-    return { ...lock, status: vm.running ? 'running' : 'stopped' };
+    if (path.endsWith('/config')) return { ...lock, ...(!lock && { name: vm.name }), ...disksOf(vm) };
+    const status = vm.running ? 'running' : 'stopped';
+    return { ...lock, status, qmpstatus: status };
   }
 
   private guestAt(path: string) {
@@ -95,4 +98,14 @@ export class ProxmoxTasks {
   private ask<T>(request: string, act: () => T, writes = false): Promise<T> {
     return this.process.ask('proxmox', request, writes, act, (why) => new ProxmoxError(why));
   }
+}
+
+function disksOf({ vmId, template, disks }: Vm): Record<string, string | number> {
+  if (disks?.unused0 !== undefined) return { ...disks, protection: 1 };
+  return { scsi0: `ceph:${template ? 'base' : 'vm'}-${vmId}-disk-0`, ...disks, ...(template && { template: 1 }) };
+}
+
+function volumesOf(vm: Vm): { volid: unknown; vmid: number }[] {
+  const { scsi0, unused0 } = disksOf(vm);
+  return [{ volid: unused0 ?? scsi0, vmid: vm.vmId }];
 }

@@ -33,12 +33,15 @@ export async function admissionFindings(
   const drains = changes
     .filter(leaves)
     .filter(({ name }) => state.nodes.some((node) => node.metadata.name === name && !isSilent(node)))
-    .map(({ name }) => drainOf(name, scene, settings, state.controllers));
+    .map(({ name, action }) => ({
+      drain: drainOf(name, scene, settings, state.controllers),
+      boots: action !== 'drain' && action !== 'remove',
+    }));
   const found: Found[] = [];
   try {
     const webhooks = drains.length > 0 ? await readWebhooks(kubernetes) : [];
-    for (const drain of drains)
-      found.push(await refusedEvictions(kubernetes, drain), webhookFindings(drain, webhooks, state));
+    for (const { drain, boots } of drains)
+      found.push(await refusedEvictions(kubernetes, drain), webhookFindings(drain, boots, webhooks, state));
     found.push(await refusedProbe(kubernetes, request));
   } catch (error) {
     if (!(error instanceof KubernetesUnreachable || error instanceof KubernetesError)) throw error;

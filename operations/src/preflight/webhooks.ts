@@ -2,7 +2,7 @@ import type { V1ValidatingWebhook } from '@kubernetes/client-node';
 import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
 import { fullName, type EndpointSlice, type KubeObject, type Pod } from '../clients/kubernetesObjects.js';
 import { listed } from '../runtime/errors.js';
-import { workloadOf } from '../workloads/objects.js';
+import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { movingPods, type Drain } from './pods.js';
 import { namespaceOf } from '../scheduler/scene.js';
@@ -17,6 +17,8 @@ const RESOURCES = {
   creation: ['pods', 'pods/*', '*', '*/*'],
   eviction: ['pods/eviction', 'pods/*', '*/eviction', '*/*'],
 };
+/** The labels `k8s-app` and `app` of the agents that give the pods of a node their network. */
+const NETWORK_AGENTS = ['flannel', 'cilium', 'calico-node', 'canal', 'kube-router'];
 
 type Configuration = KubeObject & { webhooks?: V1ValidatingWebhook[] };
 /** `servers`: NAMESPACE/NAME of its Ready pods. */
@@ -51,8 +53,16 @@ function serversOf({ clientConfig: { service } }: V1ValidatingWebhook, slices: E
   return [...new Set(pods)];
 }
 
-/** Webhooks that the drain takes down, and that do not start again on another node. */
-export function webhookFindings(drain: Drain, webhooks: Webhook[], { namespaces }: KubernetesState): Finding[] {
+/**
+ * Webhooks that the drain takes down, and that do not start again on another node.
+ * @param boots whether the node returns with a boot, after which the pods of its DaemonSets are created again.
+ */
+export function webhookFindings(
+  drain: Drain,
+  boots: boolean,
+  webhooks: Webhook[],
+  { namespaces }: KubernetesState,
+): Finding[] {
   const { node, evict } = drain;
   const moving = movingPods(drain);
   return webhooks.flatMap((webhook): Found => {
@@ -83,6 +93,14 @@ export function webhookFindings(drain: Drain, webhooks: Webhook[], { namespaces 
         ...about,
         message: `The drain of ${node} could not evict ${evicted}, because the webhook ${webhook.name} must admit that, and can run only on ${node}.`,
       });
+    const needsNetwork = boots && own.some(({ spec }) => spec?.hostNetwork !== true);
+    const network = asking('creation', needsNetwork ? drain.pods.filter(isNetworkAgent) : []);
+    if (network)
+      return stop('webhook-blocks-network', {
+        ...about,
+        message: `${node} may never get its network back after its boot, because the webhook ${webhook.name} must admit the pod of ${network}, and can run only on ${node}, with that network.`,
+        remedy: `exempt ${network} from it, ${about.remedy}`,
+      });
     const down = asking('creation', moving);
     return down
       ? warning('webhook-blocks-pods', {
@@ -91,6 +109,13 @@ export function webhookFindings(drain: Drain, webhooks: Webhook[], { namespaces 
         })
       : [];
   });
+}
+
+function isNetworkAgent(pod: Pod): boolean {
+  const { labels = {} } = pod.metadata;
+  const isKnown = NETWORK_AGENTS.some((name) => name === labels['k8s-app'] || name === labels['app']);
+  const installsCni = pod.spec?.volumes?.some(({ hostPath }) => hostPath?.path.startsWith('/etc/cni')) === true;
+  return staysOnNode(pod) && (isKnown || (installsCni && pod.spec?.hostNetwork === true));
 }
 
 function isAsked(webhook: Webhook, request: keyof typeof RESOURCES, pod: Pod, namespaces: KubeObject[]): boolean {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { admissionFindings, DEFAULT_SETTINGS, KubernetesError, leave } from '../../../operations/src/index';
 import { valueOf } from '../../../operations/src/preflight/snapshot';
-import { deploy, PODS } from '../support/controllers';
+import { deploy, of, PODS } from '../support/controllers';
 import { change, cluster, snapshotOf } from '../support/preflight';
 import type { World } from '../support/world';
 
@@ -17,11 +17,11 @@ describe('admission in the plan', () => {
     deploy(world, 'Deployment', 'shop', ['w1', 'w1', 'w2']);
   });
 
-  const plan = async (probe: object = { probeImage: 'agnhost' }) => {
+  const plan = async (probe: object = { probeImage: 'agnhost' }, more: object = {}) => {
     const settings = { ...DEFAULT_SETTINGS, ...probe };
     const state = valueOf((await snapshotOf(world)).kubernetes)!;
     const written = world.kubernetes.writes.length;
-    const request = { changes: [change(world, 'w1')], prepare: [], settings };
+    const request = { changes: [{ ...change(world, 'w1'), ...more }], prepare: [], settings };
     const found = await admissionFindings(world.kubernetes, state, request);
     assert.equal(world.kubernetes.writes.length, written);
     return found.flatMap(({ severity, code, object }) => [severity, code, object]);
@@ -82,6 +82,38 @@ describe('admission in the plan', () => {
       arrange();
       assert.deepEqual(await plan(), finding);
     });
+
+  describe('with a webhook that must admit the network agent of a node', () => {
+    const BLOCKED = ['blocker', 'webhook-blocks-network', GUARD];
+    const agent = (labels: object, spec: object = {}) =>
+      world.pod('agent', 'w1', { metadata: of('DaemonSet', 'agent', labels), spec });
+    const ofAgent = (spec: object) => webhook('pods', ['w1'], spec, only({ app: 'agent' }));
+
+    it('blocks if its pod can run only on that node', async () => {
+      agent({ 'k8s-app': 'cilium' });
+      ofAgent(ON_W1);
+      assert.deepEqual(await plan(), BLOCKED);
+      assert.deepEqual(await plan({}, { action: 'reboot' }), BLOCKED);
+    });
+
+    it('knows an agent of another CNI by its folder', async () => {
+      ofAgent(ON_W1);
+      agent({}, { hostNetwork: true });
+      assert.deepEqual(await plan(), []);
+      agent({}, { hostNetwork: true, volumes: [{ name: 'cni', hostPath: { path: '/etc/cni/net.d' } }] });
+      assert.deepEqual(await plan(), BLOCKED);
+    });
+
+    it('does not block if its pod can move, if it exempts the agent, or if the node does not boot', async () => {
+      agent({ 'k8s-app': 'cilium' });
+      ofAgent({});
+      assert.deepEqual(await plan(), []);
+      ofAgent(ON_W1);
+      assert.deepEqual(await plan({}, { action: 'drain' }), []);
+      webhook('pods', ['w1'], ON_W1, only({ app: 'other' }));
+      assert.deepEqual(await plan(), []);
+    });
+  });
 
   it('works with credentials that may neither write nor list webhooks', async () => {
     refuse('', 403, 'forbidden: User "viewer" cannot create resource');

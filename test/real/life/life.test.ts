@@ -74,13 +74,15 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
     return [...kubelets.map(({ pid }) => `kubelet ${pid}`), ...proxies.trim().split('\n')];
   }
 
-  /** Both pods may have started on one node. After a restart of its kubelet, they would be unready together. */
-  async function spreadDns() {
+  /** Where the pods of CoreDNS start is chance. The plan must warn if they share a node, and its advice must help. */
+  async function followAdviceAboutDns() {
     const pods = async () => (await lab.get<V1PodList>('pods', '-n', 'kube-system', '-l', 'k8s-app=kube-dns')).items;
     const [first, second] = await pods();
-    if (first?.spec?.nodeName !== second?.spec?.nodeName) return;
-    console.log(`      Both pods of CoreDNS ran on ${first?.spec?.nodeName}.`);
-    await lab.kubectl('delete', 'pod', '-n', 'kube-system', first!.metadata!.name!);
+    const { output } = await lab.command('run', 'prox-ops', 'plan');
+    const advised = /kubectl (delete pod -n kube-system coredns-[\w-]+)/.exec(output)?.[1];
+    assert.equal(advised !== undefined, first?.spec?.nodeName === second?.spec?.nodeName, output);
+    if (advised === undefined) return;
+    await lab.kubectl(...advised.split(' '));
     await lab.kubectl('rollout', 'status', '--timeout=3m', '-n', 'kube-system', 'deployment/coredns');
     assert.equal(new Set((await pods()).map(({ spec }) => spec?.nodeName)).size, 2);
   }
@@ -99,9 +101,9 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
   });
 
   it('takes a typing error back from the first node, and touches no other', async () => {
-    await spreadDns();
     const before = await watchers();
     lab.set('talos.kubelet.extraArgs', { 'max-pod': '250' });
+    await followAdviceAboutDns();
 
     const { replaced, requests } = await lab.watching(async () => {
       const { code, output } = await lab.command('run', 'prox-ops', 'up');

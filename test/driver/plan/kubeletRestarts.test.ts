@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { kubeletRestarts } from '../../../driver/plan/kubeletRestarts';
+import type { Pod } from '../../../operations/src/clients/kubernetesObjects';
+import { of } from '../../operations/support/controllers';
+
+type Planned = Parameters<typeof kubeletRestarts>[0][number];
+
+const PROBED = [{ name: 'main', readinessProbe: {} }];
+
+function pods(kind: string, name: string, nodes: string[], containers: object[] = PROBED): Pod[] {
+  const metadata = { ...of(kind, name, name === 'coredns' ? { 'k8s-app': 'kube-dns' } : {}), namespace: 'kube-system' };
+  return nodes.map((nodeName, index) => ({
+    metadata: { ...metadata, name: `${name}-${index}` },
+    spec: { nodeName, containers },
+    status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+  })) as Pod[];
+}
+
+const setting = (name: string, action: Planned['action'] = 'apply'): Planned => ({
+  name: 'w1',
+  action,
+  differences: [{ kind: 'setting', name, effect: 'at once', because: '' }],
+});
+
+describe('a plan that restarts a kubelet without a drain', () => {
+  const flag = setting('machine.kubelet.extraArgs');
+  const dns = pods('Deployment', 'coredns', ['w1', 'w1']);
+
+  it('names the workloads that have all their pods there, and says how to move one of DNS', () => {
+    const [found, ...others] = kubeletRestarts([flag], [...dns, ...pods('StatefulSet', 'photos', ['w1'])]);
+    assert.deepEqual(
+      [found?.severity, found?.code, found?.node, others],
+      ['warning', 'kubelet-restart-pause', 'w1', []],
+    );
+    assert.match(found?.message ?? '', /kube-system\/coredns.*kube-system\/photos/);
+    assert.match(found?.advice ?? '', /kubectl delete pod -n kube-system coredns-1$/);
+  });
+
+  it('also names them for an update of Kubernetes, but not for that of the control plane', () => {
+    const update = (part: Planned['part']): Planned[] => [
+      { name: 'w1', action: 'kubernetes', part, differences: [] } as Planned,
+    ];
+    assert.equal(kubeletRestarts(update('kubelet'), dns).length, 1);
+    assert.deepEqual(kubeletRestarts(update('control plane'), dns), []);
+  });
+
+  it('names no workload with a replica elsewhere, without a readiness probe, or of a DaemonSet', () => {
+    const safe = [
+      ...pods('Deployment', 'coredns', ['w1', 'w2']),
+      ...pods('Deployment', 'shop', ['w1'], [{ name: 'main' }]),
+      ...pods('DaemonSet', 'agent', ['w1']),
+    ];
+    assert.deepEqual(kubeletRestarts([flag], safe), []);
+  });
+
+  it('names none for another setting, or if the node is drained first', () => {
+    assert.deepEqual(
+      kubeletRestarts([setting('machine.sysctls'), setting('machine.kubelet.nodeIP', 'reboot')], dns),
+      [],
+    );
+  });
+});

@@ -9,9 +9,10 @@ import { foreignDnsAddress, wrongNameServers } from './dnsAddress';
 import { waitingExtensions } from './extensions';
 import { refusedFiles } from './files';
 import { ipvsWithoutModules } from './ipvs';
-import { missingOptions } from './kubernetesOptions';
+import { missingOptions, pinnedImages } from './kubernetesOptions';
 import { machinesOf, type Failure } from './machine';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
+import { collidingFlags } from './newFlags';
 
 /** A failure, with all nodes that have it. */
 export interface NodesFailure extends Failure {
@@ -30,6 +31,8 @@ export function failuresOf(config: StackConfig, directory: string, cilium?: obje
     refusedFiles,
     waitingExtensions,
     missingOptions,
+    collidingFlags,
+    pinnedImages,
     foreignDnsAddress,
     masqueradingRule(machines, directory, values, cilium),
     disksByName,

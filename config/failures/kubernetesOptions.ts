@@ -19,16 +19,41 @@ const COMPONENTS: [name: string, section: string, disabled?: string][] = [
 
 /** Flags, feature gates and admission plugins with which a component of the node does not start. */
 export function missingOptions(machine: Machine): Failure[] {
-  return COMPONENTS.filter(([name]) => name === 'kubelet' || machine.node.role === 'controlplane')
-    .filter(([, , disabled]) => disabled === undefined || machine.setting(disabled) !== true)
-    .flatMap(([name, section]) => ofComponent(name, section, machine));
+  return componentsOf(machine).flatMap(([name, section]) => ofComponent(name, section, machine));
+}
+
+/** Components that a patch keeps at another version than that of the release. */
+export function* pinnedImages(machine: Machine): Generator<Failure> {
+  const { kubernetes } = machine.node.release;
+  for (const [name, section] of componentsOf(machine)) {
+    const version = versionOf(section, machine);
+    if (version === undefined || version === kubernetes.split('-')[0]) continue;
+    yield {
+      certain: 'never',
+      at: machine.placeOf(version, `${section}.image`),
+      expected: `an image of ${name} ${kubernetes}`,
+      found: version,
+      message: (nodes) =>
+        `${name} would run ${version} on ${nodes}, although the release has ${kubernetes}, because a patch sets ${section}.image.`,
+      remedy: 'Remove the image from the patch, so that it follows the release.',
+    };
+  }
+}
+
+function componentsOf({ node, setting }: Machine): typeof COMPONENTS {
+  const ofRole = COMPONENTS.filter(([name]) => name === 'kubelet' || node.role === 'controlplane');
+  return ofRole.filter(([, , disabled]) => disabled === undefined || setting(disabled) !== true);
+}
+
+/** The version in the image that a patch has set. */
+function versionOf(section: string, { setting }: Machine): string | undefined {
+  return /:(v1\.\d+\.\d+)/.exec(String(setting(`${section}.image`)))?.[1];
 }
 
 function ofComponent(name: string, section: string, machine: Machine): Failure[] {
   const flags = flagsOf(section, machine);
   if (flags.size === 0) return [];
-  const version = /:(v1\.\d+\.\d+)/.exec(String(machine.setting(`${section}.image`)))?.[1];
-  const release = version ?? machine.node.release.kubernetes;
+  const release = versionOf(section, machine) ?? machine.node.release.kubernetes;
   const [, minor = 0, patch = 0] = release.split(/[.-]/).map(Number);
   const listed = listedPatch(minor);
   const refused = refusedOptions({ name, flags }, minor).map((option): Failure => {

@@ -1,5 +1,5 @@
 import { inOlderForm } from '@prox-ops/operations/talosForm/olderForm';
-import { patchLayers } from '../machines/machinePatches';
+import { tracedLayers } from '../machines/machinePatches';
 import { patchPaths } from '../reading/expand';
 import { mergedDocuments } from '../reading/merged';
 import { planCluster, type NodePlan } from '../plan';
@@ -35,13 +35,13 @@ const GENERATED = { machine: { features: { hostDNS: { enabled: true, forwardKube
 export function machinesOf(config: StackConfig): Machine[] {
   const paths = patchPaths(config);
   return planCluster(config).nodes.map((node) => {
-    const patches = patchLayers(config, node, '');
-    const documents = inOlderForm(mergedDocuments([GENERATED, ...patches]));
+    const layers = tracedLayers(config, node, '');
+    const documents = inOlderForm(mergedDocuments([GENERATED, ...layers.map(({ patch }) => patch)]));
     const placeOf = (text: string, path?: string): PropertyKey[] => {
-      const has = (patch: object): boolean =>
+      const has = ({ patch }: { patch: object }): boolean =>
         JSON.stringify(valueAt(patch, path?.split('.') ?? []) ?? '').includes(text);
       const ofKey = path === 'machine.kubelet' ? ['talos', 'kubelet', 'extraArgs'] : ['talos', 'patches'];
-      return paths.get(patches.findLast(has) ?? {}) ?? ofKey;
+      return paths.get(layers.findLast(has)?.written ?? {}) ?? ofKey;
     };
     return { config, node, documents, placeOf, setting: (path) => valueAt(documents[0], path.split('.')) };
   });

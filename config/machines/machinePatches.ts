@@ -1,18 +1,21 @@
 import { contractOf, hasHostnameDocument } from '../releases/contract';
 import { familyOf, hostOf } from '../values/ip';
 import { patchText } from '../reading/patchText';
+import { mapping, type Mapping } from '../reading/values';
 import type { NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
 import { taintsOf } from '../values/taints';
 import { hasNvidiaGpu } from '../nodes/variants';
 import { installDisk } from '../nodes/vmArguments';
+import { olderLayers, translated, type OlderLayer } from './olderLayers';
 import { intoOwnDocuments } from './ownDocuments';
 
 /**
  * Patches of a machine configuration. Later ones win: cluster, role, variant, node, each followed by those of the stack
- * file. Installer image, kubelet and hostname come last, so that the stack file cannot change them.
+ * file. Installer image and hostname come last, so that the stack file cannot change them. So does the kubelet's image,
+ * while the node has to keep it.
  */
-export function patchLayers(config: StackConfig, node: NodePlan, installer: string): object[] {
+function writtenPatches(config: StackConfig, node: NodePlan, installer: string): Mapping[] {
   const own = config.talos.patches;
   const patches = [
     clusterPatch(config),
@@ -28,12 +31,24 @@ export function patchLayers(config: StackConfig, node: NodePlan, installer: stri
     hostnamePatch(config, node),
   ];
   // Talos parses an empty patch as a JSON patch and refuses it.
-  return [...patches.filter((patch) => Object.keys(patch).length > 0), ...intoOwnDocuments(patches)];
+  return patches.filter((patch) => Object.keys(patch).length > 0) as Mapping[];
 }
 
-/** The same as YAML. */
+/** The patches that make a node's machine configuration, in the older form, each with the one that it comes from. */
+export function tracedLayers(config: StackConfig, node: NodePlan, installer: string): OlderLayer[] {
+  const layers = olderLayers(writtenPatches(config, node, installer), node.role);
+  const moves = intoOwnDocuments(layers.map(({ patch }) => patch)).map(mapping);
+  return [...layers, ...moves.map((patch) => ({ patch, written: patch }))];
+}
+
+export function patchLayers(config: StackConfig, node: NodePlan, installer: string): object[] {
+  return tracedLayers(config, node, installer).map(({ patch }) => patch);
+}
+
+/** The patches as YAML, each translated by itself. For digests: only `patchLayers` renders what Talos means. */
 export function machinePatches(config: StackConfig, node: NodePlan, installer: string): string[] {
-  return patchLayers(config, node, installer).map(patchText);
+  const patches = writtenPatches(config, node, installer).flatMap(translated);
+  return [...patches, ...intoOwnDocuments(patches)].map(patchText);
 }
 
 function clusterPatch({ cluster, talos }: StackConfig): object {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { isStaged } from '@prox-ops/operations/methods/settings/table';
 import { mapping, type Mapping } from '@prox-ops/operations/runtime/values';
+import { translated } from '../machines/olderLayers';
 import { patchJson } from '../reading/patchText';
 import type { NodeConfig, StackConfig } from '../schema';
 
@@ -19,12 +20,14 @@ export function bootConfiguration(
   return createHash('sha256').update(patchJson(settings)).digest('hex').slice(0, 12);
 }
 
-/** The stack file's patches for a node, in the order in which they are applied. */
+/** The stack file's patches for a node, in the order in which they are applied. Each is translated by itself. */
 export function patchesOf(
   { talos: { patches } }: Pick<StackConfig, 'talos'>,
   node: Pick<NodeConfig, 'role' | 'variant' | 'patches'>,
 ): Mapping[] {
-  return [...patches.cluster, ...patches[node.role], ...(patches[node.variant] ?? []), ...node.patches];
+  return [...patches.cluster, ...patches[node.role], ...(patches[node.variant] ?? []), ...node.patches].flatMap(
+    translated,
+  );
 }
 
 function readAtBoot(part: Mapping, path: string[] = []): Mapping {

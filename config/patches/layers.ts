@@ -1,4 +1,4 @@
-import { patchLayers } from '../machines/machinePatches';
+import { tracedLayers } from '../machines/machinePatches';
 import { installerImage, planCluster, type NodePlan } from '../plan';
 import type { Problem } from '../problem';
 import { isDeletion, isMapping, valueAt } from '../reading/values';
@@ -18,8 +18,8 @@ type Examination = (layers: Layer[], node: NodePlan) => Iterable<Problem>;
 export function inLayers(config: StackConfig, examine: Examination): Problem[] {
   const paths = patchPaths(config);
   const found = planCluster(config).nodes.flatMap((node) => {
-    const patches = patchLayers(config, node, installerImage(config, 'SCHEMATIC', node.release.talos, node));
-    const layers = patches.map((patch) => ({ patch, at: paths.get(patch) }));
+    const patches = tracedLayers(config, node, installerImage(config, 'SCHEMATIC', node.release.talos, node));
+    const layers = patches.map(({ patch, written }) => ({ patch, at: paths.get(written) }));
     return [...examine(layers, node)];
   });
   return [...new Map(found.map((problem) => [problem.path, problem])).values()];

@@ -1,8 +1,9 @@
+import { translated } from '../machines/olderLayers';
 import type { NodeConfig, StackConfig } from '../schema';
 
 export type Patch = Record<string, unknown>;
 
-/** A patch of the stack file, with the nodes that get it. */
+/** A patch of the stack file in its older form, with the nodes that get it. */
 export interface Received {
   at: string[];
   patch: Patch;
@@ -12,7 +13,9 @@ export interface Received {
 export function receivedPatches(config: Pick<StackConfig, 'talos' | 'nodes'>): Received[] {
   const all = Object.entries(config.nodes);
   const each = (at: string[], patches: Patch[], nodes: Received['nodes']): Received[] =>
-    patches.map((patch, index) => ({ at: [...at, String(index)], patch, nodes }));
+    patches.flatMap((written, index) =>
+      translated(written).map((patch) => ({ at: [...at, String(index)], patch, nodes })),
+    );
   return [
     ...Object.entries(config.talos.patches).flatMap(([group, patches]) => {
       const nodes = all.filter(([, { role, variant }]) => ['cluster', role, variant].includes(group));

@@ -1,4 +1,3 @@
-import { olderPatches } from '@prox-ops/operations/talosForm/olderForm';
 import { Problem } from '../problem';
 import { CannotDecrypt, decryptedText, isSopsText, withoutDecrypted } from './sops';
 import { Unreadable } from './textFile';
@@ -29,7 +28,7 @@ export function patchLists({ talos, nodes }: { talos?: unknown; nodes?: unknown 
 }
 
 /**
- * Replaces files and texts in the lists of patches by one mapping for each document, in its older form if it has one.
+ * Replaces files and texts in the lists of patches by one mapping for each document.
  * @param directory of the stack file. Without it, patch files are left out.
  * @param decrypts whether to run sops. If not, encrypted files are left out.
  */
@@ -59,9 +58,9 @@ export function expandPatches(stack: Mapping, directory: string | undefined, dec
         const documents = typeof content === 'string' ? documentsIn(content) : [content];
         const wasRead = file !== undefined && directory !== undefined && !encrypted.has(file);
         if (wasRead && documents.length === 0) empty.push(emptyFile([...at, index], file));
-        for (const patch of documents.map(patchFrom).flatMap(olderPatches)) {
+        for (const patch of documents.map(patchFrom)) {
           origins.set([...at, patches.length].join(' '), { index, file });
-          patches.push(canonical(patch) as Mapping);
+          patches.push(patch);
         }
       } catch (error) {
         if (error instanceof CannotDecrypt) undecrypted.push(notDecrypted([...at, index], error));
@@ -118,7 +117,7 @@ function patchFrom(document: unknown): Mapping {
 }
 
 /** Keys are sorted, as Pulumi sorts them: their order counts for what replaces a node. `$$patch` is talhelper's. */
-function canonical(value: unknown): unknown {
+export function canonical(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(canonical);
   if (!isMapping(value)) return value;
   const keys = Object.keys(value).sort((left, right) => Buffer.compare(Buffer.from(left), Buffer.from(right)));

@@ -1,5 +1,5 @@
 import { onError } from '@prox-ops/operations/runtime/errors';
-import { patchLayers } from '../../config/machines/machinePatches';
+import { tracedLayers } from '../../config/machines/machinePatches';
 import { patchPaths } from '../../config/reading/expand';
 import { installerImage, planCluster, type NodePlan } from '../../config/plan';
 import { Problem } from '../../config/problem';
@@ -13,42 +13,48 @@ export function isEncrypted(patch: object): boolean {
 
 /**
  * Lets talosctl render and validate the machine configurations that have patches, with secrets of no cluster.
- * @returns the first patch of each node that Talos refuses. @throws Error if talosctl does not work.
+ * @returns a problem for each refusal. @throws Error if talosctl does not work.
  */
 export async function refusedPatches(config: StackConfig): Promise<Problem[]> {
   const secrets = await newSecrets();
   const { nodes } = planCluster(config);
-  const refusalOf = (node: NodePlan, patches: object[]): Promise<string | undefined> =>
-    renderMachine(config, node, secrets, patches, { validate: true }).then(
-      () => undefined,
-      onError([TalosRefusal], ({ message }) => oneLine(message)),
+  const refusalsOf = (node: NodePlan, layers: { patch: object }[]): Promise<string[]> =>
+    renderMachine(
+      config,
+      node,
+      secrets,
+      layers.map(({ patch }) => patch),
+      { validate: true },
+    ).then(
+      () => [],
+      onError([TalosRefusal], ({ message }) => refusalsIn(message)),
     );
   const paths = patchPaths(config);
   const problems = new Map<string, Problem>();
   for (const node of oneOfEachKind(nodes)) {
-    const all = patchLayers(config, node, installerImage(config, 'schematic', node.release.talos, node));
-    let layers = all.filter((patch) => !isEncrypted(patch));
-    const written = layers.filter((patch) => paths.has(patch));
-    const refusal = written.length === 0 ? undefined : await refusalOf(node, layers);
-    if (refusal === undefined || problems.has(refusal)) continue;
-    // Talos names no patch. It is the last one without which the message changes.
-    let at: PropertyKey[] | undefined;
-    for (const patch of written.reverse()) {
-      layers = layers.filter((other) => other !== patch);
-      if ((await refusalOf(node, layers)) === refusal) continue;
-      at = paths.get(patch);
-      break;
+    const all = tracedLayers(config, node, installerImage(config, 'schematic', node.release.talos, node));
+    let layers = all.filter(({ patch }) => !isEncrypted(patch));
+    const own = layers.filter(({ written }) => paths.has(written));
+    const refusals = own.length === 0 ? [] : (await refusalsOf(node, layers)).filter((one) => !problems.has(one));
+    // Talos names no patch. It is the last one without which a refusal goes.
+    const places = new Map<string, PropertyKey[] | undefined>();
+    for (const layer of own.reverse()) {
+      if (places.size === refusals.length) break;
+      layers = layers.filter((other) => other !== layer);
+      const left = await refusalsOf(node, layers);
+      for (const gone of refusals.filter((one) => !places.has(one) && !left.includes(one)))
+        places.set(gone, paths.get(layer.written));
     }
-    const expected = `settings that Talos accepts for ${node.name}`;
-    problems.set(
-      refusal,
-      new Problem(
-        at ?? ['nodes', node.name],
-        expected,
-        `this error: ${withHint(refusal)}`,
-        `Talos refuses these settings for ${node.name}: ${withHint(refusal)}`,
-      ),
-    );
+    for (const refusal of refusals)
+      problems.set(
+        refusal,
+        new Problem(
+          places.get(refusal) ?? ['nodes', node.name],
+          `settings that Talos accepts for ${node.name}`,
+          `this error: ${withHint(refusal)}`,
+          `Talos refuses these settings for ${node.name}: ${withHint(refusal)}`,
+        ),
+      );
   }
   return [...problems.values()];
 }
@@ -58,9 +64,16 @@ function oneOfEachKind(nodes: NodePlan[]): NodePlan[] {
   return nodes.filter((_, index) => kinds.indexOf(kinds[index] ?? '') === index);
 }
 
+/** talosctl lists several errors with asterisks, below a heading. */
+function refusalsIn(stderr: string): string[] {
+  const [heading = '', ...listed] = stderr.split(/^\s*\* /m);
+  const lines = listed.filter((one) => !/errors? occurred:\s*$/.test(one)).map(oneLine);
+  return lines.length > 0 ? [...new Set(lines)] : [oneLine(heading)];
+}
+
 function oneLine(stderr: string): string {
   return stderr
-    .replaceAll(/^(generating|WARNING).*|\d+ errors? occurred:|^\s*\* |failed to generate config bundle: /gm, '')
+    .replaceAll(/^(generating|WARNING).*|\d+ errors? occurred:|failed to generate config bundle: /gm, '')
     .replaceAll(/error (parsing|patching|decoding) [^:]*: |line \d+: /g, '')
     .replaceAll(/\s+/g, ' ')
     .trim()

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { parse, parseAllDocuments } from 'yaml';
+import { machineDigest } from '../../config/automation/wantedMachine';
 import { failuresOf } from '../../config/failures/index';
 import { patchLayers } from '../../config/machines/machinePatches';
+import { bootConfiguration } from '../../config/nodes/bootConfiguration';
 import { planCluster } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import { inspect, validate } from '../../config/validate';
@@ -11,6 +13,7 @@ import { rowsBelow, rowsOf } from '../../operations/src/methods/settings/table';
 import { documentsOf } from '../../operations/src/talosForm/documents';
 import { NEW_KINDS } from '../../operations/src/talosForm/newParts';
 import { FORMS } from '../../operations/src/talosForm/places';
+import { refusedPatches } from '../../driver/stack/talosCheck';
 import { ensureTools } from '../../tools/index';
 import { inNewForm } from '../support/new-form';
 import { smallStack } from '../support/small-stack';
@@ -63,6 +66,68 @@ KubeProxy: { config: { mode: nftables } }
 KubeAPIServer: { extraArgs: { v: "2" } }
 `);
 
+const ROLE = 'node-role.kubernetes.io/control-plane';
+const DELETE = '$patch: delete';
+
+/** Patches, and those in the older form that mean the same as the result of Talos' own patcher. */
+const MERGED: Record<string, [newer: string[], older: string[]]> = {
+  'access to the Talos API that is deleted and defined again': [
+    [
+      'KubeTalosAPIAccess: { allowedRoles: [os:admin], allowedKubernetesNamespaces: [a] }',
+      `KubeTalosAPIAccess: { ${DELETE} }`,
+      'KubeTalosAPIAccess: { allowedRoles: [os:reader], allowedKubernetesNamespaces: [b] }',
+    ],
+    [
+      'machine: { features: { kubernetesTalosAPIAccess: { enabled: true, allowedRoles: [os:reader], allowedKubernetesNamespaces: [b] } } }',
+    ],
+  ],
+  'a deleted document next to the same subject in the main one': [
+    ['machine: { sysctls: { a: "1" } }', 'Sysctl: { params: { b: "2" } }', `Sysctl: { ${DELETE} }`],
+    ['machine: { sysctls: { a: "1" } }'],
+  ],
+  'documents that win over a later patch of the main one': [
+    [
+      'Sysctl: { params: { a: "1" } }',
+      'UdevRules: { rules: [a] }',
+      'machine: { sysctls: { a: "2" }, udev: { rules: [b] } }',
+    ],
+    ['machine: { sysctls: { a: "1" }, udev: { rules: [a] } }'],
+  ],
+  'a deleted document that Talos generates': [['KubeProxy: { mode: ipvs }', `KubeProxy: { ${DELETE} }`], []],
+  'flannel that is deleted with its settings': [
+    ['KubeFlannelCNI: { extraArgs: [--a] }', `KubeFlannelCNI: { ${DELETE} }`],
+    ['cluster: { network: { cni: { name: none } } }'],
+  ],
+  'flannel that is deleted and defined again': [
+    [`KubeFlannelCNI: { ${DELETE} }`, 'KubeFlannelCNI: { extraArgs: [--a] }'],
+    ['cluster: { network: { cni: { flannel: { extraArgs: [--a] } } } }'],
+  ],
+  'fields that a second patch replaces': [
+    ['a', 'b'].flatMap((name) => [
+      `KubeCredentialProvider: { configuration: { providers: [{ name: ${name} }] } }`,
+      `CRIBaseRuntimeSpec: { overrides: { process: { args: [${name}] } } }`,
+      `KubeInlineManifest: { name: one, manifest: ${name} }`,
+    ]),
+    [
+      'machine: { kubelet: { credentialProviderConfig: { providers: [{ name: b }] } } }',
+      'machine: { baseRuntimeSpecOverrides: { process: { args: [b] } } }',
+      'cluster: { inlineManifests: [{ name: one, contents: b }] }',
+    ],
+  ],
+  'the mask of a family that the cluster lacks': [
+    ['KubeNetwork: { nodeCIDRMaskSizeIPv4: 25, nodeCIDRMaskSizeIPv6: 80 }'],
+    ['cluster: { controllerManager: { extraArgs: { node-cidr-mask-size-ipv4: "25" } } }'],
+  ],
+  'another effect of the taint of a control plane': [
+    [`KubeNode: { taints: { ${ROLE}: PreferNoSchedule } }`],
+    [`machine: { nodeTaints: { ${ROLE}: PreferNoSchedule } }`, 'cluster: { allowSchedulingOnControlPlanes: true }'],
+  ],
+  'that taint, deleted afterwards': [
+    [`KubeNode: { taints: { ${ROLE}: PreferNoSchedule } }`, `KubeNode: { taints: { ${ROLE}: { ${DELETE} } } }`],
+    ['cluster: { allowSchedulingOnControlPlanes: true }'],
+  ],
+};
+
 describe('patches with the documents of Talos 1.14', () => {
   const environment = process.env;
   let secrets: string;
@@ -97,6 +162,98 @@ describe('patches with the documents of Talos 1.14', () => {
     assert.deepEqual(riskyChanges(older, newer), []);
     assert.deepEqual(valueAt(documentsOf(newer), [0, 'machine', 'nodeLabels', 'rack']), 'on');
     assert.notDeepEqual(riskyChanges(await render([]), newer), []);
+  });
+
+  for (const [title, [newer, older]] of Object.entries(MERGED))
+    it(`mean what they mean to Talos: ${title}`, async () => {
+      assert.equal(await render(newer.flatMap(patches)), await render(older.flatMap(patches)));
+    });
+
+  it('have the digests of their older form, patch by patch', () => {
+    const digests = (own: string[]) => {
+      const config = validate(stack(own.flatMap(patches)));
+      const { first } = planCluster(config);
+      return [bootConfiguration(config, first), machineDigest(config, first)];
+    };
+    const rules = ['[a]', '[b]', `{ ${DELETE} }`];
+    assert.deepEqual(
+      digests(rules.map((one) => `UdevRules: { rules: ${one} }`)),
+      digests(rules.map((one) => `machine: { udev: { rules: ${one} } }`)),
+    );
+  });
+
+  it('are read from a machine with the effect of its taint, and without a mask that Talos ignores', () => {
+    const [main] = documentsOf(`machine: { type: controlplane }
+---
+{ kind: KubeNodeConfig, taints: { ${ROLE}: PreferNoSchedule } }
+---
+{ kind: KubeNetworkConfig, podSubnets: [10.244.0.0/16], nodeCIDRMaskSizeIPv6: 80 }`);
+    assert.deepEqual(valueAt(main, ['machine', 'nodeTaints']), { [ROLE]: 'PreferNoSchedule' });
+    assert.equal(valueAt(main, ['cluster', 'allowSchedulingOnControlPlanes']), true);
+    assert.deepEqual(valueAt(main, ['cluster', 'controllerManager', 'extraArgs']), {});
+  });
+
+  it('get one problem for each refusal of Talos, at its patch and with its own hint', async () => {
+    const own = ['{ stableHostname: true }', '{ hostDNS: { enabled: false } }'];
+    const config = validate(
+      stack(
+        own.flatMap((one) => patches(`machine: { features: ${one} }`)),
+        'v1.13.9',
+      ),
+    );
+    const found = (await refusedPatches(config)).map(({ path, message }) => [
+      path,
+      message.includes('Remove that line'),
+    ]);
+    assert.deepEqual(found.sort(), [
+      ['talos.patches.controlplane.0', true],
+      ['talos.patches.controlplane.1', false],
+    ]);
+  });
+
+  describe('and the flags that Talos 1.14 sets itself', () => {
+    const flags = (section: string, extraArgs: string) =>
+      patches(`cluster: { ${section}: { extraArgs: { ${extraArgs} } } }`);
+    const mask = (flag: string) => flags('controllerManager', `node-cidr-mask-size${flag}`);
+
+    it('block that release, but not the one before', () => {
+      const own = [...flags('apiServer', 'tls-min-version: VersionTLS12'), ...mask(': "25"')];
+      assert.deepEqual(failures(own), ['always: flag --tls-min-version', 'always: flag --node-cidr-mask-size']);
+      assert.deepEqual(failures(own, 'v1.13.9'), []);
+      assert.deepEqual(
+        failures([...mask(': "25"'), ...flags('controllerManager', 'allocate-node-cidrs: "false"')]),
+        [],
+      );
+    });
+
+    it('deny a file of authentication only next to the document', () => {
+      const own = flags('apiServer', 'authentication-config: /var/a.yaml');
+      assert.deepEqual(failures(own), []);
+      assert.deepEqual(failures([...own, ...patches('KubeAPIServer: { startupProbes: true }')]), [
+        'always: flag --authentication-config',
+      ]);
+    });
+
+    it('accept another name for the same mask, and refuse another mask', async () => {
+      const [none = '', plain = '', renamed = '', usual = ''] = await Promise.all(
+        [[], mask(': "25"'), mask('-ipv4: "25"'), mask('-ipv4: "24"')].map((own) => render(own)),
+      );
+      const effects = (before: string, after: string) => [
+        ...new Set(riskyChanges(before, after).map(({ effect }) => effect)),
+      ];
+      assert.deepEqual(failures(mask('-ipv4: "25"')), []);
+      assert.deepEqual([effects(plain, renamed), effects(none, usual)], [['at once'], ['at once']]);
+      assert.deepEqual([effects(plain, usual), effects(renamed, none)], [['new cluster'], ['new cluster']]);
+    });
+  });
+
+  it('get a warning for an image that keeps a component at another version than the release', () => {
+    const images = (tag: string) =>
+      patches(
+        `machine: { kubelet: { image: "example.org/kubelet:${tag}" } }\nKubeScheduler: { image: "example.org/scheduler:${tag}" }`,
+      );
+    assert.deepEqual(failures(images('v1.34.4')), ['never: v1.34.4', 'never: v1.34.4']);
+    assert.deepEqual(failures(images('v1.35.0')), []);
   });
 
   for (const role of ['controlplane', 'worker'] as const)

@@ -6,6 +6,8 @@ import {
   DEFAULT_AUTHORIZERS,
   FLANNEL_DEFAULTS,
   FORMS,
+  hasFamily,
+  isUsualTaint,
   type Form,
   type Settings,
 } from './places.js';
@@ -13,7 +15,7 @@ import {
 /** A document in two parts: what the main document can say, and a document with the rest, if there is any. */
 type Parts = [settings: Settings, rest: Mapping[]];
 
-function formOf({ kind }: Mapping): Form | undefined {
+export function formOf({ kind }: Mapping): Form | undefined {
   return Object.hasOwn(FORMS, String(kind)) ? FORMS[String(kind)] : undefined;
 }
 
@@ -40,7 +42,7 @@ function partsOf(document: Mapping): Parts {
 }
 
 /** Lists are appended, but for those that a flag has as its value. */
-function withSettings(main: unknown, settings: Settings): Mapping {
+export function withSettings(main: unknown, settings: Settings): Mapping {
   const merged = (old: unknown, next: unknown, key = ''): unknown => {
     if (Array.isArray(old) && Array.isArray(next)) return [...(old as unknown[]), ...(next as unknown[])];
     if (!isMapping(old) || !isMapping(next)) return next;
@@ -76,7 +78,9 @@ export function inOlderForm(documents: Mapping[]): Mapping[] {
   const parts = documents
     .filter((one) => one !== found)
     .map((one): Parts => (stay.includes(one) ? [{}, [one]] : partsOf(withoutDefaults(one))));
-  const main = parts.reduce((all, [settings]) => withSettings(all, settings), found ?? {});
+  const hidden = documents.flatMap((one) => formOf(one)?.hides ?? []).map((section) => section.split('.'));
+  const read = hidden.reduce((all, path) => mapping(withValueAt(all, path, undefined)), found ?? {});
+  const main = parts.reduce((all, [settings]) => withSettings(all, settings), read);
   return [withImplied(main, documents), ...parts.flatMap(([, rest]) => rest)];
 }
 
@@ -114,7 +118,16 @@ function withImplied(translated: Mapping, documents: Mapping[]): Mapping {
   if (find('KubeNetworkConfig')?.['podSubnets'] !== undefined)
     set('cluster.network.cni.name', find('KubeFlannelCNIConfig') ? 'flannel' : 'none');
   if (find('KubeNodeConfig'))
-    set('cluster.allowSchedulingOnControlPlanes', !(CONTROL_PLANE in mapping(find('KubeNodeConfig')?.['taints'])));
+    set(
+      'cluster.allowSchedulingOnControlPlanes',
+      !isUsualTaint(valueAt(find('KubeNodeConfig'), ['taints', CONTROL_PLANE])),
+    );
+  for (const family of [4, 6] as const)
+    if (
+      find('KubeNetworkConfig')?.[`nodeCIDRMaskSizeIPv${family}`] &&
+      !hasFamily(get('cluster.network.podSubnets'), family)
+    )
+      set(`cluster.controllerManager.extraArgs.node-cidr-mask-size-ipv${family}`, undefined);
   for (const flag of ['service-account-issuer', 'api-audiences'].map((one) => `cluster.apiServer.extraArgs.${one}`))
     if (find('KubeServiceAccountConfig') && get(flag) === get('cluster.controlPlane.endpoint')) set(flag, undefined);
   // The Talos secrets need such a key, although the node then gets the document instead.

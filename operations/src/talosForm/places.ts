@@ -14,6 +14,16 @@ export interface Form {
   whole?: (fields: Mapping) => Settings | undefined;
   /** What `$patch: delete` of the document sets. Without it, a kind with one field deletes that, and others nothing. */
   deleted?: Settings;
+  /** Its deletion turns its subject off, and leaves the other settings. They have no effect, and existing nodes have them. */
+  keepsSettings?: true;
+  /** What a control plane starts from, if a patch defines the document again after its deletion. */
+  renewed?: Settings[];
+  /** The path of a value whose default has no older form, and so cannot undo an earlier patch. */
+  lastOnly?: string[];
+  /** Whether only patches make this document. Its deletion then leaves the main document alone. */
+  isOwn?: (document: Mapping) => boolean;
+  /** The section of the main document that Talos ignores next to it. */
+  hides?: string;
   /**
    * It is translated only after all patches: those find it by a name that the older form lacks, or it has keys, which must
    * be recognized as they were encrypted.
@@ -32,6 +42,8 @@ export const FLANNEL_DEFAULTS = { backendType: 'vxlan', backendPort: 4789 };
 /** Unlike the older form, the documents of the control plane have no `extraVolumes`. */
 const POD = 'image extraArgs env resources';
 const FLAGS = 'cluster.apiServer.extraArgs';
+const NO_LOAD_BALANCERS = 'node.kubernetes.io/exclude-from-external-load-balancers';
+const OWN: Form = { isOwn: () => true };
 
 const below = (parent: string, fields: string): Record<string, Place> =>
   Object.fromEntries(fields.split(' ').map((field) => [field, `${parent}.${field}`]));
@@ -39,7 +51,17 @@ const disables = (parent: string): Record<string, Place> => ({ enabled: (on) => 
 const entryOf = (list: string): Form => ({ whole: (entry) => ({ [list]: [entry] }) });
 const maskSize =
   (family: string): Place =>
-  (size) => ({ [`cluster.controllerManager.extraArgs.node-cidr-mask-size-${family}`]: String(size) });
+  (size) =>
+    isDeletion(size) ? {} : { [`cluster.controllerManager.extraArgs.node-cidr-mask-size-${family}`]: String(size) };
+
+export function hasFamily(subnets: unknown, family: 4 | 6): boolean {
+  return [subnets ?? []].flat().some((subnet) => String(subnet).includes(':') === (family === 6));
+}
+
+/** Whether the older form implies this value of a control plane's taint. */
+export function isUsualTaint(value: unknown): boolean {
+  return value === 'NoSchedule' || value === ':NoSchedule';
+}
 
 /** The main document has PEM in base64. A value that is still encrypted cannot be converted. */
 function encoded(pem: unknown[], settings: (base64: string[]) => Settings): Settings | undefined {
@@ -76,9 +98,10 @@ function withoutRole(path: string, values: unknown): Settings {
 
 function taints(value: unknown): Settings {
   const ofRole = isDeletion(value) ? value : mapping(value)[CONTROL_PLANE];
+  const isImplied = ofRole === undefined || isDeletion(ofRole) || isUsualTaint(ofRole);
   return {
-    ...(!isDeletion(value) && withoutRole('machine.nodeTaints', value)),
-    ...(ofRole !== undefined && { 'cluster.allowSchedulingOnControlPlanes': isDeletion(ofRole) }),
+    ...(!isDeletion(value) && (isImplied ? withoutRole('machine.nodeTaints', value) : { 'machine.nodeTaints': value })),
+    ...(ofRole !== undefined && { 'cluster.allowSchedulingOnControlPlanes': !isUsualTaint(ofRole) }),
   };
 }
 
@@ -102,15 +125,16 @@ function authorizer(entry: Mapping): Settings {
 
 /** From the types of Talos 1.14, and the functions with which it reads the main document through them. */
 export const FORMS: Record<string, Form> = {
-  SysctlConfig: { fields: { params: 'machine.sysctls' } },
-  SysfsConfig: { fields: { params: 'machine.sysfs' } },
-  UdevRulesConfig: { fields: { rules: 'machine.udev.rules' } },
-  KernelModuleConfig: entryOf('machine.kernel.modules'),
+  SysctlConfig: { ...OWN, fields: { params: 'machine.sysctls' } },
+  SysfsConfig: { ...OWN, fields: { params: 'machine.sysfs' } },
+  UdevRulesConfig: { ...OWN, fields: { rules: 'machine.udev.rules' }, hides: 'machine.udev' },
+  KernelModuleConfig: { ...OWN, ...entryOf('machine.kernel.modules') },
   ResolverConfig: { fields: { hostDNS: 'machine.features.hostDNS' } },
   ImageCacheConfig: {
+    ...OWN,
     fields: { local: (local) => ({ 'machine.features.imageCache.localEnabled': mapping(local)['enabled'] }) },
   },
-  CRIBaseRuntimeSpecConfig: { fields: { overrides: 'machine.baseRuntimeSpecOverrides' } },
+  CRIBaseRuntimeSpecConfig: { ...OWN, fields: { overrides: 'machine.baseRuntimeSpecOverrides' } },
   CRICustomizationConfig: {
     whole: ({ content }) => ({ 'machine.files': [{ op: 'create', path: CONTAINERD_FILE, content, permissions: 0 }] }),
     late: true,
@@ -124,7 +148,7 @@ export const FORMS: Record<string, Form> = {
     },
   },
   DiscoveryIdentityConfig: { fields: { clusterID: 'cluster.id', clusterSecret: 'cluster.secret' } },
-  DiscoveryServiceConfig: { whole: discovery },
+  DiscoveryServiceConfig: { whole: discovery, lastOnly: ['endpoint'], keepsSettings: true },
   KubeClusterConfig: { fields: { clusterName: 'cluster.clusterName', endpoint: 'cluster.controlPlane.endpoint' } },
   KubeAPIServerCAConfig: {
     fields: {
@@ -146,10 +170,12 @@ export const FORMS: Record<string, Form> = {
   KubeFlannelCNIConfig: {
     fields: below('cluster.network.cni.flannel', 'extraArgs kubeNetworkPoliciesEnabled'),
     deleted: { 'cluster.network.cni.name': 'none' },
+    renewed: [{ 'cluster.network.cni.name': 'flannel' }],
   },
   KubePrismConfig: {
     fields: { port: (port) => ({ 'machine.features.kubePrism': { enabled: true, port } }) },
     deleted: { 'machine.features.kubePrism.enabled': false },
+    keepsSettings: true,
   },
   KubeletConfig: {
     fields: {
@@ -157,7 +183,7 @@ export const FORMS: Record<string, Form> = {
       config: 'machine.kubelet.extraConfig',
     },
   },
-  KubeCredentialProviderConfig: { fields: { configuration: 'machine.kubelet.credentialProviderConfig' } },
+  KubeCredentialProviderConfig: { ...OWN, fields: { configuration: 'machine.kubelet.credentialProviderConfig' } },
   KubeNodeConfig: {
     fields: {
       ...below('machine.kubelet', 'nodeIP registerWithFQDN skipNodeRegistration'),
@@ -165,6 +191,12 @@ export const FORMS: Record<string, Form> = {
       annotations: 'machine.nodeAnnotations',
       taints,
     },
+    lastOnly: ['taints', CONTROL_PLANE],
+    // Talos refuses to delete a label that is absent.
+    renewed: ['', { $patch: 'delete' }].map((label) => ({
+      'machine.nodeLabels': { [NO_LOAD_BALANCERS]: label },
+      'cluster.allowSchedulingOnControlPlanes': true,
+    })),
   },
   KubeAPIServerConfig: {
     fields: {
@@ -173,9 +205,12 @@ export const FORMS: Record<string, Form> = {
       apiPort: 'cluster.controlPlane.localAPIServerPort',
     },
   },
-  KubeAdmissionControlConfig: entryOf('cluster.apiServer.admissionControl'),
+  KubeAdmissionControlConfig: {
+    ...entryOf('cluster.apiServer.admissionControl'),
+    isOwn: ({ name }) => name !== 'PodSecurity',
+  },
   KubeAuditPolicyConfig: { fields: { configuration: 'cluster.apiServer.auditPolicy' } },
-  KubeAuthorizerConfig: { whole: authorizer },
+  KubeAuthorizerConfig: { ...OWN, whole: authorizer },
   KubeControllerManagerConfig: {
     fields: { ...below('cluster.controllerManager', POD), ...disables('machine.controlPlane.controllerManager') },
   },
@@ -185,6 +220,7 @@ export const FORMS: Record<string, Form> = {
   KubeProxyConfig: { fields: { ...below('cluster.proxy', 'image mode extraArgs'), ...disables('cluster.proxy') } },
   KubeCoreDNSConfig: { fields: { image: 'cluster.coreDNS.image', ...disables('cluster.coreDNS') } },
   KubeInlineManifestConfig: {
+    ...OWN,
     whole: ({ manifest, ...rest }) => ({
       'cluster.inlineManifests': [manifest === undefined ? rest : { ...rest, contents: manifest }],
     }),
@@ -198,5 +234,6 @@ export const FORMS: Record<string, Form> = {
     whole: ({ $patch, ...access }) => ({
       'machine.features.kubernetesTalosAPIAccess': { ...access, enabled: $patch === undefined },
     }),
+    keepsSettings: true,
   },
 };

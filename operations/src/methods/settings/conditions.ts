@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { bytesOf, mapping, valueAt, type Mapping } from '../../runtime/values.js';
+import { hasFamily } from '../../talosForm/places.js';
 
 /** The documents of a machine configuration, by kind and name. The main one has the empty name. */
 export type Documents = Map<string, Mapping>;
@@ -49,6 +50,20 @@ export const replacedValue: Condition = {
 export const otherPodNetwork: Condition = {
   text: 'to or from flannel',
   holds: (values) => isOfControlPlane(values) && [values.before, values.after].includes('flannel'),
+};
+
+/** The size of a node's pod subnet in each family that the cluster has, with the defaults of Kubernetes and Talos. */
+function masksOf(documents: Documents): number[] {
+  const cluster = at(documents.get(''), 'cluster');
+  const flag = (suffix: string): unknown => at(cluster, `controllerManager.extraArgs.node-cidr-mask-size${suffix}`);
+  return ([4, 6] as const)
+    .filter((family) => hasFamily(at(cluster, 'network.podSubnets'), family))
+    .map((family) => Number(flag('') ?? flag(`-ipv${family}`) ?? (family === 4 ? 24 : 64)));
+}
+
+export const otherMask: Condition = {
+  text: 'another size, whichever flag sets it',
+  holds: (values) => isOfControlPlane(values) && !isDeepStrictEqual(masksOf(values.old), masksOf(values.next)),
 };
 
 /** The flags that decide which tokens an API server accepts. Talos sets both to the endpoint. */

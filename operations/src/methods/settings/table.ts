@@ -49,6 +49,9 @@ const ARRAYS = {
   LVMLogicalVolumeConfig: 'type mirrors stripes provisioning',
 };
 const POD = 'image extraArgs extraVolumes env resources';
+const MASKS = {
+  'cluster.controllerManager.extraArgs': 'node-cidr-mask-size node-cidr-mask-size-ipv4 node-cidr-mask-size-ipv6',
+};
 const NAME_SERVERS = { 'machine.network': 'nameservers', ResolverConfig: 'nameservers' };
 
 const anotherVolume = (): string => 'add a volume with another name, and move the data there';
@@ -70,11 +73,16 @@ export const TABLE = {
     settings: {
       'cluster.network': 'podSubnets serviceSubnets dnsDomain',
       'cluster.apiServer.extraArgs': 'service-cluster-ip-range',
-      'cluster.controllerManager.extraArgs':
-        'service-cluster-ip-range cluster-cidr node-cidr-mask-size node-cidr-mask-size-ipv4 node-cidr-mask-size-ipv6',
+      'cluster.controllerManager.extraArgs': 'service-cluster-ip-range cluster-cidr',
       'machine.kubelet.extraArgs': 'cluster-domain',
       'machine.kubelet.extraConfig': 'clusterDomain',
     },
+  },
+  masks: {
+    effect: 'new cluster',
+    when: is.otherMask,
+    because: 'a node keeps the pod subnet that it was given',
+    settings: MASKS,
   },
   cni: {
     effect: 'new cluster',
@@ -286,6 +294,7 @@ export const TABLE = {
       'cluster.apiServer': `${POD} certSANs disablePodSecurityPolicy admissionControl auditPolicy authorizationConfig`,
       'cluster.apiServer.extraArgs': 'service-account-issuer api-audiences',
       'cluster.controllerManager': POD,
+      ...MASKS,
       'cluster.scheduler': `${POD} config`,
       'cluster.externalCloudProvider': 'enabled manifests',
       KubeAPIServerConfig: 'startupProbes',

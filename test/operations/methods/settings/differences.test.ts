@@ -36,6 +36,11 @@ cluster: {apiServer: {extraArgs: {v: "2"}}}
     );
   });
 
+  it('leave out an image cache that is written down as off', () => {
+    const cache = (isOn: boolean) => `machine: {type: worker, features: {imageCache: {localEnabled: ${isOn}}}}`;
+    assert.deepEqual([changes(cache(false)), changes(cache(true))], [[], ['machine.features.imageCache']]);
+  });
+
   it('leave out other spellings of a size, a duration or a set', () => {
     const volume = (maxSize: string) => `{kind: UserVolumeConfig, name: a, provisioning: {maxSize: ${maxSize}}}`;
     const trim = (interval: string) => `{kind: FilesystemTrimConfig, interval: ${interval}}`;

@@ -1,0 +1,84 @@
+import { isNewDocument, nameOf } from '@prox-ops/operations/talosForm/newParts';
+import { formOf, olderPatches, withSettings } from '@prox-ops/operations/talosForm/olderForm';
+import { hasFamily } from '@prox-ops/operations/talosForm/places';
+import { canonical } from '../reading/expand';
+import { mergedDocuments } from '../reading/merged';
+import { isDeletion, mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
+
+/** A patch in the older form, and the patch that it comes from. */
+export interface OlderLayer {
+  patch: Mapping;
+  written: Mapping;
+}
+
+/** One patch in the older form, whatever other patches do to its document. Stored digests depend on this. */
+export function translated(written: Mapping): Mapping[] {
+  return olderPatches(written).map((patch) => (patch === written ? patch : (canonical(patch) as Mapping)));
+}
+
+/**
+ * The patches of a node in the older form. That form has other rules for merging and deleting, so Talos' rules for the
+ * documents of 1.14 come first.
+ */
+export function olderLayers(patches: Mapping[], role: string): OlderLayer[] {
+  const layers = patches.flatMap((written, index) => {
+    const form = formOf(written);
+    if (!form || form.late) return { patch: written, written };
+    const isSame = (other: Mapping): boolean => nameOf(other) === nameOf(written);
+    const [earlier, later] = [patches.slice(0, index).filter(isSame), patches.slice(index + 1).filter(isSame)];
+    const parts = form.isOwn?.(written)
+      ? ofOwnDocument(earlier, written, later)
+      : ofGeneratedDocument(earlier, withUsedMasks(written, patches), later, role);
+    return parts.map((patch) => ({ patch, written }));
+  });
+  return [...layers.filter((one) => !winsOverMain(one)), ...layers.filter(winsOverMain)];
+}
+
+/** Wherever its patch is. A document that is an entry of a list keeps its place. */
+function winsOverMain({ patch, written }: OlderLayer): boolean {
+  const { isOwn, fields } = formOf(written) ?? {};
+  return fields !== undefined && isOwn?.(written) === true && !('kind' in patch);
+}
+
+/** Only patches make this document. The first of those that count stands for all of them. */
+function ofOwnDocument(earlier: Mapping[], patch: Mapping, later: Mapping[]): Mapping[] {
+  const hidden = formOf(patch)?.hides;
+  const section = (value: Mapping): Mapping[] => (hidden === undefined ? [] : [withSettings({}, { [hidden]: value })]);
+  const isFirst = earlier.length === 0 || isDeletion(earlier.at(-1));
+  if (!isFirst || isDeletion(patch)) return [];
+  // Existing nodes have the empty section, and Talos 1.13 would need a reboot to lose it.
+  if (later.some(isDeletion)) return section({});
+  return [...section({ $patch: 'delete' }), ...section({}), ...mergedDocuments([patch, ...later]).flatMap(translated)];
+}
+
+/** Talos and prox-ops write this document too. So each patch keeps its place, without what a later one takes back. */
+function ofGeneratedDocument(earlier: Mapping[], patch: Mapping, later: Mapping[], role: string): Mapping[] {
+  const { fields = {}, keepsSettings, renewed = [], lastOnly } = formOf(patch) ?? {};
+  if (later.some(isDeletion)) {
+    const stays = keepsSettings === true && isDeletion(later.at(-1));
+    return translated(patch).filter((part) => ('kind' in part ? !isNewDocument(part) : stays));
+  }
+  const isRenewed = role === 'controlplane' && isDeletion(earlier.at(-1));
+  // The older form says these in other words, in which a later patch could not take them back.
+  const converted = Object.keys(fields).filter((field) => typeof fields[field] !== 'string');
+  const overruled = [
+    ...converted.filter((field) => later.some((one) => isDeletion(one[field]))).map((field) => [field]),
+    ...(lastOnly && later.some((one) => valueAt(one, lastOnly) !== undefined) ? [lastOnly] : []),
+  ];
+  return [
+    ...(isRenewed ? renewed.map((settings) => withSettings({}, settings)) : []),
+    ...translated(overruled.reduce(without, patch)),
+  ];
+}
+
+/** The controller manager refuses the mask of a family without a pod subnet, so Talos leaves it out. */
+function withUsedMasks(patch: Mapping, all: Mapping[]): Mapping {
+  if (patch['kind'] !== 'KubeNetworkConfig') return patch;
+  const lists = all.map((one) => one['podSubnets'] ?? valueAt(one, ['cluster', 'network', 'podSubnets']));
+  const unused = ([4, 6] as const).filter((family) => !hasFamily(lists.findLast(Array.isArray), family));
+  return unused.map((family) => [`nodeCIDRMaskSizeIPv${family}`]).reduce(without, patch);
+}
+
+function without(patch: Mapping, path: string[]): Mapping {
+  return valueAt(patch, path) === undefined ? patch : mapping(withValueAt(patch, path, undefined));
+}

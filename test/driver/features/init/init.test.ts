@@ -254,7 +254,7 @@ describe('prox-ops init', () => {
     const { storages } = productionInventory(testNetwork(102));
     const content = storages.map((one) => ({ ...one, content: one.content.filter((kind) => kind !== 'import') }));
     await start({ storages: content });
-    await refuses({}, {}, /content type 'import'[^]*pvesm set local --content iso,vztmpl,snippets,import/);
+    await refuses({}, {}, /content type 'import'[^]*pvesm set local --content iso,vztmpl,snippets,backup,import/);
   });
 
   it('uses no shared storage for images, because each host downloads and deletes its own', async () => {

@@ -68,7 +68,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
     if (!hasProxmox(config)) return undefined as never;
     return new proxmox.Provider(
       'proxmox',
-      { endpoint: config.proxmox.endpoint, apiToken: proxmoxToken, insecure: false },
+      { endpoint: runContext().proxmoxStandIn ?? config.proxmox.endpoint, apiToken: proxmoxToken, insecure: false },
       { parent: this },
     );
   }

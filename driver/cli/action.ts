@@ -28,6 +28,7 @@ export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args:
       if (QUICK_READERS.includes(path)) await (await import('./earlyKey.js')).deriveKeyEarly(options);
       const act = await load();
       announce(command);
+      if (ASKS_PROXMOX.test(path)) await (await import('./standIn.js')).announceStandIn(options, isForScript);
       if (!REACTIONS[path]?.inRun && dependsOnSituation(path, options))
         await (await import('./situation/check.js')).checkBeforeStart(path, options);
       process.exitCode = (await act(...(args.slice(0, -1) as A))) ?? ExitCode.ok;
@@ -38,6 +39,9 @@ export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args:
     }
   };
 }
+
+const ASKS_PROXMOX =
+  /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|plan|status|verify|versions|check|shutdown|start|orphans|catch-up|restore-disk|host .*|secrets rotate|ci (checks|decide|roll|stopped))$/;
 
 /** These change nodes, so they keep the project's files as they first read them. */
 const KEEPS_FILES =

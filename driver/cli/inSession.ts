@@ -31,6 +31,7 @@ import type { RunOptions } from './commands/options';
 import { checkSituation } from './situation/check';
 import { REACTIONS } from './situation/table';
 import type { UnattendedRun } from './unattended';
+import { rememberMembers } from '../engine/proxmoxMembers';
 
 /** A command that changes something, with its arguments and options. */
 export interface Invocation {
@@ -50,6 +51,9 @@ type Ending = ExitCode | { done: string } | { continues: ExitCode };
 
 /** These must not wait for a cluster that may be gone. */
 const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk', 'catch-up'];
+
+/** These must not wait for Proxmox, or leave no cluster that would need it. */
+const WITHOUT_PROXMOX = ['shutdown', 'destroy', 'backup', 'snapshot'];
 
 /** Their nodes are not in service, so no alert needs a silence. */
 const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up'];
@@ -91,6 +95,8 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
         if (!WITHOUT_RENEWAL.includes(command)) await renewIfDue(stack, session);
         if (REACTIONS[command]?.inRun)
           await checkSituation(stack, command, options, (text) => log.notice('cluster', text));
+        // The command itself reports a Proxmox that does not answer, and the next run tries again.
+        if (!WITHOUT_PROXMOX.includes(command)) await rememberMembers(project).catch(() => undefined);
         const ending = await act(session);
         if (typeof ending === 'number' || !('continues' in ending)) return ending;
         continues = true;

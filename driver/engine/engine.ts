@@ -150,8 +150,9 @@ async function runOnce(
   const failure = new FailureCollector();
   const environment = stack.workspace.envVars;
   const command = runningCommand(clusterPorts(stack).deps.env);
-  const { keptFiles } = runContext();
-  const context = runEnvironment(mergedContext({ command, keptFiles }, runContext(environment), options.run ?? {}));
+  const { keptFiles, proxmoxStandIn } = runContext();
+  const own = { command, keptFiles, proxmoxStandIn };
+  const context = runEnvironment(mergedContext(own, runContext(environment), options.run ?? {}));
   stack.workspace.envVars = { ...environment, ...variables, ...context };
   // The Automation API never removes its listener from a signal, so each update gets a new one.
   const controller = new AbortController();

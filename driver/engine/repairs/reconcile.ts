@@ -20,6 +20,7 @@ import { followMovedVms } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { clusterPorts } from '../ports';
 import { restoreRefreshedVms } from './refreshedVms';
+import { followEndpoint } from './endpoint';
 
 interface ReconcileOptions {
   stack: Stack;
@@ -57,6 +58,10 @@ const OF_PLACES: Correction[] = [
   {
     make: ({ stack, exported }) => followMovedChart(stack, exported),
     says: () => 'the Cilium chart was moved: its new path is recorded in the state',
+  },
+  {
+    make: ({ exported, found }) => found && followEndpoint(exported.deployment.resources ?? [], found.proxmox.endpoint),
+    says: () => 'another endpoint of Proxmox is recorded in the state',
   },
   { make: ({ exported, report }) => restoreRefreshedVms(exported, report) },
   {

@@ -212,6 +212,8 @@ export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): F
   ];
 }
 
+const OTHER_ENDPOINT = 'If the host in proxmox.endpoint is down, set that key to another host.';
+
 interface Silent {
   object: string;
   trouble: string;
@@ -231,7 +233,7 @@ function withoutAnswer(systems: Silent[], mayBeOff: boolean): Finding[] {
     : 'Correct the credentials, and try again.';
   const reach = mayBeOff
     ? `Make the cluster reachable from this machine. If it is off, start it: ${proxOps('start')}`
-    : 'Make it reachable from this machine, and try again.';
+    : `Make it reachable from this machine, and try again.${first.object.includes('Proxmox') ? ` ${OTHER_ENDPOINT}` : ''}`;
   return systems.map((system) =>
     blocker('unreachable', {
       object: system.object,

@@ -18,6 +18,8 @@ export interface RunContext {
   isHeldToPlan?: boolean;
   /** The folder with the run's copies of the stack file and the files that it names. The driver has it, too. */
   keptFiles?: string | undefined;
+  /** The member of the Proxmox cluster that gets all requests, because `proxmox.endpoint` is down. The driver has it, too. */
+  proxmoxStandIn?: string | undefined;
   /** The state does not have all existing VMs, so a preview accepts VM ids that are in use. */
   acceptUsedIds?: boolean;
   /** The planned inputs of lifecycle resources keep the credentials, because state entries are made from them. */
@@ -148,6 +150,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   planOnly: FLAG,
   isHeldToPlan: FLAG,
   keptFiles: TEXT,
+  proxmoxStandIn: TEXT,
   acceptUsedIds: FLAG,
   keepsAccessInInputs: FLAG,
   overrides: byName('settings', isMapping),

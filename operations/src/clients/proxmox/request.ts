@@ -1,10 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { request as plainRequest } from 'node:http';
 import { Agent, globalAgent, request as tlsRequest } from 'node:https';
-import { createSecureContext, rootCertificates } from 'node:tls';
+import { createSecureContext, type DetailedPeerCertificate, rootCertificates, type TLSSocket } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { messageOf, orUndefined } from '../../runtime/errors.js';
 import { exchange, type HttpAnswer } from '../http.js';
+import { runContext } from '../../runtime/runContext.js';
 
 const READ_TRIES = 3;
 const NO_ROUTE = 595;
@@ -22,6 +23,40 @@ export function trustProxmoxCertificate(pem: string): void {
   const ca = [...rootCertificates, ...others, pem];
   const secureContext = createSecureContext({ ca, allowPartialTrustChain: true });
   agent = new Agent({ keepAlive: true, secureContext });
+}
+
+/** Where the requests for this endpoint go. */
+export function endpointInUse(endpoint: string): string {
+  return runContext().proxmoxStandIn ?? endpoint;
+}
+
+/** `authority`: the fingerprint of the certificate by which the server is trusted. Undefined if it is not trusted. */
+type Handshake = { answers: boolean; authority?: string };
+
+/** Opens a TLS connection, and closes it without a request. @param timeout in milliseconds. */
+export function shakeHands(endpoint: string, timeout: number): Promise<Handshake> {
+  return new Promise((resolve) => {
+    // Its own agent: a resumed session has no certificates.
+    const own = new Agent({ ...agent.options, keepAlive: false, maxCachedSessions: 0 });
+    const request = tlsRequest(endpoint, { agent: own, timeout });
+    const end = (result: Handshake): void => {
+      resolve(result);
+      request.destroy();
+    };
+    request.on('timeout', () => end({ answers: false }));
+    // Only errors of the certificate come from no system call.
+    request.on('error', ({ syscall, code }: NodeJS.ErrnoException) =>
+      end({ answers: syscall === undefined && !/^(ECONN|ETIMEDOUT|E(HOST|NET)UNREACH)/.test(code ?? '') }),
+    );
+    request.on('socket', (socket: TLSSocket) =>
+      socket.once('secureConnect', () => end({ answers: true, authority: rootOf(socket.getPeerCertificate(true)) })),
+    );
+  });
+}
+
+function rootOf(certificate: DetailedPeerCertificate): string {
+  const issuer = certificate.issuerCertificate as DetailedPeerCertificate | undefined;
+  return issuer === undefined || issuer === certificate ? certificate.fingerprint256 : rootOf(issuer);
 }
 
 interface Access {
@@ -75,7 +110,7 @@ async function answerTo(access: Access, method: string, path: string, timeout: n
 }
 
 function send({ endpoint, token }: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
-  const url = new URL(`${endpoint.replace(/\/$/, '')}/api2/json${path}`);
+  const url = new URL(`${endpointInUse(endpoint).replace(/\/$/, '')}/api2/json${path}`);
   const headers = { authorization: `PVEAPIToken=${token}` };
   const options = { ...urlToHttpOptions(url), method, headers };
   if (url.protocol === 'http:') return exchange(plainRequest, options, undefined, timeout);

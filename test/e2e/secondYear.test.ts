@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Deployment, plain } from '../../driver/engine/deployment';
 import { nearExpiry } from '../../driver/engine/expiry';
@@ -74,6 +74,13 @@ describe('a cluster with Cilium that gets older', () => {
 
   it('is upgraded on day 370, with a warning about the newer etcd', async () => {
     await onDay(370);
+    for (const kind of ['kubeconfig', 'talosconfig']) await engine.exits(0, kind, `fresh.${kind}`);
+    const [kubeconfig, talosconfig] = ['kubeconfig', 'talosconfig'].map((kind) =>
+      readFileSync(join(engine.project, `fresh.${kind}`), 'utf8'),
+    );
+    assert.equal(nearExpiry({ kubeconfig, talosconfig }), undefined);
+    const nodes = await engine.runWith({}, 'kubectl', '--kubeconfig', 'fresh.kubeconfig', 'get', 'nodes');
+    assert.equal(nodes.code, 0, nodes.output);
     await release(engine, 'v1.14.8');
     const stdout = await engine.exits(0, 'roll', '--yes', '--json');
     assert.ok(

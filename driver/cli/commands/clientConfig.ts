@@ -4,7 +4,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { parseDocument, type Document } from 'yaml';
 import { say } from '../../../tools/print';
 import { openStack } from '../../engine/project';
-import { decryptedOutputs } from '../../engine/stackSecrets';
+import { validCredentials } from '../../features/secrets/renewal';
 import { Blocked, CommandError } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../../run/outOfGit';
@@ -25,7 +25,7 @@ export const talosconfigCommand = commandFor(TALOSCONFIG);
 
 function commandFor(kind: ClientConfig) {
   return async (file: string | undefined, options: ClientConfigOptions): Promise<void> => {
-    const text = (await decryptedOutputs(await openStack(projectFrom(options))))[kind.output];
+    const text = await validCredentials(await openStack(projectFrom(options)), kind.output);
     if (typeof text !== 'string')
       throw new CommandError(
         `There is no ${kind.output}, because the cluster is not built yet. To build it: ${proxOps('up')}`,

@@ -90,17 +90,22 @@ export function withTokenSince(state: Deployment, when: Date): Deployment {
  * do. They are in base64, which is the same text in YAML and in nested JSON.
  */
 export function withRenewed(state: Deployment, old: Credentials, renewed: Credentials): Deployment {
-  const next = partsOf(renewed);
-  const text = partsOf(old).reduce(
-    (all, part, index) => all.replaceAll(part, next[index] ?? part),
+  const text = (['talosconfig', 'kubeconfig'] as const).reduce(
+    (all, kind) => withClient(kind, old[kind], renewed[kind], all),
     JSON.stringify(state),
   );
   return JSON.parse(text) as Deployment;
 }
 
-function partsOf({ talosconfig, kubeconfig }: Credentials): string[] {
-  const clients = [talosClient(talosconfig), kubeconfigClient(kubeconfig).client];
-  const parts = clients.flatMap(({ clientCertificate, clientKey }) => [clientCertificate, clientKey]);
+/** The text with the certificate and key of `renewed` in place of those of `old`. Names and addresses stay. */
+export function withClient(kind: keyof Credentials, old: string, renewed: string, text = old): string {
+  const next = partsOf(kind, renewed);
+  return partsOf(kind, old).reduce((all, part, index) => all.replaceAll(part, next[index] ?? part), text);
+}
+
+function partsOf(kind: keyof Credentials, text: string): string[] {
+  const { clientCertificate, clientKey } = kind === 'talosconfig' ? talosClient(text) : kubeconfigClient(text).client;
+  const parts = [clientCertificate, clientKey];
   if (parts.every((part) => /^[A-Za-z0-9+/=]{64,}$/.test(part))) return parts;
   throw new Error('The client certificates and keys are not in base64.');
 }

@@ -15,9 +15,7 @@ import { type Credentials } from '../../engine/repairs/credentials';
  * @throws CommandError if one of them does not work.
  */
 export async function newCredentials(bundle: SecretsBundle, controlPlanes: string[]): Promise<Credentials> {
-  const talosconfig = await new TalosCli('').clientOf(bundleText(bundle));
-  secrets.addDocument(talosconfig);
-  assertSignedBy(bundle.certs.os.crt, talosClient(talosconfig).clientCertificate, 'talosconfig');
+  const talosconfig = await newTalosconfig(bundle);
   const talos = new TalosCli(talosconfig);
   const kubeconfig = await firstAnswer(controlPlanes, (address) => talos.kubeconfig(address)).catch(
     (error: unknown) => {
@@ -32,6 +30,14 @@ export async function newCredentials(bundle: SecretsBundle, controlPlanes: strin
     throw refused(`The Kubernetes API does not accept the new kubeconfig: ${messageOf(error)}`);
   }
   return { talosconfig, kubeconfig };
+}
+
+/** It has no endpoints. */
+export async function newTalosconfig(bundle: SecretsBundle): Promise<string> {
+  const talosconfig = await new TalosCli('').clientOf(bundleText(bundle));
+  secrets.addDocument(talosconfig);
+  assertSignedBy(bundle.certs.os.crt, talosClient(talosconfig).clientCertificate, 'talosconfig');
+  return talosconfig;
 }
 
 /** A certificate from another authority would belong to another cluster. */

@@ -1,14 +1,15 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../../config/plan';
-import { nearExpiry } from '../../engine/expiry';
+import { nearExpiry, warnOfExpiry } from '../../engine/expiry';
 import { decryptedOutputs, forgetOutputs } from '../../engine/stackSecrets';
 import { renewCertificates } from '../../engine/repairs/repairs';
-import { messageOf } from '../../run/exit';
+import { Blocked, messageOf } from '../../run/exit';
 import type { Session } from '../../run/session';
 import { stackConfig } from '../../stack/stackFile';
 import { heldSecrets } from './held';
-import { newCredentials } from './newCredentials';
+import { newCredentials, newTalosconfig } from './newCredentials';
+import { type Credentials, withClient } from '../../engine/repairs/credentials';
 
 /**
  * Renews client certificates that expire soon or have expired. The provider's renewal is not enough: it reaches the nodes'
@@ -31,4 +32,23 @@ export async function renewIfDue(stack: Stack, { log, signal }: Session): Promis
   } catch (error) {
     notice(`not renewed: ${messageOf(error)}`);
   }
+}
+
+/**
+ * A kubeconfig or talosconfig that works. If the stack's own has expired, this is a new one, which is not stored: the caller
+ * holds no lock. @returns undefined if the cluster is not built. @throws CommandError if no new one can be made.
+ */
+export async function validCredentials(stack: Stack, kind: keyof Credentials): Promise<unknown> {
+  const outputs = await decryptedOutputs(stack);
+  warnOfExpiry(outputs);
+  const hasExpired = (nearExpiry(outputs) ?? Infinity) <= new Date();
+  const held = hasExpired ? await heldSecrets(stack) : undefined;
+  if (!held) return outputs[kind];
+  // It needs no control plane, and is how one is repaired.
+  if (kind === 'talosconfig') return withClient(kind, String(outputs[kind]), await newTalosconfig(held.bundle));
+  const addresses = planCluster(await stackConfig(stack)).controlPlanes.map(({ address }) => address);
+  const renewed = await newCredentials(held.bundle, addresses).catch((error: unknown) => {
+    throw new Blocked(`The kubeconfig has expired, and no new one could be made. ${messageOf(error)}`);
+  });
+  return withClient(kind, String(outputs[kind]), renewed.kubeconfig);
 }

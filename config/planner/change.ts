@@ -17,6 +17,8 @@ export interface NodeChange {
   differences: Difference[];
   /** It is added, but the VM that an earlier run has begun for it is replaced. */
   losesVm?: true;
+  /** Its VM no longer exists, and no run has deleted it. */
+  isVmGone?: true;
   /** Why a node that could both keep its VM and be replaced gets the one or the other. */
   choice?: string | undefined;
   /** The part of Kubernetes to update in place. A control plane has one change for each part. */

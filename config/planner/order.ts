@@ -1,15 +1,18 @@
 import { watchTimes } from '@prox-ops/operations/runtime/watchTimes';
 import type { StackConfig } from '../schema';
-import { changesSettings, isDrained, settingsAction, type NodeChange } from './change';
+import { changesSettings, isDrained, keepsVm, settingsAction, type NodeChange } from './change';
 import { ofKind } from './differences';
 
 /** @param changes with control planes first. */
 export function inOrder<T extends NodeChange>(changes: T[]): T[] {
   const settings = settingsOrder(changes.filter(changesSettings));
-  const releases = changes.filter((change) => !changesSettings(change));
+  const gone = changes.filter((change) => change.isVmGone && !keepsVm(change));
+  const releases = changes.filter((change) => !changesSettings(change) && !gone.includes(change));
   const last = releases.filter(({ keepsRelease }) => !keepsRelease);
   const servers = last.filter(({ action, role }) => action === 'kubernetes' && role === 'controlplane');
   return [
+    // No healthy node leaves while these are missing.
+    ...gone,
     // A new release may need its settings.
     ...[...settings, ...releases].filter(({ keepsRelease }) => keepsRelease),
     // No kubelet may ever be newer than an API server.

@@ -3,11 +3,11 @@ import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Command } from 'commander';
 import { warn } from '../../tools/print';
 import { ExitCode, exitCodeOfError, shownText } from '../run/exit';
-import { shellWord } from '../run/shellWord';
 import { reportActivity } from '../show/activity';
 import { pathOf } from './examples';
 import { dependsOnSituation, REACTIONS } from './situation/table';
 import { workOf } from './work';
+import { runningCommandOf } from './runningCommand';
 
 /** Takes a command's arguments and options. It returns no exit code if it can only succeed or throw. */
 type Act<A extends unknown[]> = (...args: A) => Promise<ExitCode | void> | void;
@@ -49,12 +49,9 @@ const KEEPS_FILES =
 
 /** Remedies are worded for the running command, in this process and in the engines that it starts. */
 function announce(command: Command): void {
-  const stackFlags = Object.entries(command.opts<Record<string, string>>())
-    .filter(([key]) => key === 'stack' || key === 'cwd')
-    .map(([key, value]) => `--${key} ${shellWord(value)}`);
   const name = pathOf(command);
   const keptFiles = KEEPS_FILES.test(name) ? processDirectory() : undefined;
-  Object.assign(process.env, runEnvironment({ command: { name, stackFlags }, keptFiles }));
+  Object.assign(process.env, runEnvironment({ command: runningCommandOf(name, command.opts()), keptFiles }));
 }
 
 /** Prints the error that ends a command, and sets the exit code. */

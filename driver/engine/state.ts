@@ -153,6 +153,12 @@ export class StackState {
     );
   }
 
+  /** The volumes of the node's data disks. */
+  dataVolumes(node: string): string[] {
+    const disks = this.ofNode(node).filter(({ type }) => type === DATA_DISK_TYPE) as RawResource[];
+    return disks.flatMap(({ outputs }) => (plain(outputs) as { volume?: string } | undefined)?.volume || []);
+  }
+
   /** Outputs of the program. Never print them. */
   outputs(): Record<string, unknown> {
     const stack = (this.exported.deployment.resources ?? []).find(({ type }) => type === 'pulumi:pulumi:Stack');

@@ -6,6 +6,7 @@ import type { StackConfig } from '../../config/schema';
 import type { StackState } from '../engine/state';
 import type { PlannedNode } from './rollPlan';
 import { recordedNodes } from './renamedNodes';
+import { howToRestoreDisk } from '@prox-ops/operations/storage/acceptance';
 
 const { warning } = findingsAbout('storage');
 
@@ -14,7 +15,7 @@ const { warning } = findingsAbout('storage');
  * lost by that have their own blockers.
  */
 export function leftDiskFindings(
-  nodes: Pick<PlannedNode, 'name' | 'action'>[],
+  nodes: Pick<PlannedNode, 'name' | 'action' | 'isVmGone' | 'keepsDataDisk'>[],
   { config, state }: { config: StackConfig; state: StackState },
   storages: ProxmoxSite['storages'],
 ): Finding[] {
@@ -25,6 +26,9 @@ export function leftDiskFindings(
       const advice = `When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`;
       return [warning('data-disk-left', { node: name, object: 'data disk', message, advice })];
     };
+    const own = nodes.find((node) => node.name === name);
+    if (own?.isVmGone && !storages.some((storage) => storage.host === host))
+      return own.keepsDataDisk || own.action === 'remove' ? [] : [emptyDisk(name, host)];
     const actions = nodes.filter((node) => node.name === name).map(({ action }) => action);
     if (actions.includes('remove'))
       return left(`The data disk of ${name} is not deleted with the node. It stays on ${host}, and no VM uses it.`);
@@ -38,4 +42,9 @@ export function leftDiskFindings(
         `Its current one stays on ${host}.`,
     );
   });
+}
+
+function emptyDisk(node: string, host: string): Finding {
+  const message = `${node} gets an empty data disk, because its own was lost with the host ${host}.`;
+  return warning('data-disk-gone', { node, object: 'data disk', message, advice: howToRestoreDisk(node) });
 }

@@ -11,10 +11,14 @@ import { VM_TYPE } from '../engine/state';
 import { dataDiskSlots, placeOf } from '../../config/nodes/placement';
 
 /** The parts of the plan and the stack file that the preflight checks need. */
-export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, config: StackConfig): PreflightRequest {
+export function preflightRequest(
+  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'goneNodes'>,
+  config: StackConfig,
+): PreflightRequest {
   const cluster = planCluster(config);
   const { linstor } = config;
-  const settings = { ...stepSettings(config), bootNeeds: bootNeeds(config) };
+  const { goneNodes } = plan;
+  const settings = { ...stepSettings(config), bootNeeds: bootNeeds(config), ...(goneNodes && { goneNodes }) };
   return {
     changes: plan.nodes.map((node) => ({
       ...nodeChange(node, cluster),

@@ -20,12 +20,14 @@ import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
 import { refuseInvalid } from './dryRun';
 import { configurationsOf, type NextConfiguration } from './machines/render';
 import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './rollPlan';
-import type { RolloutContext } from './rolloutContext';
+import { goneNodes, withGoneVm } from './goneNodes';
+import { type RolloutContext, siteIn } from './rolloutContext';
 import { systemDiskGrowth } from './vmChange';
 import { askedMachine, blockOnSilence } from './askedMachine';
 
 /** `machines`: see `compareMachines`. Without it, the state counts as right. */
-type Known = Pick<RolloutContext, 'config' | 'state'> & { machines?: Comparison | undefined };
+type Known = Pick<RolloutContext, 'config' | 'state'> &
+  Partial<Pick<RolloutContext, 'snapshot'>> & { machines?: Comparison | undefined };
 
 /** `pending`: all nodes that differ, also those that this run leaves out. */
 export type FullPlan = RollPlan & { pending: PlannedNode[] };
@@ -37,7 +39,13 @@ export async function readPlan(
   known: Known,
   options: PlanOptions,
 ): Promise<FullPlan> {
-  const pending = await pendingNodes(stack, previewed, known);
+  const site = known.snapshot && siteIn({ snapshot: known.snapshot });
+  const gone = goneNodes(known.state, site);
+  const pending = await Promise.all(
+    (await pendingNodes(stack, previewed, known)).map(async (node) =>
+      site && gone.includes(node.name) ? withGoneVm(stack, known, site, node) : node,
+    ),
+  );
   const { nodes, refused, impossible } = planChanges(pending, known.config, options);
   if (impossible.length > 0) throw new Blocked(`${impossible.join('\n')}\nNothing was changed.`);
   // A refused node gets no change, but the plan still shows how it differs.
@@ -47,7 +55,7 @@ export async function readPlan(
     nodes.some((one) => one.name === node && keepsVm(one)),
   );
   const byHand = known.machines ? findingsOfPlan(known.config, known.machines, nodes, [...inPlace, ...remaining]) : [];
-  return { ...previewed, remaining, nodes, refused, pending, byHand };
+  return { ...previewed, remaining, nodes, refused, pending, byHand, ...(gone.length > 0 && { goneNodes: gone }) };
 }
 
 /** An update of Kubernetes writes these settings into the state before the node's release. */

@@ -80,6 +80,8 @@ export interface RollPlan {
   prepare: Change[];
   /** Changes that replace no node, and clean-up. One update applies them when no node is left to replace. */
   remaining: Change[];
+  /** Nodes whose VM no longer exists, also those that this run leaves out. */
+  goneNodes?: string[];
   /** Changes that no method can make. */
   refused?: Finding[];
   /** Changes that were made outside of prox-ops, and that the run does not undo. */

@@ -69,7 +69,10 @@ export function planText(
   parallel = report?.parallelPlan?.parallel ?? 1,
 ): string {
   const { nodes, prepare, remaining, removed = [], components = [], takenBack = [] } = plan;
-  if (report && plan.refused?.length && nodes.length === 0) return verdict(report, true).join('\n').trimStart();
+  // What could not be read may differ.
+  const isUnknown = report?.blockers.some(({ code }) => code === 'unreachable') === true && remaining.length === 0;
+  if (report && (plan.refused?.length || isUnknown) && nodes.length === 0)
+    return verdict(report, true).join('\n').trimStart();
   const nothing = [nodes, prepare, remaining, removed, components, takenBack].every(({ length }) => length === 0);
   const lines = nothing ? [nothingText(plan)] : changes(plan, report, parallel);
   return [...lines, ...differenceLines((report ?? plan).differences), ...(report ? verdict(report, nothing) : [])].join(

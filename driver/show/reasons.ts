@@ -14,6 +14,7 @@ export function whyOf(node: NodeChange, wordsFor: (one: Difference) => string | 
   const all = differences.filter((one) => keepsVm(node) || (action !== 'finish' && isAboutVm(one)));
   const shown = all.filter(({ kind }) => kind !== 'adoption' || all.length === 1);
   const why = [...new Set(shown.flatMap(wordsFor))].map((text) => (part ? `${text}: ${PARTS[part]}` : text));
+  if (node.isVmGone && !keepsVm(node)) return ['its VM no longer exists', ...why];
   const none = keepsVm(node) ? 'only its record in the state changes' : 'continues an interrupted replacement';
   return [why.length > 0 ? why : none, choice].flat();
 }

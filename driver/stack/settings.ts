@@ -46,6 +46,11 @@ export function overrideSlots(
   addToContext(stack, kept);
 }
 
+/** Tells the steps of all further updates which nodes still have no VM. */
+export function noteGoneNodes(stack: Pick<StackPlace, 'workspace'>, goneNodes: string[]): void {
+  if (goneNodes.length > 0 || runContext(stack.workspace.envVars).goneNodes) addToContext(stack, { goneNodes });
+}
+
 function addToContext({ workspace }: Pick<StackPlace, 'workspace'>, more: RunContext): void {
   workspace.envVars = { ...workspace.envVars, ...runEnvironment(mergedContext(runContext(workspace.envVars), more)) };
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { type Document, parseDocument } from 'yaml';
 import type { RunEvent } from '../../driver/run/events';
@@ -66,6 +67,16 @@ export function planMove(engine: EngineLab, node: string): () => void {
 export async function cordoned(engine: EngineLab, node: string): Promise<boolean> {
   const found = await (await coreApi(engine)).readNode({ name: node });
   return found.spec?.unschedulable === true;
+}
+
+/** Waits until Kubernetes reports the nodes as unknown. Before that, their kubelets could just be slow. */
+export async function untilUnknown(engine: EngineLab, ...nodes: string[]): Promise<void> {
+  const kubeconfig = join(engine.project, 'kubeconfig');
+  writeFileSync(kubeconfig, await engine.lab.parts.kubernetes.adminKubeconfig(), { mode: 0o600 });
+  const wait = ['wait', '--for=condition=Ready=Unknown', ...nodes.map((node) => `node/${node}`), '--timeout=120s'];
+  const { code, output } = await engine.runWith({}, 'kubectl', '--kubeconfig', kubeconfig, ...wait);
+  assert.equal(code, 0, output);
+  rmSync(kubeconfig);
 }
 
 /** Sorted names of all nodes in Kubernetes. */

@@ -38,8 +38,11 @@ export async function restoreDiskCommand(node: string, options: RestoreDiskOptio
     await waitForStackLock(stack, log.reconciled, signal);
     for (const disk of disks)
       log.progress(`${keyOf(disk)} of ${node} is the restored disk: ${await giveDiskBack(api, disk).catch(refuse)}`);
-    const replace = proxOps(`roll --replace ${node}`);
-    const withoutVm = (await readState(stack)).isBootstrapped() ? replace : proxOps('rebuild');
+    const state = await readState(stack);
+    // A node with another host is replaced anyway, together with the others that have lost theirs.
+    const hasMoved = state.joinedNodes().some(({ name, host }) => name === node && host !== disks[0]?.host);
+    const replace = proxOps(hasMoved ? 'roll' : `roll --replace ${node}`);
+    const withoutVm = state.isBootstrapped() ? replace : proxOps('rebuild');
     const rest = from === first?.vm?.vmid ? `the unused disks of VM ${from}` : `VM ${from}, and never start it`;
     const next = first?.vm
       ? `Now start VM ${first.vm.vmid}. If its system disk is lost, too: ${replace}`
@@ -50,11 +53,12 @@ export async function restoreDiskCommand(node: string, options: RestoreDiskOptio
   });
 }
 
-async function disksOf(
+/** The disks that the command exchanges. @throws CommandError for a node or a disk that has none. */
+export async function disksOf(
   stack: Stack,
   config: StackConfig,
   name: string,
-  { from, disk: only }: RestoreDiskOptions,
+  { from, disk: only }: Pick<RestoreDiskOptions, 'from' | 'disk'>,
 ): Promise<RestoredDisk[]> {
   const nodes = planCluster(config).nodes.filter(({ dataDisks }) => dataDisks.length > 0);
   const node = nodes.find((one) => one.name === name);

@@ -43,12 +43,15 @@ export function findingsOfPlan(
         wouldUndo(own, drift) || (!isAcceptedLoss(config, drift) && overwrites(updated, drift)),
       );
     // Its new VM is the way out.
-    if (own.some(({ action }) => action === 'replace')) return [];
+    if (own.some((one) => one.action === 'replace' || (one.isVmGone && !keepsVm(one)))) return [];
     if (own.some(needsTalos)) return handFinding(drift, true);
     // Once Kubernetes has noticed it, the preflight has its own blocker.
     const isUnnoticed =
       sides.get(node)?.live.isReady === true && !config.rollout.acceptMissing?.includes(nodeSubject(node));
-    return handFinding(drift, isUnnoticed && changes.some((one) => isDrained(one) && one.action !== 'add'));
+    return handFinding(
+      drift,
+      isUnnoticed && changes.some((one) => isDrained(one) && one.action !== 'add' && !one.isVmGone),
+    );
   });
   return [
     ...byHand,

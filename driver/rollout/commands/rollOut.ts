@@ -1,6 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/remedy';
 import { kustomizations } from '../../../config/values/kustomizations';
 import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes } from '../../engine/access';
@@ -25,6 +25,7 @@ import { RolloutStatus } from '../cluster/rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
 import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
+import { noteGoneNodes } from '../../stack/settings';
 
 interface Confirmed {
   plan: FullPlan;
@@ -46,6 +47,7 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
   const status = new RolloutStatus(await connectKubernetes(options.stack, config), options);
   await status.flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
   await status.rolling(`${counted(confirmed.nodes.length, 'node')} to go`);
+  noteGoneNodes(options.stack, confirmed.plan.goneNodes ?? []);
   const run: RollOptions = { ...options, beforeUpdate: () => status.flux.suspendAgain(), awaitingUpdate: new Map() };
   const rollout = { ...confirmed, options: run, status };
   let result: Result | undefined;
@@ -73,7 +75,7 @@ async function prepare({ options, plan, nodes }: Rollout): Promise<Result | unde
     const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
     return stopped(
       ExitCode.blocked,
-      `${what}${error.message}\nNo node was changed. Fix the cause, then run ${proxOps('roll')}`,
+      `${what}${error.message}\nNo node was changed. Fix the cause, then run ${forSameNodes('roll')}`,
     );
   }
 }
@@ -117,6 +119,8 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
     if (ending === 'rolled back') return stopped(exitCode, await afterRollback(options, batch));
     if (exitCode !== ExitCode.ok) return stopped(exitCode);
     left = left.filter((node) => !batch.includes(node));
+    const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
+    noteGoneNodes(options.stack, plan.goneNodes?.filter((name) => !isBack(name)) ?? []);
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { machineReport } from '../../plan/machines/report';
@@ -28,7 +28,7 @@ export async function findBlockers(
   log.emit({ type: 'preflight', blockers, warnings, replicas });
   const blocking = blockers.filter(({ topic }) => topic !== 'lock');
   if (blocking.length === 0) return { expected, replicas, differences };
-  const blocked = `${refusalText(blocking)}\nTo see the whole plan, run ${proxOps('plan')}`;
+  const blocked = `${refusalText(blocking)}\nTo see the whole plan, run ${forSameNodes('plan')}`;
   return { blocked, expected, replicas };
 }
 

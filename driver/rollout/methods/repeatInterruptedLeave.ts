@@ -67,18 +67,26 @@ function ownerOfVm({ vm, ready, identity }: NodeProgress): NodeTarget | undefine
  *   but not let it join, because nothing else differs.
  * @throws CommandError when the node must not leave now.
  */
-export async function repeatAllSteps(run: ChangeOptions, { name, action }: PlannedNode): Promise<void> {
+export async function repeatAllSteps(run: ChangeOptions, node: PlannedNode): Promise<void> {
   const { stack, log, signal } = run;
+  const { name, action } = node;
   const { state, identity, isLeaving, ready, isPastLastCheck, vm } = await readProgress(stack, name);
   const isRemoved = action === 'remove';
   if (!(isRemoved ? identity && isLeaving : ready && !isPastLastCheck && !vm)) return;
 
   const { ctx, deps = {} } = stepOptions(run, name);
   await repeatLeave(await inputsFromState(stack, state, identity as NodeTarget), {
-    ctx: { ...ctx, successor: isRemoved ? null : (identity ?? null) },
+    ctx: { ...ctx, successor: isRemoved || !identity ? null : successorOf(identity, node) },
     deps,
   }).catch((error: unknown) => {
     throw error instanceof StepError ? new CommandError(error.message, ExitCode.outOfService) : error;
   });
   if (!isRemoved) await recordLeft(stack, name, { report: log.reconciled, signal });
+}
+
+/** The state has the data disk that the node had. On another host, the plan has asked Proxmox for one. */
+function successorOf(identity: NodeTarget, { keepsDataDisk }: PlannedNode): NodeTarget {
+  const successor = { ...identity };
+  delete successor.keepsDataDisk;
+  return { ...successor, ...(keepsDataDisk && { keepsDataDisk }) };
 }

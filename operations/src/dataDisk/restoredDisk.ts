@@ -46,6 +46,11 @@ interface Found {
 
 const MARK = 'restored-';
 
+/** Whether a holder with these tags has got its disk from a backup. */
+export function isRestored(tags: string | undefined): boolean {
+  return tagsIn(tags).some((tag) => tag.startsWith(MARK));
+}
+
 /** Changes nothing. @throws PreconditionFailed. */
 export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<Found> {
   const { from, node, vmId, vmName, cluster, known } = disk;

@@ -32,6 +32,7 @@ export async function leaveEtcd(step: Step): Promise<void> {
   const member = memberOf(before, step.node);
   if (!member) {
     step.report('the node has no etcd member');
+    await removeGoneMembers(step, before);
     return waitUntilHealthyWithout(step, undefined);
   }
   assertEtcdCanSpare(step, before, member);
@@ -42,6 +43,7 @@ export async function leaveEtcd(step: Step): Promise<void> {
   const view = await saveAndHandOver(step, before, member);
   assertQuorumWithout(view, member);
   await removeMember(step, view, member);
+  await removeGoneMembers(step, view);
   await waitUntilHealthyWithout(step, member);
   step.report('left etcd; the other members are healthy');
 }
@@ -86,6 +88,15 @@ async function removeMember(step: Step, view: EtcdView, member: EtcdMember): Pro
   await requestChange(step, () => talos.etcdLeave(own.address));
 }
 
+/** etcd accepts no new member while another one is silent, so control planes that were lost together leave together. */
+async function removeGoneMembers(step: Step, view: EtcdView): Promise<void> {
+  const { goneNodes = [] } = step.settings;
+  if (!goneNodes.includes(step.node.name)) return;
+  for (const member of view.members)
+    if (member.hostname !== step.node.name && goneNodes.includes(member.hostname) && !view.live.has(member.id))
+      await removeDeadMember(step, view, member);
+}
+
 /** A member that leaves may stop before it answers. The other members show whether it left. */
 function requestChange(step: Step, write: () => Promise<void>): Promise<void> {
   return fenced(step, write).catch(
@@ -103,7 +114,9 @@ export async function removeDeadMember(step: Step, view: EtcdView, member: EtcdM
     throw new PreconditionFailed({
       message: 'The dead etcd member cannot be removed, because no other member is healthy.',
     });
-  step.report(`its etcd member does not answer: removing member ${member.id}`);
+  const isOwn = [step.node.name, ''].includes(member.hostname);
+  const whose = isOwn ? 'its etcd member' : `the etcd member of ${member.hostname}`;
+  step.report(`${whose} does not answer: removing member ${member.id}`);
   await requestChange(step, () => step.session.talos.etcdRemoveMember(address, member.id));
 }
 

@@ -25,6 +25,8 @@ export interface NodeInProgress {
   evacuated: boolean;
   /** Diskful replicas of each LINSTOR resource before the first change. */
   places: Record<string, number>;
+  /** LINSTOR has forgotten its replicas, which were lost with its disk. The join replaces them. */
+  replicasLost?: true;
   /** Only in a lease of an earlier release: LINSTOR snapshots that only this node had. */
   snapshots?: string[];
   /** LINSTOR storage pools whose empty entry was deleted. They must exist again before the join is complete. */
@@ -100,6 +102,7 @@ const PREFIX = 'prox-ops.io/';
 const PARTS = [
   ['prox-ops.io/snapshots', 'snapshots'],
   ['prox-ops.io/pools', 'pools'],
+  ['prox-ops.io/replicas-lost', 'replicasLost'],
   ['prox-ops.io/keeps', 'keeps'],
   ['prox-ops.io/data-disk', 'dataDisk'],
   ['prox-ops.io/held', 'held'],

@@ -6,7 +6,7 @@ import { replacedDisks } from '../checks/longhorn.js';
 import { awaitLastingHealth } from '../checks/watch.js';
 import { rejoinLinstor, undoEvacuation } from '../storageSteps/linstor/join.js';
 import { cordonedByUs } from '../cluster/nodes.js';
-import { excusedNodes, otherBrokenNodes } from '../node/brokenNodes.js';
+import { absentNodes, excusedNodes, otherBrokenNodes } from '../node/brokenNodes.js';
 import { readNode, uncordon } from '../node/cordon.js';
 import { drainNode } from '../drain/drain.js';
 import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from '../etcd/etcd.js';
@@ -35,7 +35,6 @@ import {
   assertNotRestored,
   fenced,
   type HeldLease,
-  otherMembersOut,
   ownRecord,
   recordProgress,
   releaseLease,
@@ -365,7 +364,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const { access } = step.inputs;
   const { before: baseline, namePaths } = (await ownRecord(step)) ?? {};
   const probe = probeAfterChange(step, namePaths);
-  const away = await otherMembersOut(step);
+  const away = await absentNodes(step);
   const context = { session, settings, access, clock: ctx.clock, probe, away, excused: await excusedNodes(step) };
   const checks = afterChange(CHECKS, await expectedBack(step));
   const { watch = { seconds: runContext(step.deps.env).watch ?? 0 }, signal } = ctx;

@@ -19,7 +19,13 @@ async function acceptedBrokenNodes(step: Step): Promise<string[]> {
   return (await otherBrokenNodes(step)).filter((name) => isAccepted(nodeSubject(name), step.settings));
 }
 
+/** The other nodes that are expected to be offline, with their copies: members of its batch, and nodes without a VM. */
+export async function absentNodes(step: Step): Promise<string[]> {
+  const gone = (step.settings.goneNodes ?? []).filter((name) => name !== step.node.name);
+  return [...(await otherMembersOut(step)), ...gone];
+}
+
 /** The nodes that a change does not wait for once it has begun. */
 export async function excusedNodes(step: Step): Promise<string[]> {
-  return [...(await otherMembersOut(step)), ...(await acceptedBrokenNodes(step))];
+  return [...(await absentNodes(step)), ...(await acceptedBrokenNodes(step))];
 }

@@ -26,6 +26,25 @@ export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner
     .flatMap((change) => withoutMember(view, change, runner));
 }
 
+/** A rollout that removes control planes may leave an etcd that survives fewer failures. */
+export function toleranceFindings(view: EtcdView, changes: Change[]): Finding[] {
+  const count = (action: Change['action']): number =>
+    changes.filter((change) => change.role === 'controlplane' && change.action === action).length;
+  const before = voters(view).length;
+  const after = before + count('add') - count('remove');
+  const [had, has] = [before, after].map((members) => Math.floor((members - 1) / 2)) as [number, number];
+  if (after < 1 || has >= had) return [];
+  const left = after === 1 ? 'only one control plane' : `${after} control planes`;
+  const loss = after === 1 ? ', and its disk has the only copy of etcd' : '';
+  return [
+    warning('fewer-control-planes', {
+      object: 'etcd',
+      message: `With ${left}, the Kubernetes API will stop as soon as ${has === 0 ? 'one fails' : `${has + 1} fail`}${loss}. Now it survives the failure of ${counted(had, 'control plane')}.`,
+      advice: `To avoid that, keep ${2 * had + 1} control planes in the stack file.`,
+    }),
+  ];
+}
+
 function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
   const { name, address } = change;
   try {

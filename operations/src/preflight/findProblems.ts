@@ -18,7 +18,7 @@ import { ownCheckFindings } from './ownChecks.js';
 import { proxmoxFindings } from './proxmox.js';
 import type { PreflightRequest, NodeChange } from './request.js';
 import { Scene } from '../scheduler/scene.js';
-import { takeSnapshot, valueOf, type KubernetesState, type Read, type Snapshot } from './snapshot.js';
+import { takeSnapshot, valueOf, withGoneMachines, type KubernetesState, type Read, type Snapshot } from './snapshot.js';
 import {
   evacuationFindings,
   movedReplicas,
@@ -36,6 +36,7 @@ import type { Replicas } from '../storage/backend.js';
 import { versionFindings } from './versions.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended, named } from '../runtime/words.js';
+import { toleranceFindings } from './etcd.js';
 
 const { blocker } = findingsAbout('reachability');
 
@@ -65,11 +66,12 @@ export async function readCluster(
 
 /** All problems that the replacements would have, from one snapshot of the cluster. Pure. */
 export function findProblems(
-  snapshot: Snapshot,
+  read: Snapshot,
   request: PreflightRequest,
   controlPlanes: string[],
   gone: Processes['gone'] = (holder) => realProcesses.gone(holder),
 ): Preflight {
+  const snapshot = withGoneMachines(read, request.settings);
   const { at } = snapshot;
   const { changes, settings } = request;
   const [state, site] = [valueOf(snapshot.kubernetes), valueOf(snapshot.proxmox)];
@@ -79,7 +81,9 @@ export function findProblems(
   const inProgress = (lease?.inProgress ?? []).map(({ node }) => node);
   const clusterProblems = clusterFindings(snapshot, request, controlPlanes).filter(isNotImpliedByLease(inProgress));
   const interrupted =
-    isHeld(lease, at, gone) || inProgress.length > 0 || changes.some(({ action }) => action === 'finish');
+    isHeld(lease, at, gone) ||
+    inProgress.length > 0 ||
+    changes.some(({ name, action }) => action === 'finish' && !settings.goneNodes?.includes(name));
   // A node in progress that no longer runs is past its drain, and its own steps guard its data.
   const out = changes.filter((change) => inProgress.includes(change.name) && isDown(change, snapshot));
   const stillApplies = ({ node, severity }: Finding): boolean =>
@@ -119,7 +123,7 @@ export function factsOf(snapshot: Snapshot, controlPlanes: string[]): Facts {
 function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlPlanes: string[]): Finding[] {
   const { changes, settings } = request;
   const [first] = changes;
-  const state = valueOf(snapshot.kubernetes);
+  const [state, etcd] = [valueOf(snapshot.kubernetes), valueOf(snapshot.etcd)];
   const found = preconditions(factsOf(snapshot, controlPlanes), {
     changes,
     settings,
@@ -133,6 +137,7 @@ function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlP
   const waiting = changes.filter((change) => leaves(change) && !isEvacuating(change));
   return [
     ...found,
+    ...(etcd ? toleranceFindings(etcd, changes) : []),
     ...(state ? earlierNodeFindings(state, request, snapshot.at) : []),
     ...evacuationFindings(waiting, snapshot, request),
     ...storageWarnings(snapshot),

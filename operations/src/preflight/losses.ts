@@ -1,10 +1,18 @@
 import type { Settings } from '../runtime/contract.js';
-import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from '../storage/acceptance.js';
+import {
+  acceptedBy,
+  expendable,
+  howToRestoreDisk,
+  isAccepted,
+  wayOutOfSilence,
+  waysOut,
+} from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
 import { mayBeOnDataDisk } from '../storage/dataDisk.js';
 import { describeCopy, copyName } from '../storage/guard.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
 import { ended, named } from '../runtime/words.js';
+import { withSetting } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -20,6 +28,7 @@ export function lossFindings(
 ): Finding[] {
   const effect = 'data loss';
   const refused = lost.filter((copy) => !isAccepted(copy, settings));
+  const isGone = settings.goneNodes?.includes(node) === true;
   const unconfirmed = refused.filter((copy) => isSilent && mayBeOnDataDisk(copy));
   const accepted = new Map<string, [LastCopy, ...LastCopy[]]>();
   for (const copy of lost.filter((one) => !refused.includes(one))) {
@@ -31,10 +40,8 @@ export function lossFindings(
   }
   return [
     ...refused.map((copy) => {
-      const remedy = unconfirmed.includes(copy) ? wayOutOfSilence(unconfirmed) : waysOut([copy]);
-      const loss = copy.place === 'unknown' || unconfirmed.includes(copy) ? 'may' : 'would';
-      const message = `${copyName(copy)} ${loss} be lost with the VM of ${node}, because ${ended(copy.why)}`;
-      return blocker('last-copy', { node, message, remedy, effect, object: describeCopy(copy) });
+      const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, node, unconfirmed);
+      return blocker('last-copy', { node, ...words, effect, object: describeCopy(copy) });
     }),
     ...[...accepted].map(([remedy, copies]) => {
       const names = `The ${copies.length} volumes ${named(
@@ -43,11 +50,30 @@ export function lossFindings(
       )}`;
       const what = copies.length === 1 ? copyName(copies[0]) : names;
       const isSure = copies.every((copy) => copy.place !== 'unknown' && !(isSilent && mayBeOnDataDisk(copy)));
-      const message = `${what} ${isSure ? 'will' : 'may'} be deleted with the VM of ${node}, and no other copy is known.`;
+      const fate = isGone ? `${copies.length === 1 ? 'was' : 'were'} lost` : `${isSure ? 'will' : 'may'} be deleted`;
+      const message = `${what} ${fate} with the VM of ${node}, and no other copy is known.`;
       const object = copies.length === 1 ? describeCopy(copies[0]) : `${copies.length} volumes`;
       return warning('last-copy-accepted', { node, object, message, remedy, effect });
     }),
   ];
+}
+
+function ofCopy(copy: LastCopy, node: string, unconfirmed: LastCopy[]): { message: string; remedy: string } {
+  const remedy = unconfirmed.includes(copy) ? wayOutOfSilence(unconfirmed) : waysOut([copy]);
+  const loss = copy.place === 'unknown' || unconfirmed.includes(copy) ? 'may' : 'would';
+  return { message: `${copyName(copy)} ${loss} be lost with the VM of ${node}, because ${ended(copy.why)}`, remedy };
+}
+
+/** Nothing is deleted any more, but its application would start on an empty disk, and a backup may still have the data. */
+function ofGoneCopy(copy: LastCopy, node: string): { message: string; advice: string } {
+  const restore =
+    mayBeOnDataDisk(copy) || copy.place === 'device'
+      ? howToRestoreDisk(node)
+      : `If Proxmox has a backup of the VM of ${node}, restore it with its own id.`;
+  return {
+    message: `${copyName(copy)} would be missing on the new VM of ${node}, because its only copy was on a disk that is gone.`,
+    advice: `${restore}\nOnly if you give up that data: ${withSetting(expendable([copy]))}`,
+  };
 }
 
 function reasonOf(copy: LastCopy, settings: Settings): string {

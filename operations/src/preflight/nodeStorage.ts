@@ -17,6 +17,8 @@ import { valueOf, type Snapshot } from './snapshot.js';
 import type { Settings } from '../runtime/contract.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended, named } from '../runtime/words.js';
+import { isBroken } from '../cluster/nodes.js';
+import { excusing } from './nodes.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -140,7 +142,10 @@ export function nodeStorageFindings(
       ),
   ];
   const volumes = keepsDataDisk && !departure.keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
-  return [...unopenableVolumes(node, volumes), ...findings.map((one) => afterBrokenNode(one, before[0], snapshot))];
+  return [
+    ...unopenableVolumes(node, volumes),
+    ...findings.map((one) => (settings.goneNodes?.includes(node) ? one : afterBrokenNode(one, before[0], snapshot))),
+  ];
 }
 
 /** @param waiter what waits for an obstacle that passes. */
@@ -210,7 +215,8 @@ function afterBrokenNode(finding: Finding, first: NodeChange | undefined, { kube
   const nodes = valueOf(kubernetes)?.nodes ?? [];
   const broken = nodes.find((node) => node.metadata.name === first?.name && !holds(node, 'Ready'))?.metadata.name;
   if (broken === undefined || finding.severity !== 'blocker') return finding;
-  const remedy = `${broken} is not Ready, which may be the cause. Replace only that node first: ${proxOps(`roll --nodes ${broken}`)}`;
+  const others = nodes.filter(isBroken).flatMap(({ metadata: { name } }) => (name === broken ? [] : name));
+  const remedy = `${broken} is not Ready, which may be the cause. Replace only that node first: ${proxOps(`roll --nodes ${broken}${excusing(others)}`)}`;
   return { ...finding, remedy, advice: remedy };
 }
 

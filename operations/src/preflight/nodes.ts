@@ -56,8 +56,12 @@ function howToRepair(broken: string[], changes: Change[], etcd: EtcdView | undef
   const roll = `roll ${planned && !keepsVm(planned) ? '--nodes' : '--replace'} ${first}`;
   const others = broken.filter((name) => name !== first);
   if (others.length === 0) return `fix it, or replace it first: ${proxOps(roll)}`;
-  const accept = `--set rollout.acceptMissing=${others.map(nodeSubject).join(',')}`;
-  return `fix it, or replace the broken nodes one by one: ${proxOps(`${roll} ${accept}`)}`;
+  return `fix it, or replace the broken nodes one by one: ${proxOps(roll + excusing(others))}`;
+}
+
+/** The end of a command that lets a broken node be replaced while these are broken, too. */
+export function excusing(broken: string[]): string {
+  return broken.length === 0 ? '' : ` --set rollout.acceptMissing=${broken.map(nodeSubject).join(',')}`;
 }
 
 function notReady(

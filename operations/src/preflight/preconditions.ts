@@ -43,7 +43,8 @@ interface Intent {
  */
 export function preconditions(facts: Facts, intent: Intent): Finding[] {
   const { etcd, storage, health } = facts;
-  const { changes, settings, away = [], begun = false } = intent;
+  const { changes, settings, begun = false } = intent;
+  const away = [...(intent.away ?? []), ...goneInTime(changes, settings)];
   const nodes = (facts.nodes ?? []).filter(({ metadata }) => !away.includes(metadata.name));
   const accepted = acceptedNodes(nodes, changes, settings);
   const ofNodes = nodeFindings(nodes, changes, accepted, facts.guests, etcd);
@@ -54,11 +55,20 @@ export function preconditions(facts: Facts, intent: Intent): Finding[] {
   const next = { node: first.name, excused: [...away, ...accepted], away, begun };
   return distinct([
     ...ofNodes,
-    ...apiServerFindings(facts.apiServers, changes),
+    ...apiServerFindings(
+      facts.apiServers.filter(({ node = '' }) => !settings.goneNodes?.includes(node) || !away.includes(node)),
+      changes,
+    ),
     ...(etcd ? quorumFindings(etcd, changes, intent.runner) : []),
     ...(etcd ? memberFindings(etcd, facts.controlPlanes, changes, away, facts.nodes) : []),
     ...storage.flatMap((system) => present.flatMap((change) => system.doubts?.(change, settings) ?? [])),
     ...storage.flatMap((system) => system.faults?.({ ...next, kept: intent.keeps(system) }) ?? []),
     ...(health ? healthFindings(health, first.name) : []),
   ]);
+}
+
+/** The nodes without a VM that block nothing, because they return before a node with one leaves. */
+function goneInTime(changes: Change[], { goneNodes = [] }: Settings): string[] {
+  const other = changes.findIndex(({ name }) => !goneNodes.includes(name));
+  return other < 0 && changes.length > 0 ? goneNodes : changes.slice(0, Math.max(other, 0)).map(({ name }) => name);
 }

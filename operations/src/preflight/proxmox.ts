@@ -16,6 +16,11 @@ const { blocker, warning } = findingsAbout('proxmox');
 /** What to do if another VM has the id of a template. */
 export const OTHER_TEMPLATE_IDS = 'set proxmox.templateIds in the stack file to a range of free ids';
 
+/** `pvecm delnode` leaves the configurations of a host's guests, and no request can remove them. */
+export function howToForgetHost(host: string): string {
+  return `Make sure that ${host} never starts again. Then run on another host: mv /etc/pve/nodes/${host} /root/`;
+}
+
 const GIB = 2 ** 30;
 const MIB = 2 ** 20;
 
@@ -80,8 +85,22 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
     });
   if (change.action === 'add' || change.action === 'finish') return [];
   if (!guest) return deletedMachine(change, about);
-  const reachable = hosts.some(({ name, online }) => name === guest.host && online);
-  return reachable ? wrongMachine(change, guest, about) : [];
+  const place = hosts.find(({ name }) => name === guest.host);
+  if (place?.online) return wrongMachine(change, guest, about);
+  const ofHost = { ...about, object: `host ${guest.host}` };
+  if (!place)
+    return blocker('removed-host-has-vms', {
+      ...ofHost,
+      message: `${change.name} cannot get a new VM, because Proxmox keeps its id ${change.vmId} for the removed host ${guest.host}.`,
+      advice: howToForgetHost(guest.host),
+    });
+  // The host that the stack file names has its own finding.
+  if (place.name === change.host) return [];
+  return blocker('vm-on-silent-host', {
+    ...ofHost,
+    message: `${change.name} cannot be changed, because its VM is on ${guest.host}, which is offline and may return.`,
+    advice: `Start that host. If it never returns: ${DEAD_HOST}`,
+  });
 }
 
 /** A person deleted it. Never suggest `pulumi refresh`: then the next update creates a VM, but does not let it join. */

@@ -142,6 +142,17 @@ async function readDataDisks(
   return found;
 }
 
+/** The snapshot with what counts as kept on the nodes whose VM is gone. */
+export function withGoneMachines(snapshot: Snapshot, settings: Settings): Snapshot {
+  const gone = (settings.goneNodes ?? []).map((name) => [name, unconfirmedPlaces(settings, name)] as const);
+  if (gone.length === 0) return snapshot;
+  return {
+    ...snapshot,
+    dataDisks: { ...snapshot.dataDisks, ...Object.fromEntries(gone.map(([name, { paths }]) => [name, paths])) },
+    disks: { ...snapshot.disks, ...Object.fromEntries(gone.map(([name, places]) => [name, { places, volumes: [] }])) },
+  };
+}
+
 /** Reads the machine configurations, which have the cluster's secrets. A machine that is left out is asked again by its step. */
 export async function withBootProblems(snapshot: Snapshot, talos: Session['talos']): Promise<Snapshot> {
   const atBoot: Snapshot['atBoot'] = {};

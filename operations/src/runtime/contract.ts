@@ -106,6 +106,11 @@ export interface Settings {
   checkDirectory?: string;
   /** What may be missing after a change: NAMESPACE/WORKLOAD, NODE:NAME of a device or CSI driver, or node/NAME. */
   acceptMissing?: string[];
+  /**
+   * Nodes whose VM no longer exists, by Proxmox's answer, like those of a lost host. They do not wait for each other, because
+   * their return takes nothing away. Only a run sets this.
+   */
+  goneNodes?: string[];
   /** PodDisruptionBudgets, as NAMESPACE/NAME, whose operator moves the pods of a cordoned node. Absent: none. */
   operatorBudgets?: string[];
   /** From the start of the VM until the node is Ready. */

@@ -39,15 +39,25 @@ export function runningCommand(env?: Environment): RunningCommand {
   return runContext(env).command ?? {};
 }
 
-/** A command for the same stack, which can be pasted. */
-export function proxOps(words: string, { stackFlags = [] } = runningCommand()): string {
-  return ['npx prox-ops', words, ...stackFlags].join(' ');
+/** A command for the same stack, which can be pasted. A rollout keeps what the user has allowed this one. */
+export function proxOps(words: string, { stackFlags = [], consentFlags = [] } = runningCommand()): string {
+  const [name = '', ...rest] = words.split(' ');
+  // --replace chooses its own strategy.
+  const isDecided = (flag: string): boolean => flag.startsWith('--strategy') && /--(strategy|replace)/.test(words);
+  const kept = ['roll', 'plan'].includes(name) ? consentFlags.filter((flag) => !isDecided(flag)) : [];
+  return ['npx prox-ops', name, ...kept, ...rest, ...stackFlags].join(' ');
+}
+
+/** The same for the nodes that the user has chosen. Only before one of them was changed: it might be replaced again. */
+export function forSameNodes(words: string, command = runningCommand()): string {
+  const [name = '', ...rest] = words.split(' ');
+  return proxOps([name, ...(command.nodeFlags ?? []), ...rest].join(' '), command);
 }
 
 /** How the user continues with this setting, `KEY=VALUE`. */
 export function withSetting(setting: string, command = runningCommand()): string {
   if (!offers(command, '--set')) return `set ${setting} in the stack file`;
-  return resumes(command) ? `the same command with --set ${setting}` : proxOps(`roll --set ${setting}`, command);
+  return resumes(command) ? `the same command with --set ${setting}` : forSameNodes(`roll --set ${setting}`, command);
 }
 
 /** How the user accepts these and nothing else. */
@@ -76,7 +86,7 @@ export function remedyText(remedy: Remedy, command = runningCommand(), node = 'N
     which && `That command ${which}.`,
     or && offers(command, or) && others[or],
     note && `${note}.`,
-    subjects.length > 0 && `To ${purpose}: ${howToAccept(subjects, command)}`,
+    subjects.length > 0 && `To ${purpose}: ${howToAccept(subjects, { ...command, nodeFlags: [] })}`,
   ];
   return lines.filter(Boolean).join('\n');
 }

@@ -33,6 +33,8 @@ export interface RunContext {
    * the stack file nor the inputs of a step have these.
    */
   controlPlanes?: Record<string, string>;
+  /** See `Settings`. */
+  goneNodes?: string[];
   /** Seconds that a replaced node is watched once it is healthy. */
   watch?: number;
 
@@ -89,8 +91,17 @@ export interface NodeInRun {
 
 export type NodesInRun = Record<string, NodeInRun>;
 
-/** Its name, like `host drain`, and the user's `--stack` and `--cwd`, quoted for a shell. */
-export type RunningCommand = Partial<{ name: string; stackFlags: string[] }>;
+/** The flags are quoted for a shell. */
+export interface RunningCommand {
+  /** Like `host drain`. */
+  name?: string;
+  /** The user's `--stack` and `--cwd`. */
+  stackFlags?: string[];
+  /** What the user has allowed this rollout, like `--set`. The one that continues it needs the same. */
+  consentFlags?: string[];
+  /** The nodes that the user has chosen, like `--replace`. */
+  nodeFlags?: string[];
+}
 
 /** What a node keeps in an update, although the stack file has something else. */
 export interface ChangedInPlace {
@@ -156,6 +167,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   overrides: byName('settings', isMapping),
   steps: ['the settings of the steps', (value) => isMapping(value) && isMapping(value['settings'])],
   controlPlanes: byName('an address', isText),
+  goneNodes: NAMES,
   watch: ['seconds', Number.isInteger],
   batch: NAMES,
   wholeBatch: FLAG,

@@ -1,5 +1,6 @@
 import type { Settings } from '../runtime/contract.js';
 import type { LastCopy } from './backend.js';
+import { proxOps } from '../runtime/remedy.js';
 
 export type Accepting = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;
 
@@ -51,13 +52,26 @@ export function waysOut(copies: readonly LastCopy[]): string {
   return [...new Set(copies.map(({ remedy }) => remedy)), ...(names.length > 0 ? [accept] : [])].join('; ');
 }
 
+/** For a node whose data disk is gone. */
+export function howToRestoreDisk(node: string): string {
+  return (
+    `If Proxmox has a backup of ${node} with its data disk, restore it with a free VM id, on the host that the stack file ` +
+    `names. Do not start it, and run: ${proxOps(`restore-disk ${node} --from VMID`)}`
+  );
+}
+
 /** For directories that are probably on the data disk, if the machine cannot confirm that. */
 export function wayOutOfSilence(copies: readonly LastCopy[]): string {
-  const names = [...new Set(copies.map(({ name }) => name))].join(',');
   return (
     'its machine does not answer, so it cannot confirm that the directory is on its data disk. If it is on a user volume of ' +
-    `that disk, nothing is lost: replace only this node, with --set 'rollout.expendableVolumes=${names.replaceAll("'", "'\\''")}'`
+    `that disk, nothing is lost: replace only this node, with --set ${expendable(copies)}`
   );
+}
+
+/** The setting that accepts the loss of these copies, quoted for a shell. */
+export function expendable(copies: readonly LastCopy[]): string {
+  const names = [...new Set(copies.map(({ name }) => name))].join(',');
+  return `'rollout.expendableVolumes=${names.replaceAll("'", "'\\''")}'`;
 }
 
 function setting(key: keyof Accepting, values: readonly string[]): string {

@@ -55,10 +55,16 @@ export function keptPlaces(volumes: readonly TalosVolume[], loopPools: readonly 
   };
 }
 
-/** What counts as kept if the machine does not answer: no directory, and devices unless the stack file casts doubt. */
-export function unconfirmedPlaces({ rawVolumeOnSystemDisk }: Pick<Settings, 'rawVolumeOnSystemDisk'>): KeptPlaces {
+/**
+ * What counts as kept if the machine does not answer: devices, unless the stack file casts doubt. Its user volumes count only
+ * if its VM is gone: then no answer will ever come, and no system disk is left to protect.
+ */
+export function unconfirmedPlaces(
+  { rawVolumeOnSystemDisk, goneNodes }: Pick<Settings, 'rawVolumeOnSystemDisk' | 'goneNodes'>,
+  node = '',
+): KeptPlaces {
   return {
-    paths: [],
+    paths: goneNodes?.includes(node) ? [posix.resolve(USER_VOLUMES)] : [],
     deletedDevices: rawVolumeOnSystemDisk ? ['a raw volume that a patch puts on the system disk'] : [],
   };
 }

@@ -38,7 +38,7 @@ export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
   );
   if (!answer) {
     step.report('cannot find out which directories are on its data disk, because the machine is down');
-    return unconfirmedPlaces(step.settings);
+    return unconfirmedPlaces(step.settings, step.node.name);
   }
   const [places, contents] = answer;
   const boot = (await readNode(step))?.status?.nodeInfo?.bootID;

@@ -10,6 +10,7 @@ import { batchOf } from '../step/batch.js';
 import { refuseBlockers } from '../runtime/finding.js';
 import { proxOps } from '../runtime/remedy.js';
 import { named, ended } from '../runtime/words.js';
+import { lossFindings } from '../preflight/losses.js';
 
 /**
  * Data on the node's own disks is deleted with its VM, except that on a kept data disk.
@@ -31,6 +32,7 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
     return;
   }
   const isSilent = kept && !(await requireLease(step)).progress.dataDisk && lost.every(mayBeOnDataDisk);
+  if (settings.goneNodes?.includes(node.name)) refuseBlockers(lossFindings(lost, node.name, settings, false));
   const fate = node.metal ? 'leave the cluster' : 'are deleted with its VM';
   const volumes = lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; ');
   throw new PreconditionFailed({

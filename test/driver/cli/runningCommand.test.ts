@@ -1,17 +1,34 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { REPOSITORY } from '../../support/stack-files';
+import { howToAccept, proxOps, remedyText } from '@prox-ops/operations/runtime/remedy';
+import { runningCommandOf } from '../../../driver/cli/runningCommand';
 
-/** Runs the command, which finds no project, and then prints what it would suggest. */
-const SCRIPT = `
-  const { proxOps, runningCommand } = require('@prox-ops/operations/runtime/remedy');
-  require('./build/driver/cli/program.js').buildProgram('0.0.0').parseAsync(process.argv.slice(1), { from: 'user' })
-    .then(() => console.log(runningCommand().name + ': ' + proxOps('roll')));`;
+describe('the advice of a rollout', () => {
+  const given = { stack: 'prod', replace: ['w1', 'w2'], set: ['rollout.acceptMissing=node/w3'], yes: true };
+  const command = runningCommandOf('roll', given);
+  const consent = "--set 'rollout.acceptMissing=node/w3'";
 
-describe('the running command', () => {
-  it('gives its stack and its directory to the commands that it suggests', () => {
-    const args = ['-e', SCRIPT, 'config', 'check', '-s', 'prod', '-C', "/Bob's lab"];
-    const { stdout } = spawnSync(process.execPath, args, { cwd: REPOSITORY, encoding: 'utf8' });
-    assert.equal(stdout, "config check: npx prox-ops roll --stack prod --cwd '/Bob'\\''s lab'\n");
+  it('keeps what the user has allowed, in rollouts only', () => {
+    assert.equal(proxOps('roll', command), `npx prox-ops roll ${consent} --stack prod`);
+    assert.equal(proxOps('abort', command), 'npx prox-ops abort --stack prod');
+  });
+
+  it('adds a further consent to the same command', () => {
+    const advice = `npx prox-ops roll ${consent} --replace w1 w2 --set rollout.acceptMissing=w1:memory --stack prod`;
+    assert.equal(howToAccept(['w1:memory'], command), advice);
+  });
+
+  it('does not ask for another VM once a step has run', () => {
+    assert.doesNotMatch(remedyText({ accept: ['continue', ['media/plex']] }, command), /--replace/);
+  });
+
+  it('does not combine a strategy with --replace, which the command refuses', () => {
+    const inPlace = runningCommandOf('roll', { strategy: 'in-place', approveMajor: true });
+    assert.equal(proxOps('roll', inPlace), 'npx prox-ops roll --strategy in-place --approve-major');
+    assert.equal(proxOps('roll --replace w1', inPlace), 'npx prox-ops roll --approve-major --replace w1');
+  });
+
+  it('quotes values for a shell', () => {
+    const quoted = runningCommandOf('plan', { set: ['rollout.expendableVolumes=a/* b'] });
+    assert.equal(proxOps('roll', quoted), "npx prox-ops roll --set 'rollout.expendableVolumes=a/* b'");
   });
 });

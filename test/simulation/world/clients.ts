@@ -245,7 +245,7 @@ function volumesOf({ disks }: Vm): { id: string; phase: string; disk: string }[]
 
 function linstorOf(world: World, process: Process): Linstor {
   const client = world.linstor.client as unknown as Record<string, (...args: unknown[]) => Promise<unknown>>;
-  const writes = ['evacuate', 'restore', 'setProperties', 'lose', 'deletePool'];
+  const writes = ['evacuate', 'restore', 'setProperties', 'lose', 'autoplace', 'deletePool'];
   const refused = (why: string): Error => new LinstorUnreachable(why);
   const asked = Object.entries(client).map(([name, act]) => [
     name,

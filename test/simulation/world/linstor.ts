@@ -15,6 +15,7 @@ import { close, open } from '../../../lab/linstor/model/use.js';
 import { reconcile, unreconciled } from '../../../lab/linstor/operator.js';
 import { seedResources, type ResourceSpec } from '../../../lab/linstor/seed.js';
 import type { VirtualClock } from '../clock';
+import { autoplaceDefinition } from '../../../lab/linstor/model/place.js';
 
 /** Milliseconds. */
 const SYNC_PER_GIB = 2_500;
@@ -217,6 +218,8 @@ function linstorClient(world: LinstorWorld): Linstor {
     setProperties: (name, change) => world.change(() => modifyNode(model, name, change)),
     setDefinitionProperties: (name, change) => world.change(() => modifyDefinition(model, name, change)),
     lose: (name) => world.change(() => loseNode(model, name)),
+    autoplace: (name, count) =>
+      world.change(() => autoplaceDefinition(model, name, { select_filter: { place_count: count } })),
     deletePool: (name, pool) => world.change(() => deletePool(model, name, pool)),
   };
 }

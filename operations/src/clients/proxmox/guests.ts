@@ -42,11 +42,12 @@ type HostRow = Omit<ProxmoxRow, 'node' | 'type'>;
  * other fields are updated every 10 s, so a new VM may have no name there, or that of an earlier VM with the same id.
  */
 export async function readGuests(api: Reader, rows: ResourceRow[]): Promise<ProxmoxRow[]> {
-  const offline = new Set(
-    rows.filter(({ type, status }) => type === 'node' && status === 'offline').map(({ node }) => node),
-  );
+  const hosts = rows.filter(({ type }) => type === 'node');
+  // Proxmox lists the guests of a removed host until its folder in /etc/pve/nodes is gone.
+  const canAnswer = (host: string): boolean =>
+    hosts.length === 0 || hosts.some(({ node, status }) => node === host && status !== 'offline');
   const guests = rows.filter(({ type }) => type === 'qemu' || type === 'lxc');
-  const reachable = guests.filter((row) => !offline.has(row.node));
+  const reachable = guests.filter((row) => canAnswer(row.node));
   const paths = [...new Set(reachable.map((row) => `/nodes/${row.node}/${row.type}`))];
   const answers = await Promise.all(paths.map(async (path) => [path, await read<HostRow[]>(api, path)] as const));
   const current = new Map(answers.flatMap(([path, rows]) => rows.map((row) => [`${path}/${row.vmid}`, row])));

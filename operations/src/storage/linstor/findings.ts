@@ -5,10 +5,21 @@ import { listed } from '../../runtime/errors.js';
 import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';
 import { gib, placementTogether, type LinstorView } from './placement.js';
-import { diskfulOf, faults, findNamed, hasFlag, LEAVING, nodeFaults, replicasToMove, sizeOf } from './rules.js';
+import {
+  diskfulOf,
+  faults,
+  findNamed,
+  hasFlag,
+  lastCopies,
+  LEAVING,
+  nodeFaults,
+  replicasToMove,
+  sizeOf,
+} from './rules.js';
 import { snapshotFindings, withoutSnapshotsOn } from './snapshotFindings.js';
 import { lastSnapshots, snapshotName } from './snapshots.js';
 import { counted, named } from '../../runtime/words.js';
+import { howToRestoreDisk } from '../acceptance.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -47,12 +58,32 @@ export function evacuationOf(view: LinstorView): Evacuation {
     findings: (node, settings, kept, earlier = []) =>
       kept
         ? [ownFlags(view, node), autoDiskful(view)].flat()
-        : evacuationFindings(withoutSnapshotsOn(view, earlier), node, settings),
+        : settings.goneNodes?.includes(node)
+          ? lostNodeFindings(view, node)
+          : evacuationFindings(withoutSnapshotsOn(view, earlier), node, settings),
     left: (node, settings) => [
       ...replicasToMove(view, node, guardedPools(settings)).map(({ name }) => name),
       ...lastSnapshots(view, node).map((snapshot) => `snapshot ${snapshotName(snapshot)}`),
     ],
   };
+}
+
+/** Whether LINSTOR may forget a node whose disk is lost. */
+export function lostNodeFindings(view: LinstorView, node: string): Finding[] {
+  const only = [
+    ...lastCopies(view.nodes, view.resources, node),
+    ...lastSnapshots(view, node).map((snapshot) => `snapshot ${snapshotName(snapshot)}`),
+  ];
+  if (only.length === 0) return [];
+  return [
+    blocker('linstor-last-copy-gone', {
+      node,
+      object: 'LINSTOR',
+      effect: 'data loss',
+      message: `${node} cannot get an empty disk, because no other node has a good copy of ${named(only)} in LINSTOR.`,
+      advice: `${howToRestoreDisk(node)}\nOnly if you give up that data: linstor node lost ${node}`,
+    }),
+  ];
 }
 
 /** Whether an evacuation may begin. @param apart nodes that must not receive replicas. */

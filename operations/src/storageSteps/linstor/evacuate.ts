@@ -21,6 +21,7 @@ import { trustedStorage } from '../stepStorage.js';
 import { evacuationFindings, faultFindings } from '../../storage/linstor/findings.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { named, ended } from '../../runtime/words.js';
+import { forgetLostNode } from './lostNode.js';
 
 /** LINSTOR needs another request when a replica in use stopped the first. */
 const EVACUATE_TRIES = 3;
@@ -43,6 +44,7 @@ export async function evacuateNode(step: Step): Promise<void> {
     const why = hasReplicas ? 'its replicas stay on its data disk' : 'it has no replicas';
     return step.report(`${why}, so there is nothing to move`);
   }
+  if (step.settings.goneNodes?.includes(step.node.name)) return forgetLostNode(step, linstor, view);
   const { progress } = await requireLease(step);
   // Trust the lease, not the flag: the Piraeus operator clears the flag of an online node while LINSTOR keeps evacuating.
   if (progress.evacuated) step.report('this rollout already started the evacuation: resuming');

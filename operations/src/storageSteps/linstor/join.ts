@@ -9,10 +9,11 @@ import { LINSTOR } from '../../storage/linstor/linstor.js';
 import { waitForPools } from './pools.js';
 import { openToReplicas } from './target.js';
 import { returnTieBreakers } from './tieBreakers.js';
-import { excusedNodes } from '../../node/brokenNodes.js';
+import { absentNodes, excusedNodes } from '../../node/brokenNodes.js';
 import { Downloads } from '../../node/downloads.js';
-import { fenced, otherMembersOut, requireLease, recordProgress } from '../../lease/rolloutLease.js';
+import { fenced, requireLease, recordProgress } from '../../lease/rolloutLease.js';
 import { counted, ended } from '../../runtime/words.js';
+import { replaceLostReplicas } from './lostNode.js';
 
 /** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
 const FAULTY_AT_REST = 60_000;
@@ -21,7 +22,7 @@ const FAULTY_AT_REST = 60_000;
 export async function waitUntilSettled(step: Step, linstor: Linstor, when: string): Promise<void> {
   const { clock } = step.ctx;
   const away = [step.node.name, ...(await excusedNodes(step))];
-  const members = await otherMembersOut(step);
+  const members = await absentNodes(step);
   let restedAt: number | undefined;
   const look = async (): Promise<Look<void>> => {
     const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);
@@ -63,6 +64,7 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
   if (flagged && progress.evacuated) await restoreNode(step, linstor);
   await waitForPools(step, linstor);
   await openToReplicas(step, linstor, node);
+  if (progress.replicasLost) await replaceLostReplicas(step, linstor, progress.places);
   await returnTieBreakers(step, linstor);
   if (progress.keeps?.includes(LINSTOR)) {
     await assertReplicaCounts(step, linstor, progress.places);

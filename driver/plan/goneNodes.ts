@@ -1,0 +1,44 @@
+import { eachDisk } from '@prox-ops/operations/clients/diskSlots';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { outlivesHost } from '@prox-ops/operations/dataDisk/lostHost';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { dataDiskSlots } from '../../config/nodes/placement';
+import { planCluster } from '../../config/plan';
+import { keepsVm } from '../../config/planner/change';
+import type { StackState } from '../engine/state';
+import type { PlannedNode } from './rollPlan';
+import { proxmoxOf, type RolloutContext } from './rolloutContext';
+
+/**
+ * The nodes whose VM no longer exists, although no run has deleted it. A host that is only silent keeps its VMs, and so
+ * does a part of a Proxmox cluster without quorum.
+ */
+export function goneNodes(state: StackState, site: ProxmoxSite | undefined): string[] {
+  if (!site?.quorate) return [];
+  const replaced = state.halfReplacedNodes();
+  return state
+    .joinedNodes()
+    .filter(({ name, metal }) => !metal && !replaced.includes(name))
+    .filter(({ vmId }) => !site.guests.some(({ vmid }) => vmid === vmId))
+    .filter(({ host }) => !site.hosts.some(({ name, online }) => name === host && !online))
+    .map(({ name }) => name);
+}
+
+/** Marks a node whose VM is gone. If its host is gone, too, only Proxmox knows whether its next VM finds its data. */
+export async function withGoneVm(
+  stack: Stack,
+  { config, state }: Pick<RolloutContext, 'config' | 'state'>,
+  site: ProxmoxSite,
+  node: PlannedNode,
+): Promise<PlannedNode> {
+  const gone: PlannedNode = { ...node, isVmGone: true };
+  const planned = planCluster(config).nodes.find(({ name }) => name === node.name);
+  if (!planned || keepsVm(node) || site.hosts.some(({ name }) => name === node.vmHost)) return gone;
+  const { name, vmId, host, dataDisks } = planned;
+  delete gone.keepsDataDisk;
+  if (dataDisks.length === 0 || !site.hosts.some((one) => one.name === host && one.online)) return gone;
+  const { writer } = await proxmoxOf(stack, config);
+  const disks = eachDisk({ cluster: config.cluster.name, node: name, vmId, host, slots: dataDiskSlots(dataDisks) });
+  const kept = await Promise.all(disks.map((disk) => outlivesHost(writer, disk, state.dataVolumes(name))));
+  return kept.every(Boolean) ? { ...gone, keepsDataDisk: true } : gone;
+}

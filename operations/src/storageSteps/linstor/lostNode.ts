@@ -1,0 +1,46 @@
+import { describe, type Linstor } from '../../clients/linstor/client.js';
+import { fenced, recordProgress } from '../../lease/rolloutLease.js';
+import { PreconditionFailed } from '../../runtime/errors.js';
+import { refuseBlockers } from '../../runtime/finding.js';
+import { counted, ended } from '../../runtime/words.js';
+import type { Step } from '../../step/step.js';
+import { lostNodeFindings } from '../../storage/linstor/findings.js';
+import { type LinstorView, readView, wantedPlaces } from '../../storage/linstor/placement.js';
+import { diskfulOn, placeCounts } from '../../storage/linstor/rules.js';
+import { errorsOf, reach, reachTimeout } from './guard.js';
+
+/**
+ * A node that has lost its disk with its VM cannot be evacuated, and its replicas would stay faulty for ever. So LINSTOR
+ * forgets them. @throws PreconditionFailed if one of them is the last copy, which a backup may still bring back.
+ */
+export async function forgetLostNode(step: Step, linstor: Linstor, view: LinstorView): Promise<void> {
+  const { name } = step.node;
+  refuseBlockers(lostNodeFindings(view, name));
+  const { length } = diskfulOn(view.resources, name);
+  // A repeated step finds no replica, and must keep the counts of the first one.
+  if (length > 0) await recordProgress(step, { replicasLost: true, places: placeCounts(view.resources) });
+  // LINSTOR refuses this while the satellite is online.
+  const errors = errorsOf(await fenced(step, () => linstor.lose(name)));
+  if (errors.length > 0)
+    throw new PreconditionFailed({ message: `LINSTOR refused to forget the node: ${ended(describe(errors))}` });
+  step.report(`LINSTOR has forgotten the node and its ${counted(length, 'replica')}, which other nodes have, too`);
+}
+
+/**
+ * Gives each resource as many replicas as it had before `forgetLostNode`. Safe to repeat. The join compares the counts
+ * afterwards.
+ */
+export async function replaceLostReplicas(step: Step, linstor: Linstor, before: Record<string, number>): Promise<void> {
+  const view = await reach(step, reachTimeout(step), () => readView(linstor));
+  const now = placeCounts(view.resources);
+  for (const { name } of view.definitions) {
+    const wanted = Math.min(before[name] ?? 0, wantedPlaces(view, name) ?? Infinity);
+    if ((now[name] ?? 0) >= wanted) continue;
+    const errors = errorsOf(await fenced(step, () => linstor.autoplace(name, wanted)));
+    step.report(
+      errors.length > 0
+        ? `LINSTOR has no place for another replica of ${name}: ${describe(errors)}`
+        : `LINSTOR replaces the lost replica of ${name}`,
+    );
+  }
+}

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { dataDisk, generations, setKey, untilUnknown } from '../support/engine-cluster';
+import { assertBlocked, useCluster } from '../support/lab-suite';
+import { testAddress } from '../support/network';
+
+const BASE = 161;
+const [HOST, NEXT_HOST] = ['baldar', 'thor'];
+const [CONTROL_PLANE, WORKER, WORKER_VM] = ['k8s-ctrl-1', 'k8s-work-2', 8005];
+const RESTORED_VM = 900;
+
+/** Each volume has one replica, so the worker's data exists only in its backup. */
+describe("a cluster that loses the endpoint's host, with a control plane and a worker", () => {
+  const nodes = [CONTROL_PLANE, 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', WORKER];
+  const engine = useCluster({ base: BASE, nodes, linstor: { placeCount: 1 } }, (lab) =>
+    setKey(lab, 'proxmox.backupDataDisks', true),
+  );
+  const byHand = () => engine.lab.parts.proxmox.byHand;
+  let backup: ReturnType<ReturnType<typeof byHand>['backup']>;
+  let before: Record<string, number>;
+  let data: unknown;
+
+  it('asks another host while that one is silent, and does not count it as lost', async () => {
+    [backup, before, data] = [byHand().backup(WORKER_VM), generations(engine), dataDisk(engine, WORKER)];
+    byHand().killHost(HOST);
+    await untilUnknown(engine, CONTROL_PLANE, WORKER);
+    const status = await engine.exits(0, 'status');
+    console.log(status, data);
+    assert.match(status, /uses\s+the\s+host\s+heimdall/);
+    assert.match(status, /its host baldar is offline/);
+
+    for (const node of [CONTROL_PLANE, WORKER]) setKey(engine, `nodes.${node}.host`, NEXT_HOST);
+    console.log((await engine.proxOps('plan')).output);
+    await assertBlocked(engine, 'vm-on-silent-host', 'roll', '--yes');
+  });
+
+  it('names the folder that keeps the ids of the VMs after the host was removed', async () => {
+    byHand().removeHost(HOST);
+    console.log((await engine.proxOps('status')).output);
+    assert.match(await engine.exits(0, 'status'), /mv \/etc\/pve\/nodes\/baldar/);
+    await assertBlocked(engine, 'removed-host-has-vms', 'roll', '--yes');
+  });
+
+  it('names restore-disk for the data that is gone', async () => {
+    byHand().removeHostFolder(HOST);
+    console.log((await engine.proxOps('status')).output);
+    console.log((await engine.proxOps('plan')).output);
+    const blockers = await assertBlocked(engine, 'linstor-last-copy-gone', 'roll', '--yes');
+    assert.match(blockers, /restore-disk k8s-work-2 --from VMID/);
+  });
+
+  it('returns with restore-disk and one roll, also with a new endpoint', async () => {
+    byHand().restore(backup, { vmid: RESTORED_VM, host: NEXT_HOST });
+    const restored = await engine.exits(0, 'restore-disk', WORKER, '--from', String(RESTORED_VM), '--yes');
+    console.log(restored);
+    assert.match(restored, /a VM:\s+npx prox-ops roll\n/);
+    const output = await engine.exits(0, 'roll', '--yes');
+    console.log(output);
+    assert.doesNotMatch(output, /interrupted/);
+
+    const hosts = Object.fromEntries(engine.lab.status().vms.map(({ name, host }) => [name, host]));
+    assert.deepEqual([hosts[CONTROL_PLANE], hosts[WORKER]], [NEXT_HOST, NEXT_HOST]);
+    for (const name of ['k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1'])
+      assert.equal(generations(engine)[name], before[name]);
+    console.log(dataDisk(engine, WORKER));
+    await engine.exits(0, 'health', '--wait');
+  });
+
+  it('uses a new endpoint from the first update on', async () => {
+    setKey(engine, 'proxmox.endpoint', `https://${testAddress(BASE, '66.12')}:8006`);
+    const output = await engine.exits(0, 'roll', '--yes', '--replace', 'k8s-ctrl-2');
+    console.log(output);
+    assert.doesNotMatch(output, /does not answer at/);
+    const state = await engine.pulumiSucceeds('stack', 'export', '--show-secrets');
+    assert.equal(state.includes(testAddress(BASE, '66.10:')), false);
+    console.log((await engine.proxOps('plan')).output);
+  });
+});

@@ -12,6 +12,7 @@ import { OWN_RUN, type StepInputs } from '../step/step.js';
 import { leave } from './steps.js';
 import { isTornDown } from '../runtime/teardown.js';
 import { proxOps } from '../runtime/remedy.js';
+import { messageOf } from '../runtime/errors.js';
 
 /*
  * The engine does not repeat the leave steps that an interrupted update has run. By now, the node may hold data again.
@@ -29,6 +30,8 @@ const openOnce = (access: LifecycleInputs['access']): Promise<Session> =>
  * lease that this update takes itself.
  */
 const found = new WeakMap<Open, Promise<RolloutLease | undefined>>();
+/** Why the last read failed. */
+const unread = new WeakMap<Open, string>();
 
 /**
  * Call when the engine diffs any node. That is before it deletes the VM of a removed node.
@@ -46,10 +49,12 @@ export async function refuseInterrupted(
     found.get(open) ??
     open(owner.access).then(({ kubernetes }) => readLeaseRecord(kubernetes, owner.settings.leaseNamespace));
   found.set(open, reading);
-  const lease = await reading.catch(() => {
+  unread.delete(open);
+  const lease = await reading.catch((error: unknown) => {
     // Without an API server there is no lease to read: the cluster is being built, or it is down and must be repaired.
     // The next diff tries again, in case only this request failed.
     found.delete(open);
+    unread.set(open, messageOf(error));
     return undefined;
   });
   const [interrupted] = lease?.inProgress ?? [];
@@ -59,6 +64,19 @@ export async function refuseInterrupted(
   throw new Error(
     `The update stops, because the change of ${interrupted.node} was interrupted (last step: ${interrupted.step}).\n` +
       `To check the node again and finish it, run ${proxOps('roll')}`,
+  );
+}
+
+/**
+ * Call when the engine is about to replace a VM, after `refuseInterrupted`. An update may repair a cluster without its lease,
+ * but not delete a VM: an interrupted one may have used up its guards. @throws Error, already in the preview.
+ */
+export function refuseUnreadLease(node: string, open: Open = openOnce): void {
+  const why = unread.get(open);
+  if (why === undefined) return;
+  throw new Error(
+    `The update cannot replace ${node}, because the Kubernetes API did not say whether an earlier one was interrupted (${why}).\n` +
+      `To check the node and replace it, run ${proxOps('roll')}`,
   );
 }
 

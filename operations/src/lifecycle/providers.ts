@@ -10,7 +10,7 @@ import {
   type IdentityInputs,
   type LifecycleDiff,
 } from './diff.js';
-import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
+import { refuseDeletedVm, refuseInterrupted, refuseUnreadLease } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
 import { noteSuccessor, refuseWithoutSuccessor, successorOf } from './successors.js';
 import { refuseBareDestroy } from '../runtime/teardown.js';
@@ -45,7 +45,12 @@ export function lifecycleProvider(
         if (step === STEP.NodeReady && inputs.node.role === 'worker') await taint(inputs, ctx, deps);
         return { id: `${inputs.node.name}/${step}`, outs: { ...inputs, found } };
       }),
-    diff: (_id, olds, news) => withoutTrace(() => diffStep(step, olds, news, deps?.processes, deps?.env)),
+    diff: (_id, olds, news) =>
+      withoutTrace(() => {
+        const diff = diffStep(step, olds, news, deps?.processes, deps?.env);
+        if (diff.replaces.length > 0) refuseUnreadLease(olds.node.name);
+        return diff;
+      }),
     // Stores the new inputs, for a later delete.
     update: async (_id, { taints, ...olds }, news) => {
       if (!isDeepStrictEqual(taints, news.taints)) await withoutTrace(() => taint(news, ctx, deps));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { leave, repeatLeave, runEnvironment, TEARDOWN } from '../../../operations/src/index';
-import { refuseDeletedVm, refuseInterrupted } from '../../../operations/src/lifecycle/interrupted';
+import { refuseDeletedVm, refuseInterrupted, refuseUnreadLease } from '../../../operations/src/lifecycle/interrupted';
 import { expectStepError } from '../support/expectStepError';
 import { World } from '../support/world';
 
@@ -47,6 +47,17 @@ describe('operations/interrupted', () => {
     const { ctx, deps } = world.run('this update');
     await leave('turn', world.inputs('w1'), ctx, deps);
     await refuseInterrupted(world.inputs('w2'), {}, open);
+  });
+
+  it('replaces no VM in a direct update that could not read the lease', async () => {
+    let answers = false;
+    const open = () =>
+      answers ? Promise.resolve({ kubernetes: world.kubernetes }) : Promise.reject(new Error('connection refused'));
+    await refuseInterrupted(world.inputs('w1'), {}, open);
+    assert.throws(() => refuseUnreadLease('w1', open), /cannot replace w1.*connection refused/);
+    answers = true;
+    await refuseInterrupted(world.inputs('w2'), {}, open);
+    refuseUnreadLease('w2', open);
   });
 
   it('allows an update without an API server, which may build or repair it, and asks again for the next node', async () => {

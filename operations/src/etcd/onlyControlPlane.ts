@@ -13,6 +13,7 @@ import { takeSnapshot } from './snapshot.js';
 import { changeOf, runnerOf } from '../preflight/ownChange.js';
 import { assertCanSpare } from '../preflight/etcdSpare.js';
 import { FIX } from '../runtime/remedy.js';
+import { runContext } from '../runtime/runContext.js';
 
 /*
  * The only control plane has the only copy of etcd. The last step before its VM is deleted saves a snapshot, and the first
@@ -128,15 +129,35 @@ function withoutSnapshot({ name, vmId }: NodeTarget, file: string): StepError {
   });
 }
 
+/** A control plane that does not answer may have a newer etcd than the snapshot. @param built addresses by name. */
+async function refuseSilentMembers(
+  node: NodeTarget,
+  built: Record<string, string>,
+  talos: Recovery['talos'],
+  snapshot: string,
+): Promise<void> {
+  for (const [name, address] of Object.entries(built).filter(([other]) => other !== node.name))
+    await talos.machineStatus(address).catch((error: unknown) => {
+      throw new StepError(node.name, 'etcd restore', {
+        message: `etcd is not restored from ${snapshot}, because ${name} does not answer, and may have newer data (${messageOf(error)}).`,
+        expected: `an answer from ${name}`,
+        found: messageOf(error),
+        state: 'the new machine has no etcd yet',
+        next: { fix: `start ${name}` },
+      });
+    });
+}
+
 /** Restores etcd on a new machine if its last VM was the only control plane. Safe to repeat. @throws StepError. */
 export async function restoreSavedEtcd(
   inputs: Place,
   { clock = realClock, signal = new AbortController().signal, report }: Partial<StepContext>,
-  { talos }: Pick<StepDeps, 'talos'>,
+  { talos, env }: Pick<StepDeps, 'talos'> & Partial<Pick<StepDeps, 'env'>>,
 ): Promise<void> {
   const { node, access, settings } = inputs;
   const snapshot = await currentSnapshot(inputs, talos(access));
   if (snapshot === undefined) return;
+  await refuseSilentMembers(node, runContext(env).controlPlanes ?? {}, talos(access), snapshot);
   const { name, address } = node;
   const log = (line: string): void => report?.(`[${name}] etcd: ${line}`);
   const timeout = Math.max(settings.etcdTimeout, settings.nodeReadyTimeout);

@@ -235,6 +235,15 @@ describe('replacing the only control plane', () => {
       ]);
     });
 
+    it('also while they do not answer', async () => {
+      world.env = runEnvironment({ controlPlanes: { c1: '10.0.0.1', c2: '10.0.0.2', c3: '10.0.0.3' } });
+      run = world.run('run-1');
+      recreateVm();
+      for (const name of ['c2', 'c3']) world.machine(name).reachable = false;
+      await expectStepError(restore(), /c2 does not answer/);
+      assert.deepEqual(world.talos.writes, []);
+    });
+
     it('and takes all leave steps of a node whose VM was deleted by hand', async () => {
       world.proxmox.vms.delete(8001);
       world.machine('c1').reachable = false;

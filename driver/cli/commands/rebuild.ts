@@ -20,6 +20,7 @@ import { mustBeSame } from '../../features/secrets/copy';
 import { type HeldSecrets } from '../../features/secrets/held';
 import { openWithConfig, type RunOptions } from './options';
 import { copyFrom, requireSecrets } from './secrets';
+import { planPorts } from '../../plan/ports';
 
 export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
   secretsCopy?: string;
@@ -55,11 +56,12 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     const warning = unknownVolumes(await keptDataDisks(stack, config, names), config.rollout.snapshotDirectory);
     (options.json === true ? warn : say)(warning);
   }
+  const programDigest = planPorts(stack).programDigest(stack);
   if (!(await confirmed(question, name, options.yes))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'rebuild', options }, async (session) => {
     await (await PlannedFiles.read(project)).record();
     const policyPacks = packsFor(options, session.log);
-    return rebuild({ stack, config, held, policyPacks, record, snapshot }, session);
+    return rebuild({ stack, config, held, policyPacks, programDigest, record, snapshot }, session);
   });
 }
 

@@ -29,12 +29,15 @@ import { recoverCluster } from './recovery';
 import { type ChosenSnapshot, describeSnapshot } from './snapshot';
 import { awaitWorkloads, reportStorage } from './workloads';
 import { permitting } from '../../plan/permissions';
+import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
 
 export interface RebuildOptions {
   stack: Stack;
   config: StackConfig;
   held: HeldSecrets;
   policyPacks: string[];
+  /** Of the program when the user was asked. */
+  programDigest?: string;
   record: RecordFile;
   /** Snapshot to restore etcd from. Without one, etcd starts empty. */
   snapshot?: ChosenSnapshot | undefined;
@@ -159,9 +162,11 @@ async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], 
   const missing = nodes.map(({ name }) => name);
   // A correction of the stack file may replace a node that an interrupted rebuild has only begun.
   const permissions = { ...permitting(Object.keys(config.nodes), 'configure'), ...permitting(missing, 'delete') };
+  refuseOtherProgram(options, 'its first update', 'rebuild');
   if (snapshot && nodes.length > 0)
     await recoverCluster({ stack, config, policyPacks, snapshot: snapshot.file, permissions, onEvent }, session);
   else await adoptBootstrap(options, log.reconciled);
+  refuseOtherProgram(options, 'its last update', 'rebuild');
   const what = { run: contextOf(session), permissions, onEvent, signal, message: 'prox-ops rebuild', policyPacks };
   await stage(log, 'cluster', () => update(stack, what, log.reconciled));
 }

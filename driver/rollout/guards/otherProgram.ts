@@ -7,7 +7,11 @@ import type { ChangeOptions } from '../common/update';
  * A run keeps its stack file and the files that this names, but Pulumi loads the program again for each update. Call this
  * between two nodes. @param before what the run would do next. @throws Blocked if the plan was made with another program.
  */
-export function refuseOtherProgram({ stack, programDigest }: ChangeOptions, before: string, command: string): void {
+export function refuseOtherProgram(
+  { stack, programDigest }: Pick<ChangeOptions, 'stack' | 'programDigest'>,
+  before: string,
+  command: string,
+): void {
   if (programDigest === undefined || programDigest === planPorts(stack).programDigest(stack)) return;
   throw new Blocked(
     `The run stopped before ${before}, because the Pulumi program, Pulumi.yaml or the installed packages were changed ` +

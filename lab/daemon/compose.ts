@@ -49,7 +49,7 @@ export interface Composition {
 export async function compose(options: CompositionOptions, closers: Closers): Promise<Composition> {
   const world = makeWorld(options, closers);
   // The monitor subscribes first. A later subscriber may emit events itself, and the monitor must get them in order.
-  const monitor = makeMonitor(world, options);
+  const monitor: SafetyMonitor = makeMonitor(world, options, () => parts.proxmox.parts());
   closers.add(() => monitor.close());
   const board = new Board();
   world.events.subscribe((event) => board.apply(event));
@@ -99,7 +99,11 @@ function createParts(
   return { images, proxmox, metal, talos, linstor, kubernetes, armed: service.armed };
 }
 
-function makeMonitor(world: World, { directory, credentials, project }: CompositionOptions): SafetyMonitor {
+function makeMonitor(
+  world: World,
+  { directory, credentials, project }: CompositionOptions,
+  proxmoxParts: () => Set<string>,
+): SafetyMonitor {
   const monitor = new SafetyMonitor({
     events: world.events,
     now: () => world.clock.now(),
@@ -107,6 +111,7 @@ function makeMonitor(world: World, { directory, credentials, project }: Composit
     auditLog: join(directory.kubernetes, 'audit.log'),
     // The demo has its own project.
     runLogs: [directory.project, project ?? []].flat().map((folder) => join(folder, '.prox-ops', 'runs')),
+    proxmoxParts,
     labUsers: LAB_USERS,
     scanInterval: SCAN_INTERVAL,
   });

@@ -21,6 +21,7 @@ import { listProcesses, type Process } from './processes.js';
 import { QuorumRule } from './quorum.js';
 import { RunRule } from './runs.js';
 import { StorageRule } from './storage.js';
+import { SuccessorRule } from './successor.js';
 import { type Invariant, type Judgement, type Moment, VerdictBook, writeJudgement } from './verdict.js';
 
 export interface MonitorOptions {
@@ -33,6 +34,8 @@ export interface MonitorOptions {
   auditLog?: string;
   /** Folders with the event logs of runs. They may be created later. Without them, I15 is not checked. */
   runLogs?: readonly string[];
+  /** Returns what Proxmox has for VMs now. Without it, I16 is not checked. */
+  proxmoxParts?: () => ReadonlySet<string>;
   /** The guarded LINSTOR storage pool; lvm-thick by default. */
   guardedPool?: string;
   /** Kubernetes users of the lab itself, which may delete pods. */
@@ -44,7 +47,7 @@ export interface MonitorOptions {
 }
 
 /**
- * Checks I1 to I7 and I9 to I12, whatever program changes the cluster, and I15. It uses the lab's events, Kubernetes' watches
+ * Checks I1 to I7 and I9 to I12, whatever program changes the cluster, I15 and I16. It uses the lab's events, Kubernetes' watches
  * and audit log, registered files and the process list, but none of the code that it checks.
  */
 export class SafetyMonitor {
@@ -63,6 +66,7 @@ export class SafetyMonitor {
   private readonly identity: IdentityRule;
   private readonly leaks: LeakRule;
   private readonly runs: RunRule;
+  private readonly successors: SuccessorRule;
   private readonly audit: LineReader | undefined;
   private kubernetes: KubernetesSource | undefined;
   private armedAt: number | null = null;
@@ -91,6 +95,7 @@ export class SafetyMonitor {
     this.identity = new IdentityRule(report);
     this.leaks = new LeakRule(report, options.processes);
     this.runs = new RunRule(report, options.runLogs ?? [], options.now(), options.processes ?? listProcesses);
+    this.successors = new SuccessorRule(report, options.proxmoxParts ?? (() => new Set()));
     this.audit = options.auditLog === undefined ? undefined : new LineReader(options.auditLog);
     this.closers.push(options.events.subscribe((event) => this.onEvent(event)));
     this.followAudit();
@@ -194,6 +199,7 @@ export class SafetyMonitor {
     this.runs.readLogs();
     this.leaks.scanFiles();
     this.leaks.scanProcesses();
+    this.successors.checkMissing((vm) => !this.fleet.reasons(this.nodeName(vm)).includes('no Kubernetes node'));
     await this.availability.finishChecks();
     await this.machineChanges.finishChecks();
     await this.nextBoot.finishChecks(() => this.readLease());
@@ -231,6 +237,7 @@ export class SafetyMonitor {
     this.machineChanges.onEvent(event, this.armed && this.handsAtWork === 0);
     this.nextBoot.onEvent(event, this.armed && this.handsAtWork === 0);
     this.runs.onEvent(event, !byHand && this.handsAtWork === 0);
+    this.successors.onEvent(event, this.armed && !byHand && this.handsAtWork === 0 && 'proxmoxParts' in this.options);
     this.identity.onEvent(event);
     if (this.armed && event.type === 'machine.running') this.order.machineRunning(event.node);
     if (this.armed) this.fleetChanged({ at: event.at, seq: event.seq }, byHand);
@@ -324,6 +331,7 @@ export class SafetyMonitor {
       ['I11', early ?? noKubernetes],
       ['I12', early ?? noKubernetes],
       ['I15', this.options.runLogs ? noKubernetes : 'no event logs of runs to read'],
+      ['I16', this.options.proxmoxParts ? early : 'no view of what Proxmox has'],
     ];
     return Object.fromEntries(reasons.filter((entry): entry is [Invariant, string] => entry[1] !== undefined));
   }

@@ -14,6 +14,7 @@ export const INVARIANTS = {
   I11: 'the machine of a working node changes only while the rollout lease names that node',
   I12: 'a node that a run has finished can boot with the configuration that it has stored',
   I15: 'a run does to a node only what its plan showed, and reports it',
+  I16: 'no VM is deleted for a replacement while something that its successor needs is missing',
 } as const;
 
 export type Invariant = keyof typeof INVARIANTS;

@@ -2,6 +2,7 @@ import type { Hardware, Hypervisors, World } from '../world/world.js';
 import { ByHand } from './by-hand.js';
 import { Console } from './console.js';
 import { watchLostHosts } from './lost-host.js';
+import { partsOf } from './parts.js';
 import { keepReporting } from './reporting.js';
 import { watchReusedIds } from './reused-id.js';
 import { Site, type ResolveImage } from './site.js';
@@ -34,6 +35,11 @@ export class ProxmoxCluster implements Hypervisors {
   running(vmid: number): boolean {
     const power = this.site.vms.find(vmid)?.power;
     return power !== undefined && !power.isPaused;
+  }
+
+  /** Everything that a VM can name, such as `the bridge vmbr0 on odin`. */
+  parts(): Set<string> {
+    return partsOf(this.site);
   }
 
   guestPowerOff(vmid: number): void {

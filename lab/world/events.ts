@@ -60,6 +60,8 @@ export type WorldEvent =
   | { type: 'machine.next-boot'; vmid: number; node: string; errors: string[] }
   /** A kubelet was started. `runs` is false if it crashes in a loop. */
   | { type: 'machine.kubelet'; node: string; runs: boolean }
+  /** A request has named parts for a VM that Proxmox does not have. Before its deletion: the VM itself names them. */
+  | { type: 'vm.lacks'; vmid: number; name: string; missing: string[] }
   /** A Proxmox task ended. */
   | { type: 'proxmox.task'; upid: string; task: string; vmid: number; exitstatus: string }
   /** A request that changes something, to any emulated API. Never contains bodies or headers. */

@@ -1,6 +1,7 @@
 import { badParameters } from '../errors.js';
 import type { Call, Route } from '../http/router.js';
 import { vmOf } from '../http/router.js';
+import { noteLacks, partsOfClone } from '../parts.js';
 import { vmRow } from '../reports.js';
 import { cloneVm } from '../vm/clone.js';
 import { createVm, readCreate } from '../vm/create.js';
@@ -100,6 +101,8 @@ export const qemuRoutes: Route[] = [
 function clone(call: Call): string {
   const { site, params, vars, user } = call;
   const target = params.optional('target');
+  const made = { vmid: params.number('newid')!, name: params.text('name') };
+  noteLacks(site, made, partsOfClone(site, Number(vars.vmid), vars.node!, params.optional('storage')));
   return cloneVm(
     site,
     vmOf(call),

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { badParameters, refusal } from '../errors.js';
+import { noteOptions } from '../parts.js';
 import { parseProperties, splitList } from '../property-string.js';
 import type { Site } from '../site.js';
 import { attachDrive, checkDevices, checkDrives, detachDrive, isCdrom, isDrive, parseDrive } from './drives.js';
@@ -50,6 +51,7 @@ export function readChange(params: Record<string, string>): ConfigChange {
 export async function changeConfig(site: Site, vm: Vm, change: ConfigChange): Promise<void> {
   if (change.lock === null) return void delete vm.lock;
   checkChange(vm, change);
+  noteOptions(site, vm, change.set);
   if (change.lock !== undefined) return void (vm.lock = change.lock);
   await site.locks.hold(vm.vmid, () => {
     site.vms.assertPresent(vm);

@@ -1,4 +1,5 @@
 import { reasonOf, refusal } from '../errors.js';
+import { noteOptions } from '../parts.js';
 import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
 import type { Volume } from '../volumes.js';
@@ -27,6 +28,7 @@ export function destroyVm(site: Site, vm: Vm, { unreferenced, purge }: Destructi
       if (!purge) site.memberships.assertFree(vm.vmid);
       if (vm.lock !== 'suspended') assertUnlocked(vm);
       assertNoLinkedClones(site, vm);
+      noteOptions(site, vm, vm.config);
       freeVolumes(site, vm, unreferenced, task);
       if (purge) site.memberships.purge(vm.vmid);
       removeVm(site, vm, user);

@@ -1,4 +1,5 @@
 import { refusal } from '../errors.js';
+import { noteOptions } from '../parts.js';
 import { parseFlag, parseProperties } from '../property-string.js';
 import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
@@ -46,6 +47,7 @@ export function startVm(site: Site, vm: Vm, user: string): string {
 /** @throws PveError when its host lacks cores, memory, bridges, disks or PCI devices for it. */
 export function powerOn(site: Site, vm: Vm, by: string): void {
   const host = site.hosts.reach(vm.host);
+  noteOptions(site, vm, vm.config);
   if (coresOf(vm.config) > host.cores) throw refusal(`MAX ${host.cores} vcpus allowed per VM on this node`);
   if (memoryOf(vm.config) > host.memory) throw refusal('start failed: QEMU exited with code 1');
   for (const { drive } of ownDrives(vm.config))

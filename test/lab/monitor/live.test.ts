@@ -76,6 +76,7 @@ describe('on a real Kubernetes API', () => {
     api = await stage.start(nodes);
     monitor = new SafetyMonitor({
       runLogs: [],
+      proxmoxParts: () => new Set(),
       events: stage.world.events,
       now: () => Date.now(),
       auditLog: stage.cluster.auditLog,

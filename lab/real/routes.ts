@@ -64,6 +64,10 @@ export function realRoutes(lab: RealComposition): Record<string, Route> {
     'POST /handmade': ({ spec }) => makeMachines(lab, spec as HandmadeSpec),
     'POST /vm': ({ vmid }) => lab.proxmox.site.vms.find(Number(vmid))?.config,
     'POST /power-cut': ({ node }) => lab.metal.guestPowerOff(machine(node).hardware.vmid),
+    'POST /lost-host': ({ host }) => {
+      lab.proxmox.byHand.removeHost(String(host));
+      lab.proxmox.byHand.removeHostFolder(String(host));
+    },
     'POST /machine/get': ({ address, kind }) => standIns(machine(address), String(kind)),
     'POST /machine/reboot': ({ address }) => machine(address).reboot(),
     'POST /machine/shutdown': ({ address }) => machine(address).shutDown(),

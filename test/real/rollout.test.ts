@@ -9,6 +9,8 @@ import { eventually, inPhotos, MINUTE, RealLab, startPhotos } from './harness';
 import { hostState, processesOf } from './host';
 
 const [OLD, NEW] = RELEASES;
+/** The only node on its host. */
+const LOST = 'lab-ctrl-3';
 const REPLACED = ['lab-ctrl-2', 'lab-work-1'];
 
 /**
@@ -33,6 +35,16 @@ describe('a cluster of real Talos nodes', function () {
     await lab.proxOps('up');
     await lab.succeeds('monitor', '--wait');
     await startPhotos(lab, 'lab-work-1');
+    assert.deepEqual(await lab.apiServers(), ['ok', 'ok', 'ok']);
+  });
+
+  it('loses a host for good, and gets its control plane back with one edit and one roll', async () => {
+    const machines = await lab.machines();
+    const hostOf = (name: string) => machines.find(({ node }) => node === name)!.host;
+    await clientOf(lab.target).ask('POST', '/lost-host', { host: hostOf(LOST) });
+    await eventually(() => lab.kubectl('wait', '--for=condition=Ready=Unknown', '--timeout=5s', `node/${LOST}`));
+    lab.set(`nodes.${LOST}.host`, hostOf('lab-ctrl-1'));
+    await lab.proxOps('roll', '--yes');
     assert.deepEqual(await lab.apiServers(), ['ok', 'ok', 'ok']);
   });
 

@@ -4,6 +4,7 @@ import { isGoodForQuorum } from '../config/nodes/conditions';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
 import { isControlPlane, nodes, nodeVms, plannedHost } from './support/nodes';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 
 export const oddControlPlanes = stackPolicy(
   'odd-control-planes',
@@ -30,7 +31,8 @@ export const controlPlanesOnDifferentHosts = stackPolicy(
       const host = plannedHost(vm);
       byHost.set(host, [...(byHost.get(host) ?? []), vm.name]);
     }
-    const hosts = stackFacts()?.proxmox.hosts.length ?? byHost.size;
+    const { removedHosts = [] } = runContext();
+    const hosts = stackFacts()?.proxmox.hosts.filter(({ name }) => !removedHosts.includes(name)).length ?? byHost.size;
     const most = controlPlanesPerHost(controlPlanes.length, hosts);
     for (const [host, names] of byHost) {
       if (names.length <= most) continue;

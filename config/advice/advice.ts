@@ -64,7 +64,7 @@ function* controlPlaneSpread(config: StackConfig): Generator<Problem> {
         'a host with fewer control planes',
         `${host}, which has ${others}`,
         `${name} and ${others} would fail together, because they share the host ${host}. The policy ` +
-          `control-planes-on-different-hosts refuses that, so move ${name} to a host with fewer control planes.`,
+          `control-planes-on-different-hosts refuses that, unless a host was lost. Move ${name} to a host with fewer control planes.`,
       );
   }
 }

@@ -20,6 +20,7 @@ import { migrationsIn, readState } from './state';
 import type { Permission } from '@prox-ops/operations/runtime/permission';
 import { keptFile } from '../../config/reading/keptFiles';
 import { undecidedIn } from './handChanges';
+import { removedHostsIn } from './removedHosts';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
 export type Permissions = Record<string, Permission>;
@@ -126,19 +127,17 @@ type Act = (given: Pick<UpOptions, keyof ReturnType<typeof common> | 'signal' | 
 
 async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
   await backendPorts(stack).installPlugins(stack.workspace.workDir);
-  const memory = memorySettings(await describedNodes(stack, options), process.env);
+  // The program itself reports an invalid stack file.
+  const config = await stackConfig(stack, { runsSops: false }).catch(() => undefined);
+  const described = options.run?.onlyNodes?.length || Object.keys(config?.nodes ?? {}).length;
+  const memory = memorySettings(described, process.env);
+  const hosts = options.policyPacks?.length ? await removedHostsIn(stack, config) : {};
   const state = await readState(stack);
   const placed = {
     ...options,
-    run: mergedContext(migrationsIn(state), await undecidedIn(stack, state), options.run ?? {}),
+    run: mergedContext(migrationsIn(state), await undecidedIn(stack, state), hosts, options.run ?? {}),
   };
   await withNeededPlugins((more) => runOnce(stack, placed, act, { ...memory, ...variables, ...more }));
-}
-
-async function describedNodes(stack: Stack, options: UpdateOptions): Promise<number> {
-  // The program itself reports an invalid stack file.
-  const config = await stackConfig(stack, { runsSops: false }).catch(() => undefined);
-  return options.run?.onlyNodes?.length || Object.keys(config?.nodes ?? {}).length;
 }
 
 async function runOnce(

@@ -2,6 +2,8 @@ import { controlPlanesOnDifferentHosts, oddControlPlanes } from '../../policies/
 import { UNKNOWN } from '../support/policies';
 import { testPolicy } from '../support/policy-cases';
 import { cluster, withProps } from '../support/policy-cluster';
+import { savedVariables } from '../support/variables';
+import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 
 const without = (node: string) => cluster().filter(({ name }) => name !== `${node}-vm`);
 const tags = (role: string) => ({ tags: ['prox-ops', role] });
@@ -28,5 +30,16 @@ describe('policies/controlPlanes', () => {
     );
     fails('two control planes on one host', () => moved('baldar'), /k8s-ctrl-1, k8s-ctrl-2: .* baldar.* 4 hosts.* 1\./);
     cannotRun('the host of one control plane', () => moved(UNKNOWN.text), /nodeName/);
+
+    describe('after Proxmox has lost hosts', () => {
+      let restore: () => void;
+      beforeEach(() => {
+        restore = savedVariables();
+        Object.assign(process.env, runEnvironment({ removedHosts: ['heimdall', 'thor'] }));
+      });
+      afterEach(() => restore());
+
+      passes('two control planes on one of the two that are left', () => moved('baldar'));
+    });
   });
 });

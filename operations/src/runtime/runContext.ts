@@ -33,6 +33,8 @@ export interface RunContext {
    * the stack file nor the inputs of a step have these.
    */
   controlPlanes?: Record<string, string>;
+  /** Hosts of the stack file that have left the Proxmox cluster. They stay listed, because template ids depend on the order. */
+  removedHosts?: string[];
   /** See `Settings`. */
   goneNodes?: string[];
   /** Seconds that a replaced node is watched once it is healthy. */
@@ -167,6 +169,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   overrides: byName('settings', isMapping),
   steps: ['the settings of the steps', (value) => isMapping(value) && isMapping(value['settings'])],
   controlPlanes: byName('an address', isText),
+  removedHosts: NAMES,
   goneNodes: NAMES,
   watch: ['seconds', Number.isInteger],
   batch: NAMES,

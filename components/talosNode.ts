@@ -11,7 +11,7 @@ import semver from 'semver';
 import { noNewVm, whyNoDisk } from '../config/nodes/images';
 import { targetOf, type NodePlan } from '../config/plan';
 import { taintsOf } from '../config/values/taints';
-import { nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
+import { needsOf, nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
 import { after, resolved } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
@@ -156,6 +156,7 @@ export class TalosNode extends pulumi.ComponentResource {
       ...(this.noNewVm && !node.kept && { noNewVm: this.noNewVm }),
       macs,
       devices,
+      ...(!node.metal && { needs: pulumi.all(this.volumes).apply((volumes) => needsOf(config, node, volumes)) }),
       access,
       settings: stepSettings(config),
     };

@@ -1,4 +1,4 @@
-import type { LifecycleInputs, NodeTarget } from '@prox-ops/operations/runtime/contract';
+import type { LifecycleInputs, NodeTarget, VmNeeds } from '@prox-ops/operations/runtime/contract';
 import type { VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
@@ -9,6 +9,8 @@ export interface NodeIdentityArgs {
   macs: string[];
   /** A replacement checks that the next VM loses no device. */
   devices?: VmOptions;
+  /** A replacement checks that Proxmox has all of it. */
+  needs?: pulumi.Input<VmNeeds>;
   /** Why it cannot get a new VM. A replacement stops with that before the drain. */
   noNewVm?: string;
   access: pulumi.Output<LifecycleInputs['access']>;

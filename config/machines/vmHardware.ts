@@ -1,4 +1,5 @@
 import type { NextVm } from '@prox-ops/operations/vm/diskCopy';
+import type { VmNeeds } from '@prox-ops/operations/runtime/contract';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import { serialOf } from '@prox-ops/operations/clients/diskSlots';
 import type { Unwrap } from '@pulumi/pulumi';
@@ -77,6 +78,20 @@ export function systemDiskOf(node: NodePlan): Disk {
 export function nextVmOf(node: NodePlan): NextVm {
   const { name, vmId, host, templateVmId, vm, hardware, storage } = node;
   return { name, vmId, host, templateVmId, disk: { interface: systemDiskSlot(vm), size: hardware.disk, storage } };
+}
+
+/** @param volumes of its data disks, in their order. Without them, the storages of these disks are not known. */
+export function needsOf(config: StackConfig, node: NodePlan, volumes?: string[]): VmNeeds {
+  const { templateVmId, nics, pool, dataDisks } = node;
+  const { disks = [], efiDisk, tpmState } = vmHardware(config, volumes ? node : { ...node, dataDisks: [] }, volumes);
+  const existing = dataDisks.flatMap(({ slot }, index) => (volumes?.[index] ? [[`scsi${slot}`, volumes[index]]] : []));
+  return {
+    templateVmId,
+    storages: [...new Set([...disks, efiDisk, tpmState].flatMap((disk) => disk?.datastoreId ?? []))],
+    bridges: [...new Set(nics.map(({ bridge }) => bridge))],
+    ...(pool !== undefined && { pool }),
+    volumes: Object.fromEntries(existing) as Record<string, string>,
+  };
 }
 
 /** @param volume empty, as in a first preview: the VM gets a disk that is deleted with it. */

@@ -16,6 +16,7 @@ import { withToken } from './restored';
 import { settleDiskCopies } from './diskCopies';
 import { forgetLostHosts, noteDeletedVms } from './goneVms';
 import { followMovedChart } from './movedChart';
+import { followMovedDisks } from './movedDisks';
 import { followMovedVms } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { clusterPorts } from '../ports';
@@ -66,6 +67,10 @@ const OF_PLACES: Correction[] = [
   { make: ({ exported, report }) => restoreRefreshedVms(exported, report) },
   {
     make: ({ exported, found, report }) => found && followMovedVms(exported.deployment.resources ?? [], found, report),
+  },
+  {
+    make: ({ exported, found, report }) =>
+      found && followMovedDisks(exported.deployment.resources ?? [], found, report),
   },
 ];
 

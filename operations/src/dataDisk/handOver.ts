@@ -3,6 +3,8 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import {
   ATTACHED,
   attachedVolume,
+  createHolder,
+  DISK,
   diskOfHolder,
   fileIn,
   findHolder,
@@ -11,23 +13,19 @@ import {
   isCsiVolume,
   otherUser,
   ownerOf,
+  reassign,
   restoreHolder,
   sharedDiskText,
-  volumeAfterMove,
+  volumeInHolder,
   type Api,
   type DiskUser,
 } from './holder.js';
 import { tagsIn } from '../clients/proxmox/options.js';
 import { eachDisk, holderName, keyOf, serialOf } from '../clients/diskSlots.js';
-import {
-  type GuestConfig,
-  type GuestPlace,
-  guestPath,
-  readConfig,
-  readSnapshotNames,
-  readStatus,
-  readVolumes,
-} from '../clients/proxmox/reads.js';
+import { type GuestConfig, guestPath, readConfig, readSnapshotNames, readStatus } from '../clients/proxmox/reads.js';
+import { storageOf, volumeExists } from '../clients/proxmox/volumes.js';
+import { earlierDisk, vacateHolder } from './earlierDisk.js';
+import { proxOps } from '../runtime/remedy.js';
 import { counted, named } from '../runtime/words.js';
 
 /** Seconds for the guest to write its caches to the disks. Then its power is cut, as for every deleted VM. */
@@ -35,12 +33,11 @@ const SHUTDOWN = 120;
 
 /** Slots of SCSI disks end here. */
 const LAST_SLOT = 30;
-/** Keys of disks in a VM's configuration. */
-const DISK = /^(scsi|virtio|sata|ide|unused)\d+$/;
 
 /** How the data disk of a node will outlive its VM. */
 interface HandOver {
-  holder: ProxmoxRow;
+  /** Undefined only while the VM owns the disk. */
+  holder: ProxmoxRow | undefined;
   /** The volume, as it is named after its VM was deleted. */
   volume: string;
   /** The VM owns it: its holder must get it first. */
@@ -94,34 +91,40 @@ async function readPresent(api: Api, user: DiskUser): Promise<Present> {
 }
 
 async function check(api: Api, user: DiskUser, present: Present): Promise<HandOver> {
-  const { config, attached, rows, holder } = present;
-  const { vmId } = user;
+  const { config, attached, rows } = present;
+  const way = (await ownedByVm(api, user, present)) ?? (await ownedByHolder(api, user, present));
+  await refuseSharedDisk(api, rows, user, attached ?? way.volume);
+  await refuseSnapshots(api, user, attached ?? way.volume);
+  refuseOtherDisks(config, user);
+  refuseDroppedDisks(present, user);
+  return way;
+}
+
+/** The VM was adopted, its disk was moved to another storage, or it was restored from a backup. */
+async function ownedByVm(api: Api, user: DiskUser, { attached, holder }: Present): Promise<HandOver | undefined> {
+  if (attached === undefined || ownerOf(attached) !== user.vmId) return undefined;
+  if (holder) await earlierDisk(api, user, holder);
+  return { holder, volume: await volumeInHolder(api, user, attached, holder), isOwn: true };
+}
+
+async function ownedByHolder(api: Api, user: DiskUser, { attached, rows, holder }: Present): Promise<HandOver> {
   if (!holder) {
-    const owner = rows.find(({ vmid }) => vmid !== vmId && vmid === ownerOf(attached));
+    const owner = rows.find(({ vmid }) => vmid === ownerOf(attached));
     if (owner && attached !== undefined) throw await withoutHolder(api, user, attached, owner);
     const next = restoreHolder(user, attached);
     const message = `the VM ${holderName(user)} that keeps it does not exist`;
     throw wouldBeLost(user, attached, message, next);
   }
   const held = await heldVolume(api, holder);
-  const isOwn = attached !== undefined && ownerOf(attached) === vmId;
-  const volume = isOwn ? volumeAfterMove(attached, holder.vmid) : (attached ?? held);
-  if (isOwn && held !== undefined) {
-    const { vmid, node } = holder;
-    const remove = `on ${node}: qm set ${vmid} --protection 0 && qm destroy ${vmid}`;
-    const next = `save what you need of the old disk ${held}, then delete it ${remove}`;
-    const message = `VM ${vmid}, which should keep it, already has the disk ${held}`;
-    throw wouldBeLost(user, attached, message, next);
-  }
-  if (volume === undefined || (!isOwn && held !== volume)) {
+  if (held === undefined || held !== (attached ?? held)) {
     const next = held === undefined ? restoreHolder(user, attached, holder) : undefined;
     throw wouldBeLost(user, attached, notHeld(holder, held), next);
   }
-  await refuseSharedDisk(api, rows, user, attached ?? volume);
-  await refuseSnapshots(api, user, attached ?? volume);
-  refuseOtherDisks(config, user);
-  refuseDroppedDisks(present, user);
-  return { holder, volume, isOwn };
+  if (await volumeExists(api, user.host, held)) return { holder, volume: held, isOwn: false };
+  throw new PreconditionFailed({
+    message: `${user.node} cannot get a new VM, because its data disk ${held} does not exist.`,
+    remedy: { fix: `to see how to get it back: ${proxOps('status')}` },
+  });
 }
 
 /** A person may have attached the disk to another VM, for example to copy files from it. */
@@ -148,14 +151,9 @@ export async function handOverProblem(api: Api, user: DiskUser): Promise<Precond
 
 async function problemOfDisk(api: Api, user: DiskUser): Promise<PreconditionFailed | undefined> {
   const present = await readPresent(api, user);
-  const { config, attached, holder } = present;
-  const getsHolder = !holder && (attached === undefined || ownerOf(attached) === user.vmId);
+  const { attached, holder } = present;
   try {
-    if (!getsHolder) await check(api, user, present);
-    else if (attached !== undefined) {
-      await refuseSnapshots(api, user, attached);
-      refuseOtherDisks(config, user);
-    }
+    if (holder || attached !== undefined) await check(api, user, present);
     return undefined;
   } catch (error) {
     if (error instanceof PreconditionFailed) return error;
@@ -168,26 +166,61 @@ async function problemOfDisk(api: Api, user: DiskUser): Promise<PreconditionFail
  * its memory would be lost, and gives the disk to its holder if the VM still owns it. Safe to repeat.
  * @returns the volumes. @throws PreconditionFailed, see `checkHandOver`.
  */
-export async function handOver(api: Api, user: DiskUser): Promise<string> {
+export async function handOver(api: Api, user: DiskUser, report: Report = () => undefined): Promise<string> {
   const checked: [DiskUser, HandOver][] = [];
   for (const disk of eachDisk(user)) checked.push([disk, await checkHandOver(api, disk)]);
   await shutDown(api, user);
-  for (const [disk, way] of checked) if (way.isOwn) await moveToHolder(api, disk, way);
+  for (const [disk, way] of checked) if (way.isOwn) await moveToHolder(api, disk, way, report);
   return checked.map(([, { volume }]) => volume).join(', ');
 }
 
-async function moveToHolder(api: Api, user: DiskUser, { holder, volume }: HandOver): Promise<void> {
-  await reassign(api, user, keyOf(user), holder, 'unused0');
+type Report = (message: string) => void;
+
+/**
+ * How the holder would get a disk that the VM owns, whether or not the VM is replaced. Changes nothing.
+ * @returns undefined if the VM does not own it. @throws PreconditionFailed.
+ */
+export async function checkOwnedDisk(api: Api, user: DiskUser): Promise<HandOver | undefined> {
+  const attached = await attachedVolume(api, user, user);
+  if (attached === undefined || ownerOf(attached) !== user.vmId) return undefined;
+  await refuseSnapshots(api, user, attached);
+  return ownedByVm(api, user, await readPresent(api, user));
+}
+
+/** Call while the VM is off. Gives the holder a disk that the VM owns. Safe to repeat. @throws PreconditionFailed. */
+export async function releaseOwnedDisk(api: Api, user: DiskUser, report: Report): Promise<void> {
+  const way = await checkOwnedDisk(api, user);
+  if (way) await moveToHolder(api, user, way, report);
+}
+
+/** The same for a VM that stays: it gets the disk again, under its new name. */
+export async function protectDisk(api: Api, user: DiskUser & { slot: number }, report: Report): Promise<void> {
+  const drive = (await readConfig(api, user))[keyOf(user)];
+  // A killed run may have got as far as the holder.
+  if (typeof drive !== 'string') return attachAgain(api, user, true);
+  const way = await checkOwnedDisk(api, user);
+  if (!way) return;
+  await moveToHolder(api, user, way, report);
+  const renamed = new URLSearchParams({ [keyOf(user)]: drive.replace(/^[^,]*/, way.volume) });
+  await api.call('PUT', `${guestPath(user)}/config?${renamed.toString()}`);
+  report(`its data disk ${way.volume} belongs to ${holderName(user)} again`);
+}
+
+async function moveToHolder(
+  api: Api,
+  user: DiskUser,
+  { holder: old, volume }: HandOver,
+  report: Report,
+): Promise<void> {
+  const holder =
+    old && (await vacateHolder(api, user, old, report))
+      ? old
+      : await createHolder(api, { ...user, storage: storageOf(volume) }, false, ownerOf(volume));
   await api.call('PUT', `${guestPath(holder)}/config?protection=1`);
+  await reassign(api, user, keyOf(user), holder, 'unused0');
   const moved = await heldVolume(api, holder);
   if (moved === volume) return;
   throw wouldBeLost(user, volume, notHeld(holder, moved));
-}
-
-/** Gives a disk to another VM on the same host. Proxmox only renames the volume. */
-export function reassign(api: Api, from: GuestPlace, key: string, to: ProxmoxRow, target: string): Promise<void> {
-  const path = `${guestPath(from)}/move_disk?disk=${key}&target-vmid=${to.vmid}&target-disk=${target}`;
-  return api.task('vmId' in from ? from.host : from.node, 'POST', path);
 }
 
 /** Storage systems may use them. Proxmox deletes them with the VM, or they are disks of the host that only this VM has. */
@@ -269,8 +302,7 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
   if (name !== holderName(user)) return failed(node);
   if (node === host)
     return failed(`${node}, without its tags`, `on ${host}: qm set ${vmid} --tags '${holderTags(user).join(';')}'`);
-  const images = await readVolumes(api, host, volume.split(':')[0] ?? '', 'images');
-  const exists = images.some(({ volid }) => volid === volume);
+  const exists = await volumeExists(api, host, volume);
   const folder = (of: string): string => `/etc/pve/nodes/${of}/qemu-server/`;
   return failed(
     `${node}, with an old copy of the disk`,

@@ -13,6 +13,7 @@ import {
   readVolumes,
 } from '../clients/proxmox/reads.js';
 import { isHostDown } from '../clients/proxmox/request.js';
+import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
 
 /**
  * A data disk belongs to its own VM, the holder, which never runs and is protected. Proxmox deletes a disk only with its
@@ -54,25 +55,45 @@ export type Api = Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>;
 /**
  * Finds the node's data disk, or creates it. Safe to repeat after a killed run, and after the state was lost.
  * @param isReplaced this update replaces the VM, whatever its description is.
+ * @param recorded the volume that the state has.
  * @returns the volume, like `local-lvm:vm-1008004-disk-0`; empty if the node's VM owns its data disk and keeps it. If this
  * update replaces such a VM, the volume does not exist yet: the holder gets the disk right before the VM is deleted.
  * @throws Error if the disk is missing: it is never silently replaced by an empty one.
  */
-export async function provideDataDisk(api: Api, order: DataDiskOrder, isReplaced = false): Promise<string> {
+export async function provideDataDisk(
+  api: Api,
+  order: DataDiskOrder,
+  isReplaced = false,
+  recorded = '',
+): Promise<string> {
   const rows = await machines(api);
   const known = await findHolder(api, rows, order);
   if (known) await refuseOtherUser(api, rows, order, known);
   const own = await ownDisk(api, rows, order);
-  if (own === undefined) return settle(api, known ?? (await createHolder(api, order, true)), order);
+  if (own === undefined) {
+    const holder = known ?? (await holdAgain(api, rows, order, recorded)) ?? (await createHolder(api, order, true));
+    return settle(api, holder, order);
+  }
   const isOnHost = rows.some(({ vmid, node }) => vmid === order.vmId && node === order.host);
-  if (
-    !isOnHost ||
-    !(await canMove(api, order, own, isReplaced)) ||
-    (known && (await heldVolume(api, known)) !== undefined)
-  )
-    return '';
+  if (!isOnHost || !(await canMove(api, order, own, isReplaced))) return '';
   const { vmid } = known ?? (await createHolder(api, order, false));
   return volumeAfterMove(own, vmid);
+}
+
+/** A disk on shared storage outlives a host that is lost with the holder. */
+async function holdAgain(
+  api: Api,
+  rows: ProxmoxRow[],
+  order: DataDiskOrder,
+  volume: string,
+): Promise<ProxmoxRow | undefined> {
+  const id = ownerOf(volume);
+  if (id === undefined || rows.some(({ vmid }) => vmid === id)) return undefined;
+  if (!(await sharedStorages(api)).has(storageOf(volume)) || !(await volumeExists(api, order.host, volume)))
+    return undefined;
+  const holder = await createHolder(api, order, volume, id);
+  await refuseOtherUser(api, rows, order, holder);
+  return holder;
 }
 
 /** The stack file of another cluster may have the same names, or a person attached the disk to another VM. */
@@ -94,6 +115,9 @@ export function sharedDiskText(node: string, volume: string, other: ProxmoxRow):
 
 /** Slots of a VM's configuration whose disks the VM can write to. */
 export const ATTACHED = /^(scsi|virtio|sata|ide)\d+$/;
+
+/** These, and the keys of its unused disks. */
+export const DISK = /^(scsi|virtio|sata|ide|unused)\d+$/;
 
 /** Another VM that has the node's data disk, and how to detach it. Two running VMs with one disk destroy its file system. */
 export async function otherUser(
@@ -149,6 +173,17 @@ export function volumeAfterMove(volume: string, holder: number): string {
   return volume.replace(/:\d+\//, `:${holder}/`).replace(/vm-\d+-disk-\d+/, `vm-${holder}-disk-0`);
 }
 
+/** The name that a data disk of the node's VM gets from its holder, also if that does not exist yet. */
+export async function volumeInHolder(api: Api, user: DiskUser, own: string, holder?: ProxmoxRow): Promise<string> {
+  return volumeAfterMove(own, holder?.vmid ?? (await freeId(api, { ...user, storage: storageOf(own) })));
+}
+
+/** Gives a disk to another VM on the same host. Proxmox only renames the volume. */
+export function reassign(api: Api, from: GuestPlace, key: string, to: ProxmoxRow, target: string): Promise<void> {
+  const path = `${guestPath(from)}/move_disk?disk=${key}&target-vmid=${to.vmid}&target-disk=${target}`;
+  return api.task('vmId' in from ? from.host : from.node, 'POST', path);
+}
+
 /** Tags identify the holder, because Proxmox lists them even while a host is offline. */
 export function holderTags({ cluster, node, slot }: Pick<DataDiskOrder, 'cluster' | 'node' | 'slot'>): string[] {
   return ['prox-ops', cluster, `${serialOf(slot)}-of-${node}`];
@@ -199,15 +234,17 @@ export function isCsiVolume(drive: unknown, vmId: number): boolean {
 export async function findHolder(api: Api, rows: ProxmoxRow[], order: DiskUser): Promise<ProxmoxRow | undefined> {
   const wanted = holderTags(order);
   const holders = rows.filter((row) => wanted.every((tag) => tagsIn(row.tags).includes(tag)));
-  const here = holders.find(({ node }) => node === order.host);
-  if (here) return here;
+  const here = holders.filter(({ node }) => node === order.host);
+  // A clone of a holder has its tags, but no disk.
+  if (here.length > 1) for (const holder of here) if ((await heldVolume(api, holder)) !== undefined) return holder;
+  if (here[0]) return here[0];
   const shared = await sharedStorages(api);
   for (const holder of holders) if (shared.has((await heldVolume(api, holder))?.split(':')[0] ?? '')) return holder;
   return undefined;
 }
 
 async function sharedStorages(api: Api): Promise<Set<string>> {
-  const all = await api.call<{ storage: string; shared?: number }[]>('GET', '/storage');
+  const all = await readStorageEntries(api);
   return new Set(all.filter(({ shared }) => shared === 1).map(({ storage }) => storage));
 }
 
@@ -225,9 +262,17 @@ export async function withDataDisk(api: Api, users: DiskUser[]): Promise<string[
   return (await Promise.all(found)).flat();
 }
 
-export async function createHolder(api: Api, order: DataDiskOrder, withDisk: boolean): Promise<ProxmoxRow> {
+type HolderOrder = DiskUser & { storage: string; size?: number };
+
+/** @param disk true for a new one, or a volume that exists. @param id that of the holder which it replaces. */
+export async function createHolder(
+  api: Api,
+  order: HolderOrder,
+  disk: boolean | string,
+  id?: number,
+): Promise<ProxmoxRow> {
   const { host, node, cluster, storage, size } = order;
-  const vmid = await freeId(api, order);
+  const vmid = id ?? (await freeId(api, order));
   const options = new URLSearchParams({
     vmid: String(vmid),
     name: holderName(order),
@@ -235,7 +280,7 @@ export async function createHolder(api: Api, order: DataDiskOrder, withDisk: boo
     description: `Owns the data disk of ${node} in the cluster ${cluster}. Never start, migrate or delete it: the data would be lost. A backup of this VM is empty: back up the VM of the node.`,
     onboot: '0',
     memory: '16',
-    ...(withDisk && { scsi0: `${storage}:${size}` }),
+    ...(disk && { scsi0: disk === true ? `${storage}:${size}` : disk }),
   });
   await api.task(host, 'POST', `/nodes/${host}/qemu?${options.toString()}`);
   return { vmid, node: host, type: 'qemu' };
@@ -245,7 +290,7 @@ export async function createHolder(api: Api, order: DataDiskOrder, withDisk: boo
  * An id without a guest and without volumes: Proxmox would delete volumes of a reused id with the holder.
  * @throws Error if the holder is missing, but not its disk: a new one would silently replace it.
  */
-async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
+async function freeId(api: Api, order: HolderOrder): Promise<number> {
   const { vmId, host, storage, node } = order;
   const volumes = await readVolumes(api, host, storage, 'images');
   for (let id = holderId(vmId, order.slot); id < LAST_ID; id++) {

@@ -1,7 +1,7 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { tagsIn } from '../clients/proxmox/options.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { driveOf, reassign, refuseSharedDisk, refuseSnapshots } from './handOver.js';
+import { driveOf, refuseSharedDisk, refuseSnapshots } from './handOver.js';
 import {
   type Api,
   createHolder,
@@ -11,8 +11,10 @@ import {
   heldVolume,
   holderId,
   ownerOf,
+  reassign,
   volumeAfterMove,
 } from './holder.js';
+import { freeUnusedKey } from './earlierDisk.js';
 import { growDataDisk } from './grow.js';
 import { keyOf } from '../clients/diskSlots.js';
 import { guestPath, readConfig, readStatus, readVolumes } from '../clients/proxmox/reads.js';
@@ -146,8 +148,5 @@ async function emptyHolder(api: Api, holder: ProxmoxRow, source: ProxmoxRow, res
     await api.call('PUT', `${guestPath(holder)}/config?delete=unused0`);
     return;
   }
-  const config = await readConfig(api, source);
-  let free = 0;
-  while (config[`unused${free}`] !== undefined) free++;
-  await reassign(api, holder, 'unused0', source, `unused${free}`);
+  await reassign(api, holder, 'unused0', source, freeUnusedKey(await readConfig(api, source)));
 }

@@ -13,7 +13,7 @@ import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
 import { onOtherMachine, plannedVm, OTHER_MACHINE } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
-import { refuseAbsentDevices } from '../preflight/hostDevices.js';
+import { refuseImpossibleVm } from '../preflight/successor.js';
 import { sortPods } from '../workloads/podFilters.js';
 import { trustedStorage } from '../storageSteps/stepStorage.js';
 import { assertEvacuated, refuseLastCopies } from '../storageSteps/storageGuard.js';
@@ -46,7 +46,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     const storage = await trustedStorage(step);
     await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage), checkKeys(step)]);
     await noteDeletedDisks(step, node);
-    await refuseAbsentDevices(step);
+    await refuseImpossibleVm(step);
     await refuseWeakCeph(step);
     if (await endMemberships(step)) return checkBeforeDelete(step);
     // Its kubelet may have registered a deleted node again, which then got pods.
@@ -61,7 +61,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     // The shutdown takes a while. A VM that is off gets no new data, so the other checks still hold.
     if (isShutDown) {
       await waitForVmLock(step);
-      await refuseAbsentDevices(step);
+      await refuseImpossibleVm(step);
     }
   }
   // The checks may have taken minutes, and the engine deletes the VM next: check the lease again. If the only control plane is

@@ -11,9 +11,9 @@ import { recordNamePaths } from '../checks/outsideNames.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
 import { haManagerFindings } from '../preflight/haManager.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
-import { refuseAbsentDevices } from '../preflight/hostDevices.js';
+import { refuseImpossibleVm } from '../preflight/successor.js';
 import { waitForVmLock } from '../vm/vmLock.js';
-import { plannedVm } from '../vm/plannedVm.js';
+import { plannedVm, refuseProtectedVm } from '../vm/plannedVm.js';
 import { refuseFailingBoot } from '../node/bootGuard.js';
 import { recordServed } from '../node/servedRecords.js';
 import { refuseLastCopies } from '../storageSteps/storageGuard.js';
@@ -43,8 +43,9 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   // Check the VM before the drain: its delete could fail, or hit another machine.
   const hasVm = await plannedVm(step);
   if (hasVm && !ctx.keepsVm) {
+    await refuseProtectedVm(step);
     await checkDataDisk(step);
-    await refuseAbsentDevices(step);
+    await refuseImpossibleVm(step);
   }
   if (hasVm) await refuseWeakCeph(step);
   if (hasVm && (!ctx.keepsVm || ctx.host !== undefined))

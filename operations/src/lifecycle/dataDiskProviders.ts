@@ -2,9 +2,9 @@ import type { LifecycleDiff } from './diff.js';
 import { type ProxmoxAccess } from '../vm/vmGuard.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { withoutTrace } from './providers.js';
-import { nodeInRun } from '../runtime/runContext.js';
+import { type Environment, nodeInRun } from '../runtime/runContext.js';
 import { realClock } from '../runtime/clock.js';
-import { realProcesses } from '../runtime/processes.js';
+import { type Processes, realProcesses } from '../runtime/processes.js';
 import { noteDataDisk } from './successors.js';
 import { type DataDiskOrder, provideDataDisk } from '../dataDisk/holder.js';
 import { growDataDisk } from '../dataDisk/grow.js';
@@ -29,13 +29,17 @@ export interface DataDiskSizeInputs extends Slots {
   vm: string;
 }
 
+type Ending = Pick<Processes, 'endWithEngine'>;
+
 /** No method of it deletes a disk. A disk without a node is removed by hand, see `prox-ops orphans`. */
-export function dataDiskProvider() {
-  const provide = async (inputs: DataDiskInputs): Promise<DataDiskInputs> => {
+export function dataDiskProvider(env: Environment = process.env, processes: Ending = realProcesses) {
+  const isReplaced = ({ node }: DataDiskOrder): boolean => nodeInRun(node, env).isReplaced === true;
+  const provide = async (inputs: DataDiskInputs, recorded?: string): Promise<DataDiskInputs> => {
     const { order } = inputs;
-    realProcesses.endWithEngine();
+    processes.endWithEngine();
     noteOrder(order);
-    return { ...inputs, volume: await withoutTrace(() => provideDataDisk(writer(inputs), order, isReplaced(order))) };
+    const volume = await withoutTrace(() => provideDataDisk(writer(inputs), order, isReplaced(order), recorded));
+    return { ...inputs, volume };
   };
   return {
     create: async (inputs: DataDiskInputs) => ({ id: inputs.order.node, outs: await provide(inputs) }),
@@ -44,12 +48,14 @@ export function dataDiskProvider() {
      * would make the disk's path unknown in a preview.
      */
     diff: (_id: string, olds: DataDiskInputs, news: DataDiskInputs): Promise<Partial<LifecycleDiff>> => {
-      realProcesses.endWithEngine();
+      processes.endWithEngine();
       noteOrder(news.order);
       const moves = olds.volume === '' && (olds.order.description !== news.order.description || isReplaced(news.order));
       return Promise.resolve({ changes: moves || olds.order.host !== news.order.host });
     },
-    update: async (_id: string, _olds: DataDiskInputs, news: DataDiskInputs) => ({ outs: await provide(news) }),
+    update: async (_id: string, olds: DataDiskInputs, news: DataDiskInputs) => ({
+      outs: await provide(news, olds.volume),
+    }),
     delete: () => Promise.resolve(),
   };
 }
@@ -59,12 +65,8 @@ function noteOrder(order: DataDiskOrder): void {
   if (order.description !== '') noteDataDisk(order);
 }
 
-function isReplaced({ node }: DataDiskOrder): boolean {
-  return nodeInRun(node).isReplaced === true;
-}
-
 /** Grows the disk. It never shrinks. */
-export function dataDiskSizeProvider() {
+export function dataDiskSizeProvider(processes: Ending = realProcesses) {
   const grow = async (inputs: DataDiskSizeInputs): Promise<DataDiskSizeInputs> => {
     await growDataDisk(writer(inputs), inputs);
     return inputs;
@@ -72,7 +74,7 @@ export function dataDiskSizeProvider() {
   return {
     create: async (inputs: DataDiskSizeInputs) => ({ id: inputs.node, outs: await grow(inputs) }),
     diff: (_id: string, olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Promise<Partial<LifecycleDiff>> => {
-      realProcesses.endWithEngine();
+      processes.endWithEngine();
       return withoutTrace(() => diffSize(olds, news));
     },
     update: async (_id: string, _olds: DataDiskSizeInputs, news: DataDiskSizeInputs) => ({ outs: await grow(news) }),

@@ -108,7 +108,8 @@ export function identityProvider(): Provider<IdentityInputs> {
     },
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
-        noteSuccessor(news.node, news.devices && { next: news.devices, former: describedDevices(olds) }, news.noNewVm);
+        const devices = news.devices && { next: news.devices, former: describedDevices(olds) };
+        noteSuccessor(news.node, devices, news.noNewVm, news.needs);
         await refuseInterrupted(olds);
         await refuseDeletedVm(olds);
         return diffIdentity(olds, news);

@@ -5,14 +5,18 @@ import type { NodeTarget, StepContext } from '../runtime/contract.js';
  * with the program before it replaces the VM, in the same process. It does not for a node that leaves for good.
  */
 
-const successors = new Map<
-  string,
-  { node: NodeTarget; devices: StepContext['devices']; noNewVm: string | undefined }
->();
+type Successor = { node: NodeTarget; noNewVm?: string | undefined } & Pick<StepContext, 'devices' | 'needs'>;
+
+const successors = new Map<string, Successor>();
 const dataDiskHosts = new Map<string, string>();
 
-export function noteSuccessor(node: NodeTarget, devices?: StepContext['devices'], noNewVm?: string): void {
-  successors.set(node.name, { node, devices, noNewVm });
+export function noteSuccessor(
+  node: NodeTarget,
+  devices?: StepContext['devices'],
+  noNewVm?: string,
+  needs?: StepContext['needs'],
+): void {
+  successors.set(node.name, { node, noNewVm, ...(devices && { devices }), ...(needs && { needs }) });
 }
 
 /** @throws Error if the VM of the node would be deleted, and the next one could not be created. */
@@ -26,7 +30,15 @@ export function noteDataDisk({ node, host }: { node: string; host: string }): vo
 }
 
 /** What the program describes for the next VM of a node that leaves. */
-export function successorOf({ name, host }: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk' | 'devices'> {
-  const { node = null, devices } = successors.get(name) ?? {};
-  return { successor: node, wantsDataDisk: dataDiskHosts.get(name) === host, ...(devices && { devices }) };
+export function successorOf({
+  name,
+  host,
+}: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk' | 'devices' | 'needs'> {
+  const { node = null, devices, needs } = successors.get(name) ?? {};
+  return {
+    successor: node,
+    wantsDataDisk: dataDiskHosts.get(name) === host,
+    ...(devices && { devices }),
+    ...(needs && { needs }),
+  };
 }

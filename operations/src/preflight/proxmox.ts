@@ -38,7 +38,7 @@ export function proxmoxFindings(
     quorum(site),
     prepare.flatMap((template) => preparedTemplate(site, template)),
     withVm.flatMap((change) => [
-      host(site, change),
+      hostUnavailable(site, change),
       inProgress.includes(change.name) ? [] : machine(site, change),
       change.action === 'remove' ? [] : newMachine(site, change, prepare),
     ]),
@@ -55,7 +55,7 @@ function quorum({ quorate }: ProxmoxSite): Found {
   });
 }
 
-function host({ hosts }: ProxmoxSite, change: NodeChange): Found {
+export function hostUnavailable({ hosts }: ProxmoxSite, change: Pick<NodeChange, 'name' | 'host'>): Found {
   const known = hosts.find(({ name }) => name === change.host);
   if (change.host === undefined || known?.online) return [];
   return blocker('host-unavailable', {

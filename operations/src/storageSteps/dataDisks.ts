@@ -3,9 +3,12 @@ import type { TalosVolume } from '../clients/talosOutput.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import {
   checkHandOver,
+  checkOwnedDisk,
   handOver,
+  protectDisk,
   refuseDetachedDisks,
   refuseUsedDisk,
+  releaseOwnedDisk,
   shutDown,
   takeBack,
   usesDataDisk,
@@ -89,7 +92,25 @@ export async function provideHolders(
 async function refuseLostDisks(step: Step): Promise<void> {
   const { writer } = step.session.proxmox;
   await refuseDetachedDisks(writer, userOf(step));
-  for (const disk of eachDisk(userOf(step))) await refuseOwnedDisk(writer, disk, step.ctx.wantsDataDisk === true);
+  const held = heldDisks(step);
+  for (const disk of held) await checkOwnedDisk(writer, disk);
+  // `saveDataDisk` gives these to their holders, unless the next VM would then start without them.
+  const others = eachDisk(userOf(step)).filter(({ slot }) => !held.some((one) => one.slot === slot));
+  const isWanted = step.ctx.wantsDataDisk === true;
+  for (const disk of isWanted ? eachDisk(userOf(step)) : others) await refuseOwnedDisk(writer, disk, isWanted);
+}
+
+/** The data disks that had a holder when the node joined. */
+function heldDisks(step: Step): (DiskUser & { slot: number })[] {
+  return step.node.keepsDataDisk && !step.node.metal ? eachDisk(userOf(step, step.node)) : [];
+}
+
+/** Call while the VM is off for a restart. A disk that cannot go to its holder stays as it is: the node must return. */
+export async function protectDataDisks(step: Step): Promise<void> {
+  for (const disk of heldDisks(step))
+    await protectDisk(step.session.proxmox.writer, disk, step.report).catch(
+      onError([PreconditionFailed], ({ message }) => step.report(`its data disk is not protected: ${message}`)),
+    );
 }
 
 /** Call before `releaseDataDisk`. From then on, only Proxmox knows whether the machine runs with its disk. */
@@ -114,14 +135,18 @@ export async function releaseDataDisk(step: Step): Promise<boolean> {
     if (outlives) await fenced(step, () => saveDataDisk(step));
     return outlives;
   }
-  const volume = await fenced(step, () => handOver(writer, userOf(step)));
+  const volume = await fenced(step, () => handOver(writer, userOf(step), step.report));
   step.report(`the VM is off; its data disk ${volume} is kept for the next VM`);
   return true;
 }
 
 /** Call before the VM is deleted in the destroy of a whole cluster, which keeps data disks, too. */
 export async function saveDataDisk(step: Step): Promise<void> {
-  if (step.node.keepsDataDisk) await shutDown(step.session.proxmox.writer, userOf(step));
+  if (!step.node.keepsDataDisk) return;
+  const { writer } = step.session.proxmox;
+  for (const disk of heldDisks(step)) await checkOwnedDisk(writer, disk);
+  await shutDown(writer, userOf(step));
+  for (const disk of heldDisks(step)) await releaseOwnedDisk(writer, disk, step.report);
 }
 
 /**
@@ -221,6 +246,6 @@ async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): P
 }
 
 /** With the disks that the node's next VM gets, unless others are given. */
-function userOf({ node, inputs, ctx }: Step, { dataSlots: slots } = ctx.successor ?? node): DiskUser {
+export function userOf({ node, inputs, ctx }: Step, { dataSlots: slots } = ctx.successor ?? node): DiskUser {
   return { cluster: inputs.access.clusterName, node: node.name, vmId: node.vmId, host: node.host, slots };
 }

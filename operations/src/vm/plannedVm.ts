@@ -35,6 +35,15 @@ export async function plannedVm(step: Step): Promise<boolean> {
   });
 }
 
+/** Call before the drain of a node whose VM will be deleted. @throws PreconditionFailed. */
+export async function refuseProtectedVm({ session, node: { vmId, host } }: Step): Promise<void> {
+  if (Number((await session.proxmox.vm(vmId))?.config?.['protection']) !== 1) return;
+  throw new PreconditionFailed({
+    message: `VM ${vmId} is protected, so Proxmox would refuse to delete it after it was stopped.`,
+    remedy: { fix: `on ${host}: qm set ${vmId} --protection 0` },
+  });
+}
+
 /** @param uuid of the machine that Kubernetes reports for the node. */
 export function onOtherMachine(node: Step['node'], uuid: string): string {
   return `The Kubernetes node ${node.name} belongs to another machine: it runs on ${uuid}, not on ${node.uuid}.`;

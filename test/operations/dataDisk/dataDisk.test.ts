@@ -174,11 +174,22 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       await assert.rejects(refuseOwnedDisk(api, user, true), { next: /qm delsnapshot 8004 monday/ });
     });
 
-    it('does not replace an earlier data disk of the node, which may still have data', async () => {
-      await provide();
+    it('takes the place of an earlier data disk of the node, which is kept because it may still have data', async () => {
+      const { volumes } = lab.cluster.site;
+      const earlier = volumes.get(await provide(), 'odin').content;
       create('Talos v1.11.3');
-      await assert.rejects(handOver(api, user), { next: new RegExp(`old disk ${VOLUME}.*qm destroy ${HOLDER}`) });
-      assert.equal(lab.cluster.running(8004), true);
+      const { content } = lab.cluster.hardware(8004)!.disks[1]!;
+      assert.equal(await handOver(api, user), VOLUME);
+      assert.equal(volumes.get(VOLUME, 'odin').content, content);
+      const spare = await config(31_008_004);
+      assert.deepEqual([spare['name'], spare['protection']], ['k8s-work-1-old-disks', 1]);
+      assert.equal(volumes.get(String(spare['unused0']), 'odin').content, earlier);
+    });
+
+    it('gets a new holder if that was deleted', async () => {
+      create('Talos v1.11.3');
+      assert.equal(await handOver(api, user), VOLUME);
+      assert.deepEqual([(await config(HOLDER))['unused0'], (await config(HOLDER))['protection']], [VOLUME, 1]);
     });
 
     it('goes back to a VM that is not deleted, which starts again', async () => {
@@ -334,6 +345,15 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const local = await provide({ node: 'k8s-work-2', vmId: 8005 });
     const other = await provide({ node: 'k8s-work-2', vmId: 8005, host: 'thor' });
     assert.notEqual(other, local);
+  });
+
+  it('gets a holder on its new host if the old host was lost, and the disk is on shared storage', async () => {
+    const shared = await provide({ storage: 'vms-ceph' });
+    const { content } = lab.cluster.site.volumes.get(shared, 'thor');
+    lab.cluster.byHand.remove(HOLDER, { keepDisks: true });
+    assert.equal(await provideDataDisk(api, { ...ORDER, storage: 'vms-ceph', host: 'thor' }, true, shared), shared);
+    assert.equal((await config(HOLDER, 'thor'))['unused0'], shared);
+    assert.equal(lab.cluster.site.volumes.get(shared, 'thor').content, content);
   });
 
   it('is not replaced by an empty one if it is missing, or its owner is, as after a host was installed again', async () => {

@@ -31,12 +31,12 @@ describe('gate', () => {
       assert.match(world.log, /\[w1\] last check: .* can be deleted/);
     });
 
-    it('stops if a data disk that should stay would be deleted with the VM', async () => {
+    it('stops if the data disk that should stay has no holder', async () => {
       const inputs = world.inputs('w1', { keepsDataDisk: true });
       world.proxmox.answers.set('/cluster/resources?type=vm', []);
-      world.proxmox.answers.set('/qemu/8011/config', { scsi1: 'local-lvm:vm-8011-disk-1,size=20G' });
+      world.proxmox.answers.set('/qemu/8011/config', { scsi1: 'local-lvm:vm-1008011-disk-0,size=20G' });
       const deleted = world.clock.run(leave('gate', inputs, run.ctx, run.deps));
-      await expectStepError(deleted, /vm-8011-disk-1.*w1-data.* does not exist/, /qm create 1008011 --name w1-data/);
+      await expectStepError(deleted, /vm-1008011-disk-0.*w1-data.* does not exist/, /qm create 1008011 --name w1-data/);
       assert.deepEqual(world.proxmox.writes, []);
     });
 

@@ -6,6 +6,7 @@ import { requireLease } from '../../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../../step/step.js';
 import { powerOff, powerOn } from '../../vm/machinePower.js';
 import { refuseAbsentDevices } from '../../preflight/hostDevices.js';
+import { protectDataDisks } from '../../storageSteps/dataDisks.js';
 import { messageOf } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import { waitForVmLock } from '../../vm/vmLock.js';
@@ -56,6 +57,7 @@ export async function restartVm(step: Step, change: () => Promise<void>): Promis
   requirePermitted(step, 'stop');
   await powerOff(power, ctx.clock.elapsed() + SHUTS_DOWN_WITHIN);
   try {
+    await write(() => protectDataDisks(step));
     await write(change);
   } catch (error) {
     // While the only control plane is off, no later run can read the way back from the lease.

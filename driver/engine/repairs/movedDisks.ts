@@ -1,0 +1,68 @@
+import { keyOf } from '@prox-ops/operations/clients/diskSlots';
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import {
+  type Api,
+  type DiskUser,
+  fileIn,
+  findHolder,
+  heldVolume,
+  ownerOf,
+  volumeInHolder,
+} from '@prox-ops/operations/dataDisk/holder';
+import { onError, PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { mapping, type Mapping, valueAt } from '../../../config/reading/values';
+import { nodeOf } from '../../run/urn';
+import { editedOutputs, plain, type StateEntry } from '../deployment';
+import { DATA_DISK_TYPE, NODE_READY_TYPE, VM_TYPE } from '../state';
+
+/**
+ * Records the name that each data disk has in Proxmox, or gets from its holder. A new VM attaches the disk by the name in the
+ * state, and another name for a VM that exists would replace it. @returns whether one of the resources was changed.
+ */
+export async function followMovedDisks(
+  resources: StateEntry[],
+  { proxmox, vms }: { proxmox: { writer: Api }; vms: ProxmoxRow[] },
+  report: (what: string) => void,
+): Promise<boolean> {
+  let hasChanged = false;
+  for (const entry of resources.filter(({ type }) => type === DATA_DISK_TYPE)) {
+    const { order, volume: known = '' } = plain(entry.outputs ?? {}) as { order: DiskUser; volume?: string };
+    if (known === '') continue;
+    const own = resources.filter(({ urn, parent }) => nodeOf(urn, parent) === order.node);
+    const [vm, ready] = [VM_TYPE, NODE_READY_TYPE].map((wanted) => own.find(({ type }) => type === wanted));
+    // The check before the deletion of a VM asks again.
+    const volume = await volumeOf(proxmox.writer, vms, order, valueAt(vm?.inputs, ['name'])).catch(
+      onError([ProxmoxError, PreconditionFailed], () => undefined),
+    );
+    if (volume === undefined || volume === known) continue;
+    entry.outputs = { ...entry.outputs, volume };
+    const moved = (properties: unknown): Mapping => withVolume(mapping(plain(properties)), keyOf(order), volume);
+    if (vm?.inputs) vm.inputs = { ...vm.inputs, ...moved(vm.inputs) };
+    if (vm?.outputs) vm.outputs = editedOutputs({ ...vm.outputs, ...moved(vm.outputs) });
+    for (const side of [ready?.inputs, ready?.outputs])
+      if (side?.['hardware']) side['hardware'] = { ...mapping(plain(side['hardware'])), ...moved(side['hardware']) };
+    report(`the data disk of ${order.node} was moved: the state has it as ${volume} instead of ${known}`);
+    hasChanged = true;
+  }
+  return hasChanged;
+}
+
+/** Undefined if Proxmox shows no disk, or two. */
+async function volumeOf(api: Api, vms: ProxmoxRow[], user: DiskUser, name: unknown): Promise<string | undefined> {
+  const row = vms.find(({ vmid, node }) => vmid === user.vmId && node === user.host);
+  const config = row && (await readConfig(api, row));
+  const attached = config && config.name === name ? fileIn(config[keyOf(user)]) : undefined;
+  const holder = await findHolder(api, vms, user);
+  if (attached !== undefined && ownerOf(attached) === user.vmId) return volumeInHolder(api, user, attached, holder);
+  const held = holder && (await heldVolume(api, holder));
+  return held === (attached ?? held) ? held : undefined;
+}
+
+function withVolume({ disks }: Mapping, slot: string, volume: string): Mapping {
+  if (!Array.isArray(disks)) return {};
+  const [datastoreId, pathInDatastore] = volume.split(/:(.*)/);
+  const isIt = (disk: Mapping): boolean => disk['interface'] === slot && Boolean(disk['pathInDatastore']);
+  return { disks: disks.map(mapping).map((disk) => (isIt(disk) ? { ...disk, datastoreId, pathInDatastore } : disk)) };
+}

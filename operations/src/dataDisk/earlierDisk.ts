@@ -1,0 +1,125 @@
+import { holderName } from '../clients/diskSlots.js';
+import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
+import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
+import { tagsIn } from '../clients/proxmox/options.js';
+import { type GuestConfig, guestPath, readConfig } from '../clients/proxmox/reads.js';
+import { ProxmoxError } from '../clients/proxmox/request.js';
+import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { ended } from '../runtime/words.js';
+import { type Api, DISK, type DiskUser, fileIn, heldVolume, holderId, reassign } from './holder.js';
+
+/*
+ * After Move Storage, or a restore over the node's VM, that VM owns the data disk, and the holder has an earlier copy or only
+ * its name. The holder needs that place back. A copy is never deleted: after a restore, it has the newest data.
+ */
+
+/** No data disk has this slot, so no holder has the id that follows from it. */
+const SPARE_SLOT = 31;
+
+/** The protected VM that keeps the disks which a node no longer uses. */
+export function spareVm({ cluster, node, vmId }: Pick<DiskUser, 'cluster' | 'node' | 'vmId'>) {
+  return {
+    firstId: holderId(vmId, SPARE_SLOT),
+    name: `${node}-old-disks`,
+    tags: ['prox-ops', cluster, `old-disks-of-${node}`],
+  };
+}
+
+export function findSpareVm(rows: ProxmoxRow[], user: DiskUser): ProxmoxRow | undefined {
+  const { tags } = spareVm(user);
+  return rows.find((row) => row.node === user.host && tags.every((tag) => tagsIn(row.tags).includes(tag)));
+}
+
+/** The first key for an unused disk that the VM does not have. */
+export function freeUnusedKey(config: GuestConfig): string {
+  let free = 0;
+  while (config[`unused${free}`] !== undefined) free++;
+  return `unused${free}`;
+}
+
+export interface EarlierDisk {
+  volume: string;
+  is: 'there' | 'gone' | 'without storage';
+}
+
+/** What the holder has while the node's VM owns the data disk. Changes nothing. @throws PreconditionFailed. */
+export async function earlierDisk(api: Api, user: DiskUser, holder: ProxmoxRow): Promise<EarlierDisk | undefined> {
+  const volume = await heldVolume(api, holder);
+  const config = await readConfig(api, holder);
+  const disks = Object.keys(config).filter((key) => DISK.test(key));
+  if (disks.length > 1 || disks.some((key) => key !== 'unused0'))
+    throw new PreconditionFailed({
+      message: `VM ${holder.vmid} (${holderName(user)}) cannot take the data disk of ${user.node}, because it has the disks ${disks.join(', ')}.`,
+      remedy: { fix: 'give them to another VM in Proxmox (Disk Action, Reassign Owner)' },
+    });
+  if (volume === undefined) return undefined;
+  const storage = storageOf(volume);
+  if (!(await readStorageEntries(api)).some((one) => one.storage === storage)) return { volume, is: 'without storage' };
+  const exists = await volumeExists(api, holder.node, volume).catch((error: unknown) => {
+    if (!(error instanceof ProxmoxError)) throw error;
+    throw new PreconditionFailed({
+      message: `Proxmox cannot show whether ${volume}, the earlier data disk of ${user.node}, still exists: ${ended(error.message)}`,
+      remedy: { fix: `make the storage ${storage} available on ${holder.node}, or remove it (Datacenter, Storage)` },
+    });
+  });
+  return { volume, is: exists ? 'there' : 'gone' };
+}
+
+/**
+ * Makes room for the disk that the node's VM owns. Safe to repeat.
+ * @returns whether the holder is still there. One on another host cannot take a disk, and is removed once it is empty.
+ */
+export async function vacateHolder(
+  api: Api,
+  user: DiskUser,
+  holder: ProxmoxRow,
+  report: (message: string) => void,
+): Promise<boolean> {
+  const earlier = await earlierDisk(api, user, holder);
+  const path = guestPath(holder);
+  if (earlier) await forgetEntries(api, user, earlier.volume);
+  if (earlier?.is === 'there') {
+    const spare = await provideSpareVm(api, { ...user, host: holder.node });
+    await reassign(api, holder, 'unused0', spare, freeUnusedKey(await readConfig(api, spare)));
+    report(`the earlier copy of its data disk now belongs to VM ${spare.vmid} (${spareVm(user).name})`);
+  }
+  if (earlier?.is === 'without storage') {
+    await api.call('PUT', `${path}/config?protection=0`);
+    await api.call('PUT', `${path}/config?delete=unused0`);
+  }
+  // On Ceph, Proxmox cannot remove the entry of a disk that is gone.
+  if (earlier?.is !== 'gone' && holder.node === user.host) return true;
+  await api.call('PUT', `${path}/config?protection=0`);
+  await api.task(holder.node, 'DELETE', path);
+  return false;
+}
+
+/** Move Storage lists the original as an unused disk of the node's VM. That VM does not own it, so only the entry goes. */
+async function forgetEntries(api: Api, user: DiskUser, volume: string): Promise<void> {
+  const config = await readConfig(api, user);
+  for (const key of Object.keys(config))
+    if (key.startsWith('unused') && fileIn(config[key]) === volume)
+      await api.call('PUT', `${guestPath(user)}/config?delete=${key}`);
+}
+
+async function provideSpareVm(api: Api, user: DiskUser): Promise<ProxmoxRow> {
+  const { host, node } = user;
+  const known = findSpareVm(await machines(api), user);
+  if (known) return known;
+  const { firstId, name, tags } = spareVm(user);
+  for (let vmid = firstId; ; vmid++) {
+    await assertIdIsAllowed(api, vmid);
+    if (!(await isIdFree(api, vmid))) continue;
+    const options = new URLSearchParams({
+      vmid: String(vmid),
+      name,
+      tags: tags.join(';'),
+      description: `Keeps disks that ${node} no longer uses. When you no longer need their data, delete this VM.`,
+      protection: '1',
+      memory: '16',
+    });
+    await api.task(host, 'POST', `/nodes/${host}/qemu?${options.toString()}`);
+    return { vmid, node: host, type: 'qemu' };
+  }
+}

@@ -1,0 +1,96 @@
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
+import { type Reader, readConfig } from '../clients/proxmox/reads.js';
+import { volumeExists } from '../clients/proxmox/volumes.js';
+import { eachDisk, keyOf } from '../clients/diskSlots.js';
+import { checkHandOver } from '../dataDisk/handOver.js';
+import { ATTACHED, fileIn } from '../dataDisk/holder.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { type Finding, findingsAbout, refuseBlockers } from '../runtime/finding.js';
+import { proxOps } from '../runtime/remedy.js';
+import type { Step } from '../step/step.js';
+import { userOf } from '../storageSteps/dataDisks.js';
+import { keepsDataDisk } from '../storageSteps/keptStorage.js';
+import { refuseAbsentDevices } from './hostDevices.js';
+import { hostProblems, hostUnavailable } from './proxmox.js';
+
+const { blocker } = findingsAbout('template');
+
+/**
+ * Call before a VM is deleted for a replacement. Asks Proxmox for everything that the next VM names: the plan may be hours
+ * old, a direct `pulumi up` has none, and the state only knows what earlier updates have seen.
+ * @throws PreconditionFailed. @throws ProxmoxError if Proxmox cannot show it.
+ */
+export async function refuseImpossibleVm(step: Step): Promise<void> {
+  const { session, ctx } = step;
+  await refuseAbsentDevices(step);
+  if (!ctx.needs || !ctx.successor) return;
+  const { name, host } = ctx.successor;
+  const { templateVmId, storages, bridges, pool, volumes = {} } = ctx.needs;
+  const site = await session.proxmox.site();
+  const hardware = { cores: 0, bridges, disks: storages.map((storage) => ({ storage, size: 0 })) };
+  const ofHost = [
+    hostUnavailable(site, { name, host }),
+    hostProblems(site, { name, host, hardware, pci: [], ...(pool !== undefined && { pool }) }),
+  ];
+  refuseBlockers(ofHost.flat(), { next: 'retry' });
+  const template = { vmId: templateVmId, host };
+  if (!hasTemplate(site, template))
+    throw new PreconditionFailed({
+      message: `${name} cannot get a new VM, because ${host} has no template ${templateVmId}.`,
+      remedy: `to see how to get it back: ${proxOps('status')}`,
+    });
+  refuseBlockers(await templateDiskFindings(session.proxmox.writer, name, template), { next: 'retry' });
+  await refuseOtherVolumes(step, host, volumes);
+}
+
+type Template = { vmId: number; host: string };
+
+export function hasTemplate({ guests }: ProxmoxSite, { vmId, host }: Template): boolean {
+  return guests.some((guest) => guest.vmid === vmId && guest.template && guest.host === host);
+}
+
+/** Whether the template has no disk to clone. */
+export async function lacksDisk(api: Reader, template: Template): Promise<boolean> {
+  const config = await readConfig(api, template);
+  const drives = Object.keys(config).filter((key) => ATTACHED.test(key) && !/media=cdrom/.test(String(config[key])));
+  for (const key of drives) if (!(await volumeExists(api, template.host, fileIn(config[key]) ?? ''))) return true;
+  return drives.length === 0;
+}
+
+export async function templateDiskFindings(api: Reader, node: string, template: Template): Promise<Finding[]> {
+  if (!(await lacksDisk(api, template))) return [];
+  const { vmId, host } = template;
+  return [
+    blocker('template-without-disk', {
+      node,
+      object: `template ${vmId}`,
+      message: `${node} cannot get a new VM, because its template ${vmId} on ${host} has lost its disk.`,
+      advice: `Delete the template on ${host}: qm destroy ${vmId}\nThen this creates it again: ${proxOps('roll')}`,
+    }),
+  ];
+}
+
+/** The next VM must name the volumes that will have the node's data, and not earlier copies of them. */
+async function refuseOtherVolumes(step: Step, host: string, named: Record<string, string>): Promise<void> {
+  const { node, session } = step;
+  const kept = keepsDataDisk(step) ? eachDisk(userOf(step)) : [];
+  for (const disk of kept) {
+    const [next, { volume }] = [named[keyOf(disk)], await checkHandOver(session.proxmox.writer, disk)];
+    if (next === undefined || next === volume) continue;
+    throw new PreconditionFailed({
+      message: `The next VM of ${node.name} would get ${next}, but Proxmox has its data disk as ${volume}.`,
+      remedy:
+        host === node.host
+          ? `to record where the disk is: ${proxOps('roll')}`
+          : `keep the node where its disk is, with nodes.${node.name}.host: ${node.host}`,
+    });
+  }
+  for (const [key, volume] of Object.entries(named)) {
+    if (kept.some((disk) => keyOf(disk) === key) || (await volumeExists(session.proxmox.writer, host, volume)))
+      continue;
+    throw new PreconditionFailed({
+      message: `${node.name} cannot get a new VM, because its data disk ${volume} does not exist on ${host}.`,
+      remedy: `to see what has happened to it: ${proxOps('status')}`,
+    });
+  }
+}

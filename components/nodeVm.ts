@@ -130,6 +130,15 @@ function ofFurtherDisks(disks: unknown[], keys: string[]): string[] {
   return disks.flatMap((_, index) => keys.map((key) => `disks[${index + 1}].${key}`));
 }
 
+/**
+ * The storages of the small drives that are created next to the system disk. They stay behind if that is moved in Proxmox,
+ * which is no reason for a new VM. A new VM gets them as the stack file says.
+ */
+function besideSystemDisk({ bios, vm }: NodePlan): string[] {
+  const drives = ['initialization', bios === 'ovmf' ? 'efiDisk' : [], vm.tpmState ? 'tpmState' : []];
+  return drives.flat().map((drive) => `${drive}.datastoreId`);
+}
+
 /** Properties for which the provider always reports a difference (pulumi-proxmoxve #664), and those of adopted VMs. */
 export function ignoredPaths(node: NodePlan): string[] {
   const { dataDisks, found, kept, inPlace, keeps = [] } = node;
@@ -142,7 +151,7 @@ export function ignoredPaths(node: NodePlan): string[] {
   const clone = inPlace?.release ? [...KIND_OF_CLONE, 'clone.vmId'] : KIND_OF_CLONE;
   // If the engine keeps the VM after all, it must neither stop nor tag it.
   const ofNewVm = node.awaitsDisk ? ['started', 'tags'] : [];
-  const seen = [...speeds, ...(found ? found.keep : clone), ...ofNewVm, ...keeps];
+  const seen = [...speeds, ...(found ? found.keep : [...clone, ...besideSystemDisk(node)]), ...ofNewVm, ...keeps];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.
   return kept ? ['*', ...seen] : seen;
 }

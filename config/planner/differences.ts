@@ -34,7 +34,7 @@ export interface Size {
 /** One thing in which a node differs from the stack file. */
 export type Difference =
   | { kind: 'talos' | 'kubernetes'; from: string; to: string }
-  | { kind: 'vm'; path: string; method: VmMethod; sizes?: Size[] }
+  | { kind: 'vm'; path: string; method: VmMethod; sizes?: Size[]; why?: string }
   | ({ kind: 'setting' } & SettingChange)
   | { kind: Exclude<keyof typeof GENTLEST, 'talos' | 'kubernetes'> };
 

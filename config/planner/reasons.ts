@@ -15,7 +15,7 @@ const REASONS = {
 
 /** A difference in words, as `plan --json` has it. */
 export function reasonOf(one: Difference): string {
-  if (one.kind === 'vm') return `${propertyOf(one.path)} changed`;
+  if (one.kind === 'vm') return one.why ?? `${propertyOf(one.path)} changed`;
   if (one.kind === 'setting') return `${one.name} changed${one.effect === 'at once' ? '' : `, and ${one.because}`}`;
   return 'from' in one
     ? `${one.kind === 'talos' ? 'Talos' : 'Kubernetes'} ${one.from} -> ${one.to}`

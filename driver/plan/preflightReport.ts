@@ -1,3 +1,9 @@
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { keepsVm } from '@prox-ops/operations/preflight/action';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
+import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/successor';
 import { admissionFindings } from '@prox-ops/operations/preflight/admission';
 import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
@@ -14,6 +20,7 @@ import { failureFindings } from './failures';
 import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
 import { leftDiskFindings } from './leftDisks';
 import { machineReport, type ComparedPlan } from './machines/report';
+import { kubeletRestarts } from './kubeletRestarts';
 import { nextBoots } from './nextBoots';
 import { preflightRequest } from './preflightRequest';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
@@ -68,9 +75,10 @@ export async function preflightReport(
       : findProblems(snapshot, request, controlPlanes, (holder) => deps.processes.gone(holder));
   const machines = await machineReport(stack, plan, context);
   const inProgress = live && (live.lease?.inProgress ?? []).map(({ node }) => node);
-  const all = [
+  const all = withWaysOut(plan.byHand ?? [], [
     ...context.locks,
     ...nextBoots(plan.nodes, snapshot, request.settings),
+    ...kubeletRestarts(plan.nodes, live?.pods),
     ...(await staleState(stack, plan, context, machines.findings)),
     ...(await unknownReleases(plan, config, planPorts(stack).factoryList)),
     ...(await failureFindings(stack, context, plan.nodes)),
@@ -89,7 +97,8 @@ export async function preflightReport(
     ...machines.findings,
     ...(site ? leftDiskFindings(plan.nodes, context, site.storages) : []),
     ...(await actionFindings(stack, request, { ...context, site, inProgress })),
-  ];
+    ...(site ? await templateDisks(await proxmoxOf(stack, config), site, request) : []),
+  ]);
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {
     return [name, expectedDuration(role, replicas[name], history, SUCCESS[action], watch)] as const;
@@ -103,6 +112,46 @@ export async function preflightReport(
     expected: Object.fromEntries(expected),
     window: nextWindow(config.rollout.windows, clock.now()),
   };
+}
+
+/** Blockers of the preflight, with the findings of the comparison that know their cause. */
+const EXPLAINED_BY: Record<string, RegExp> = {
+  'vm-id-reused': /^vm-(renamed|converted)$/,
+  'vm-locked': /^vm-locked$/,
+  'data-disk-not-transferable': /^(data-disk-(holder-changed|missing|detached)|vm-has-snapshots|unused-disk)$/,
+};
+
+/** One finding for each cause. It keeps the code of the blocker, which scripts may know. */
+function withWaysOut(byHand: Finding[], all: Finding[]): Finding[] {
+  const causeOf = ({ code = '', node, ways }: Finding): Finding | undefined =>
+    ways ? undefined : byHand.find((one) => one.node === node && EXPLAINED_BY[code]?.test(one.code ?? ''));
+  const merged = all.flatMap((one) => causeOf(one) ?? []);
+  return all.flatMap((one): Finding | [] => {
+    if (
+      merged.some(
+        ({ code, node, object }) => one.ways && one.code === code && one.node === node && one.object === object,
+      )
+    )
+      return [];
+    const cause = causeOf(one);
+    return cause ? { ...cause, code: one.code ?? '', severity: one.severity } : one;
+  });
+}
+
+/** A template that is missing, or that the run creates, has its own rules. */
+async function templateDisks(
+  { writer }: ProxmoxClient,
+  site: ProxmoxSite,
+  request: PreflightRequest,
+): Promise<Finding[]> {
+  const found = request.changes.map(async (change) => {
+    const { name, template } = change;
+    const isKept =
+      template && hasTemplate(site, template) && !request.prepare.some(({ vmId }) => vmId === template.vmId);
+    if (!isKept || keepsVm(change)) return [];
+    return (await templateDiskFindings(writer, name, template).catch(unreadable)) ?? [];
+  });
+  return (await Promise.all(found)).flat();
 }
 
 /** @param compared what the comparison of the changing machines has found. It is not repeated as a warning. */

@@ -15,6 +15,7 @@ import { groupedBy } from '../run/format';
 import { appliedConfiguration } from './machines/compare';
 import { hasOtherSettings } from './drift/byHand';
 import type { Comparison } from './drift/compare';
+import { awaitsProtection } from './drift/disks';
 import { followMachine, pendingProperties } from './drift/followMachines';
 import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
 import { refuseInvalid } from './dryRun';
@@ -71,7 +72,8 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
   for (const [name, resources] of groupedBy(previewed.changes ?? [], ({ node = '' }) => node)) {
     const sides = known.machines?.sides.get(name);
     const undone = known.machines?.drifts.filter((one) => one.node === name && isAcceptedLoss(known.config, one)) ?? [];
-    const waits = sides !== undefined && pendingProperties({ sides, resources }).length > 0;
+    const waits =
+      sides !== undefined && (pendingProperties({ sides, resources }).length > 0 || awaitsProtection(sides));
     if (name === '' || !(resources.some(isTouched) || undone.length > 0 || waits)) continue;
     const planned = previewed.nodes.find((node) => node.name === name);
     const settings = await settingsOf(name, resources);

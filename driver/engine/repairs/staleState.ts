@@ -1,11 +1,9 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
-import { sentence } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster, readDescription, type NodePlan } from '../../../config/plan';
 import { Blocked } from '../../run/exit';
@@ -23,7 +21,7 @@ import { readState, type StackState, VM_TYPE } from '../state';
  * the stack file wants is never a problem, because a run may have been killed before it wrote the state.
  */
 
-const { blocker, warning } = findingsAbout('proxmox');
+const { blocker } = findingsAbout('proxmox');
 
 interface KnownVm {
   vmId?: number;
@@ -47,9 +45,7 @@ export async function staleFindings(
     const vm = await proxmox.vm(Number(known.vmId)).catch(onError([ProxmoxError], ({ message }) => message));
     if (typeof vm === 'string') return ifUnread(node.name, vm);
     if (!vm?.config || vm.name !== known.name) return [];
-    const { description } = vm.config;
-    const options = liveOptions(vm.config, vm.vmid);
-    return [...releases(node, known, description), ...grownDisks(node, options)];
+    return releases(node, known, vm.config['description']);
   });
   return (await Promise.all(found)).flat();
 }
@@ -73,23 +69,11 @@ function releases({ name, release }: NodePlan, known: KnownVm, description: unkn
     const [has, had] = [live[part], inState[part]];
     if (!has || !had || has === had || has === release[part]) return [];
     const object = part === 'talos' ? 'Talos' : 'Kubernetes';
-    // An older one may come from a backup that Proxmox has restored. No rollout can downgrade that.
-    const isNewer = semver.valid(has) !== null && semver.valid(had) !== null && semver.gt(has, had);
+    // An older one comes from a backup or a snapshot. The comparison with the machine shows what it runs now.
+    if (semver.valid(has) === null || semver.valid(had) === null || !semver.gt(has, had)) return [];
     const found = `${object} ${has}`;
     const message = `The state may be older than the cluster: ${name} has ${found}, but the state has ${had}.`;
     const details = { node: name, object, expected: had, found, message, remedy: catchUp() };
-    return (isNewer ? blocker : warning)('stale-state', details);
-  });
-}
-
-/** No run shrinks a data disk. But the stack file is wrong, and a lost disk would return too small. */
-function grownDisks({ name: node, dataDisks }: NodePlan, options: VmOptions): Finding[] {
-  return dataDisks.flatMap(({ slot, size }): Finding[] => {
-    const has = Number(options[`scsi${slot}`]?.['size'] ?? 0);
-    if (!(has > size)) return [];
-    const found = `the data disk scsi${slot} of ${node} has ${has} GiB, but the stack file has ${size}`;
-    const remedy = `set its size to ${has} in nodes.${node}.hardware.dataDisk`;
-    const message = `${sentence(found)} If the disk is ever lost, the new one would be too small.`;
-    return [warning('data-disk-grown', { node, object: `scsi${slot}`, message, found, remedy })];
+    return blocker('stale-state', details);
   });
 }

@@ -1,6 +1,5 @@
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
-import type { StackEdit, WayOut } from '@prox-ops/operations/runtime/finding';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { settingSubject } from '@prox-ops/operations/preflight/lostSettings';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
@@ -13,8 +12,12 @@ import { byHardwareAddress } from '../machines/documents';
 import { changesWithStaged, isSame, type SettingChange } from '../machines/settings';
 import { oneLine } from '../machines/shown';
 import { compareVm } from '../machines/vm';
+import { actionFor } from './actions';
+import { disksByHand } from './disks';
 import { type Drift, driftOf } from './drift';
 import { type Live, liveSchematic, type Sides } from './sides';
+import { powerOf, vmByHand } from './vmState';
+import { command, keeping } from './ways';
 
 /*
  * A change by hand is something that a machine has, while neither the state nor the stack file does. Someone may have had a
@@ -49,6 +52,7 @@ export function changesByHand(sources: HandSources, sides: Sides): Drift[] {
   if (sides.isOut) return [];
   const { name: node } = sides.wanted;
   const settings = settingsByHand(sources, sides);
+  const ofDisks = disksByHand(sources.config, sides);
   return [
     ...releaseByHand(sources, sides, 'talos', sides.live.talos),
     ...releaseByHand(sources, sides, 'kubernetes', kubernetesIn(settings)),
@@ -57,18 +61,11 @@ export function changesByHand(sources: HandSources, sides: Sides): Drift[] {
       .filter((change) => !isSetByProxOps(change))
       .map((change) => byDifference(node, 'configuration', differenceOf(node, change, sources.encrypted), false)),
     ...hostByHand(sources, sides),
-    ...hardwareByHand(sources, sides),
-    ...powerOf(sides),
+    ...hardwareByHand(sources, sides).filter(({ setting }) => !ofDisks.some((one) => one.setting === setting)),
+    ...vmByHand(sides),
+    ...ofDisks,
+    ...powerOf(sources.config, sides),
   ];
-}
-
-function command(purpose: string, ...words: string[]): WayOut {
-  return { text: `To ${purpose}: ${proxOps(words.join(' '))}`, command: ['prox-ops', ...words] };
-}
-
-/** The next rollout records the edit, and restarts the node if the change waits for that. */
-function keeping(how: string, edits?: StackEdit[]): WayOut {
-  return { text: `To keep it, ${how}`, ...(edits && { edits, command: ['prox-ops', 'roll'] }) };
 }
 
 function undoing(node: string, settings: string[], needsNewVm = false): WayOut {
@@ -150,8 +147,8 @@ function kubernetesIn(changes: SettingChange[]): string | undefined {
 }
 
 function byDifference(node: string, of: Drift['of'], difference: OptionDifference, needsNewVm: boolean): Drift {
-  const { setting, live, next, toKeep, edit } = difference;
-  const keep = toKeep !== undefined && { keep: keeping(toKeep, edit && [edit]) };
+  const { setting, live, next, toKeep, edit, furtherEdits = [] } = difference;
+  const keep = toKeep !== undefined && { keep: keeping(toKeep, edit && [edit, ...furtherEdits]) };
   return {
     ...driftOf({ node, of, setting }, live, next),
     ways: { ...keep, undo: undoing(node, [setting], needsNewVm) },
@@ -170,8 +167,11 @@ function hostByHand({ config }: HandSources, { wanted, recorded, live: { row } }
   const undo = {
     text: `To undo it, migrate the VM back in Proxmox, or run on ${row.node}: ${migrate.join(' ')}`,
     command: migrate,
+    host: row.node,
   };
-  return [{ ...driftOf({ node, of: 'host', setting: 'host' }, row.node, host), ways: { keep, undo } }];
+  return [
+    { ...driftOf({ node, of: 'host', setting: 'host' }, row.node, host), action: 'migrate', ways: { keep, undo } },
+  ];
 }
 
 function hardwareByHand(
@@ -184,21 +184,9 @@ function hardwareByHand(
       .filter(({ isByHand, setting }) => isByHand || (isVmUnsure && !wanted.found && SIZES.includes(setting)))
       // The state does not have all options of an adopted VM.
       .filter(({ setting }) => !(wanted.name in config.adopted.nodes) || SIZES.includes(setting))
-      .map((difference) => byDifference(wanted.name, 'hardware', difference, !SIZES.includes(difference.setting)))
+      .map((difference) => ({
+        ...byDifference(wanted.name, 'hardware', difference, !SIZES.includes(difference.setting)),
+        action: actionFor(difference.setting),
+      }))
   );
-}
-
-/** The stack file cannot keep a node off, so there is only one way out. */
-function powerOf({ wanted: { name: node }, recorded, live: { row } }: Sides): Drift[] {
-  const { vmId } = recorded.node;
-  const down = (found: string, text: string, undo: WayOut): Drift[] => [
-    { node, of: 'power', setting: 'power', found, wanted: 'running', text, ways: { undo } },
-  ];
-  if (row === null)
-    return down('deleted', `its VM ${vmId} does not exist`, command('create it again', 'roll', '--replace', node));
-  if (row === undefined || row.status === 'running') return [];
-  if (row.status === undefined)
-    return down('unknown', `its host ${row.node} is offline`, { text: 'Switch that host on.' });
-  const undo = row.status === 'stopped' ? command('start it', 'start') : { text: 'Resume it in Proxmox.' };
-  return down(row.status, `its VM ${vmId} is ${row.status}`, undo);
 }

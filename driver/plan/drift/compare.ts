@@ -19,8 +19,9 @@ import { removedNodes } from '../renamedNodes';
 import type { MachineDifference } from '../rollPlan';
 import { builtSchematic } from '../schematics';
 import { changesByHand, hasOtherImage, hasOtherSettings } from './byHand';
-import type { Drift } from './drift';
+import { type Drift, inOrderOfAdvice } from './drift';
 import { editsOf } from './edits';
+import { hostPartsByHand } from './hostParts';
 import { liveSchematic, readLive, recordedOf, type Sides } from './sides';
 import { editedValues } from './values';
 
@@ -63,8 +64,10 @@ export async function compareCluster(
       rendered.set(wanted.name, await configurationOf(wanted.name, recorded.release));
   };
   const joined = joinedNodes(known);
-  const [all] = await Promise.all([
-    readSides(stack, known, joined, what === 'by hand'),
+  const reading = readSides(stack, known, joined, what === 'by hand');
+  const [all, ofHosts] = await Promise.all([
+    reading,
+    what === 'all' && hasProxmox(config) ? ofHostParts(stack, known, reading) : [],
     what === 'all' && fewAtOnce(joined, render),
   ]);
   const found = await fewAtOnce(all, async (sides): Promise<Drift[]> => {
@@ -83,7 +86,8 @@ export async function compareCluster(
     const edits = what === 'all' ? editsOf(known, sides, next) : [];
     return [...edits.filter((edit) => !byHand.some((one) => isAbout(one, edit))), ...byHand];
   });
-  const drifts = secrets.clean([...found.flat(), ...(what === 'all' ? membership(known) : [])]);
+  const ofNodes = [...found.flat(), ...(what === 'all' ? membership(known) : [])];
+  const drifts = secrets.clean(inOrderOfAdvice([...ofNodes, ...ofHosts]));
   const isDown = (name: string): boolean => drifts.some(({ node, of }) => node === name && of === 'power');
   const unread = all
     .filter((one) => !one.isOut && !isDown(one.wanted.name) && !isRead(one))
@@ -93,6 +97,11 @@ export async function compareCluster(
       all.flatMap((one) => editedValues(one, rendered.get(one.wanted.name), drifts, [...plaintexts.values()])),
     );
   return { sides: new Map(all.map((sides) => [sides.wanted.name, sides])), drifts, unread, values };
+}
+
+async function ofHostParts(stack: ReadableStack, { config, state }: Known, sides: Promise<Sides[]>): Promise<Drift[]> {
+  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  return hostPartsByHand(proxmox, state, sides);
 }
 
 function joinedNodes({ config, state, cluster }: Known): Omit<Sides, 'live'>[] {
@@ -112,7 +121,13 @@ async function readSides(
   const ports = clusterPorts(stack);
   const proxmox = ports.proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
   const rows = hasProxmox(config) ? await proxmox.list().catch(onError([ProxmoxError], () => undefined)) : [];
-  const readers = { talos: ports.talos(String(state.outputs()['talosconfig'])), proxmox, rows, onlyReady };
+  const readers = {
+    talos: ports.talos(String(state.outputs()['talosconfig'])),
+    proxmox,
+    rows,
+    onlyReady,
+    cluster: config.cluster.name,
+  };
   const nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
   return fewAtOnce(joined, async (one) => ({
     ...one,
@@ -121,7 +136,8 @@ async function readSides(
 }
 
 function isRead({ recorded, live }: Sides): boolean {
-  return liveSchematic(live) !== undefined && (recorded.node.metal === true || live.row !== undefined);
+  const isVmRead = live.row !== undefined && live.vmTrouble === undefined;
+  return liveSchematic(live) !== undefined && (recorded.node.metal === true || isVmRead);
 }
 
 function isAbout(byHand: Drift, edit: Drift): boolean {

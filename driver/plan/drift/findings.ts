@@ -1,6 +1,7 @@
 import { type Finding, findingsAbout, type Ways } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
 import { groupedBy } from '../../run/format';
+import { ACTIONS } from './actions';
 import { type Drift, isByHand } from './drift';
 
 const { blocker, warning } = findingsAbout('node');
@@ -13,19 +14,20 @@ export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): 
   const { node, of, setting: object, found = 'none', wanted: expected = 'none', ways } = drift;
   const advice = [ways.keep?.text, ways.undo.text].filter(Boolean).join('\n');
   const message =
-    isInTheWay && of !== 'power'
+    isInTheWay && of !== 'power' && drift.message === undefined
       ? `The rollout would undo a change that was made outside of prox-ops: ${hasText(drift)}.`
       : messageOf(drift);
-  const topic = of === 'release' ? 'version' : ['host', 'hardware', 'power'].includes(of) ? 'proxmox' : 'node';
+  const topic = of === 'release' ? 'version' : drift.action ? 'proxmox' : 'node';
   const details = { topic, node, object, expected, found, message, advice, ways } as const;
-  if (of === 'power') return (isInTheWay ? blocker : warning)('vm-down', details);
-  if (of === 'host') return warning('vm-moved', details);
+  const code = drift.action && ACTIONS[drift.action].code;
+  if (code) return (isInTheWay ? blocker : warning)(code, details);
   if (of === 'configuration') return warning(SETTING_LOST, details);
   return (isInTheWay ? blocker : warning)('changed-by-hand', details);
 }
 
 function messageOf(drift: Drift): string {
   const { node, of, found, wanted, text } = drift;
+  if (drift.message !== undefined) return drift.message;
   if (of === 'power') return `${node} is down, because ${text}.`;
   if (of === 'host')
     return `The VM of ${node} was migrated from ${wanted} to ${found}. It stays there, but a new VM would be created on ${wanted}.`;

@@ -6,15 +6,17 @@ import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { type Difference, methodOf, needing, ofKind, type Size } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
+import { objects } from '../machines/documents';
 import { mapping } from '../../../config/reading/values';
 import type { Change } from '../../engine/changes';
 import { VM_TYPE } from '../../engine/state';
 import { type PlannedNode, releaseOf } from '../rollPlan';
 import { SIZES } from './byHand';
+import { awaitsProtection } from './disks';
 import type { Drift } from './drift';
 import { awaitingRestart, liveSchematic, type Sides } from './sides';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
-import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
+import { propertyWith, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
 
 /*
  * A preview compares the stack file with the state. The planner must get how the machine differs: nothing that it has
@@ -34,10 +36,15 @@ export interface Machine {
 export function followMachine(node: PlannedNode, machine: Machine): PlannedNode {
   const placed = onLiveHost(node, machine);
   if (machine.sides.isOut || node.action === 'add' || node.action === 'finish') return placed;
-  const followed = [withoutInstalled, withOtherTalos, withLiveVm, withRestart, withLiveSettings].reduce(
-    (one, follow) => follow(one, machine),
-    placed,
-  );
+  const followed = [
+    withoutInstalled,
+    withOtherTalos,
+    withLiveVm,
+    withMovedSystemDisk,
+    withRestart,
+    withProtection,
+    withLiveSettings,
+  ].reduce((one, follow) => follow(one, machine), placed);
   const { wanted, recorded } = machine.sides;
   const hasSome =
     node.differences.some((one) => !followed.differences.includes(one)) || recorded.node.home !== undefined;
@@ -147,6 +154,26 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
     differences.push({ kind: 'vm', path: `${property}.${key}`, method: 'restart', sizes });
   }
   return isDeepStrictEqual(liveVm, {}) ? node : { ...node, differences, liveVm };
+}
+
+/** Another storage needs a new VM, unless the system disk is there already. */
+function withMovedSystemDisk(node: PlannedNode, { sides: { recorded, live }, resources }: Machine): PlannedNode {
+  const after = resources.find(({ type }) => type === VM_TYPE)?.after;
+  const [[system, ...others], [next]] = [objects(recorded.vm?.['disks']), objects(after?.['disks'])];
+  const datastoreId = live.options?.[SYSTEM_DISK]?.['storage'];
+  if (!after || !system || system['datastoreId'] === datastoreId || next?.['datastoreId'] !== datastoreId) return node;
+  const disks = [{ ...system, datastoreId }, ...others];
+  const isAll = vmDifferences(plannedOptions({ disks }), plannedOptions({ disks: after['disks'] })).length === 0;
+  const isDone = (path: string): boolean => path === 'disks[0].datastoreId' || (isAll && path === 'disks');
+  const differences = node.differences.filter((one) => one.kind !== 'vm' || !isDone(one.path));
+  return { ...node, differences, liveVm: { ...node.liveVm, disks } };
+}
+
+/** Proxmox gives a disk to its holder only while the VM is off. A replacement does that, too. */
+function withProtection(node: PlannedNode, { sides }: Machine): PlannedNode {
+  if (!awaitsProtection(sides)) return node;
+  const why = 'its data disk gets its protection back';
+  return { ...node, differences: [...node.differences, { kind: 'vm', path: 'disks', method: 'restart', why }] };
 }
 
 /** The properties of a node's VM that Proxmox has as wanted, and that take effect only with a restart. */

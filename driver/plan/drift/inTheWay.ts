@@ -5,6 +5,8 @@ import { changesSettings, isDrained, keepsVm } from '../../../config/planner/cha
 import { type Difference, ofKind } from '../../../config/planner/differences';
 import type { StackConfig } from '../../../config/schema';
 import type { PlannedNode } from '../rollPlan';
+import { replacesVm } from '@prox-ops/operations/preflight/action';
+import { ACTIONS } from './actions';
 import { SIZES } from './byHand';
 import type { Comparison } from './compare';
 import { type Drift, isByHand } from './drift';
@@ -17,7 +19,7 @@ import { unanswered } from '../unanswered';
 
 /** Whether the user has asked a rollout to undo this change by hand. */
 export function isAcceptedLoss({ rollout }: StackConfig, { node, of, setting }: Drift): boolean {
-  const isPossible = of !== 'host' && of !== 'power';
+  const isPossible = ['release', 'image', 'configuration', 'hardware'].includes(of);
   return isPossible && (rollout.acceptMissing ?? []).includes(subjectOn(node, settingSubject(setting)));
 }
 
@@ -37,10 +39,13 @@ export function findingsOfPlan(
     const { node, of } = drift;
     const own = changes.filter(({ name }) => name === node);
     if (isAcceptedLoss(config, drift) && own.length > 0) return [];
+    if (isProtectedBy(own, drift)) return [];
     if (of !== 'power')
       return handFinding(
         drift,
-        wouldUndo(own, drift) || (!isAcceptedLoss(config, drift) && overwrites(updated, drift)),
+        blocksDeletion(own, drift) ||
+          wouldUndo(own, drift) ||
+          (!isAcceptedLoss(config, drift) && overwrites(updated, drift)),
       );
     // Its new VM is the way out.
     if (own.some((one) => one.action === 'replace' || (one.isVmGone && !keepsVm(one)))) return [];
@@ -60,6 +65,21 @@ export function findingsOfPlan(
       ...updated.filter(isTouchedMachine).map(({ node }) => node),
     ]),
   ];
+}
+
+/** The row of the action decides. A node that leaves its data disk behind needs nothing of that disk. */
+function blocksDeletion(changes: PlannedNode[], { action, of }: Drift): boolean {
+  const [replacement] = changes.filter(replacesVm);
+  if (!replacement || action === undefined) return false;
+  const isOfDataDisk = of === 'disk' && action !== 'unused-disk';
+  return ACTIONS[action].outcome === 'blocks' && (!isOfDataDisk || replacement.keepsDataDisk === true);
+}
+
+/** A restart and a replacement give a data disk back to its holder. */
+function isProtectedBy(changes: PlannedNode[], { action, ways }: Drift): boolean {
+  const isOwnedByVm = action === 'move-data-disk' || action === 'restore-data-disk';
+  const stops = changes.some((one) => one.action === 'restart' || replacesVm(one));
+  return isOwnedByVm && stops && ways?.keep?.command !== undefined;
 }
 
 /** Whether the change sends a request to the machine. Other hardware does not, and may be what lets its VM start. */

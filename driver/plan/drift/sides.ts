@@ -8,10 +8,15 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { schematicIn, type Schematics } from '@prox-ops/operations/preflight/installed';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
-import { liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
-import { NODE_READY_TYPE, type StackState } from '../../engine/state';
+import { plain } from '../../engine/deployment';
+import type { LiveDisk } from './liveDisks';
+import { readVm } from './readVm';
+import type { GuestConfig } from '@prox-ops/operations/clients/proxmox/reads';
+import type { DiskUser } from '@prox-ops/operations/dataDisk/holder';
+import { DATA_DISK_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
 import { appliedConfiguration, inputsOf } from '../machines/compare';
 import { appliedVm, isRefreshed } from '../../engine/appliedVm';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
@@ -26,6 +31,8 @@ export interface Recorded {
   /** A refresh has overwritten `vm`, and the state of an earlier release has no copy. */
   isVmUnsure?: boolean;
   configuration: string | undefined;
+  /** Its data disks, by slot. */
+  volumes?: Record<number, string>;
 }
 
 /** What Kubernetes, Talos and Proxmox report about a node. What they did not report is undefined. */
@@ -43,6 +50,21 @@ export interface Live {
   options?: VmOptions | undefined;
   /** The options with which the VM runs. */
   running?: VmOptions | undefined;
+  /** The host of a VM that cannot be read is no longer in the Proxmox cluster. */
+  isHostRemoved?: boolean;
+  /** Its options as Proxmox has them. */
+  config?: GuestConfig | undefined;
+  /** The option smbios1 of a VM that is the node's in all but its UUID. */
+  otherUuid?: string;
+  /** What QEMU says about a VM that Proxmox lists as running. */
+  guestState?: string | undefined;
+  /** A VM that is off has got older disks since its last start. */
+  wasReset?: 'restore' | 'rollback' | undefined;
+  /** Only if its data disks have holders, like `snapshots`. */
+  disks?: LiveDisk[];
+  snapshots?: string[];
+  /** Where its unused disks can go. Only if it has one. */
+  spare?: { vmId: number; exists: boolean; freeKey: string };
   /** Why Proxmox did not report the VM. */
   vmTrouble?: string;
 }
@@ -58,7 +80,9 @@ export interface Sides {
 
 export interface Readers {
   talos: Pick<TalosCli, 'extensions' | 'machineConfigurations'>;
-  proxmox: Pick<ProxmoxClient, 'vm' | 'runningConfig'>;
+  proxmox: Pick<ProxmoxClient, 'vm' | 'runningConfig' | 'site' | 'writer'>;
+  /** The name of the cluster. */
+  cluster: string;
   /** Undefined if Proxmox does not answer. */
   rows: ProxmoxRow[] | undefined;
   /** Do not ask the machine of a node that is not Ready: the request may take until its time limit. */
@@ -78,7 +102,14 @@ export function recordedOf(state: Pick<StackState, 'ofNode'>, name: string): Rec
     vm,
     isVmUnsure: vm !== undefined && !joined['hardware'] && isRefreshed(vm),
     configuration: appliedConfiguration(state, name),
+    volumes: Object.fromEntries(state.ofNode(name).flatMap(volumeOf)),
   };
+}
+
+function volumeOf({ type, outputs }: { type: string; outputs?: unknown }): [slot: number, volume: string][] {
+  const { order, volume } =
+    type === DATA_DISK_TYPE ? (plain(outputs ?? {}) as { order?: DiskUser; volume?: string }) : {};
+  return volume ? [[order?.slot ?? 1, volume]] : [];
 }
 
 /** Changes nothing. */
@@ -102,27 +133,18 @@ export async function readLive(readers: Readers, recorded: Recorded, node: NodeS
 
 async function readMachine({ talos }: Readers, { node, release }: Recorded): Promise<Live> {
   try {
-    const reported = schematicIn(await talos.extensions(node.address));
+    const [extensions, { active, stored }] = await Promise.all([
+      talos.extensions(node.address),
+      talos.machineConfigurations(node.address),
+    ]);
+    const reported = schematicIn(extensions);
     // A machine cannot report an own installer.
     const image = isOwnInstaller(release.schematic) ? { id: release.schematic } : reported;
-    const { active, stored } = await talos.machineConfigurations(node.address);
     return { image, configuration: active || undefined, stored };
   } catch (error) {
     if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
     return { image: { trouble: error.message } };
   }
-}
-
-async function readVm({ proxmox, rows }: Readers, { node }: Recorded): Promise<Live> {
-  if (!rows) return { vmTrouble: 'Proxmox did not list its VMs' };
-  const row = rows.find(({ vmid }) => vmid === node.vmId) ?? null;
-  if (row?.status === undefined) return { row };
-  const vm = await proxmox.vm(node.vmId);
-  // Another machine with its id has its own finding.
-  if (vm?.uuid !== node.uuid.toLowerCase()) return {};
-  const options = vm.config && liveOptions(vm.config, vm.vmid);
-  const running = options && row.status === 'running' ? liveOptions(await proxmox.runningConfig(vm), vm.vmid) : options;
-  return { row: { ...row, node: vm.host }, options, running };
 }
 
 /** The id of the schematic that the machine runs, `none` for an image without one. Undefined if it did not answer. */

@@ -6,16 +6,44 @@ import { mapping, withValueAt, type Mapping } from '../../../config/reading/valu
 import type { StackConfig } from '../../../config/schema';
 import { vmArguments } from '../../../config/shapes/vm';
 import { nextVm } from '../../../config/machines/vmHardware';
+import type { StackEdit } from '@prox-ops/operations/runtime/finding';
+import { scratchDisksOf } from '../../../config/nodes/scratchDisks';
+import { actionFor, ACTIONS } from '../drift/actions';
 import { oneLine } from './shown';
 
 /** How the next VM of a node differs from the live one. @param applied the inputs of the VM in the state. */
 export function compareVm(config: StackConfig, node: NodePlan, live: VmOptions, applied?: object): VmDifference[] {
   const next = plannedOptions(nextVm(config, node));
-  return vmDifferences(live, next, applied && plannedOptions(applied)).map((difference) => ({
-    ...difference,
-    toKeep: toKeep(node, difference, live),
-    edit: editOf(node, difference),
-  }));
+  const differences = vmDifferences(live, next, applied && plannedOptions(applied)).filter(
+    // Protection has its own finding, because no new VM can undo it.
+    ({ setting }) => ACTIONS[actionFor(setting)].outcome !== 'no matter' && (setting !== 'protection' || node.found),
+  );
+  return differences.map((difference) => {
+    const { setting, live: storage } = difference;
+    const further = setting === 'system.storage' && storage ? editsForStorage(config, node, storage) : [];
+    const how = [toKeep(node, difference, live) ?? [], further.map(({ key, value }) => `${key}: ${oneLine(value)}`)];
+    return {
+      ...difference,
+      toKeep: how.flat().join(' and ') || undefined,
+      edit: editOf(node, difference),
+      ...(further.length > 0 && { furtherEdits: further }),
+    };
+  });
+}
+
+/** The host must list the node's new storage, and scratch disks would follow the system disk to it. */
+function editsForStorage({ proxmox: { hosts } }: StackConfig, node: NodePlan, storage: string): StackEdit[] {
+  const index = hosts.findIndex(({ name }) => name === node.host);
+  const { storages = [] } = hosts[index] ?? {};
+  const ofHost = { key: `proxmox.hosts.${index}.storages`, value: [...storages, storage] };
+  const following = scratchDisksOf({ ...node, storage: '' }).filter((disk) => disk.storage === '');
+  return [
+    ...(storages.includes(storage) ? [] : [ofHost]),
+    ...following.map(({ slot }) => ({
+      key: `nodes.${node.name}.vm.disks.scsi${slot}.datastoreId`,
+      value: node.storage,
+    })),
+  ];
 }
 
 function editOf({ name }: NodePlan, { setting, option, part, live }: VmDifference): VmDifference['edit'] {

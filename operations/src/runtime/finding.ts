@@ -51,12 +51,16 @@ export interface StackEdit {
   appends?: true;
 }
 
-/** What to do, as a sentence and for a script: make the edits, then run the command. Without either, a person is needed. */
+/** What to do, as a sentence and for a script: make the edits, then run the commands. Without either, a person is needed. */
 export interface WayOut {
   text: string;
   edits?: StackEdit[];
+  /** Commands that come before `command`. */
+  first?: string[][];
   /** The program and its arguments. */
   command?: string[];
+  /** The Proxmox host on which `qm` and `pvesm` must run. */
+  host?: string;
 }
 
 export interface Ways {

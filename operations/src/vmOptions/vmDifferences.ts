@@ -16,6 +16,8 @@ export interface OptionDifference {
   toKeep?: string | undefined;
   /** The same as data, if one edit does it. */
   edit?: StackEdit | undefined;
+  /** Without these, that edit would be invalid, or change more. */
+  furtherEdits?: StackEdit[];
 }
 
 export interface VmDifference extends OptionDifference {

@@ -9,9 +9,8 @@ interface Machine {
   kubernetes?: string;
   memory?: number;
   cores?: number;
-  dataDisk?: number;
 }
-const USUAL = { talos: 'v1.13.9', kubernetes: 'v1.34.3', memory: 6144, cores: 2, dataDisk: 20 };
+const USUAL = { talos: 'v1.13.9', kubernetes: 'v1.34.3', memory: 6144, cores: 2 };
 
 /** Each side has the usual machine, with these differences. */
 async function found(sides: { vm?: Machine; state?: Machine; file?: Machine }, entry = {}, config = {}) {
@@ -26,11 +25,10 @@ async function found(sides: { vm?: Machine; state?: Machine; file?: Machine }, e
     name: 'w1',
     release: file,
     hardware: { ...file, sockets: 1 },
-    dataDisks: [{ slot: 1, size: file.dataDisk }],
   };
   const live = {
     ...{ description: `${describeMachine(vm, 's', undefined)}\n`, cores: vm.cores, memory: String(vm.memory) },
-    ...{ scsi0: 'lvm:vm-101-disk-0,size=50G', scsi1: `lvm:vm-1000101-disk-0,size=${vm.dataDisk}G`, ...config },
+    ...config,
   };
   const findings = await staleFindings(
     { ofNode: () => [{ urn: 'vm', type: VM_TYPE, inputs, ...entry }] },
@@ -53,9 +51,8 @@ describe('a state that is older than the cluster', () => {
     assert.deepEqual(await found({ vm: { memory: 16384 } }), []);
   });
 
-  it('names a data disk that has grown', async () => {
-    assert.match((await found({ vm: { dataDisk: 40 } })).join('\n'), /^warning,data-disk-grown,w1,.*scsi1.* 40 .* 20$/);
-    assert.deepEqual(await found({ file: { dataDisk: 40 } }), []);
+  it('is not assumed for a VM that was restored to an older release', async () => {
+    assert.deepEqual(await found({ vm: { talos: 'v1.12.14', kubernetes: 'v1.33.1' } }), []);
   });
 
   it('is not assumed while a change is unfinished or is being taken back', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ACTIONS } from '../../../driver/plan/drift/actions';
 import { adviceOf, findingsAbout } from '../../../operations/src/runtime/finding';
 
 const { blocker, warning } = findingsAbout('node');
@@ -27,7 +28,11 @@ function codesIn(folder: string): { code: string; mayBlock: boolean }[] {
 }
 
 describe('a finding', () => {
-  const found = ['operations/src', 'driver'].flatMap(codesIn);
+  const made = ['operations/src', 'driver'].flatMap(codesIn);
+  // Several actions in Proxmox have the same result.
+  const ofActions = new Set(Object.values(ACTIONS).flatMap(({ code }) => code ?? []));
+  const others = [...ofActions].filter((code) => !made.some((one) => one.code === code));
+  const found = [...made, ...others.map((code) => ({ code, mayBlock: true }))];
 
   it('keeps its code, and shares it with no other kind', () => {
     const pinned = readFileSync(join(__dirname, 'findingCodes.txt'), 'utf8').trim().split('\n');

@@ -1,0 +1,129 @@
+/*
+ * What an owner can do in Proxmox, from the calls of its API and the menus of its web interface. The comparison gives each
+ * difference its row, and the row decides the code of the finding and whether it blocks. docs/hosts.md shows this table.
+ */
+
+/** `blocks`: until the way out was taken, the node's VM is not deleted. */
+export type Outcome = 'no matter' | 'keep or undo' | 'blocks';
+
+export interface Action {
+  of: 'VM' | 'disk' | 'holder' | 'template' | 'storage' | 'host';
+  /** In the words of the web interface. */
+  does: string;
+  outcome: Outcome;
+  /** What follows, or the way out. */
+  then: string;
+  /** The code of its finding. */
+  code?: string;
+  /** The settings of a VM that it changes. The first row that matches decides. */
+  settings?: RegExp;
+  /** It must be put right before the VM is started. */
+  beforeStart?: true;
+}
+
+const harmless = (of: Action['of'], does: string, then: string, more: Partial<Action> = {}): Action => ({
+  of,
+  does,
+  outcome: 'no matter',
+  then,
+  ...more,
+});
+const open = (of: Action['of'], does: string, code: string, then: string, more: Partial<Action> = {}): Action => ({
+  ...harmless(of, does, then, more),
+  outcome: 'keep or undo',
+  code,
+});
+const blocking = (...row: Parameters<typeof open>): Action => ({ ...open(...row), outcome: 'blocks' });
+
+const FIRST = { beforeStart: true } as const;
+const BY_HAND = 'changed-by-hand';
+const DOWN = 'vm-down';
+const HOLDER = 'data-disk-holder-changed';
+const UNPROTECTED = 'data-disk-unprotected';
+const TEMPLATE = 'template-changed';
+
+export const ACTIONS = {
+  reboot: harmless('VM', 'Start, Reboot, Reset, Console', 'The node returns by itself.'),
+  backup: harmless('VM', 'Backup now', 'A rollout waits for the backup.'),
+  clone: harmless('VM', 'Clone', "Never start the clone, because it has the node's address."),
+  notes: harmless('VM', 'Notes, CD/DVD Drive, Cloud-Init', 'A new VM does not have the change.'),
+  membership: harmless('VM', 'HA, Replication, Firewall, Permissions, pool', 'A new VM gets them, too.'),
+  records: harmless('VM', 'VM State storage, and what Proxmox notes itself', 'It is not compared.', {
+    settings: /^(vmstate(storage)?|running(machine|cpu|-nets-host-mtu)|snaptime)$/,
+  }),
+  stop: open('VM', 'Shutdown, Stop', DOWN, '`start` starts it.'),
+  pause: open('VM', 'Pause', DOWN, 'Resume it.'),
+  hibernate: open('VM', 'Hibernate', DOWN, 'Start it in Proxmox.'),
+  delete: open('VM', 'Remove', DOWN, 'A rollout creates it again, with its data disks.'),
+  migrate: open('VM', 'Migrate', 'vm-moved', 'Set its `host`, or migrate it back.'),
+  rollback: open('VM', 'Rollback', DOWN, 'Start it. One of several control planes is replaced instead.'),
+  restore: open('VM', 'Restore', DOWN, 'As for Rollback.'),
+  'restore-data-disk': open('disk', 'Restore, with a data disk', UNPROTECTED, 'Run `restore-disk`.', FIRST),
+  'move-system-disk': open('disk', 'Move Storage of the system disk', BY_HAND, 'Set its `storage`. Nothing restarts.', {
+    settings: /^system\.storage$/,
+  }),
+  'resize-system-disk': open('disk', 'Resize of the system disk', BY_HAND, 'Set its `hardware.disk`.', {
+    settings: /^system\.size$/,
+  }),
+  hardware: open('VM', 'Add, Edit or Remove under Hardware', BY_HAND, 'Describe it, or let a rollout undo it.', {
+    settings:
+      /^(memory|balloon|shares|hugepages|cores|sockets|vcpus|cpu(limit|units)?|affinity|numa\d*|bios|vga|machine|scsihw|system|watchdog|(scsi|virtio|sata|ide|net|usb|hostpci|serial|audio|efidisk|tpmstate|virtiofs|rng|ipconfig)\d+)(\.|$)/,
+  }),
+  options: open('VM', 'Edit under Options, tags', BY_HAND, 'Describe it, or let a rollout undo it.', {
+    settings: /^(onboot|startup|ostype|boot|tablet|keyboard|hotplug|acpi|agent|smbios1|tags)(\.|$)/,
+  }),
+  unknown: blocking('VM', 'Any other option', BY_HAND, 'Remove it, or accept its loss.'),
+  rename: blocking('VM', 'Name', 'vm-renamed', 'Give it its name back.'),
+  uuid: blocking('VM', 'SMBIOS UUID, Restore with Unique', 'vm-uuid-changed', 'Give it its UUID back.', FIRST),
+  protect: blocking('VM', 'Protection', 'vm-protected', 'Turn it off.'),
+  lock: blocking('VM', 'A task that leaves its lock', 'vm-locked', 'Wait for the task, or unlock the VM.', FIRST),
+  convert: blocking('VM', 'Convert to template', 'vm-converted', 'Clone it, and replace the node.', FIRST),
+  snapshot: blocking('VM', 'Take Snapshot, with a data disk', 'vm-has-snapshots', 'Remove it when you can.'),
+  'move-data-disk': open(
+    'disk',
+    'Move Storage of a data disk',
+    UNPROTECTED,
+    '`roll` restarts the node, and gives the disk to its holder.',
+  ),
+  'resize-data-disk': open('disk', 'Resize of a data disk', 'data-disk-grown', 'Set its `hardware.dataDisk`.'),
+  'detach-data-disk': blocking('disk', 'Detach a data disk', 'data-disk-detached', 'Attach it again.', FIRST),
+  'detach-system-disk': open('disk', 'Detach the system disk', 'system-disk-detached', 'Attach it again.', FIRST),
+  'remove-data-disk': blocking(
+    'disk',
+    'Remove or Reassign Owner of a data disk',
+    'data-disk-missing',
+    'Reassign it to its holder, or restore it with `restore-disk`.',
+    FIRST,
+  ),
+  'unused-disk': blocking('disk', 'Leave an unused disk', 'unused-disk', 'Give it to another VM.'),
+  'holder-start': harmless(
+    'holder',
+    'Start, Name, Clone, Backup now',
+    'Its disk is not attached, so it stays as it is.',
+  ),
+  'holder-unprotect': open('holder', 'Protection', HOLDER, 'Turn it on again.'),
+  'holder-attach': blocking('holder', 'Attach its disk', HOLDER, 'Stop it, and detach the disk.', FIRST),
+  'holder-retag': blocking('holder', 'Tags', HOLDER, 'Give it its tags back.'),
+  'holder-delete': blocking('holder', 'Remove, Restore', HOLDER, 'If the disk is left, a new holder finds it.'),
+  'holder-migrate': blocking('holder', 'Migrate, with a local disk', HOLDER, 'Move only its configuration back.'),
+  'template-clone': harmless('template', 'Clone, Move Storage', 'New VMs are cloned as before.'),
+  'template-delete': open('template', 'Remove', TEMPLATE, '`roll` creates it again.'),
+  'template-rename': blocking('template', 'Name', TEMPLATE, 'Give it its name back.'),
+  'template-migrate': blocking('template', 'Migrate', TEMPLATE, 'Migrate it back.'),
+  'template-disk': blocking('template', 'Detach or Remove its disk', TEMPLATE, 'Remove it. `roll` creates it again.'),
+  'image-delete': harmless('storage', 'Remove an imported image', 'Templates have their own copy.'),
+  'storage-disable': blocking('storage', 'Enable, Content, Nodes', 'storage-unusable', 'Undo it.', FIRST),
+  'storage-remove': blocking('storage', 'Remove', 'storage-unusable', 'Add it again with the same name.', FIRST),
+  'host-reboot': harmless('host', 'Reboot, Upgrade', 'Its nodes return with it. `host drain` avoids the outage.'),
+  'host-shutdown': open('host', 'Shutdown', DOWN, 'Switch it on.'),
+  'host-remove': open('host', 'Remove it from the cluster', DOWN, 'Give its nodes another `host`, and run `roll`.'),
+  'bridge-remove': blocking('host', 'Remove a bridge', 'bridge-missing', 'Create it again.', FIRST),
+  'mapping-remove': blocking('host', 'Remove a resource mapping', 'mapping-missing', 'Create it again.', FIRST),
+} satisfies Record<string, Action>;
+
+export type ActionId = keyof typeof ACTIONS;
+
+/** The action that changes this setting of a VM, like `net0.tag`. */
+export function actionFor(setting: string): ActionId {
+  return (Object.keys(ACTIONS) as ActionId[]).find((id) => ACTIONS[id].settings?.test(setting)) ?? 'unknown';
+}

@@ -1,0 +1,228 @@
+import { holderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
+import { sizeIn } from '@prox-ops/operations/clients/proxmox/options';
+import { storageOf } from '@prox-ops/operations/clients/proxmox/volumes';
+import { spareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
+import {
+  ATTACHED,
+  fileIn,
+  holderTags,
+  isCsiVolume,
+  ownerOf,
+  volumeAfterMove,
+} from '@prox-ops/operations/dataDisk/holder';
+import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { hardwareOf } from '../../../config/nodes/placement';
+import type { StackConfig } from '../../../config/schema';
+import { oneLine } from '../machines/shown';
+import { type Drift, driftBy } from './drift';
+import type { LiveDisk } from './liveDisks';
+import type { Sides } from './sides';
+import { command, inTurn, keeping, onHost } from './ways';
+
+/** What was done to the disks of a node and to their holders. No way out deletes a disk. */
+export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
+  const system = detachedSystemDisk(sides);
+  return [
+    ...system,
+    ...(sides.live.disks ?? []).flatMap((disk) => ofDataDisk(sides, disk) ?? []),
+    ...grownDisks(config, sides),
+    ...(system.length > 0 || sides.wanted.found ? [] : unusedDisks(config, sides)),
+  ];
+}
+
+/** Whether a restart would give a data disk of the node back to its holder. */
+export function awaitsProtection({ live }: Sides): boolean {
+  return (live.disks ?? []).some((disk) => isOwnedByVm(disk) && !disk.obstacle);
+}
+
+function isOwnedByVm({ volume, user }: LiveDisk): boolean {
+  return ownerOf(volume) === user.vmId;
+}
+
+function ofDataDisk(sides: Sides, disk: LiveDisk): Drift | undefined {
+  if (isOwnedByVm(disk)) return unprotected(sides, disk);
+  if (!disk.exists || disk.volume === undefined) return missing(sides, disk);
+  return ofHolder(disk, disk.volume) ?? detached(sides, disk, disk.volume);
+}
+
+function unprotected({ live }: Sides, { user, holder, volume = '', earlier, obstacle }: LiveDisk): Drift {
+  const { node, vmId, host } = user;
+  const about = { node, of: 'disk', setting: keyOf(user), found: volume } as const;
+  // Move Storage cannot put a copy next to its original.
+  const isRestored = earlier === volumeAfterMove(volume, holder?.vmid ?? 0);
+  const message =
+    `The data disk of ${node} ${isRestored ? 'was restored as' : 'is now'} ${volume}. VM ${vmId} owns that, so Proxmox would delete it with the VM.` +
+    (earlier === undefined ? '' : ` The disk from before, ${earlier}, still exists.`);
+  if (isRestored && live.row?.status === 'stopped') {
+    const keep = command('keep the restored data', 'restore-disk', node, '--from', String(vmId));
+    const drive = String(live.config?.[about.setting]).replace(/^[^,]*/, earlier);
+    const undo = onHost('use the disk from before', host, ['qm', 'set', vmId, `--${about.setting}`, drive]);
+    return driftBy('restore-data-disk', about, message, { keep, undo });
+  }
+  const keep: WayOut = obstacle
+    ? { text: `It cannot be protected yet. ${obstacle.reason} ${adviceOf({ remedy: fixIn(obstacle) })}` }
+    : command('protect it again, which restarts the node and deletes no disk', 'roll');
+  const text = isRestored
+    ? `To choose between the two with restore-disk instead, shut the VM down and run: ${proxOps('status')}`
+    : `To have it on another storage than ${storageOf(volume)}, move it again first.`;
+  return driftBy('move-data-disk', about, message, { keep, undo: { text } });
+}
+
+/** Without the advice to run the same command again. */
+function fixIn({ next = '' }: NonNullable<LiveDisk['obstacle']>): string {
+  return next.split('\n')[0] ?? '';
+}
+
+function missing({ live }: Sides, { user, holder, volume = 'none', attached }: LiveDisk): Drift {
+  const { node, vmId } = user;
+  const isInUse = live.row?.status === 'running' && attached === volume;
+  const lines = [
+    isInUse && `Do not stop VM ${vmId}, which may still have it open. Back up its volumes from inside the cluster.`,
+    `If another VM got it, reassign it to VM ${holder?.vmid ?? vmId} as ${holder ? 'unused0' : keyOf(user)} (Disk Action, Reassign Owner).`,
+    `Otherwise restore a backup of VM ${vmId} with a free id, do not start that, and run: ${proxOps(`restore-disk ${node} --from ID`)}`,
+    `The steps are in ${packagePath('docs/backup.md')}`,
+  ];
+  const about = { node, of: 'disk', setting: keyOf(user), wanted: volume } as const;
+  const undo = { text: lines.filter(Boolean).join('\n') };
+  return driftBy('remove-data-disk', about, `The data disk of ${node} (${volume}) no longer exists.`, { undo });
+}
+
+function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): Drift | undefined {
+  const { node } = user;
+  const [id = 0, name, host] = [holder?.vmid ?? ownerOf(volume), holderName(user), holder?.node ?? user.host];
+  const drift = (action: Parameters<typeof driftBy>[0], what: string, undo: WayOut): Drift =>
+    driftBy(
+      action,
+      { node, of: 'disk', setting: name },
+      `VM ${id} (${name}), which keeps the data disk of ${node}, ${what}.`,
+      { undo },
+    );
+  const set = (...words: (string | number)[]): (string | number)[] => ['qm', 'set', id, ...words];
+  const [tags, rescan] = [holderTags(user).join(';'), ['qm', 'disk', 'rescan', '--vmid', id]];
+  if (!holder && !owner) {
+    const create = ['qm', 'create', id, '--name', name, '--tags', tags, '--protection', 1];
+    return drift(
+      'holder-delete',
+      'was deleted, but the disk still exists',
+      onHost('create it again', host, create, rescan),
+    );
+  }
+  if (!holder && owner?.node === host && owner.name === name)
+    return drift('holder-retag', 'has lost its tags', onHost('give them back', host, set('--tags', tags)));
+  if (!holder) {
+    const text = adviceOf({ remedy: obstacle ? fixIn(obstacle) : `migrate it back to ${host} in Proxmox` });
+    return drift('holder-migrate', `is now ${owner?.name} on ${owner?.node}`, { text });
+  }
+  const { config } = holder;
+  const slot = Object.keys(config).find((key) => ATTACHED.test(key) && fileIn(config[key]) === volume);
+  if (slot !== undefined) {
+    const detach = [['qm', 'stop', id], set('--protection', 0), set('--delete', slot), set('--protection', 1)];
+    const what = 'has that disk attached, and two running VMs would destroy its file system';
+    return drift('holder-attach', what, onHost('detach the disk, which keeps its data', host, ...detach));
+  }
+  if (config['unused0'] === undefined)
+    return drift('holder-delete', 'no longer lists that disk', onHost('let it find the disk', host, rescan));
+  if (config.protection === 1) return undefined;
+  const what = 'is no longer protected, so it can be deleted with that disk';
+  return drift('holder-unprotect', what, onHost('protect it', host, set('--protection', 1)));
+}
+
+function detached(sides: Sides, { user, attached }: LiveDisk, volume: string): Drift | undefined {
+  if (!sides.live.config || attached === volume) return undefined;
+  const { node, vmId, host } = user;
+  const key = keyOf(user);
+  // Its place in the stack file says 0, because the owner is giving it up.
+  if (attached === undefined && !sides.wanted.dataDisks.some(({ slot }) => slot === user.slot)) return undefined;
+  const attach = onHost('attach it', host, ['qm', 'set', vmId, `--${key}`, driveOf(sides, key, volume)]);
+  // Pods may have written to the empty directory since.
+  const reboot = sides.live.row?.status === 'running' ? [command('let the node mount it', 'reboot', node)] : [];
+  const undo = isCsiVolume(attached, vmId)
+    ? { text: `Drain ${node}, so that Proxmox CSI frees ${key}. Then this shows the next step: ${proxOps('status')}` }
+    : inTurn(attach, ...reboot);
+  const message = `${node} lacks its data, because VM ${vmId} has ${attached ?? 'no disk'} as ${key} instead of its data disk ${volume}.`;
+  return driftBy('detach-data-disk', { node, of: 'disk', setting: key, found: attached, wanted: volume }, message, {
+    undo,
+  });
+}
+
+/** With the options of the last update. */
+function driveOf({ recorded }: Sides, option: string, volume: string): string {
+  const parts = Object.entries(plannedOptions(recorded.vm ?? {})[option] ?? {});
+  const options = parts.filter(([part]) => !['storage', 'size', 'interface'].includes(part));
+  return [volume, ...options.map(([part, value]) => `${part}=${value}`)].join(',');
+}
+
+/** The unused disks that Proxmox would delete with the VM, as keys and volumes. */
+function ownUnused({ recorded, live: { config = {} } }: Sides): [key: string, volume: string][] {
+  const unused = Object.keys(config).filter((key) => key.startsWith('unused'));
+  return unused
+    .map((key): [string, string] => [key, fileIn(config[key]) ?? ''])
+    .filter(([, volume]) => ownerOf(volume) === recorded.node.vmId);
+}
+
+/** With several unused disks, only the owner knows which one it is. */
+function detachedSystemDisk(sides: Sides): Drift[] {
+  const { wanted, recorded, live } = sides;
+  const slot = plannedOptions(recorded.vm ?? {})[SYSTEM_DISK]?.['interface'];
+  const [unused, ...others] = ownUnused(sides);
+  if (slot === undefined || !live.row || live.config?.[slot] !== undefined || !unused || others.length > 0) return [];
+  const [{ vmid, node: host }, [, volume]] = [live.row, unused];
+  const attach = ['qm', 'set', vmid, `--${slot}`, driveOf(sides, SYSTEM_DISK, volume), '--boot', `order=${slot}`];
+  const message = `${wanted.name} cannot boot, because its system disk ${volume} was detached from VM ${vmid}.`;
+  const about = { node: wanted.name, of: 'disk', setting: SYSTEM_DISK, wanted: volume } as const;
+  return [driftBy('detach-system-disk', about, message, { undo: onHost('attach it', host, attach) })];
+}
+
+function unusedDisks({ cluster }: StackConfig, sides: Sides): Drift[] {
+  const { wanted, live } = sides;
+  const { row, spare } = live;
+  // The next one would need the same slot.
+  const [key, volume] = ownUnused(sides)[0] ?? [];
+  if (!row || !spare || key === undefined) return [];
+  const { name, tags } = spareVm({ cluster: cluster.name, node: wanted.name, vmId: row.vmid });
+  const create = ['qm', 'create', spare.vmId, '--name', name, '--tags', tags.join(';'), '--protection', 1];
+  const move = ['qm', 'disk', 'move', row.vmid, key, '--target-vmid', spare.vmId, '--target-disk', spare.freeKey];
+  const keep = onHost('keep it in a VM of its own', row.node, ...(spare.exists ? [] : [create]), move);
+  const undo = {
+    text: `If you are sure that it has no data that you need, remove it under Hardware of VM ${row.vmid}.`,
+  };
+  const message = `${wanted.name} cannot be replaced, because Proxmox would delete the unused disk ${volume} with its VM.`;
+  return [
+    driftBy('unused-disk', { node: wanted.name, of: 'disk', setting: key, found: volume }, message, { keep, undo }),
+  ];
+}
+
+/** No run shrinks a data disk. But the stack file is wrong, and a lost disk would return too small. */
+function grownDisks(config: StackConfig, { wanted: { name: node, dataDisks }, live }: Sides): Drift[] {
+  const sizeOf = (slot: number): number => Math.ceil(sizeIn(live.config?.[keyOf({ slot })]) ?? 0);
+  const grown = dataDisks.filter(
+    ({ slot, size }) => sizeOf(slot) > size && !isCsiVolume(live.config?.[keyOf({ slot })], live.row?.vmid ?? 0),
+  );
+  const [own, key] = [config.nodes[node], `nodes.${node}.hardware.dataDisk`];
+  if (!own) return [];
+  const { dataDisk = 0 } = hardwareOf(config, own);
+  const entries = [dataDisk].flat().map((entry, index) => {
+    if (!grown.some(({ slot }) => slot === index + 1)) return entry;
+    return typeof entry === 'number' ? sizeOf(index + 1) : { ...entry, size: sizeOf(index + 1) };
+  });
+  const value = Array.isArray(dataDisk) ? entries : entries[0];
+  const ways = {
+    keep: keeping(`set ${key}: ${oneLine(value)}`, [{ key, value }]),
+    undo: { text: 'A disk cannot shrink.' },
+  };
+  return grown.map(({ slot, size }) => {
+    const about = {
+      node,
+      of: 'disk',
+      setting: keyOf({ slot }),
+      found: String(sizeOf(slot)),
+      wanted: String(size),
+    } as const;
+    const message = `The data disk ${about.setting} of ${node} has ${about.found} GiB, but the stack file has ${size}. If the disk is ever lost, the new one would be too small.`;
+    return driftBy('resize-data-disk', about, message, ways);
+  });
+}

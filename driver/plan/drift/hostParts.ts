@@ -1,0 +1,126 @@
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
+import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
+import { readStorageEntries, type StorageEntry, storageOf } from '@prox-ops/operations/clients/proxmox/volumes';
+import { ATTACHED, fileIn } from '@prox-ops/operations/dataDisk/holder';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { hostProblems, OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/proxmox';
+import { lacksDisk } from '@prox-ops/operations/preflight/successor';
+import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
+import { kindOf } from '@prox-ops/operations/vmOptions/optionTable';
+import { type StackState, VM_TYPE } from '../../engine/state';
+import type { ActionId } from './actions';
+import { type Drift, driftBy } from './drift';
+import type { Sides } from './sides';
+import { command, inTurn, onHost } from './ways';
+
+type Proxmox = Pick<ProxmoxClient, 'site' | 'writer'>;
+
+/**
+ * What was done to the templates, storages, bridges and mappings that the nodes use. The preflight of a plan asks the same
+ * for the next VMs. If Proxmox does not answer, the nodes count as not compared already.
+ */
+export async function hostPartsByHand(
+  proxmox: Proxmox,
+  state: Pick<StackState, 'resources'>,
+  all: Promise<Sides[]>,
+): Promise<Drift[]> {
+  const read = await Promise.all([proxmox.site(), readStorageEntries(proxmox.writer)]).catch(unreadable);
+  if (!read) return [];
+  const [site, storages] = read;
+  const nodes = (await all).filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
+  const templates = state.resources().filter(({ type, inputs }) => type === VM_TYPE && inputs['template'] === true);
+  const ofTemplates = templates.map(async ({ inputs }) => {
+    const template = { vmId: Number(inputs['vmId']), name: String(inputs['name']), host: String(inputs['nodeName']) };
+    const user = nodes.find(({ wanted }) => wanted.templateVmId === template.vmId && wanted.host === template.host);
+    return (user && (await ofTemplate(proxmox, site, user.wanted.name, template).catch(unreadable))) ?? [];
+  });
+  return [
+    ...nodes.flatMap((sides) => [...ofStorages(sides, storages), ...ofDevices(sides, site)]),
+    ...(await Promise.all(ofTemplates)).flat(),
+  ];
+}
+
+function ofStorages({ wanted: { name: node }, live: { row, config = {} } }: Sides, entries: StorageEntry[]): Drift[] {
+  if (!row) return [];
+  const volumes = Object.keys(config).flatMap((key) => (ATTACHED.test(key) ? (fileIn(config[key]) ?? []) : []));
+  const used = new Set(volumes.filter((volume) => /[:/]vm-\d+-/.test(volume)).map(storageOf));
+  return [...used].flatMap((storage) => {
+    const drift = (action: ActionId, what: string, undo: WayOut): Drift => {
+      const message = `The VM of ${node} cannot start again, because its storage ${storage} ${what}.`;
+      return driftBy(action, { node, of: 'site', setting: `storage ${storage}` }, message, { undo });
+    };
+    const undone = (what: string, ...words: string[]): Drift =>
+      drift('storage-disable', what, onHost('undo that', row.node, ['pvesm', 'set', storage, ...words]));
+    const entry = entries.find((one) => one.storage === storage);
+    const add = 'Add it again with the same name (Datacenter, Storage). Its disks were not deleted.';
+    if (!entry) return drift('storage-remove', 'was removed', { text: add });
+    const { disable, content = 'images', nodes = row.node } = entry;
+    if (disable === 1) return undone('is disabled', '--disable', '0');
+    if (!nodes.split(',').includes(row.node))
+      return undone(`is not allowed on ${row.node}`, '--nodes', `${nodes},${row.node}`);
+    const others = content.split(',').filter((one) => !['', 'none'].includes(one));
+    return others.includes('images') ? [] : undone('takes no disk images', '--content', [...others, 'images'].join());
+  });
+}
+
+const OF_DEVICES: Record<string, ActionId> = { 'bridge-missing': 'bridge-remove', 'mapping-missing': 'mapping-remove' };
+
+function ofDevices({ wanted: { name: node }, live: { row, options = {} } }: Sides, site: ProxmoxSite): Drift[] {
+  if (!row) return [];
+  const named = (kind: string, part: string): string[] =>
+    Object.entries(options).flatMap(([option, parts]) => (kindOf(option) === kind ? (parts[part] ?? []) : []));
+  const problems = hostProblems(site, {
+    name: node,
+    host: row.node,
+    hardware: { cores: 0, disks: [], bridges: named('netN', 'bridge') },
+    pci: named('hostpciN', 'mapping'),
+    usb: named('usbN', 'mapping'),
+    directories: named('virtiofsN', 'dirid'),
+  });
+  return problems.flatMap((finding) => {
+    const { code = '', object: setting } = finding;
+    const message = `The VM of ${node} cannot start again, because ${row.node} lacks the ${setting.replace(/ on \S+$/, '')}.`;
+    const action = OF_DEVICES[code];
+    return action ? driftBy(action, { node, of: 'site', setting }, message, { undo: { text: adviceOf(finding) } }) : [];
+  });
+}
+
+async function ofTemplate(
+  proxmox: Proxmox,
+  { guests, hosts }: ProxmoxSite,
+  node: string,
+  template: { vmId: number; name: string; host: string },
+): Promise<Drift[]> {
+  const { vmId, name, host } = template;
+  const drift = (action: ActionId, what: string, undo: WayOut): Drift[] => {
+    const message = `The nodes on ${host} cannot get a new VM, because their template ${vmId} (${name}) ${what}.`;
+    return [driftBy(action, { node, of: 'site', setting: `template ${vmId}` }, message, { undo })];
+  };
+  const guest = guests.find(({ vmid }) => vmid === vmId);
+  const isOnline = (one: string): boolean => hosts.some((known) => known.name === one && known.online);
+  if (!isOnline(host) || !isOnline(guest?.host ?? host)) return [];
+  const create = command('create it again', 'roll');
+  if (!guest) return drift('template-delete', 'was deleted', create);
+  if (!guest.template || guest.name !== name) {
+    const isOurs =
+      guest.template && tagsIn((await readConfig(proxmox.writer, { ...guest, vmId })).tags).includes('prox-ops');
+    if (!isOurs)
+      return drift('template-delete', 'was deleted, and another guest has its id', {
+        text: adviceOf({ remedy: OTHER_TEMPLATE_IDS }),
+      });
+    const rename = onHost('give it its name back', guest.host, ['qm', 'set', vmId, '--name', name]);
+    return drift('template-rename', `was renamed to ${guest.name}`, rename);
+  }
+  if (guest.host !== host) {
+    const back = onHost('migrate it back', guest.host, ['qm', 'migrate', vmId, host]);
+    return drift('template-migrate', `was migrated to ${guest.host}`, back);
+  }
+  if (!(await lacksDisk(proxmox.writer, template))) return [];
+  return drift(
+    'template-disk',
+    'has lost its disk',
+    inTurn(onHost('delete it', host, ['qm', 'destroy', vmId]), create),
+  );
+}

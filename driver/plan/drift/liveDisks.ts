@@ -1,0 +1,88 @@
+import { eachDisk, keyOf } from '@prox-ops/operations/clients/diskSlots';
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { type GuestConfig, readConfig } from '@prox-ops/operations/clients/proxmox/reads';
+import { volumeExists } from '@prox-ops/operations/clients/proxmox/volumes';
+import { earlierDisk } from '@prox-ops/operations/dataDisk/earlierDisk';
+import { checkOwnedDisk, handOverProblem } from '@prox-ops/operations/dataDisk/handOver';
+import {
+  type Api,
+  type DiskUser,
+  fileIn,
+  findHolder,
+  isCsiVolume,
+  ownerOf,
+} from '@prox-ops/operations/dataDisk/holder';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+
+/** What Proxmox shows about a data disk that had a holder when its node joined. */
+export interface LiveDisk {
+  user: DiskUser & { slot: number };
+  /** What the node's VM has in the disk's slot. */
+  attached: string | undefined;
+  holder?: ProxmoxRow & { config: GuestConfig };
+  /** The volume that has the node's data, as far as that is known. */
+  volume: string | undefined;
+  /** The VM with the id in the name of that volume. */
+  owner?: ProxmoxRow | undefined;
+  exists: boolean;
+  /** The copy that the holder has of a disk which the node's VM owns. */
+  earlier?: string;
+  /** Why the holder cannot have that volume. */
+  obstacle?: PreconditionFailed | undefined;
+}
+
+/**
+ * @param config of the node's VM; undefined if it has none. @param recorded the volumes of the state, by slot.
+ * @throws ProxmoxError.
+ */
+export async function readDisks(
+  api: Api,
+  rows: ProxmoxRow[],
+  node: DiskUser,
+  config: GuestConfig | undefined,
+  recorded: Record<number, string>,
+): Promise<LiveDisk[]> {
+  const disks: LiveDisk[] = [];
+  for (const user of eachDisk(node)) {
+    const disk = await readDisk(api, rows, user, fileIn(config?.[keyOf(user)]), recorded[user.slot]);
+    if (disk) disks.push(disk);
+  }
+  return disks;
+}
+
+async function readDisk(
+  api: Api,
+  rows: ProxmoxRow[],
+  user: LiveDisk['user'],
+  attached: string | undefined,
+  recorded: string | undefined,
+): Promise<LiveDisk | undefined> {
+  // A holder on a host that is offline cannot be read.
+  if (rows.some(({ vmid, status }) => vmid === ownerOf(attached ?? recorded) && status === undefined)) return undefined;
+  const row = await findHolder(api, rows, user);
+  const holder = row && { ...row, config: await readConfig(api, row) };
+  const found = { user, attached, ...(holder && { holder }) };
+  if (attached !== undefined && ownerOf(attached) === user.vmId) {
+    const obstacle = await checkOwnedDisk(api, user).then(() => undefined, refusalIn);
+    const earlier = row && !obstacle ? await earlierDisk(api, user, row) : undefined;
+    return {
+      ...found,
+      volume: attached,
+      exists: true,
+      obstacle,
+      ...(earlier?.is === 'there' && { earlier: earlier.volume }),
+    };
+  }
+  const used = isCsiVolume(attached, user.vmId) ? undefined : attached;
+  const volume = fileIn(holder?.config['unused0']) ?? used ?? recorded;
+  const owner = rows.find(({ vmid }) => vmid === ownerOf(volume));
+  const exists = volume !== undefined && (await volumeExists(api, user.host, volume));
+  const isElsewhere = !holder && owner !== undefined && attached !== undefined;
+  const obstacle = isElsewhere ? await handOverProblem(api, { ...user, slots: undefined }) : undefined;
+  return { ...found, volume, owner, exists, obstacle };
+}
+
+function refusalIn(error: unknown): PreconditionFailed {
+  if (error instanceof PreconditionFailed) return error;
+  throw error;
+}

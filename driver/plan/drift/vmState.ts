@@ -1,0 +1,129 @@
+import { holderId } from '@prox-ops/operations/dataDisk/holder';
+import type { WayOut } from '@prox-ops/operations/runtime/finding';
+import { howToForgetHost } from '@prox-ops/operations/preflight/proxmox';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { counted, named } from '@prox-ops/operations/runtime/words';
+import type { StackConfig } from '../../../config/schema';
+import type { ActionId } from './actions';
+import { type Drift, driftBy } from './drift';
+import type { Sides } from './sides';
+import { command, inTurn, onHost } from './ways';
+
+/** No data disk has this slot, so no holder has the id that follows from it. */
+const SLOT_OF_CLONE = 32;
+
+/** What was done to a VM as a whole, and no key of the stack file can describe. */
+export function vmByHand(sides: Sides): Drift[] {
+  const { wanted, recorded, live } = sides;
+  const { row, config, snapshots = [], otherUuid } = live;
+  if (!row) return [];
+  const { vmid, node: host } = row;
+  const { name: node, vmName = node, uuid } = recorded.node;
+  const drift = (action: ActionId, setting: string, what: string, undo: WayOut): Drift[] => [
+    driftBy(action, { node, of: 'vm', setting }, `VM ${vmid} of ${node} ${what}.`, { undo }),
+  ];
+  const set = (purpose: string, ...words: (string | number)[]): WayOut =>
+    onHost(purpose, host, ['qm', 'set', vmid, ...words]);
+  if (otherUuid !== undefined) {
+    const smbios = otherUuid.replace(/uuid=[^,]*|^$/, `uuid=${uuid}`);
+    const what = 'has another SMBIOS UUID, so it is not changed or replaced';
+    return drift('uuid', 'uuid', what, set('give it its UUID back', '--smbios1', smbios));
+  }
+  if (!config) return [];
+  if (Number(config.template) === 1)
+    return drift('convert', 'template', 'was converted to a template, which cannot start', fromTemplate(sides, host));
+  const { name, lock } = config;
+  // A rollout waits for a backup.
+  if (lock !== undefined && !['backup', 'suspended'].includes(lock)) {
+    const unlock = onHost('unlock it, once no task of it runs any more', host, ['qm', 'unlock', vmid]);
+    return drift('lock', 'lock', `has the lock '${lock}', so it cannot be changed`, unlock);
+  }
+  const found: Drift[] = [];
+  if (name !== vmName) {
+    const what = `was renamed to ${name ?? 'no name'}, so it is not changed or replaced`;
+    found.push(...drift('rename', 'name', what, set('give it its name back', '--name', vmName)));
+  }
+  // An adopted VM stays as it was found.
+  if (Number(config.protection) === 1 && !wanted.found) {
+    const what = 'is protected, so it cannot be replaced';
+    found.push(...drift('protect', 'protection', what, set('turn that off', '--protection', 0)));
+  }
+  if (snapshots.length > 0) {
+    const what = `cannot be replaced, because it has ${counted(snapshots.length, 'snapshot')} of its data disk: ${named(snapshots)}`;
+    const removals = snapshots.map((snapshot) => ['qm', 'delsnapshot', vmid, snapshot]);
+    const undo = onHost('remove each once you no longer need to go back to it', host, ...removals);
+    found.push(...drift('snapshot', 'snapshots', what, undo));
+  }
+  return found;
+}
+
+/** Proxmox cannot undo the conversion. A full clone has the contents of all its disks. */
+function fromTemplate({ recorded: { node } }: Sides, host: string): WayOut {
+  const { name, vmName = name, vmId, keepsDataDisk } = node;
+  const clone = holderId(vmId, SLOT_OF_CLONE);
+  const commands = [
+    ['qm', 'clone', vmId, clone, '--full', 1, '--name', vmName],
+    ['qm', 'set', clone, '--onboot', 0],
+    ['qm', 'destroy', vmId],
+  ];
+  return inTurn(
+    onHost(`copy its disks to VM ${clone}, and free its id`, host, ...commands),
+    ...(keepsDataDisk ? [command('give the node its data', 'restore-disk', name, '--from', String(clone))] : []),
+    command('give the node a new VM', 'roll', '--replace', name),
+  );
+}
+
+/** The stack file cannot keep a node off, so there is only one way out. */
+export function powerOf(config: StackConfig, { wanted, recorded, live }: Sides): Drift[] {
+  const { name: node, role } = wanted;
+  const { row, guestState = 'running', wasReset } = live;
+  const { vmId } = recorded.node;
+  const down = (action: ActionId, found: string, text: string, undo: WayOut): Drift[] => [
+    { node, of: 'power', setting: 'power', found, wanted: 'running', text, action, ways: { undo } },
+  ];
+  if (row === undefined) return [];
+  if (live.isHostRemoved) {
+    const { host } = recorded.node;
+    const text = `its host ${row?.node ?? host} was removed from the Proxmox cluster`;
+    if (row)
+      return down('host-remove', 'unknown', `${text}, which still keeps its VM id`, {
+        text: howToForgetHost(row.node),
+      });
+    const another = { text: `Set nodes.${node}.host to another host. Then run: ${proxOps('roll')}` };
+    return down(
+      'host-remove',
+      'deleted',
+      text,
+      wanted.host === host ? another : command(`create it on ${wanted.host}`, 'roll'),
+    );
+  }
+  const replace = ['roll', '--replace', node];
+  if (row === null)
+    return down('delete', 'deleted', `its VM ${vmId} does not exist`, command('create it again', ...replace));
+  if (row.status === undefined)
+    return down('host-shutdown', 'unknown', `its host ${row.node} is offline`, { text: 'Switch that host on.' });
+  if (row.status !== 'stopped') {
+    const state = row.status === 'running' ? guestState : row.status;
+    if (!PAUSED.includes(state)) return [];
+    const purpose = state === 'io-error' ? 'resume it once its storage has room and works' : 'resume it';
+    const text = `its VM ${vmId} is paused${state === 'paused' ? '' : ` (${state})`}`;
+    return down('pause', 'paused', text, onHost(purpose, row.node, ['qm', 'resume', vmId]));
+  }
+  if (live.config?.lock === 'suspended')
+    return down(
+      'hibernate',
+      'stopped',
+      `its VM ${vmId} hibernates`,
+      onHost('wake it', row.node, ['qm', 'start', vmId]),
+    );
+  const start = command('start it', 'start');
+  if (!wasReset) return down('stop', 'stopped', `its VM ${vmId} is stopped`, start);
+  const text = `its VM ${vmId} was ${wasReset === 'restore' ? 'restored from a backup' : 'rolled back to a snapshot'}`;
+  const hasOthers = Object.values(config.nodes).filter((one) => one.role === 'controlplane').length > 1;
+  // A member that has forgotten what it had confirmed cannot follow the others.
+  const renew = command('give it a new VM, because its copy of etcd is too old to start', ...replace);
+  return down(wasReset, 'stopped', text, role === 'controlplane' && hasOthers ? renew : start);
+}
+
+/** States of QEMU in which the guest does not run, although Proxmox lists the VM as running. */
+const PAUSED = ['paused', 'suspended', 'io-error'];

@@ -137,6 +137,16 @@ describe('a change that only Talos makes', () => {
       }
     });
 
+  it('needs no update of its own to record a patch release of Kubernetes', async () => {
+    const [site] = start([
+      { key: 'releases.b', value: { talos: 'v1.12.4', kubernetes: 'v1.34.2' } },
+      { key: 'releases.active', value: 'b' },
+    ]);
+    const parts = await roll(site);
+    assert.deepEqual(runs, ['preview', 'up', ...parts.map(() => 'up'), 'up']);
+    assert.deepEqual([(await site.status()).differences, (await directPreview(site)).isEmpty], [[], true]);
+  });
+
   it('is recorded by the engine if Proxmox refuses the description of the VM', async () => {
     const [history] = start(EDITS['a setting that needs a reboot']);
     history.site.world.trouble = ({ request }) => (request.includes('?description=') ? { answer: 'refused' } : {});

@@ -5,9 +5,9 @@ import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
-import { installerImage } from '../../../config/plan';
+import { installerImage, type NodePlan } from '../../../config/plan';
 import type { Release, Slot } from '../../../config/schema';
-import { CONFIGURATION_TYPE, readState } from '../../engine/state';
+import { CONFIGURATION_TYPE, readState, type StackState } from '../../engine/state';
 import { stepOf } from '../../../config/planner/differences';
 import { whyOf } from '../../show/reasons';
 import { appliedConfiguration } from '../../plan/machines/compare';
@@ -23,15 +23,14 @@ import { runningNode, type RunningNode } from '../node/runningNode';
 import { applyUpdate, type ChangeOptions } from '../common/update';
 import { talosRollback } from './wayBack';
 import { withRecord } from './recordAtOnce';
-import { type Recorded, recordInState } from './recordInState';
+import type { Recorded } from './recordInState';
 
 export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): Promise<Method> {
   const { stack } = options;
   const { name, keepsRelease } = node;
   const [running, state] = await Promise.all([runningNode(stack, name), readState(stack)]);
   const { config, planned, inputs } = running;
-  // The image factory chose the id of the schematic, which is in the state by now.
-  const schematic = planned.installer ?? wantedSchematics(state)[planned.variant];
+  const schematic = schematicFor(planned, state);
   if (schematic === undefined)
     throw new CommandError(`${name} cannot be upgraded, because the state has no schematic '${planned.variant}'.`);
   // A new Kubernetes follows as another change.
@@ -58,6 +57,11 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
   );
 }
 
+/** The image factory chose the id of the schematic, which is in the state by now. */
+function schematicFor({ installer, variant }: NodePlan, state: StackState): string | undefined {
+  return installer ?? wantedSchematics(state)[variant];
+}
+
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
 export async function kubernetesUpdate(options: ChangeOptions, node: PlannedNode): Promise<Method> {
   const { name, part, kubernetes } = node;
@@ -66,9 +70,15 @@ export async function kubernetesUpdate(options: ChangeOptions, node: PlannedNode
   if (node.metal) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   const running = await runningNode(options.stack, name);
   const method = kubernetesPart(options, node, running);
-  const what = `Kubernetes ${running.planned.release.kubernetes}`;
+  const { planned } = running;
+  const what = `Kubernetes ${planned.release.kubernetes}`;
   const recorded = { what, again: proxOps(`roll --nodes ${name}`), inRun: { isUpgraded: true } };
-  if (part === 'kubelet') method.record = () => recordInState(options, running.planned, node, recorded);
+  // The state has its new configuration by then.
+  if (part === 'kubelet')
+    withRecord(method, options, { planned, node, recorded }, async () => {
+      const schematic = schematicFor(planned, await readState(options.stack));
+      return schematic === undefined ? undefined : { release: { ...planned.release, schematic } };
+    });
   return withRollback(method, options, node, (run, back) =>
     (back.withoutApi && part === 'control plane') || (kubernetes && stepOf(kubernetes) === 'patch')
       ? kubernetesPart(run, node, running, back)
@@ -82,7 +92,7 @@ function kubernetesPart(
   { name, urns, part = 'kubelet' }: PlannedNode,
   { planned, inputs }: RunningNode,
   back?: { slot: Slot; release: Release; withoutApi: boolean },
-): Method {
+): KubernetesUpdate {
   const { kubernetes } = back?.release ?? planned.release;
   const inRun = {
     ...(part === 'control plane' && { kubelet: inputs.release.kubernetes }),

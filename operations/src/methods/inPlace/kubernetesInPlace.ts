@@ -56,7 +56,7 @@ export class KubernetesUpdate extends InPlace {
 
   override async join(): Promise<void> {
     if (this.steps.failed === 'join') await this.steps.underLease('kubernetes', (step) => this.awaitVersion(step));
-    await this.steps.finish(stepsFor('lease'));
+    await this.steps.finish(stepsFor('lease'), this.whenPassed);
   }
 
   override restore(): Promise<void> {

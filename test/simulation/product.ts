@@ -8,7 +8,6 @@ interface Product {
   'build/components/nodeVm': typeof import('../../components/nodeVm');
   'build/config/plan': typeof import('../../config/plan');
   'build/config/nodes/bootConfiguration': typeof import('../../config/nodes/bootConfiguration');
-  'build/config/nodes/placement': typeof import('../../config/nodes/placement');
   'build/config/nodes/variants': typeof import('../../config/nodes/variants');
   'build/driver/cli/commands/planOptions': typeof import('../../driver/cli/commands/planOptions');
   'build/driver/engine/state': typeof import('../../driver/engine/state');

@@ -44,7 +44,7 @@ export class Api {
    * The server may close an idle connection at the moment of its next use. Then a GET is repeated. Writes must not be
    * repeated, so each has a new connection.
    */
-  private agents: { read: Agent; write: Agent } | undefined;
+  private readonly agents: { read: Agent; write: Agent };
 
   /**
    * @param endpoint https://host:port
@@ -53,7 +53,12 @@ export class Api {
   constructor(
     private readonly endpoint: string,
     private readonly token: string,
-  ) {}
+  ) {
+    // One context for all connections: it takes 30 ms to parse the certificates.
+    const secureContext = createSecureContext({ minVersion: 'TLSv1.3', ca: trustedCertificates() });
+    const agent = (keepAlive: boolean): Agent => new Agent({ secureContext, keepAlive });
+    this.agents = { read: agent(true), write: agent(false) };
+  }
 
   get<T>(path: string, params?: Params): Promise<T> {
     return this.call<T>('GET', path, params);
@@ -100,7 +105,7 @@ export class Api {
     }
   }
 
-  protected exchange<T>(method: Method, path: string, body: string): Promise<T> {
+  private exchange<T>(method: Method, path: string, body: string): Promise<T> {
     const url = `${this.endpoint.replace(/\/+$/, '')}/api2/json/${path}`;
     return new Promise<T>((resolve, reject) => {
       const fail = (error: Error): void => reject(connectionError(method, path, url, error));
@@ -111,8 +116,9 @@ export class Api {
           .on('error', fail)
           .on('data', (chunk: string) => (text += chunk));
         response.on('end', () => {
-          const answer = (): T => answerOf<T>(response.statusCode ?? 0, response.statusMessage ?? '', text);
-          Promise.resolve().then(answer).then(resolve, reject);
+          const [code, phrase] = [response.statusCode ?? 0, response.statusMessage ?? ''];
+          if (code >= 200 && code < 300) resolve(data<T>(text));
+          else reject(new HttpError(code, errorReason(phrase, text)));
         });
       });
       request.on('error', fail).end(body);
@@ -120,7 +126,6 @@ export class Api {
   }
 
   private options(method: Method, body: string): RequestOptions {
-    this.agents ??= newAgents();
     const form = { 'Content-Type': 'application/x-www-form-urlencoded', 'Content-Length': Buffer.byteLength(body) };
     return {
       method,
@@ -132,19 +137,6 @@ export class Api {
       },
     };
   }
-}
-
-function newAgents(): { read: Agent; write: Agent } {
-  // One context for all connections: it takes 30 ms to parse the certificates.
-  const secureContext = createSecureContext({ minVersion: 'TLSv1.3', ca: trustedCertificates() });
-  const agent = (keepAlive: boolean): Agent => new Agent({ secureContext, keepAlive });
-  return { read: agent(true), write: agent(false) };
-}
-
-/** The data of a response. @throws HttpError if it is an error. */
-export function answerOf<T>(code: number, phrase: string, text: string): T {
-  if (code >= 200 && code < 300) return data<T>(text);
-  throw new HttpError(code, errorReason(phrase, text));
 }
 
 /** SSL_CERT_FILE replaces the system's certificates, as in Go; NODE_EXTRA_CA_CERTS adds more. */

@@ -26,7 +26,7 @@ export function sessionOf(world: World, process: Process): Session {
     kubernetes: new KubernetesClient(world, process),
     apiServers: apiServersOf(world),
     talos: talosOf(world, process),
-    proxmox: world.proxmox?.clientOf(process) ?? proxmoxOf(world, process),
+    proxmox: proxmoxOf(world, process),
     linstor: linstorOf(world, process),
   };
   world.onSession(session);
@@ -223,11 +223,11 @@ function talosOf(world: World, process: Process): Talos {
       ),
     kubeconfig: () => Promise.resolve(''),
     ...{ specs: (address: string, kind: string) => on(address, `get ${kind}`, () => []) },
-    volumes: (address) => on(address, 'get volumes', (vm) => volumesOf(machines.hasDataDisk(vm))),
+    volumes: (address) => on(address, 'get volumes', volumesOf),
     downloadedBytes: (address) => on(address, 'usage', (vm) => vm.downloaded ?? 0),
     loopPools: (address) => on(address, 'get discoveredvolumes', () => []),
     dataDiskContents: (address) =>
-      on(address, 'get discoveredvolumes', (vm) => (machines.hasDataDisk(vm) ? [`disk-${machines.dataOf(vm)}`] : [])),
+      on(address, 'get discoveredvolumes', (vm) => (vm.disks?.scsi1 ? [`disk-${machines.dataOf(vm)}`] : [])),
   };
 }
 
@@ -238,9 +238,9 @@ function statusOf({ stage }: Vm): { stage: string; ready: boolean; unmet: string
 }
 
 /** Longhorn's directory is on the data disk, if that is kept. */
-function volumesOf(hasDataDisk: boolean): { id: string; phase: string; disk: string }[] {
+function volumesOf({ disks }: Vm): { id: string; phase: string; disk: string }[] {
   const system = { id: 'EPHEMERAL', phase: 'ready', disk: '/dev/sda' };
-  return hasDataDisk ? [system, { id: 'u-longhorn', phase: 'ready', disk: '/dev/sdb' }] : [system];
+  return disks?.scsi1 === undefined ? [system] : [system, { id: 'u-longhorn', phase: 'ready', disk: '/dev/sdb' }];
 }
 
 function linstorOf(world: World, process: Process): Linstor {
@@ -258,12 +258,15 @@ function linstorOf(world: World, process: Process): Linstor {
 }
 
 /** The configuration of a VM as Proxmox shows it. */
-function optionsOf({ watchdog, ...rest }: Record<string, Any>): Record<string, string> {
+function optionsOf(
+  { watchdog, ...rest }: Record<string, Any>,
+  disks: Record<string, string> = {},
+): Record<string, string> {
   const inputs = { ...rest, ...(watchdog?.enabled && { watchdog }) };
   const options = Object.entries(plannedOptions(inputs)).map(([option, { interface: slot = option, ...parts }]) => {
     if (option === 'tags') return [option, Object.keys(parts).join(';')];
     const { storage, size, ...others } = parts;
-    const volume = size === undefined ? [] : [`${storage}:disk`, `size=${size}G`];
+    const volume = size === undefined ? [] : [disks[slot] ?? `${storage}:disk`, `size=${size}G`];
     const texts = Object.entries(others).map(([part, value]) => (part === '' ? value : `${part}=${value}`));
     return [slot, [...volume, ...texts].join(',')];
   });
@@ -287,7 +290,7 @@ function proxmoxOf(world: World, process: Process): Proxmox {
         const memory = world.settings.of(vm)?.configuredMemory;
         const config = {
           ...(memory !== undefined && { memory }),
-          ...(vm?.inputs && optionsOf(vm.inputs)),
+          ...(vm?.inputs && { name: vm.name, ...optionsOf(vm.inputs, vm.disks) }),
           ...(lock !== undefined && { lock }),
           ...(hotplug !== undefined && { hotplug }),
         };

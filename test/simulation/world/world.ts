@@ -2,7 +2,6 @@ import type { ProxmoxSite } from '@prox-ops/operations';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import { VirtualClock } from '../clock';
 import { NO_TROUBLE, type Call, type Process, type Surroundings, type Trouble } from '../process';
-import { Hosts } from '../proxmox/hosts';
 import { KUSTOMIZATION, Truth } from '../truth';
 import { ApiServer } from './apiServer';
 import type { Session } from './session';
@@ -36,8 +35,6 @@ export class World implements Surroundings {
   readonly truth: Truth = new Truth(this);
   readonly hosts: string[];
   readonly processes = new Map<number, Process>();
-  /** The lab's Proxmox, in place of the few answers in clients.ts and proxmoxTasks.ts. */
-  readonly proxmox: Hosts | undefined;
   /** What happened, for the reader of a failure. Undefined: not recorded. */
   story: string[] | undefined;
   /** Proxmox shows the options of the VMs, and all machines have a configuration. Only histories need that. */
@@ -53,13 +50,10 @@ export class World implements Surroundings {
     readonly plan: ClusterPlan,
     /** Whether data disks outlive the VMs of their nodes. */
     readonly keepsDisks = false,
-    /** Those of the lab's Proxmox, if the world has it. */
-    labHosts?: string[],
   ) {
     this.hosts = [...new Set(plan.nodes.flatMap(({ host }) => host || []))];
     this.workloads.onVolume = (volume, node, used) => this.linstor.use(volume, node, used);
-    this.proxmox = labHosts && new Hosts(this.clock, this.processes, labHosts);
-    for (const template of labHosts ? [] : plan.templates) this.addTemplate(template);
+    for (const template of plan.templates) this.addTemplate(template);
   }
 
   readonly onCall = (call: Call): Trouble => {
@@ -123,8 +117,7 @@ export class World implements Surroundings {
     const vm = this.machines.clone({ vmId, name, host, address, release });
     Object.assign(vm, { uuid, running: true, stage: 'running', bootId: `boot-${vm.generation}` } satisfies Partial<Vm>);
     vm.node = { name, role, satellite };
-    if (node.hardware.dataDisk !== undefined && this.keepsDisks && !this.proxmox)
-      vm.disks = { scsi1: this.addHolder(node) };
+    if (node.hardware.dataDisk !== undefined && this.keepsDisks) vm.disks = { scsi1: this.addHolder(node) };
     if (role === 'controlplane') this.machines.etcd.bootstrap({ name, address, disk: vm.generation });
     this.machines.register(vm, vm.node);
     if (role === 'controlplane') this.machines.controlPlanes.start(vm, true);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { RELEASES } from '../compat/releases';
 import { edited, StackView } from '../simulation/histories/edits';
 import { LabHistory } from '../support/labHistory';
 
@@ -9,7 +10,7 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
   let [controlPlane, worker] = ['', ''];
 
   before(async () => {
-    site = await LabHistory.start('current', 239);
+    site = await LabHistory.start('earlier', 239, 1, RELEASES['0.6.0']);
     const names = Object.keys(await site.nodes());
     controlPlane = names.find((name) => name.endsWith('ctrl-1')) ?? assert.fail('no control plane');
     worker = names.find((name) => name.endsWith('work-2')) ?? assert.fail('no worker');
@@ -19,7 +20,11 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
   after(() => site?.cluster.engine.close());
 
   const proxmox = () => site.cluster.engine.lab.parts.proxmox;
-  const idOf = (node: string): number => site.cluster.vm(node).vmid;
+  const vmOf = (node: string) => {
+    const vm = site.cluster.engine.lab.status().vms.find(({ name }) => name === node);
+    return { ...(vm ?? assert.fail(`${node} has no VM`)), generation: vm && proxmox().hardware(vm.vmid)?.generation };
+  };
+  const idOf = (node: string): number => vmOf(node).vmid;
   const volumeOf = (node: string, slot: string): string =>
     String(proxmox().site.vms.find(idOf(node))?.config[slot]).replace(/,.*/, '');
   const qm = (line: string): Promise<void> => proxmox().console.run(['qm', ...line.split(' ')]);
@@ -45,11 +50,32 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
   }
 
   async function replace(node: string): Promise<void> {
-    const { generation } = site.cluster.vm(node);
+    const { generation } = vmOf(node);
     await site.cluster.succeeds('roll', '--yes', '--replace', node);
-    assert.notEqual(site.cluster.vm(node).generation, generation);
+    assert.notEqual(vmOf(node).generation, generation);
     assert.deepEqual((await site.status()).differences, []);
   }
+
+  it('gets back the worker that release 0.6.0 has deleted after its advice for a moved data disk', async () => {
+    const other = worker.replace(/2$/, '1');
+    const { vmid, host } = vmOf(other);
+    const holder = proxmox().site.vms.find(1_000_000 + vmid) ?? assert.fail('no holder');
+    const { name, tags } = holder.config;
+    await qm(`disk move ${vmid} scsi1 local-lvm`);
+    for (const line of [`set ${holder.vmid} --protection 0`, `destroy ${holder.vmid}`]) await qm(line);
+    await proxmox().console.run(
+      `qm create ${holder.vmid} --name ${name} --tags ${tags} --protection 1`.split(' '),
+      host,
+    );
+    site.cluster.install('earlier');
+    const { output } = await site.cluster.proxOps('roll', '--yes', '--replace', other);
+    assert.match(output, /creating \S+work-1-vm/);
+    assert.notEqual((await site.cluster.proxOps('roll', '--yes')).code, 0);
+    site.cluster.install('current');
+    await site.cluster.succeeds('roll', '--yes');
+    assert.equal(volumeOf(other, 'scsi1'), `local-lvm:vm-${holder.vmid}-disk-0`);
+    assert.deepEqual((await site.status()).differences, []);
+  });
 
   it('keeps the moved system disk of the only control plane, and restarts nothing', async () => {
     const { boot, host } = (await site.nodes())[controlPlane]!;
@@ -71,10 +97,10 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
   });
 
   it('protects a moved data disk again, keeps its original, and keeps the VM', async () => {
-    const { generation } = site.cluster.vm(worker);
+    const { generation } = vmOf(worker);
     await qm(`disk move ${idOf(worker)} scsi1 local-lvm`);
     assert.deepEqual(await followAdvice(), ['move-data-disk']);
-    assert.equal(site.cluster.vm(worker).generation, generation);
+    assert.equal(vmOf(worker).generation, generation);
     assert.equal(volumeOf(worker, 'scsi1'), `local-lvm:vm-${1_000_000 + idOf(worker)}-disk-0`);
     assert.match(volumeOf(`${worker}-old-disks`, 'unused0'), /^vms-ceph:/);
     await assertNothingPlanned();
@@ -86,14 +112,14 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
   });
 
   it('deletes no VM in a direct update while the state has its data disk on the old storage', async () => {
-    const { generation } = site.cluster.vm(worker);
+    const { generation } = vmOf(worker);
     await qm(`disk move ${idOf(worker)} scsi1 vms-ceph --delete`);
     const before = site.text;
     site.text = edited(before, [{ key: `nodes.${worker}.hardware.cores`, value: 1 }]);
     const { code, output } = await site.cluster.pulumi('up', '--yes', '--skip-preview');
     assert.notEqual(code, 0);
     assert.match(output, /would get local-lvm:\S+ but Proxmox has its data disk as vms-ceph:/);
-    assert.deepEqual([site.cluster.vm(worker).generation, site.cluster.vm(worker).running], [generation, true]);
+    assert.deepEqual([vmOf(worker).generation, vmOf(worker).running], [generation, true]);
     site.text = before;
   });
 
@@ -104,7 +130,7 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
 
   it('gives a VM that was restored from a backup without its data disk that disk again', async () => {
     const { byHand } = proxmox();
-    const { vmid, host } = site.cluster.vm(worker);
+    const { vmid, host } = vmOf(worker);
     const backup = byHand.backup(vmid);
     byHand.stop(vmid);
     byHand.restore(backup, { vmid, host, force: true });

@@ -30,7 +30,7 @@ export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
     ...system,
     ...(sides.live.disks ?? []).flatMap((disk) => ofDataDisk(sides, disk) ?? []),
     ...grownDisks(config, sides),
-    ...(system.length > 0 || sides.wanted.found ? [] : unusedDisks(config, sides)),
+    ...(system.length > 0 || sides.wanted.found ? [] : unusedDisks(sides)),
   ];
 }
 
@@ -177,13 +177,13 @@ function detachedSystemDisk(sides: Sides): Drift[] {
   return [driftBy('detach-system-disk', about, message, { undo: onHost('attach it', host, attach) })];
 }
 
-function unusedDisks({ cluster }: StackConfig, sides: Sides): Drift[] {
+function unusedDisks(sides: Sides): Drift[] {
   const { wanted, live } = sides;
   const { row, spare } = live;
   // The next one would need the same slot.
   const [key, volume] = ownUnused(sides)[0] ?? [];
   if (!row || !spare || key === undefined) return [];
-  const { name, tags } = spareVm({ cluster: cluster.name, node: wanted.name, vmId: row.vmid });
+  const { name, tags } = spareVm({ node: wanted.name, vmId: row.vmid });
   const create = ['qm', 'create', spare.vmId, '--name', name, '--tags', tags.join(';'), '--protection', 1];
   const move = ['qm', 'disk', 'move', row.vmid, key, '--target-vmid', spare.vmId, '--target-disk', spare.freeKey];
   const keep = onHost('keep it in a VM of its own', row.node, ...(spare.exists ? [] : [create]), move);

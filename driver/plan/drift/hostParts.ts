@@ -55,7 +55,7 @@ function ofStorages({ wanted: { name: node }, live: { row, config = {} } }: Side
       drift('storage-disable', what, onHost('undo that', row.node, ['pvesm', 'set', storage, ...words]));
     const entry = entries.find((one) => one.storage === storage);
     const add = 'Add it again with the same name (Datacenter, Storage). Its disks were not deleted.';
-    if (!entry) return drift('storage-remove', 'was removed', { text: add });
+    if (!entry) return drift('storage-remove', 'was removed, or the API token may not see it', { text: add });
     const { disable, content = 'images', nodes = row.node } = entry;
     if (disable === 1) return undone('is disabled', '--disable', '0');
     if (!nodes.split(',').includes(row.node))

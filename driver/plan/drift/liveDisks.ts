@@ -1,6 +1,7 @@
 import { eachDisk, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { type GuestConfig, readConfig } from '@prox-ops/operations/clients/proxmox/reads';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { volumeExists } from '@prox-ops/operations/clients/proxmox/volumes';
 import { earlierDisk } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { checkOwnedDisk, handOverProblem } from '@prox-ops/operations/dataDisk/handOver';
@@ -76,10 +77,16 @@ async function readDisk(
   const used = isCsiVolume(attached, user.vmId) ? undefined : attached;
   const volume = fileIn(holder?.config['unused0']) ?? used ?? recorded;
   const owner = rows.find(({ vmid }) => vmid === ownerOf(volume));
-  const exists = volume !== undefined && (await volumeExists(api, user.host, volume));
+  const exists = volume !== undefined && (await volumeExists(api, user.host, volume).catch(trueIfHidden));
   const isElsewhere = !holder && owner !== undefined && attached !== undefined;
   const obstacle = isElsewhere ? await handOverProblem(api, { ...user, slots: undefined }) : undefined;
   return { ...found, volume, owner, exists, obstacle };
+}
+
+/** A token that can only read sees no volumes, and deletes no VM either. */
+function trueIfHidden(error: unknown): boolean {
+  if (error instanceof ProxmoxError && error.status === 403) return true;
+  throw error;
 }
 
 function refusalIn(error: unknown): PreconditionFailed {

@@ -2,6 +2,7 @@ import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { guestPath, read, readConfig, readSnapshotNames } from '@prox-ops/operations/clients/proxmox/reads';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { findSpareVm, freeUnusedKey, spareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
@@ -37,21 +38,38 @@ export async function readVm(readers: Readers, recorded: Recorded): Promise<Live
     readStorage(readers, rows, recorded, found).catch(
       onError([ProxmoxError], ({ message }) => ({ vmTrouble: message })),
     ),
-    readPower(readers, found.row),
+    readPower(readers, recorded, found.row),
   ]);
   return { ...found, running, ...storage, ...power };
 }
 
-const RESETS: Record<string, Live['wasReset']> = { qmrestore: 'restore', qmrollback: 'rollback', qmstart: undefined };
+const RESETS: Record<string, Live['wasReset']> = { qmrestore: 'restore', qmrollback: 'rollback' };
 
-async function readPower({ proxmox: { writer } }: Readers, row: ProxmoxRow): Promise<Live> {
-  if (row.status === 'running')
-    return { guestState: (await read<{ qmpstatus?: string }>(writer, `${guestPath(row)}/status/current`)).qmpstatus };
-  const path = `/nodes/${row.node}/tasks?vmid=${row.vmid}&limit=20`;
-  // Without the list, it is still known that the VM is off.
-  const tasks = await read<{ type: string; status?: string }[]>(writer, path).catch(onError([ProxmoxError], () => []));
-  const latest = tasks.find(({ type, status = '' }) => type in RESETS && /^(OK|WARNINGS)/.test(status));
-  return { wasReset: latest && RESETS[latest.type] };
+async function readPower(readers: Readers, { node }: Recorded, row: ProxmoxRow): Promise<Live> {
+  const { proxmox, talos } = readers;
+  if (row.status !== 'running') return { wasReset: await resetSince('qmstart', readers, row) };
+  const [{ qmpstatus }, reset] = await Promise.all([
+    read<{ qmpstatus?: string }>(proxmox.writer, `${guestPath(row)}/status/current`),
+    node.role === 'controlplane' ? resetSince('qmdestroy', readers, row) : undefined,
+  ]);
+  // With luck, a member with old data catches up.
+  const lacksEtcd =
+    reset &&
+    (await talos.etcdStatus(node.address).then(
+      () => false,
+      onError([TalosError], () => true),
+    ));
+  return { guestState: qmpstatus, ...(lacksEtcd && { wasReset: reset }) };
+}
+
+/** Whether a VM has got older disks since its last task of this type. Undefined also if Proxmox does not list its tasks. */
+async function resetSince(since: string, { proxmox }: Readers, row: ProxmoxRow): Promise<Live['wasReset']> {
+  const path = `/nodes/${row.node}/tasks?vmid=${row.vmid}&limit=50`;
+  const tasks = await read<{ type: string; status?: string }[]>(proxmox.writer, path).catch(
+    onError([ProxmoxError], () => []),
+  );
+  const done = tasks.filter(({ status = '' }) => /^(OK|WARNINGS)/.test(status));
+  return RESETS[done.find(({ type }) => type === since || type in RESETS)?.type ?? ''];
 }
 
 async function readStorage(

@@ -58,7 +58,7 @@ export interface Live {
   otherUuid?: string;
   /** What QEMU says about a VM that Proxmox lists as running. */
   guestState?: string | undefined;
-  /** A VM that is off has got older disks since its last start. */
+  /** It has got older disks, and is still off. Or it is a control plane whose etcd does not run on them. */
   wasReset?: 'restore' | 'rollback' | undefined;
   /** Only if its data disks have holders, like `snapshots`. */
   disks?: LiveDisk[];
@@ -79,7 +79,7 @@ export interface Sides {
 }
 
 export interface Readers {
-  talos: Pick<TalosCli, 'extensions' | 'machineConfigurations'>;
+  talos: Pick<TalosCli, 'extensions' | 'machineConfigurations' | 'etcdStatus'>;
   proxmox: Pick<ProxmoxClient, 'vm' | 'runningConfig' | 'site' | 'writer'>;
   /** The name of the cluster. */
   cluster: string;

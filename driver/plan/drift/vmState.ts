@@ -102,27 +102,21 @@ export function powerOf(config: StackConfig, { wanted, recorded, live }: Sides):
     return down('delete', 'deleted', `its VM ${vmId} does not exist`, command('create it again', ...replace));
   if (row.status === undefined)
     return down('host-shutdown', 'unknown', `its host ${row.node} is offline`, { text: 'Switch that host on.' });
-  if (row.status !== 'stopped') {
-    const state = row.status === 'running' ? guestState : row.status;
-    if (!PAUSED.includes(state)) return [];
+  const state = row.status === 'running' ? guestState : row.status;
+  if (PAUSED.includes(state)) {
     const purpose = state === 'io-error' ? 'resume it once its storage has room and works' : 'resume it';
     const text = `its VM ${vmId} is paused${state === 'paused' ? '' : ` (${state})`}`;
     return down('pause', 'paused', text, onHost(purpose, row.node, ['qm', 'resume', vmId]));
   }
-  if (live.config?.lock === 'suspended')
-    return down(
-      'hibernate',
-      'stopped',
-      `its VM ${vmId} hibernates`,
-      onHost('wake it', row.node, ['qm', 'start', vmId]),
-    );
-  const start = command('start it', 'start');
-  if (!wasReset) return down('stop', 'stopped', `its VM ${vmId} is stopped`, start);
-  const text = `its VM ${vmId} was ${wasReset === 'restore' ? 'restored from a backup' : 'rolled back to a snapshot'}`;
+  if (live.config?.lock === 'suspended' && state === 'stopped')
+    return down('hibernate', state, `its VM ${vmId} hibernates`, onHost('wake it', row.node, ['qm', 'start', vmId]));
+  const reset = `its VM ${vmId} was ${wasReset === 'restore' ? 'restored from a backup' : 'rolled back to a snapshot'}`;
   const hasOthers = Object.values(config.nodes).filter((one) => one.role === 'controlplane').length > 1;
   // A member that has forgotten what it had confirmed cannot follow the others.
-  const renew = command('give it a new VM, because its copy of etcd is too old to start', ...replace);
-  return down(wasReset, 'stopped', text, role === 'controlplane' && hasOthers ? renew : start);
+  if (wasReset && role === 'controlplane' && hasOthers)
+    return down(wasReset, state, reset, command('give it a new VM, because its copy of etcd is too old', ...replace));
+  if (state !== 'stopped') return [];
+  return down(wasReset ?? 'stop', state, wasReset ? reset : `its VM ${vmId} is stopped`, command('start it', 'start'));
 }
 
 /** States of QEMU in which the guest does not run, although Proxmox lists the VM as running. */

@@ -4,12 +4,14 @@ import type { NodeInRun } from '@prox-ops/operations/runtime/runContext';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import { driverSteps, entryOf } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
+import { needsOf } from '../../../config/machines/vmHardware';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { readState } from '../../engine/state';
 import { ranBefore, type PlannedNode } from '../../plan/rollPlan';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { readProgress } from '../node/progress';
+import { nodeInputs } from '../node/runningNode';
 import { repeatLeftSteps } from './repeatInterruptedLeave';
 import { applyUpdate, policyPacksFor, unstoppable, type ChangeOptions } from '../common/update';
 import { Restorable } from './restorable';
@@ -46,7 +48,7 @@ export class Replacement extends Restorable {
   async leave(): Promise<void> {
     const { stack, log } = this.options;
     this.hasBegun = true;
-    if (this.withoutApi) await (await this.steps()).withoutLease('roll back', discardNewVm);
+    if (this.withoutApi) await this.discard();
     if (this.node.action === 'roll back') await reconcile({ stack, log });
     if (this.driverSteps.length === 0) return this.repeatLeave(this.options);
     const steps = await this.steps();
@@ -81,6 +83,14 @@ export class Replacement extends Restorable {
     if (this.hasNoOldVm() || !progress.hasVm) return { machine: 'changed', failed };
     const isDeleting = hasBegun ? tracker.begun.includes('delete VM') : progress.isPastLastCheck;
     return isDeleting ? { machine: 'deleting', failed } : { ...(await this.withOldVm(progress)), failed };
+  }
+
+  private async discard(): Promise<void> {
+    const { config, planned } = await nodeInputs(this.options.stack, this.name);
+    const needs = needsOf(config, planned);
+    await (
+      await this.steps()
+    ).withoutLease('roll back', (step) => discardNewVm({ ...step, ctx: { ...step.ctx, needs } }));
   }
 
   private async repeatLeave(options: ChangeOptions): Promise<void> {

@@ -18,11 +18,11 @@ import { type Api, DISK, type DiskUser, fileIn, heldVolume, holderId, reassign }
 const SPARE_SLOT = 31;
 
 /** The protected VM that keeps the disks which a node no longer uses. */
-export function spareVm({ cluster, node, vmId }: Pick<DiskUser, 'cluster' | 'node' | 'vmId'>) {
+export function spareVm({ node, vmId }: Pick<DiskUser, 'node' | 'vmId'>) {
   return {
     firstId: holderId(vmId, SPARE_SLOT),
     name: `${node}-old-disks`,
-    tags: ['prox-ops', cluster, `old-disks-of-${node}`],
+    tags: ['prox-ops', `old-disks-of-${node}`],
   };
 }
 

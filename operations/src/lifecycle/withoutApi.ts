@@ -1,5 +1,6 @@
 import { rename } from 'node:fs/promises';
 import { isOnlyMember, memberOf, readEtcd } from '../cluster/etcdView.js';
+import { refuseImpossibleVm } from '../preflight/successor.js';
 import { checkDataDisk, saveDataDisk } from '../storageSteps/dataDisks.js';
 import { isOnlyControlPlane, snapshotForNextVm } from '../etcd/onlyControlPlane.js';
 import { takeSnapshot } from '../etcd/snapshot.js';
@@ -42,6 +43,7 @@ export async function discardNewVm(step: Step): Promise<void> {
   const snapshot = await takeSnapshot(step, node.address);
   if (!(await plannedVm(step))) throw new PreconditionFailed({ message: `VM ${node.vmId} no longer exists.` });
   await checkDataDisk(step);
+  await refuseImpossibleVm(step);
   await onlyWithoutApi(step, () => rename(snapshot, snapshotForNextVm(inputs)));
   step.report(`etcd saved for the next VM, snapshot verified: ${snapshotForNextVm(inputs)}`);
   await saveDataDisk(step);

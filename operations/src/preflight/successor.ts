@@ -23,8 +23,8 @@ const { blocker } = findingsAbout('template');
 export async function refuseImpossibleVm(step: Step): Promise<void> {
   const { session, ctx } = step;
   await refuseAbsentDevices(step);
-  if (!ctx.needs || !ctx.successor) return;
-  const { name, host } = ctx.successor;
+  if (!ctx.needs || ctx.successor === null) return;
+  const { name, host } = ctx.successor ?? step.node;
   const { templateVmId, storages, bridges, pool, volumes = {} } = ctx.needs;
   const site = await session.proxmox.site();
   const hardware = { cores: 0, bridges, disks: storages.map((storage) => ({ storage, size: 0 })) };

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { protectDisk } from '@prox-ops/operations/dataDisk/handOver';
 import { type Api, provideDataDisk } from '@prox-ops/operations/dataDisk/holder';
 import { refuseImpossibleVm } from '@prox-ops/operations/preflight/successor';
@@ -18,6 +19,7 @@ import { hostPartsByHand } from '../../../driver/plan/drift/hostParts';
 import { findingsOfPlan } from '../../../driver/plan/drift/inTheWay';
 import { readVm } from '../../../driver/plan/drift/readVm';
 import type { Readers, Sides } from '../../../driver/plan/drift/sides';
+import { powerOf } from '../../../driver/plan/drift/vmState';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { Lab } from '../../lab/proxmox/harness';
 import { generatedPart, markdownTable, withGeneratedPart } from '../../support/generated-part';
@@ -210,6 +212,24 @@ describe('what an owner does in Proxmox', () => {
       drifts.map(adviceOf).map((way) => way.command),
       [command, command],
     );
+  });
+
+  it('replaces one of several control planes that was rolled back, unless its etcd runs', async () => {
+    const advised = async (etcdStatus: () => Promise<unknown>): Promise<unknown[]> => {
+      const { recorded } = (await compare()).sides.get(node)!;
+      const member = { ...recorded, node: { ...target, role: 'controlplane' as const } };
+      const readers = { proxmox, talos: { etcdStatus }, rows: await proxmox.list(), cluster } as unknown as Readers;
+      const sides = { wanted: { ...wanted, ...member.node }, recorded: member, live: await readVm(readers, member) };
+      return powerOf(config, { ...sides, isOut: false }).map((drift) => adviceOf(drift).command?.join(' '));
+    };
+    const fails = (): Promise<never> => Promise.reject(new TalosError('unreachable', 'no etcd'));
+    await run(`qm snapshot ${vmId} monday`);
+    assert.deepEqual(await advised(fails), []);
+    await run(`qm rollback ${vmId} monday`);
+    assert.deepEqual(await advised(fails), [`prox-ops roll --replace ${node}`]);
+    await run(`qm start ${vmId}`);
+    assert.deepEqual(await advised(fails), [`prox-ops roll --replace ${node}`]);
+    assert.deepEqual(await advised(() => Promise.resolve({})), []);
   });
 
   it('names restore-disk for a data disk that is gone, and advises no start', async () => {

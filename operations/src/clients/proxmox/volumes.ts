@@ -1,4 +1,3 @@
-import { onError } from '../../runtime/errors.js';
 import { read, type Reader, readVolumes } from './reads.js';
 import { ProxmoxError } from './request.js';
 
@@ -30,8 +29,10 @@ export function volumeExists(api: Reader, host: string, volume: string): Promise
   // broken image keeps Ceph from making it.
   return read(api, path).then(
     () => true,
-    onError([ProxmoxError], async () =>
-      (await readVolumes(api, host, storage, 'images')).some(({ volid }) => volid === volume),
-    ),
+    async (error: unknown) => {
+      // The list leaves out what the token may not see.
+      if (!(error instanceof ProxmoxError) || error.status === 403) throw error;
+      return (await readVolumes(api, host, storage, 'images')).some(({ volid }) => volid === volume);
+    },
   );
 }

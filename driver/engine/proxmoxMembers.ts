@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { shakeHands } from '@prox-ops/operations/clients/proxmox/request';
+import { probeEndpoint } from '@prox-ops/operations/clients/proxmox/request';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { z } from 'zod';
 import { stackConfig } from '../stack/stackFile';
@@ -39,7 +39,7 @@ async function endpointOf(project: Project): Promise<string> {
 export async function rememberMembers(project: Project): Promise<void> {
   const endpoint = await endpointOf(project);
   if (endpoint === '' || runContext().proxmoxStandIn !== undefined) return;
-  const { authority } = await shakeHands(endpoint, PATIENCE);
+  const { authority } = await probeEndpoint(endpoint, PATIENCE);
   if (authority === undefined) return;
   const proxmox = new ProxmoxClient(endpoint, await proxmoxToken(readableStack(project)), PATIENCE);
   const rows = await proxmox.get<{ type: string; name: string; ip?: string }[]>('/cluster/status');
@@ -57,10 +57,10 @@ export async function standInForEndpoint(project: Project): Promise<string | und
   const known = await noteOf(project).read();
   if (!known || known.endpoint !== (await endpointOf(project))) return undefined;
   const { endpoint, authority, hosts } = known;
-  if ((await shakeHands(endpoint, PATIENCE)).answers) return undefined;
+  if ((await probeEndpoint(endpoint, PATIENCE)).answers) return undefined;
   const tried = hosts.map(async ({ name, address }) => {
     const url = `https://${isIPv6(address) ? `[${address}]` : address}:${API_PORT}`;
-    return (await shakeHands(url, PATIENCE)).authority === authority ? [{ name, url }] : [];
+    return (await probeEndpoint(url, PATIENCE)).authority === authority ? [{ name, url }] : [];
   });
   const [member] = (await Promise.all(tried)).flat();
   const down = `Proxmox does not answer at ${endpoint}`;

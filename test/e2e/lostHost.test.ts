@@ -9,7 +9,8 @@ const [CONTROL_PLANE, WORKER, WORKER_VM] = ['k8s-ctrl-1', 'k8s-work-2', 8005];
 const RESTORED_VM = 900;
 
 /** Each volume has one replica, so the worker's data exists only in its backup. */
-describe("a cluster that loses the endpoint's host, with a control plane and a worker", () => {
+describe("a cluster that loses the endpoint's host, with a control plane and a worker", function () {
+  this.bail(true);
   const nodes = [CONTROL_PLANE, 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', WORKER];
   const engine = useCluster({ base: BASE, nodes, linstor: { placeCount: 1 } }, (lab) =>
     setKey(lab, 'proxmox.backupDataDisks', true),
@@ -26,7 +27,7 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
     const status = await engine.exits(0, 'status');
     console.log(status, data);
     assert.match(status, /uses\s+the\s+host\s+heimdall/);
-    assert.match(status, /its host baldar is offline/);
+    assert.match(status, /its\s+host\s+baldar\s+is\s+offline/);
 
     for (const node of [CONTROL_PLANE, WORKER]) setKey(engine, `nodes.${node}.host`, NEXT_HOST);
     console.log((await engine.proxOps('plan')).output);

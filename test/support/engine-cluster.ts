@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { type Document, parseDocument } from 'yaml';
 import type { RunEvent } from '../../driver/run/events';
@@ -74,8 +75,13 @@ export async function untilUnknown(engine: EngineLab, ...nodes: string[]): Promi
   const kubeconfig = join(engine.project, 'kubeconfig');
   writeFileSync(kubeconfig, await engine.lab.parts.kubernetes.adminKubeconfig(), { mode: 0o600 });
   const wait = ['wait', '--for=condition=Ready=Unknown', ...nodes.map((node) => `node/${node}`), '--timeout=120s'];
-  const { code, output } = await engine.runWith({}, 'kubectl', '--kubeconfig', kubeconfig, ...wait);
-  assert.equal(code, 0, output);
+  // The VIP may be moving to another control plane.
+  for (let left = 30; ; left--) {
+    const { code, output } = await engine.runWith({}, 'kubectl', '--kubeconfig', kubeconfig, ...wait);
+    if (code === 0) break;
+    assert.ok(left > 0, output);
+    await sleep(2_000);
+  }
   rmSync(kubeconfig);
 }
 

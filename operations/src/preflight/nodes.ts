@@ -35,11 +35,17 @@ export function nodeFindings(
   accepted: string[],
   guests: SiteGuest[] = [],
   etcd?: EtcdView,
+  gone: string[] = [],
 ): Finding[] {
-  const repair = howToRepair(brokenNames(nodes), changes, etcd);
-  return nodes.flatMap((node) =>
-    [notReady(node, changes, guests, { accepted, repair }), cordons(node, changes)].flat(),
+  const repair =
+    gone.length > 0
+      ? `first give the nodes without a VM a new one: ${proxOps(`roll --replace ${gone.join(' ')}`)}`
+      : howToRepair(brokenNames(nodes), changes, etcd);
+  // A VM that was restored with another id has the node's name, and must not start.
+  const own = guests.filter(
+    ({ name }) => !gone.includes(name) && guests.filter((one) => one.name === name).length === 1,
   );
+  return nodes.flatMap((node) => [notReady(node, changes, own, { accepted, repair }), cordons(node, changes)].flat());
 }
 
 function brokenNames(nodes: Node[]): string[] {

@@ -47,7 +47,14 @@ export function preconditions(facts: Facts, intent: Intent): Finding[] {
   const away = [...(intent.away ?? []), ...goneInTime(changes, settings)];
   const nodes = (facts.nodes ?? []).filter(({ metadata }) => !away.includes(metadata.name));
   const accepted = acceptedNodes(nodes, changes, settings);
-  const ofNodes = nodeFindings(nodes, changes, accepted, facts.guests, etcd);
+  const ofNodes = nodeFindings(
+    nodes,
+    changes,
+    accepted,
+    facts.guests,
+    etcd,
+    settings.goneNodes?.filter((name) => !away.includes(name)),
+  );
   const [first] = changes;
   // If no node changes, the cluster does not need to be healthy.
   if (!first) return ofNodes;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { shakeHands, trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
+import { probeEndpoint, trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { stringify } from 'yaml';
 import { secret, type StateEntry } from '../../../driver/engine/deployment';
 import { standInForEndpoint } from '../../../driver/engine/proxmoxMembers';
@@ -16,6 +16,7 @@ import { type Authority, createAuthority, issue } from '../../../lab/world/certi
 import { testAddress } from '../../support/network';
 import { smallStack } from '../../support/small-stack';
 import { savedVariables } from '../../support/variables';
+import type { IncomingMessage } from 'node:http';
 
 describe('a Proxmox endpoint that is down', () => {
   const [FIRST, OTHER, STRANGER] = [10, 11, 12].map((last) => testAddress(105, `66.${last}`)) as [
@@ -31,8 +32,8 @@ describe('a Proxmox endpoint that is down', () => {
 
   async function serve(address: string, authority: Authority): Promise<void> {
     const { crt: cert, key } = await issue(authority, { commonName: 'pve', ips: [address] });
-    const server = createServer({ cert, key }, (_, response) => {
-      asked.push(address);
+    const server = createServer({ cert, key }, ({ headers }, response) => {
+      if (headers.authorization) asked.push(address);
       response.end('{"data":[]}');
     });
     servers.set(address, server.listen(8006, address));
@@ -53,7 +54,7 @@ describe('a Proxmox endpoint that is down', () => {
     const config = Object.fromEntries(sections.map(([key, value]) => [`prox-ops:${key}`, value]));
     writeFileSync(stackFile, stringify({ config }));
     const hosts = [FIRST, STRANGER, OTHER].map((address, index) => ({ name: `pve${index + 1}`, address }));
-    const { authority } = await shakeHands(urlOf(FIRST), 10_000);
+    const { authority } = await probeEndpoint(urlOf(FIRST), 10_000);
     mkdirSync(join(directory, '.pulumi/prox-ops/home'), { recursive: true });
     const note = JSON.stringify({ endpoint: urlOf(FIRST), authority, hosts });
     writeFileSync(join(directory, '.pulumi/prox-ops/home/proxmox-members.json'), note);
@@ -85,6 +86,15 @@ describe('a Proxmox endpoint that is down', () => {
     assert.match((await standInForEndpoint(home)) ?? '', /uses the host pve3\. .*proxmox\.endpoint/);
     await new ProxmoxClient(urlOf(FIRST), 'token').get('/nodes');
     assert.deepEqual(asked, [OTHER]);
+  });
+
+  it('counts as down if it accepts connections and drops them', async () => {
+    const home = await project();
+    servers
+      .get(FIRST)!
+      .removeAllListeners('request')
+      .on('request', ({ socket }: IncomingMessage) => socket.destroy());
+    assert.match((await standInForEndpoint(home)) ?? '', /uses the host pve3/);
   });
 
   it('names the key if no such member answers', async () => {

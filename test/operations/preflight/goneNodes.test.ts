@@ -37,6 +37,11 @@ describe('nodes whose VMs are gone with their host', () => {
 
   it('block a node that still has its VM', async () => {
     secondReplica();
+    home.world.proxmox.vms.set(900, { vmid: 900, name: 'w1', host: 'pve1', uuid: '' });
+    home.world.proxmox.off.add(900);
+    const findings = await home.findings(['w2']);
+    assertBlocks(findings, 'node-unhealthy', 'roll --replace c1 w1');
+    assert.doesNotMatch(JSON.stringify(findings), /VM 900/);
     assert.ok((await blockers(['c1', 'w2'], {})).includes('node-unhealthy'));
     await assert.rejects(home.firstStep({}, 'w2'), /No healthy node is drained while c1/);
   });

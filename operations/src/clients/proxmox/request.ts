@@ -31,15 +31,15 @@ export function endpointInUse(endpoint: string): string {
 }
 
 /** `authority`: the fingerprint of the certificate by which the server is trusted. Undefined if it is not trusted. */
-type Handshake = { answers: boolean; authority?: string };
+type Probe = { answers: boolean; authority?: string };
 
-/** Opens a TLS connection, and closes it without a request. @param timeout in milliseconds. */
-export function shakeHands(endpoint: string, timeout: number): Promise<Handshake> {
+/** Asks for the login page, without the token. A server may still accept connections when it hangs. @param timeout in ms. */
+export function probeEndpoint(endpoint: string, timeout: number): Promise<Probe> {
   return new Promise((resolve) => {
     // Its own agent: a resumed session has no certificates.
     const own = new Agent({ ...agent.options, keepAlive: false, maxCachedSessions: 0 });
-    const request = tlsRequest(endpoint, { agent: own, timeout });
-    const end = (result: Handshake): void => {
+    const request = tlsRequest(new URL('/', endpoint), { agent: own, timeout }).end();
+    const end = (result: Probe): void => {
       resolve(result);
       request.destroy();
     };
@@ -48,8 +48,8 @@ export function shakeHands(endpoint: string, timeout: number): Promise<Handshake
     request.on('error', ({ syscall, code }: NodeJS.ErrnoException) =>
       end({ answers: syscall === undefined && !/^(ECONN|ETIMEDOUT|E(HOST|NET)UNREACH)/.test(code ?? '') }),
     );
-    request.on('socket', (socket: TLSSocket) =>
-      socket.once('secureConnect', () => end({ answers: true, authority: rootOf(socket.getPeerCertificate(true)) })),
+    request.on('response', ({ socket }) =>
+      end({ answers: true, authority: rootOf((socket as TLSSocket).getPeerCertificate(true)) }),
     );
   });
 }

@@ -92,6 +92,11 @@ export function findProblems(
     ...(site ? proxmoxFindings(site, request, inProgress) : []),
     ...(state ? workloadFindings(state, snapshot, request).filter(stillApplies) : []),
   ];
+  // Until their ids are free, the nodes of a removed host do not count as gone. The other findings would call them broken.
+  const leftOver = ofNodes.filter(
+    ({ code, node = '' }) => code === 'removed-host-has-vms' && !inProgress.includes(node),
+  );
+  if (leftOver.length > 0) return { findings: leftOver, replicas: {}, storage: {} };
   const findings = [
     ...unreachable(snapshot),
     ...leaseFindings(lease, at, gone),

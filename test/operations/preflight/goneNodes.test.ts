@@ -93,8 +93,7 @@ describe('control planes that were lost together', () => {
 });
 
 describe('a node that gets another host while its VM is still listed', () => {
-  const planned = (old: { name: string; online: boolean }[]) => {
-    const world = cluster();
+  const planned = (old: { name: string; online: boolean }[], world = cluster()) => {
     const { datacenter } = world.proxmox;
     world.proxmox.datacenter = { ...datacenter, hosts: [...datacenter.hosts, ...old] };
     Object.assign(world.proxmox.vms.get(8011)!, { host: 'pve2' });
@@ -107,6 +106,12 @@ describe('a node that gets another host while its VM is still listed', () => {
 
   it('names the folder of a host that was removed', async () => {
     assertBlocks(await planned([]), 'removed-host-has-vms', 'mv /etc/pve/nodes/pve2');
+  });
+
+  it('gives no other advice until that folder is gone', async () => {
+    const world = cluster();
+    world.ready('w2', false);
+    assert.deepEqual(codes(await planned([], world), 'blocker'), ['removed-host-has-vms']);
   });
 });
 

@@ -120,6 +120,10 @@ export class Volumes {
     this.volumes.delete(place(this.storage(volume.storage), volume.host ?? '', volume.volid));
   }
 
+  all(): Volume[] {
+    return [...this.volumes.values()];
+  }
+
   /** Drops the volumes on a host's local storages. */
   loseHost(host: string): void {
     for (const [key, volume] of this.volumes) if (volume.host === host) this.volumes.delete(key);

@@ -55,7 +55,10 @@ export function relocate(site: Site, vm: Vm, target: string, storage?: string, t
     throw error;
   }
   for (const { key, drive, volume, copy } of moves) {
-    site.volumes.free(volume);
+    const user = site.holderOf(volume);
+    if (user && user !== vm) copy.content = structuredClone(volume.content);
+    // Block storage refuses to delete a volume that another VM has open.
+    if (!user || user === vm || site.volumes.storage(volume.storage).type === 'dir') site.volumes.free(volume);
     const drives = { ...drive, file: copy.volid, ...(key.startsWith('unused') ? {} : { size: printSize(copy.bytes) }) };
     for (const config of [vm.config, ...(vm.power ? [vm.power.config] : [])]) config[key] = printDrive(drives);
   }

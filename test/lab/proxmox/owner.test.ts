@@ -90,6 +90,12 @@ describe('Proxmox: what an owner does in the web interface', () => {
     assert.match((await config(9000)).scsi0 ?? '', /^local-lvm:base-9000-disk-0,/);
   });
 
+  it('migrates a copy of a disk that another VM has open, and leaves the original behind', async () => {
+    await qm('qm migrate 9104 thor');
+    volume(KEPT)!.content.state.photos = 'new';
+    assert.deepEqual(lab.cluster.site.volumes.get(KEPT, 'thor').content.state, {});
+  });
+
   it('finds the volume of a deleted VM again with a rescan', async () => {
     await qm('qm destroy 9104');
     await lab.cluster.console.run(['qm', 'create', '9104', '--name', 'holder'], 'odin');

@@ -119,10 +119,10 @@ function runPart(part: Part): Promise<Result> {
 }
 
 async function work({ from, every, count, until, histories }: Part): Promise<number> {
-  const { scheduleOf, simulate, historyOf, liveThrough, LENGTH } = load();
+  const { scheduleOf, simulate, historyWith, liveThrough } = load();
   const fails = async (seed: number): Promise<boolean> =>
     histories
-      ? (await liveThrough(historyOf(seed, LENGTH), seed % 2 === 0)) !== undefined
+      ? (await liveThrough(...historyWith(seed))) !== undefined
       : (await simulate(scheduleOf(seed))).violations.length > 0;
   Error.stackTraceLimit = 0;
   const failed: number[] = [];
@@ -143,7 +143,6 @@ function load() {
     ...(require('./schedule') as typeof import('./schedule')),
     ...(require('./simulate') as typeof import('./simulate')),
     ...(require('./shrink') as typeof import('./shrink')),
-    ...(require('./histories/draw') as typeof import('./histories/draw')),
     ...(require('./histories/simulate') as typeof import('./histories/simulate')),
   };
   /* eslint-enable @typescript-eslint/no-require-imports */
@@ -163,8 +162,8 @@ async function replay(seed: number): Promise<Report> {
 }
 
 async function replayHistory(seed: number): Promise<Report> {
-  const { historyOf, storyOf, LENGTH } = load();
-  const { failed, text } = await storyOf(historyOf(seed, LENGTH), seed % 2 === 0);
+  const { historyWith, storyOf } = load();
+  const { failed, text } = await storyOf(...historyWith(seed));
   return { failed, text: failed ? `${text}\nTo replay it: npm run simulate -- --histories --seed ${seed}` : text };
 }
 

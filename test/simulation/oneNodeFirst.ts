@@ -5,7 +5,7 @@ import type { World } from './world/world';
 
 const LEASE = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-ops-rollout';
 
-function nodeInLease({ api }: World): string | undefined {
+export function nodeInLease({ api }: World): string | undefined {
   return api.at(LEASE)?.metadata.annotations?.['prox-ops.io/node'] as string | undefined;
 }
 

@@ -52,7 +52,7 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
   return {
     clock,
     deps,
-    proxmox: () => proxmox as unknown as ProxmoxClient,
+    proxmox: () => (world.proxmox ? session.proxmox : proxmox) as unknown as ProxmoxClient,
     talos: () =>
       ({
         ...session.talos,

@@ -8,8 +8,11 @@ interface Product {
   'build/components/nodeVm': typeof import('../../components/nodeVm');
   'build/config/plan': typeof import('../../config/plan');
   'build/config/nodes/bootConfiguration': typeof import('../../config/nodes/bootConfiguration');
+  'build/config/nodes/placement': typeof import('../../config/nodes/placement');
   'build/config/nodes/variants': typeof import('../../config/nodes/variants');
   'build/driver/cli/commands/planOptions': typeof import('../../driver/cli/commands/planOptions');
+  'build/driver/cli/commands/restoreDisk': typeof import('../../driver/cli/commands/restoreDisk');
+  'build/driver/plan/drift/actions': typeof import('../../driver/plan/drift/actions');
   'build/driver/engine/state': typeof import('../../driver/engine/state');
   'build/driver/plan/drift/compare': typeof import('../../driver/plan/drift/compare');
   'build/config/machines/vmHardware': typeof import('../../config/machines/vmHardware');

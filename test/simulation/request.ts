@@ -15,6 +15,8 @@ export interface RollRequest {
   /** Default: their VMs are replaced. A reboot is of the first node. host: they share a host, which is drained and resumed.
    * shutdown: the whole cluster is stopped and started. history: whatever is edited, see histories/. See also `SETTINGS`. */
   method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown' | 'history' | SettingsMethod;
+  /** Only for histories: the cluster is smaller, and runs on the lab's Proxmox, with its disks on these storages. */
+  storages?: { system: string; data: string };
   /** These nodes have no VM. */
   metal?: string[];
   /** Both slots have the same releases, and only their own installers. Needs the method `upgrade`. */

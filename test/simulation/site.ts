@@ -83,7 +83,11 @@ export class SimulatedSite implements Site {
 
   constructor(private readonly request: RollRequest) {
     this.file = new StackFile(request);
-    this.world = new World(this.file.read().plan, request.keepsDisks);
+    this.world = new World(
+      this.file.read().plan,
+      request.keepsDisks,
+      request.storages && this.file.read().config.proxmox.hosts.map(({ name }) => name),
+    );
     const isWhole = request.method === 'history';
     this.world.build(
       (node) => ({
@@ -117,6 +121,8 @@ export class SimulatedSite implements Site {
   private describeWholeStack(): void {
     const { world, backend } = this;
     backend.isWhole = world.showsOptions = true;
+    // On the lab's Proxmox, the first build takes time.
+    if (world.proxmox) return;
     backend.entries = new WholeStack(this, withoutRequests(world), {}, undefined, {}).built();
     for (const { inputs } of backend.entries.filter(({ type }) => type === VM_TYPE)) {
       const vm = world.machines.vms.get(Number(inputs['vmId']))!;

@@ -28,7 +28,16 @@ export class StackFile {
   /** Of a run's copy: the file that people edit. */
   private saved: StackFile | undefined;
 
-  constructor({ method, manual, oneControlPlane, nodes, metal = [], alwaysEvacuate, ownInstallers }: RollRequest) {
+  constructor({
+    method,
+    manual,
+    oneControlPlane,
+    nodes,
+    metal = [],
+    alwaysEvacuate,
+    ownInstallers,
+    storages,
+  }: RollRequest) {
     if (method === 'upgrade' || method === 'kubernetes') {
       this.edit(/b: \{ talos.*\}/, `b: { ${IN_PLACE[method]} }`);
       this.edit('strategy: replace', 'strategy: in-place');
@@ -43,6 +52,7 @@ export class StackFile {
       this.edit(/b: \{ talos.*\}/, 'b: { talos: v1.12.3, kubernetes: v1.34.1 }');
       this.edit('  prox-ops:talos:\n', '$&    contract: v1.12\n');
     }
+    if (storages) this.spread(storages);
     if (method === 'host') {
       this.edit(/^( +- \{ name: )thor(.*\n)/m, `$&$1${HOST}$2`);
       for (const node of nodes) this.edit(new RegExp(`( ${node}: .*host: )\\w+`), `$1${HOST}`);
@@ -57,6 +67,19 @@ export class StackFile {
     if (alwaysEvacuate) this.edit('guardEnabled: true', '$&\n    alwaysEvacuate: true');
     if (manual) this.edit('strategy:', 'rollback: manual, strategy:');
     if (oneControlPlane) this.edit(/^ +c[23]:.*\n/gm, '');
+  }
+
+  /** Each of three hosts has a control plane and a worker, and a fourth one is free. */
+  private spread({ system, data }: NonNullable<RollRequest['storages']>): void {
+    const host = (name: string): string =>
+      `      - { name: ${name}, memory: 262144, cores: 64, bridges: [vmbr0], storages: [${[...new Set(['local', system, data])].join(', ')}] }\n`;
+    this.edit(/( +- \{ name: .*\n)+/, ['odin', 'thor', HOST, 'frey'].map(host).join(''));
+    this.edit(
+      / storage: ceph\n( +)dataStorage: local/,
+      ` storage: ${system}\n$1dataStorage: ${data}\n$1backupDataDisks: true`,
+    );
+    this.edit(/( [cw]3: .*host: )\w+/g, `$1${HOST}`);
+    this.edit(/^ +(w4|b): \{.*\n/gm, '');
   }
 
   /** The copy that a run reads, as in config/reading/keptFiles.ts. What the run writes reaches both. */

@@ -355,7 +355,7 @@ export class Truth {
   private checkLoss(vm: Vm, node: string): void {
     const { vmId } = vm;
     const { linstor, api, machines } = this.world;
-    const isKept = machines.holderOf(vm) !== undefined;
+    const isKept = machines.keepsData(vm);
     if (isKept && vm.running) this.violate(`VM ${vmId} (${node}) was deleted before it had written its data disk`);
     this.noteDeletion(node, isKept);
     const last = isKept ? [] : linstor.lastCopiesOn(node);

@@ -44,7 +44,7 @@ export class Api {
    * The server may close an idle connection at the moment of its next use. Then a GET is repeated. Writes must not be
    * repeated, so each has a new connection.
    */
-  private readonly agents: { read: Agent; write: Agent };
+  private agents: { read: Agent; write: Agent } | undefined;
 
   /**
    * @param endpoint https://host:port
@@ -53,12 +53,7 @@ export class Api {
   constructor(
     private readonly endpoint: string,
     private readonly token: string,
-  ) {
-    // One context for all connections: it takes 30 ms to parse the certificates.
-    const secureContext = createSecureContext({ minVersion: 'TLSv1.3', ca: trustedCertificates() });
-    const agent = (keepAlive: boolean): Agent => new Agent({ secureContext, keepAlive });
-    this.agents = { read: agent(true), write: agent(false) };
-  }
+  ) {}
 
   get<T>(path: string, params?: Params): Promise<T> {
     return this.call<T>('GET', path, params);
@@ -105,7 +100,7 @@ export class Api {
     }
   }
 
-  private exchange<T>(method: Method, path: string, body: string): Promise<T> {
+  protected exchange<T>(method: Method, path: string, body: string): Promise<T> {
     const url = `${this.endpoint.replace(/\/+$/, '')}/api2/json/${path}`;
     return new Promise<T>((resolve, reject) => {
       const fail = (error: Error): void => reject(connectionError(method, path, url, error));
@@ -116,9 +111,8 @@ export class Api {
           .on('error', fail)
           .on('data', (chunk: string) => (text += chunk));
         response.on('end', () => {
-          const [code, phrase] = [response.statusCode ?? 0, response.statusMessage ?? ''];
-          if (code >= 200 && code < 300) resolve(data<T>(text));
-          else reject(new HttpError(code, errorReason(phrase, text)));
+          const answer = (): T => answerOf<T>(response.statusCode ?? 0, response.statusMessage ?? '', text);
+          Promise.resolve().then(answer).then(resolve, reject);
         });
       });
       request.on('error', fail).end(body);
@@ -126,6 +120,7 @@ export class Api {
   }
 
   private options(method: Method, body: string): RequestOptions {
+    this.agents ??= newAgents();
     const form = { 'Content-Type': 'application/x-www-form-urlencoded', 'Content-Length': Buffer.byteLength(body) };
     return {
       method,
@@ -137,6 +132,19 @@ export class Api {
       },
     };
   }
+}
+
+function newAgents(): { read: Agent; write: Agent } {
+  // One context for all connections: it takes 30 ms to parse the certificates.
+  const secureContext = createSecureContext({ minVersion: 'TLSv1.3', ca: trustedCertificates() });
+  const agent = (keepAlive: boolean): Agent => new Agent({ secureContext, keepAlive });
+  return { read: agent(true), write: agent(false) };
+}
+
+/** The data of a response. @throws HttpError if it is an error. */
+export function answerOf<T>(code: number, phrase: string, text: string): T {
+  if (code >= 200 && code < 300) return data<T>(text);
+  throw new HttpError(code, errorReason(phrase, text));
 }
 
 /** SSL_CERT_FILE replaces the system's certificates, as in Go; NODE_EXTRA_CA_CERTS adds more. */

@@ -9,6 +9,7 @@ import {
 import type { ClusterAccess, LifecycleInputs, LifecycleStep, RunContext } from '@prox-ops/operations';
 import { formerReleasesOf } from '@prox-ops/operations/lifecycle/diff';
 import { noteSuccessor } from '@prox-ops/operations/lifecycle/successors';
+import type { VmNeeds } from '@prox-ops/operations/runtime/contract';
 import { OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -186,8 +187,10 @@ function identityProvider({ env }: ProviderHost): Provider {
     diff: (olds, news) => {
       const node = news['node'] as LifecycleInputs['node'];
       // The steps that delete the node learn here which machine follows.
-      noteSuccessor(node);
-      const differs = ['settings', 'node'].some((key) => JSON.stringify(olds[key]) !== JSON.stringify(news[key]));
+      noteSuccessor(node, undefined, undefined, news['needs'] as VmNeeds | undefined);
+      const differs = ['settings', 'node', 'needs'].some(
+        (key) => JSON.stringify(olds[key]) !== JSON.stringify(news[key]),
+      );
       return differs || runContext(env).ranBefore?.[node.name] ? 'update' : 'same';
     },
     create: (inputs) => Promise.resolve({ id: String((inputs['node'] as { uuid: string }).uuid) }),

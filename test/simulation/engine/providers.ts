@@ -122,7 +122,7 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
 }
 
 /** As the hooks of components/lifecycle/settingsGuards.ts. */
-function refuseUnplanned({ env }: Process, node: string, harm: Harmful): void {
+export function refuseUnplanned({ env }: Process, node: string, harm: Harmful): void {
   try {
     requirePermission(node, harm, permissionIn(env, node));
   } catch (error) {

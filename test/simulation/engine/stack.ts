@@ -55,6 +55,7 @@ export class SimulatedStack {
     await this.driver.awake();
     const model = new EngineModel(this.site.backend.entries, [], IDLE);
     const whole = this.whole(this.driver, target, { replace, isPreview: true });
+    await whole?.compareDisks(model);
     const ofNodes = this.planned(model, whole?.nodes ?? this.describe(this.driver, replace).values());
     for (const step of whole?.preview(model, ofNodes) ?? ofNodes) onEvent?.(eventOf('before', step));
   }
@@ -105,7 +106,6 @@ export class SimulatedStack {
     provider.env = engine.env;
     void engine.ended.then(() => world.clock.after(OUTLIVES, () => provider.kill()));
     const whole = this.whole(provider, target, { replace });
-    const nodes = whole?.nodes ?? [...this.describe(provider, replace).values()];
     let failed = false;
     const model = new EngineModel(backend.entries, backend.pending, {
       show: (when, step, error) => {
@@ -122,9 +122,10 @@ export class SimulatedStack {
       },
       mayContinue: () => !failed && signal?.aborted !== true && engine.engine?.alive === true,
     });
-    const chains = nodes.map((goals) => (target ? targeted(model, goals, target) : goals));
-    this.planned(model, chains);
     const updateNodes = async (): Promise<void> => {
+      const nodes = whole?.nodes ?? [...this.describe(provider, replace).values()];
+      const chains = nodes.map((goals) => (target ? targeted(model, goals, target) : goals));
+      this.planned(model, chains);
       const results = await Promise.allSettled(chains.map((goals) => model.update(goals)));
       const wrong = results.find((result) => result.status === 'rejected');
       if (wrong) throw wrong.reason instanceof Error ? wrong.reason : new Error(String(wrong.reason));

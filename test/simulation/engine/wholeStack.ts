@@ -6,6 +6,7 @@ import type { StackConfig } from '../../../config/schema';
 import type { Site } from '../ports';
 import type { Process } from '../process';
 import { product } from '../product';
+import { ProxmoxResources } from '../proxmox/resources';
 import { stepPortsOf } from '../world/stepPorts';
 import { PREFIX } from './backend';
 import { type EngineModel, type Entry, type Goal, type Provider, type Step, UNKNOWN } from './model';
@@ -28,8 +29,10 @@ const ORDER = [
   'File',
   'template',
   'TalosNode',
+  'DataDisk',
   'NodeIdentity',
   'VmLegacy',
+  'DataDiskSize',
   'ConfigurationApply',
   'Bootstrap',
 ].concat(['NodeReady', 'EtcdMembership', 'LinstorEvacuation', 'NodeDrain', 'HealthGate', 'ClusterRole']);
@@ -43,7 +46,12 @@ const idOf = (text: string): string => createHash('sha256').update(text).digest(
  */
 export class WholeStack {
   readonly shared: Goal[];
-  readonly nodes: Goal[][];
+  /** Only on the lab's Proxmox. */
+  private readonly resources: ProxmoxResources | undefined;
+  private readonly disks: Goal[];
+  private readonly describe: () => Goal[][];
+  /** Undefined until they are needed, and again when the volume of a data disk has become known. */
+  private described: Goal[][] | undefined;
 
   /** @param targets undefined: all resources. @param isPreview it does not know the id of a new schematic. */
   constructor(
@@ -70,7 +78,15 @@ export class WholeStack {
       ...run,
       onlyNodes: names,
     });
-    this.nodes = nodes.map((node) => withDependencies(goals.get(node.name)!, node));
+    const resources = world.proxmox && new ProxmoxResources(world, world.proxmox, { process, env, replace, config });
+    this.resources = resources;
+    this.disks = nodes.flatMap((node) => resources?.dataDisk(node, schematic) ?? []);
+    this.describe = () =>
+      nodes.map((node) => {
+        const own = goals.get(node.name)!;
+        const disks = this.disks.filter(({ parent }) => parent === own[0]!.parent);
+        return withDependencies(resources?.ofNode(own, node, schematic) ?? own, node, disks);
+      });
     const first = goals.get(plan.first.name)!.find(({ urn }) => urn.endsWith('-config'))!;
     this.shared = [
       plain(SCHEMATIC, 'schematic-standard', { schematic: text }, [], idOf(text)),
@@ -82,8 +98,17 @@ export class WholeStack {
     ];
   }
 
+  get nodes(): Goal[][] {
+    return (this.described ??= this.describe());
+  }
+
   private get goals(): Goal[] {
-    return [...this.shared, ...this.nodes.flat()];
+    return [...this.shared, ...this.disks, ...this.nodes.flat()];
+  }
+
+  /** Call before a preview: the provider of data disks may ask Proxmox, and the VMs get its answer. */
+  async compareDisks(model: EngineModel): Promise<void> {
+    await this.resources?.compare(this.disks, model.entries);
   }
 
   /** @param ofNodes the steps of the nodes that the program describes. */
@@ -95,17 +120,19 @@ export class WholeStack {
       type: old.type,
       old,
     }));
-    return [...this.shared.flatMap((goal) => model.preview([goal])), ...ofNodes, ...deleted];
+    return [...[...this.shared, ...this.disks].flatMap((goal) => model.preview([goal])), ...ofNodes, ...deleted];
   }
 
   /** @param updateNodes runs the chains of the nodes. @throws the error of the engine. */
   async update(model: EngineModel, updateNodes: () => Promise<void>): Promise<void> {
+    await this.compareDisks(model);
     const { targets, goals } = this;
     const before = inOrder(model.entries);
     const isTarget = ({ urn }: Goal): boolean => targets?.includes(urn) ?? true;
     if (targets) refuseTargets(before, goals, targets);
     try {
-      for (const goal of this.shared.filter(isTarget)) await model.update([goal]);
+      for (const goal of [...this.shared, ...this.disks].filter(isTarget)) await model.update([goal]);
+      if (this.resources?.readVolumes(model.entries) === true) this.described = undefined;
       await updateNodes();
       for (const old of deletions(before, inOrder(model.entries), goals, targets))
         await model.remove(old, this.providerOf(old));
@@ -113,6 +140,14 @@ export class WholeStack {
     } finally {
       model.entries = inOrder(model.entries);
     }
+  }
+
+  /** Creates what is in the lab's Proxmox. @returns the state after a first build. */
+  async build(model: EngineModel): Promise<Entry[]> {
+    for (const goal of [...this.shared, ...this.disks]) await model.update([goal]);
+    this.resources?.readVolumes(model.entries);
+    for (const goal of this.nodes.flat().filter(({ type }) => type === VM_TYPE)) await model.update([goal]);
+    return this.built().map((entry) => model.find(entry.urn) ?? entry);
   }
 
   /** The state after a first build, whose templates and VMs the world has already. */
@@ -138,7 +173,8 @@ export class WholeStack {
 
   private templates(templates: ClusterPlan['templates'], schematic: string): Goal[] {
     const made = urnOf(SCHEMATIC, 'schematic-standard');
-    const goals = templates.flatMap(({ key, vmId, host, name, release }): Goal[] => {
+    const goals = templates.flatMap((planned): Goal[] => {
+      const { key, vmId, host, name, release } = planned;
       const fileName = `talos-${release.talos}-${schematic}`;
       const image = plain(IMAGE, `image-${host}-standard-${release.talos}`, { nodeName: host, fileName }, [made]);
       const inputs = {
@@ -149,10 +185,17 @@ export class WholeStack {
         description: describeImage(release.talos, schematic),
       };
       const provider = this.templateProvider({ ...release, schematic });
-      return [
-        image,
-        { urn: urnOf(VM_TYPE, `template-${key}`), type: VM_TYPE, inputs, provider, dependencies: [made, image.urn] },
-      ];
+      const template = {
+        urn: urnOf(VM_TYPE, `template-${key}`),
+        type: VM_TYPE,
+        inputs,
+        provider,
+        dependencies: [made, image.urn],
+      };
+      const { resources } = this;
+      return resources
+        ? [resources.image(planned, schematic, image), resources.template(planned, image, template)]
+        : [image, template];
     });
     return [...new Map(goals.map((goal) => [goal.urn, goal])).values()];
   }
@@ -176,12 +219,13 @@ export class WholeStack {
     const { world } = this.site;
     const { clock, deps } = stepPortsOf(world, this.process);
     const ctx = { clock, report: (line: string) => world.tell(line) };
+    if (type === VM_TYPE && this.resources) return this.resources.deleter();
     if (type === VM_TYPE)
       return inputs['template'] ? this.templateProvider() : vmProvider(world, this.process, undefined as never, false);
     const identity = inputs as unknown as LifecycleInputs;
     if (type.endsWith('NodeIdentity'))
       return { delete: () => removeNode(identity, ctx, deps).then(() => world.truth.noteRemoved(identity.node.name)) };
-    if (!type.startsWith('pulumi-nodejs:')) return { delete: () => Promise.resolve() };
+    if (!type.startsWith('pulumi-nodejs:') || type.includes(':DataDisk')) return { delete: () => Promise.resolve() };
     // Each update has a new process, which has not seen the successor of a removed node.
     const step = urn.split('-').at(-1) as LifecycleStep;
     return {
@@ -201,13 +245,14 @@ function plain(type: string, name: string, inputs: Goal['inputs'], dependencies:
 }
 
 /** As components/talosNode.ts. */
-function withDependencies(goals: Goal[], node: ClusterPlan['nodes'][number]): Goal[] {
+function withDependencies(goals: Goal[], node: ClusterPlan['nodes'][number], disks: Goal[]): Goal[] {
   const component = { ...plain(NODE_TYPE, node.name, {}, []), urn: goals[0]!.parent! };
   const schematic = node.inPlace?.release ? [] : [urnOf(SCHEMATIC, 'schematic-standard')];
   const template = node.kept || node.inPlace ? [] : [urnOf(VM_TYPE, `template-${node.template}`)];
   const chain = goals.map((goal, index): Goal => {
     const own = goal.type === VM_TYPE ? template : goal.urn.endsWith('-gate') ? [urnOf(BOOTSTRAP, 'bootstrap')] : [];
-    return { ...goal, dependencies: index === 0 ? [] : [goals[index - 1]!.urn, ...schematic, ...own] };
+    const before = goals.slice(0, index).findLast(({ type }) => !type.endsWith('DataDiskSize'));
+    return { ...goal, dependencies: before ? [before.urn, ...schematic, ...own] : disks.map(({ urn }) => urn) };
   });
   return [component, ...chain];
 }

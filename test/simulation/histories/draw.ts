@@ -1,5 +1,7 @@
+import type { ActionId } from '../../../driver/plan/drift/actions';
 import { Random } from '../random';
 import { editNames, type EditName } from './edits';
+import { IN_PROXMOX } from './inProxmox';
 import type { ByHand } from './site';
 
 /** What an owner does. Each step has its own seed, so it stays the same when a shrunk history leaves out another one. */
@@ -19,6 +21,11 @@ export type Step = { seed: number } & (
   | { does: 'killed run' }
   | { does: 'rollback' }
   | { does: 'by hand'; what: ByHand['what'] }
+  | { does: 'in Proxmox'; what: ActionId }
+  /** `roll --replace` with the node that the owner has last touched in Proxmox. */
+  | { does: 'replace' }
+  /** A host with a control plane and a worker dies. It is removed from Proxmox, or it returns. */
+  | { does: 'lost host' | 'silent host' }
   /** Does what prox-ops advises, until the cluster matches the stack file. */
   | { does: 'settle' }
 );
@@ -49,6 +56,33 @@ export function historyOf(seed: number, length: number, isLab = false): Step[] {
     add({ does: steps.length + 1 < length && random.chance(0.4) ? 'whole run' : 'settle' });
   }
   return steps;
+}
+
+/** Edits that give a node a new VM, or change its VM. */
+const OF_VMS: EditName[] = ['host', 'address', 'memory', 'cores', 'system disk', 'data disk', 'tag'];
+
+/** One or two things done in Proxmox, often with an edit that meets them, and then what prox-ops advises. */
+export function proxmoxHistoryOf(seed: number): Step[] {
+  const random = new Random(seed);
+  const actions = Object.keys(IN_PROXMOX) as ActionId[];
+  const sometimes = (chance: number, step: object): object[] => (random.chance(chance) ? [step] : []);
+  const act = (): object => ({ does: 'in Proxmox', what: random.pick(actions) });
+  const edit = (): object => ({ does: 'edit', kinds: [random.pick(random.chance(0.8) ? OF_VMS : editNames(false))] });
+  const replace = { does: 'replace' };
+  const ofHost = (): object[] => [
+    { does: random.chance(0.75) ? 'lost host' : 'silent host' },
+    ...sometimes(0.3, { does: 'settle' }).flatMap((settle) => [settle, act()]),
+  ];
+  const ofVms = (): object[] => [
+    act(),
+    ...sometimes(0.3, act()),
+    ...sometimes(0.1, { does: 'refresh' }),
+    ...sometimes(0.3, edit()),
+    ...sometimes(0.4, random.pick([replace, replace, replace, { does: 'whole run' }, { does: 'killed run' }])),
+  ];
+  const steps = [...(random.chance(0.1) ? ofHost() : ofVms()), { does: 'settle' }, ...sometimes(0.3, replace)];
+  if (steps.at(-1) === replace) steps.push({ does: 'settle' });
+  return steps.map((step) => ({ ...step, seed: random.below(2 ** 31) }) as Step);
 }
 
 /** Without the command `release`. */

@@ -18,7 +18,7 @@ type Release = { talos: string; kubernetes: string };
 export class StackView {
   private readonly config: Record<string, unknown>;
 
-  constructor(text: string) {
+  constructor(readonly text: string) {
     this.config = (parse(text) as { config: Record<string, unknown> }).config;
   }
 

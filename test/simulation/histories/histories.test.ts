@@ -1,20 +1,41 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../product';
-import { historyOf, shrunk, type Step } from './draw';
+import { product, ROOT } from '../product';
+import { shrunk, type Step } from './draw';
 import { EDITS } from './edits';
-import { LENGTH, liveThrough } from './simulate';
+import { IN_PROXMOX } from './inProxmox';
+import { ProxmoxHistory } from './proxmoxHistory';
+import { historyWith, liveThrough } from './simulate';
 
 /** `npm run simulate -- --histories` and the nightly workflow run new ones. */
-const FIXED = 6;
+const SEEDS = [2, 3, 10, 18, 20, 26, 30, 40];
 
 describe('simulated histories', () => {
-  for (let seed = 1; seed <= FIXED; seed++)
+  for (const seed of SEEDS)
     it(`reach no dead end with the seed ${seed}`, async () => {
-      const failure = await liveThrough(historyOf(seed, LENGTH), seed % 2 === 0);
+      const failure = await liveThrough(...historyWith(seed));
       assert.equal(failure, undefined, `${failure}\nReplay it: npm run simulate -- --histories --seed ${seed}`);
     });
+
+  it('can do each action that the product lists for Proxmox', () => {
+    const { ACTIONS } = product('build/driver/plan/drift/actions');
+    assert.deepEqual(Object.keys(IN_PROXMOX).sort(), Object.keys(ACTIONS).sort());
+  });
+
+  it('notice a VM that is deleted although its successor lacks a bridge (I16)', async () => {
+    const history = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
+    const { site, proxmox } = history;
+    // The bridge vanishes after the last look of the run, right before the deletion.
+    site.world.trouble = ({ request }) => {
+      if (request.startsWith('DELETE /nodes/thor/qemu/112')) proxmox.site.hosts.find('thor')!.bridges = [];
+      return {};
+    };
+    await history.run(['roll', '--replace', 'w2']);
+    assert.deepEqual(history.violations(), [
+      "I16: VM 112 'w2' was deleted while its successor lacked the bridge vmbr0 on thor",
+    ]);
+  });
 
   it('draw their edits from the rows of the manual', () => {
     const rows = readFileSync(join(ROOT, 'docs/config-changes.md'), 'utf8').replaceAll(/ +/g, ' ');

@@ -1,4 +1,4 @@
-import type { WayOut } from '@prox-ops/operations/runtime/finding';
+import type { WayOut, Ways } from '@prox-ops/operations/runtime/finding';
 import { Random } from '../random';
 import type { Step } from './draw';
 import { edited, EDITS, type EditKind, type EditName, otherPatch, StackView } from './edits';
@@ -7,6 +7,8 @@ import { Undecided } from './undecided';
 
 /** A history has broken I13, I14 or I15 of docs/guarantees.md, or a safety rule. */
 export class Broken extends Error {}
+
+type Difference = Status['differences'][number];
 
 const BLOCKED = 2;
 /** Each change by hand and each refused edit may need a round. */
@@ -21,12 +23,13 @@ export class Owner {
   private readonly undecided = new Undecided();
   /** No run has succeeded since one was killed. */
   private wasKilled = false;
+  private view: StackView | undefined;
   /** The codes of the blockers for which edits were taken back. */
   readonly refusals = new Set<string>();
 
   constructor(
-    private readonly site: HistorySite,
-    private readonly tell: (line: string) => void,
+    protected readonly site: HistorySite,
+    protected readonly tell: (line: string) => void,
   ) {}
 
   /** @throws Broken. */
@@ -42,13 +45,31 @@ export class Owner {
     else if (step.does === 'partial run') await this.partialRun(random);
     else if (step.does === 'killed run') await this.killedRun(random);
     else if (step.does === 'rollback') await this.rollback(random);
-    else await this.settle(random);
+    else if (step.does === 'settle') await this.settle(random);
+    else await this.inProxmox(step, random);
     const violations = this.site.violations();
     if (violations.length > 0) throw new Broken(violations.join('; '));
   }
 
-  private get stack(): StackView {
-    return new StackView(this.site.text);
+  /** Only `ProxmoxOwner` takes these steps. */
+  protected inProxmox(...[{ does }]: [Step, Random]): Promise<void> {
+    return Promise.reject(new Error(`this cluster has no step '${does}'`));
+  }
+
+  /** Its machine is no longer what the owner has left. */
+  protected forget(node: string): void {
+    this.undecided.decide(node);
+    this.ranBefore.delete(node);
+  }
+
+  /** No edit so far can be taken back. */
+  protected keepEdits(): void {
+    this.earlier = [];
+  }
+
+  protected get stack(): StackView {
+    if (this.view?.text !== this.site.text) this.view = new StackView(this.site.text);
+    return this.view;
   }
 
   private async edit(kind: EditName, random: Random): Promise<void> {
@@ -151,17 +172,15 @@ export class Owner {
     this.earlier = [];
   }
 
-  private async settle(random: Random): Promise<void> {
+  protected async settle(random: Random): Promise<void> {
     for (let round = 1; round <= ROUNDS; round++) {
       const status = await this.site.status().catch(() => undefined);
-      const { node, ways } = status?.differences.filter((one) => one.ways).sort(stoppedFirst)[0] ?? {};
-      const way = ways && (ways.keep?.command && random.chance(0.5) ? ways.keep : ways.undo);
-      // Proxmox gives a VM other memory only when it starts.
-      const isOnly =
-        status?.differences.length === 1 && !status.isUnfinished && !status.differences[0]?.text.startsWith('memory');
-      if (!status?.isUnfinished) this.undecided.decide(node);
-      const ended =
-        way && !status?.isUnfinished ? await this.follow(way, way === ways.keep && isOnly) : await this.roll([]);
+      const first = status && this.firstAdvice(status);
+      const way = first?.ways && chosen(first.ways, random);
+      const isOnly = status?.differences.length === 1 && !status.isUnfinished;
+      const mustNotRestart = isOnly && way === first?.ways?.keep && first !== undefined && isKeptAsItRuns(first);
+      if (!status?.isUnfinished) this.undecided.decide(first?.node);
+      const ended = way && !status?.isUnfinished ? await this.follow(way, first, mustNotRestart) : await this.roll([]);
       if (status && matches(status) && ended.begun.length > 0)
         throw new Broken(`status calls all nodes up to date, but roll changes ${ended.begun.join(', ')}`);
       if (ended.exitCode !== 0) await this.getPast(ended, random);
@@ -170,30 +189,51 @@ export class Owner {
     throw new Broken(`the advice goes in circles: ${JSON.stringify(await this.site.status())}`);
   }
 
+  /** `status` names a node that is down first, and no other advice until it runs. */
+  protected firstAdvice({ differences }: Status): Difference | undefined {
+    const isKept = ({ ways }: Difference): number => Number(ways?.keep !== undefined);
+    return differences.filter(({ ways }) => ways).sort((left, right) => isKept(left) - isKept(right))[0];
+  }
+
   /** @param mustNotRestart it keeps the only difference of the cluster. */
-  private async follow({ text, edits = [], command }: WayOut, mustNotRestart: boolean): Promise<Ended> {
+  protected async follow(
+    ...[way, , mustNotRestart]: [way: WayOut, about: Blocker, mustNotRestart: boolean]
+  ): Promise<Ended> {
+    const { text, edits = [], first = [], command } = way;
     this.tell(text);
     if (!command) throw new Broken(`a script cannot follow this advice: ${text}`);
     const boots = async (): Promise<string> =>
       JSON.stringify(Object.values(await this.site.nodes()).map(({ boot }) => boot));
-    const [before, [program, ...args]] = [await boots(), command];
+    const before = await boots();
     this.site.text = edited(this.site.text, edits);
-    if (program === 'qm') {
-      const node = this.stack.names().find((name) => String(this.stack.nodes[name]!.vmId) === args[1]);
-      await this.site.byHand(node ?? args[1]!, { what: 'migrate', host: args[2]! });
-      return { exitCode: 0, begun: [], output: '' };
+    for (const words of first) {
+      const { exitCode, output } = await this.enter(words, way);
+      if (exitCode !== 0) throw new Broken(`this advice fails: ${text}\n${output}`);
     }
-    const ended = args[0] === 'roll' ? await this.roll(args.slice(1)) : await this.run(args);
-    if (args[0] === 'start' && ended.exitCode !== 0) throw new Broken(`this advice fails: ${text}\n${ended.output}`);
+    const ended = await this.enter(command, way);
+    if (command[1] !== 'roll' && ended.exitCode !== 0) throw new Broken(`this advice fails: ${text}\n${ended.output}`);
     if (mustNotRestart && (await boots()) !== before) throw new Broken(`a node was restarted for this advice: ${text}`);
     return ended;
   }
 
+  private enter(command: string[], way: WayOut): Promise<Ended> {
+    const [program, ...args] = command;
+    if (program !== 'prox-ops') return this.shell(command, way);
+    return args[0] === 'roll' ? this.roll(args.slice(1)) : this.run(args);
+  }
+
+  /** The only advice for a host's shell that these changes by hand get: `qm migrate ID HOST`. */
+  protected async shell(...[[, , id = '', host = '']]: [command: string[], way: WayOut]): Promise<Ended> {
+    const node = this.stack.names().find((name) => String(this.stack.nodes[name]!.vmId) === id);
+    await this.site.byHand(node ?? id, { what: 'migrate', host });
+    return { exitCode: 0, begun: [], output: '' };
+  }
+
   /** A blocker either has its ways out, or it refuses an edit. */
-  private async getPast({ blockers = [], output }: Ended, random: Random): Promise<void> {
-    const { node, ways } = blockers.find((one) => one.ways) ?? {};
-    this.undecided.decide(node);
-    if (ways) return void (await this.follow(ways.keep?.command && random.chance(0.5) ? ways.keep : ways.undo, false));
+  protected async getPast({ blockers = [], output }: Ended, random: Random): Promise<void> {
+    const first = blockers.find((one) => one.ways);
+    this.undecided.decide(first?.node);
+    if (first?.ways) return void (await this.follow(chosen(first.ways, random), first, false));
     for (const { code } of blockers.length > 0 ? blockers : [{ code: 'no plan' }]) this.refusals.add(code ?? '');
     if (this.takeBack() || (await this.clearRollback())) return;
     throw new Broken(`a dead end: ${blockers.map(({ code }: Blocker) => code).join(', ')}\n${output}`);
@@ -206,7 +246,7 @@ export class Owner {
   }
 
   /** @param hasRolled a whole `roll` has just succeeded. */
-  private async isSettled(hasRolled: boolean): Promise<boolean> {
+  protected async isSettled(hasRolled: boolean): Promise<boolean> {
     const status = await this.site.status();
     const edits = status.differences.filter(({ ways }) => !ways);
     if (hasRolled && edits.length > 0)
@@ -240,7 +280,7 @@ export class Owner {
   }
 
   /** I13: a plan without blockers runs to its end. */
-  private async roll(flags: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
+  protected async roll(flags: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
     const before = await this.site.nodes();
     const ended = await this.run(['roll', ...flags], killedAt, meanwhile);
     this.wasKilled = ended.exitCode === 'killed' || (this.wasKilled && ended.exitCode !== 0);
@@ -252,7 +292,7 @@ export class Owner {
     return ended;
   }
 
-  private async run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
+  protected async run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
     this.undecided.follow(this.stack);
     const ended = await this.site.run(args, killedAt, meanwhile);
     const codes = ended.blockers?.map(({ code }) => code).join(', ');
@@ -269,9 +309,14 @@ function matches({ differences, unread, isUnfinished }: Status): boolean {
   return differences.length + unread.length === 0 && !isUnfinished;
 }
 
-/** `status` names a node that is down first, and no other advice until it runs. */
-function stoppedFirst(left: Status['differences'][number], right: Status['differences'][number]): number {
-  return Number(left.ways?.keep !== undefined) - Number(right.ways?.keep !== undefined);
+/** Either way, as long as a script can follow it. */
+function chosen({ keep, undo }: Ways, random: Random): WayOut {
+  return keep?.command && (random.chance(0.5) || !undo.command) ? keep : undo;
+}
+
+/** Proxmox gives a VM other hardware only when it starts, and a data disk gets its holder only while the VM is off. */
+function isKeptAsItRuns({ text, action }: Difference): boolean {
+  return !text.startsWith('memory') && !/^(hardware|options|(move|restore)-data-disk)$/.test(action ?? '');
 }
 
 function releaseOf(node: Pick<TrueNode, 'talos' | 'kubernetes'> | undefined): string {

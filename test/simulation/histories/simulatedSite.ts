@@ -4,6 +4,7 @@ import { parseDocument } from 'yaml';
 import { VM_TYPE } from '../engine/program';
 import { readVm } from '../engine/providers';
 import { product } from '../product';
+import type { RollRequest } from '../request';
 import { type Options, type Run, SimulatedSite } from '../site';
 import { HOST } from '../stackFile';
 import { sessionOf } from '../world/clients';
@@ -45,9 +46,14 @@ const FLAGS = {
 export class SimulatedHistory implements HistorySite {
   readonly site: SimulatedSite;
 
-  /** @param keepsDisks see `RollRequest`. */
-  constructor(keepsDisks: boolean, story?: string[]) {
-    this.site = new SimulatedSite({ nodes: [], method: 'history', ...(keepsDisks && { keepsDisks }) });
+  /** @param keepsDisks and `storages`: see `RollRequest`. */
+  constructor(keepsDisks: boolean, story?: string[], storages?: RollRequest['storages']) {
+    this.site = new SimulatedSite({
+      nodes: [],
+      method: 'history',
+      ...(keepsDisks && { keepsDisks }),
+      ...(storages && { storages }),
+    });
     this.site.world.story = story;
     this.site.world.truth.rollback = 'requested';
   }
@@ -68,6 +74,7 @@ export class SimulatedHistory implements HistorySite {
     let phases = 0;
     const start = (): Run => {
       if (command === 'abort') return site.abort();
+      if (command === 'reboot') return site.reboot('laptop', operand);
       if (command === 'start') return site.start();
       if (command === 'host') return operand === 'drain' ? this.drain() : site.resume();
       if (command === 'rollback' && !values.clear) return site.rollback(operand);
@@ -218,13 +225,20 @@ export class SimulatedHistory implements HistorySite {
 
   private async ended(start: () => Run): Promise<string> {
     await this.wait();
-    const { result, process } = start();
-    return this.site.world.clock.run(Promise.race([result, process.ended.then(() => 'killed')]), 48 * 60 * MINUTE);
+    const ended = this.site.world.clock.delay(0).then(() => {
+      const { result, process } = start();
+      return Promise.race([result, process.ended.then(() => 'killed')]);
+    });
+    return this.passing(ended, 48 * 60 * MINUTE);
   }
 
   /** People do not type at once. */
-  private wait(): Promise<void> {
-    const { clock } = this.site.world;
-    return clock.run(clock.delay(2 * MINUTE), 60 * MINUTE);
+  protected wait(): Promise<void> {
+    return this.passing(this.site.world.clock.delay(2 * MINUTE));
+  }
+
+  /** Lets time pass until the work is done. */
+  protected passing<T>(work: Promise<T>, limit = 60 * MINUTE): Promise<T> {
+    return this.site.world.clock.run(work, limit);
   }
 }

@@ -1,5 +1,6 @@
 import type { Ways } from '@prox-ops/operations/runtime/finding';
 import { parseAllDocuments } from 'yaml';
+import type { ActionId } from '../../../driver/plan/drift/actions';
 
 /** What a node really has, as the world knows it and not as prox-ops reports it. */
 export interface TrueNode {
@@ -20,10 +21,12 @@ export interface Blocker {
   node?: string | undefined;
   message?: string;
   ways?: Ways;
+  /** Of a difference: what was done in Proxmox. */
+  action?: ActionId;
 }
 
 export interface Status {
-  differences: { node: string; text: string; ways?: Ways }[];
+  differences: { node: string; text: string; ways?: Ways; action?: ActionId }[];
   unread: string[];
   /** A run has left a node out of service. */
   isUnfinished: boolean;

@@ -26,7 +26,7 @@ export function sessionOf(world: World, process: Process): Session {
     kubernetes: new KubernetesClient(world, process),
     apiServers: apiServersOf(world),
     talos: talosOf(world, process),
-    proxmox: proxmoxOf(world, process),
+    proxmox: world.proxmox?.clientOf(process) ?? proxmoxOf(world, process),
     linstor: linstorOf(world, process),
   };
   world.onSession(session);
@@ -223,11 +223,11 @@ function talosOf(world: World, process: Process): Talos {
       ),
     kubeconfig: () => Promise.resolve(''),
     ...{ specs: (address: string, kind: string) => on(address, `get ${kind}`, () => []) },
-    volumes: (address) => on(address, 'get volumes', volumesOf),
+    volumes: (address) => on(address, 'get volumes', (vm) => volumesOf(machines.hasDataDisk(vm))),
     downloadedBytes: (address) => on(address, 'usage', (vm) => vm.downloaded ?? 0),
     loopPools: (address) => on(address, 'get discoveredvolumes', () => []),
     dataDiskContents: (address) =>
-      on(address, 'get discoveredvolumes', (vm) => (vm.disks?.scsi1 ? [`disk-${machines.dataOf(vm)}`] : [])),
+      on(address, 'get discoveredvolumes', (vm) => (machines.hasDataDisk(vm) ? [`disk-${machines.dataOf(vm)}`] : [])),
   };
 }
 
@@ -238,9 +238,9 @@ function statusOf({ stage }: Vm): { stage: string; ready: boolean; unmet: string
 }
 
 /** Longhorn's directory is on the data disk, if that is kept. */
-function volumesOf({ disks }: Vm): { id: string; phase: string; disk: string }[] {
+function volumesOf(hasDataDisk: boolean): { id: string; phase: string; disk: string }[] {
   const system = { id: 'EPHEMERAL', phase: 'ready', disk: '/dev/sda' };
-  return disks?.scsi1 === undefined ? [system] : [system, { id: 'u-longhorn', phase: 'ready', disk: '/dev/sdb' }];
+  return hasDataDisk ? [system, { id: 'u-longhorn', phase: 'ready', disk: '/dev/sdb' }] : [system];
 }
 
 function linstorOf(world: World, process: Process): Linstor {

@@ -26,6 +26,7 @@ export class Machines {
   /** The next machine that gets a release has this defect with it. */
   nextDefect: Defect | undefined;
   onBoot: (vm: Vm) => void = () => undefined;
+  onStop: (vm: Vm) => void = () => undefined;
   private generation = 1;
 
   constructor(
@@ -37,7 +38,10 @@ export class Machines {
     this.controlPlanes = new ControlPlanes(clock, api);
     this.etcd = new Etcd(
       clock,
-      (address) => this.at(address)?.stage === 'running',
+      (address) => {
+        const vm = this.at(address);
+        return vm?.stage === 'running' && !vm.hasOldEtcd;
+      },
       (address, runs) => {
         const vm = this.at(address);
         if (vm && runs) this.controlPlanes.start(vm);
@@ -68,6 +72,14 @@ export class Machines {
     return volume === undefined ? undefined : this.find((vm) => vm.disks?.unused0 === volume);
   }
 
+  keepsData(vm: Vm): boolean {
+    return vm.data?.isKept ?? this.holderOf(vm) !== undefined;
+  }
+
+  hasDataDisk({ data, disks }: Vm): boolean {
+    return (data?.id ?? disks?.scsi1) !== undefined;
+  }
+
   private find(isWanted: (vm: Vm) => boolean): Vm | undefined {
     for (const vm of this.vms.values()) if (isWanted(vm)) return vm;
     return undefined;
@@ -75,7 +87,7 @@ export class Machines {
 
   /** Which disks have the node's data: they differ for each VM, unless another one owns them. */
   dataOf(vm: Vm): number {
-    return (this.holderOf(vm) ?? vm).generation;
+    return vm.data?.id ?? (this.holderOf(vm) ?? vm).generation;
   }
 
   clone(vm: Pick<Vm, 'vmId' | 'name' | 'host' | 'release' | 'address'>): Vm {
@@ -151,6 +163,7 @@ export class Machines {
     vm.running = false;
     vm.stage = 'off';
     this.leave(vm);
+    this.onStop(vm);
   }
 
   /** Talos ignores the request while it boots. */
@@ -182,7 +195,7 @@ export class Machines {
 
   destroy(vm: Vm): void {
     const { node } = vm;
-    const isKept = this.holderOf(vm) !== undefined;
+    const isKept = this.keepsData(vm);
     this.stop(vm);
     if (node) for (const storage of this.storage) storage.disksDeleted(node.name, isKept);
     if (this.vms.get(vm.vmId) === vm) this.vms.delete(vm.vmId);
@@ -200,7 +213,8 @@ export class Machines {
     const { node } = vm;
     if (!node) return;
     vm.stage = 'running';
-    if (node.role === 'controlplane') this.etcd.start({ name: node.name, address: vm.address, disk: vm.generation });
+    if (node.role === 'controlplane' && !vm.hasOldEtcd)
+      this.etcd.start({ name: node.name, address: vm.address, disk: vm.generation });
     if (vm.broken === 'kubelet') return;
     this.later(vm, KUBELET, () => this.register(vm, node));
     if (node.satellite) this.startSatellite(vm, KUBELET);
@@ -210,7 +224,7 @@ export class Machines {
     const { address } = vm;
     this.later(vm, wait + SATELLITE, () => {
       const { node } = vm;
-      if (node?.satellite !== true) return;
+      if (node?.satellite !== true || (vm.data && !this.hasDataDisk(vm))) return;
       this.linstor.satelliteUp({ node: node.name, address, generation: this.dataOf(vm), dataBytes: DATA_BYTES });
     });
   }

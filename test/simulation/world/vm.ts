@@ -25,6 +25,10 @@ export interface Vm {
   tags?: string;
   /** Its data disk: `scsi1` of a node's VM, `unused0` of the holder, which owns the disk. */
   disks?: { scsi1?: string; unused0?: string };
+  /** Only on the lab's Proxmox: which data its data disk has, if it has one, and whether that outlives the VM. */
+  data?: { id?: number; isKept: boolean };
+  /** It has booted from an old copy of its system disk, so its member of etcd crashes. */
+  hasOldEtcd?: true;
   /** The arguments of the provider that its options in Proxmox follow. Only if the world `showsOptions`. */
   inputs?: Record<string, unknown>;
   lock?: string;

@@ -2,6 +2,7 @@ import type { ProxmoxSite } from '@prox-ops/operations';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import { VirtualClock } from '../clock';
 import { NO_TROUBLE, type Call, type Process, type Surroundings, type Trouble } from '../process';
+import { Hosts } from '../proxmox/hosts';
 import { KUSTOMIZATION, Truth } from '../truth';
 import { ApiServer } from './apiServer';
 import type { Session } from './session';
@@ -35,6 +36,8 @@ export class World implements Surroundings {
   readonly truth: Truth = new Truth(this);
   readonly hosts: string[];
   readonly processes = new Map<number, Process>();
+  /** The lab's Proxmox, in place of the few answers in clients.ts and proxmoxTasks.ts. */
+  readonly proxmox: Hosts | undefined;
   /** What happened, for the reader of a failure. Undefined: not recorded. */
   story: string[] | undefined;
   /** Proxmox shows the options of the VMs, and all machines have a configuration. Only histories need that. */
@@ -50,10 +53,13 @@ export class World implements Surroundings {
     readonly plan: ClusterPlan,
     /** Whether data disks outlive the VMs of their nodes. */
     readonly keepsDisks = false,
+    /** Those of the lab's Proxmox, if the world has it. */
+    labHosts?: string[],
   ) {
     this.hosts = [...new Set(plan.nodes.flatMap(({ host }) => host || []))];
     this.workloads.onVolume = (volume, node, used) => this.linstor.use(volume, node, used);
-    for (const template of plan.templates) this.addTemplate(template);
+    this.proxmox = labHosts && new Hosts(this.clock, this.processes, labHosts);
+    for (const template of labHosts ? [] : plan.templates) this.addTemplate(template);
   }
 
   readonly onCall = (call: Call): Trouble => {
@@ -117,7 +123,8 @@ export class World implements Surroundings {
     const vm = this.machines.clone({ vmId, name, host, address, release });
     Object.assign(vm, { uuid, running: true, stage: 'running', bootId: `boot-${vm.generation}` } satisfies Partial<Vm>);
     vm.node = { name, role, satellite };
-    if (node.hardware.dataDisk !== undefined && this.keepsDisks) vm.disks = { scsi1: this.addHolder(node) };
+    if (node.hardware.dataDisk !== undefined && this.keepsDisks && !this.proxmox)
+      vm.disks = { scsi1: this.addHolder(node) };
     if (role === 'controlplane') this.machines.etcd.bootstrap({ name, address, disk: vm.generation });
     this.machines.register(vm, vm.node);
     if (role === 'controlplane') this.machines.controlPlanes.start(vm, true);
@@ -138,12 +145,21 @@ export class World implements Surroundings {
 
   /** A volume of a provisioner such as local-path. @returns a function that moves its data away. */
   addLocalVolume(node: string): () => void {
-    const path = `/api/v1/persistentvolumes/local-${node}`;
+    return this.addVolumeOf(node, `local-${node}`, '/var/local-path', 'cache');
+  }
+
+  /** The same on the node's data disk. */
+  addPhotos(node: string): void {
+    this.addVolumeOf(node, 'photos', `${LONGHORN_DISK}/photos`, 'photos');
+  }
+
+  private addVolumeOf(node: string, name: string, folder: string, claim: string): () => void {
+    const path = `/api/v1/persistentvolumes/${name}`;
     const expression = { key: 'kubernetes.io/hostname', operator: 'In', values: [node] };
     this.api.put(path, {
       spec: {
-        local: { path: '/var/local-path' },
-        claimRef: { namespace: 'default', name: 'cache' },
+        local: { path: folder },
+        claimRef: { namespace: 'default', name: claim },
         nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [expression] }] } },
       },
       status: { phase: 'Bound' },

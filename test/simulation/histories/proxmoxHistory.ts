@@ -1,0 +1,209 @@
+import { parseArgs } from 'node:util';
+import { checkRestoredDisk, giveDiskBack } from '@prox-ops/operations/dataDisk/restoredDisk';
+import { isDiskless } from '../../../lab/linstor/model/state.js';
+import { isUpToDate } from '../../../lab/linstor/model/drbd.js';
+import { SuccessorRule } from '../../../lab/monitor/successor.js';
+import type { ProxmoxCluster } from '../../../lab/proxmox/cluster.js';
+import { reasonOf } from '../../../lab/proxmox/errors.js';
+import { EngineModel } from '../engine/model';
+import { VM_TYPE } from '../engine/program';
+import { SimulatedStack } from '../engine/stack';
+import { WholeStack } from '../engine/wholeStack';
+import { nodeInLease } from '../oneNodeFirst';
+import { Process } from '../process';
+import { product } from '../product';
+import { type Data, dataOn, Guests } from '../proxmox/guests';
+import type { Hosts } from '../proxmox/hosts';
+import { forgetDataDisks } from '../proxmox/resources';
+import { refreshed } from '../proxmox/vmPlugin';
+import { wiredTo } from '../proxmox/wiring';
+import type { RollRequest } from '../request';
+import { SimulatedHistory } from './simulatedSite';
+import type { ByHand, Ended, Meanwhile, Status } from './site';
+
+const { disksOf } = product('build/driver/cli/commands/restoreDisk');
+
+const HOUR = 3_600_000;
+const QUIET = {
+  show: () => undefined,
+  work: (_label: string, act: () => Promise<unknown>) => act(),
+  mayContinue: () => true,
+};
+
+/** This worker has the only copy of a volume on its data disk. */
+export const WITH_PHOTOS = 'w1';
+
+/** A simulated cluster on the lab's Proxmox, with its real VM plugin, hooks and providers of data disks. */
+export class ProxmoxHistory extends SimulatedHistory {
+  private guests!: Guests;
+  private successors!: SuccessorRule;
+  private lastStatus: { at: string; status: Status } | undefined;
+  private photos: Data | undefined;
+
+  static async start(storages: NonNullable<RollRequest['storages']>, story?: string[]): Promise<ProxmoxHistory> {
+    const history = new ProxmoxHistory(true, story, storages);
+    await history.build();
+    return history;
+  }
+
+  get proxmox(): ProxmoxCluster {
+    return this.hosts.cluster;
+  }
+
+  private get hosts(): Hosts {
+    return this.site.world.proxmox!;
+  }
+
+  /** Lets the owner work in Proxmox, who may give up data there. */
+  async inProxmox<T>(act: () => Promise<T> | T): Promise<T> {
+    this.checkData();
+    this.guests.flush();
+    const result = await this.passing(Promise.resolve().then(act));
+    for (const [node, data] of this.guests.newest) if (!this.exists(data)) this.guests.newest.delete(node);
+    await this.wait();
+    return result;
+  }
+
+  /** Runs advice for the shell of a host. */
+  async shell(command: string[], host: string | undefined): Promise<Ended> {
+    this.guests.flush();
+    const failure = await this.passing(this.proxmox.console.run(command, host)).then(() => undefined, reasonOf);
+    await this.wait();
+    return { exitCode: failure === undefined ? 0 : 1, begun: [], output: failure ?? '' };
+  }
+
+  override async run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
+    const ended = await (args[0] === 'restore-disk' ? this.restoreDisk(args) : super.run(args, killedAt, meanwhile));
+    const { api } = this.site.world;
+    if (ended.exitCode !== 'killed')
+      this.successors.checkMissing((name) => api.at(`/api/v1/nodes/${name}`) !== undefined);
+    return ended;
+  }
+
+  override async refresh(): Promise<void> {
+    const { backend } = this.site;
+    const entries = await this.outside('refresh', (process) =>
+      Promise.all(
+        backend.entries.map(async (entry) => (entry.type === VM_TYPE ? refreshed(this.hosts, process, entry) : entry)),
+      ),
+    ).catch(() => backend.entries);
+    // The engine forgets a VM that is gone, and that anything depends on it.
+    const kept = entries.flatMap((entry) => entry ?? []);
+    const isKept = (urn: string): boolean => kept.some((entry) => entry.urn === urn);
+    backend.entries = kept.map((entry) => ({ ...entry, dependencies: (entry.dependencies ?? []).filter(isKept) }));
+  }
+
+  override async byHand(node: string, change: ByHand): Promise<void> {
+    const { vmId } = this.site.world.machines.of(node)!;
+    const qm = (...words: (string | number)[]): Promise<Ended> =>
+      this.inProxmox(() => undefined).then(() => this.shell(['qm', ...words.map(String)], undefined));
+    if (change.what === 'stop') await qm('stop', vmId);
+    else if (change.what === 'memory') await qm('set', vmId, '--memory', change.memory);
+    else if (change.what === 'migrate') await qm('migrate', vmId, change.host, '--online', '--with-local-disks');
+    else await super.byHand(node, change);
+  }
+
+  /** It is the costliest command, and an owner asks again only after something has happened. */
+  override async status(): Promise<Status> {
+    const now = (): string => `${this.site.world.clock.now()} ${this.text}`;
+    if (this.lastStatus?.at !== now()) this.lastStatus = { status: await super.status(), at: now() };
+    return this.lastStatus.status;
+  }
+
+  /** Whether a run has left a node out of service. */
+  isUnfinished(): boolean {
+    const { world, backend } = this.site;
+    return (
+      nodeInLease(world) !== undefined ||
+      backend.pending.length > 0 ||
+      backend.entries.some(({ pendingReplacement }) => pendingReplacement)
+    );
+  }
+
+  override violations(): string[] {
+    this.checkData();
+    return super.violations();
+  }
+
+  /** What a cluster that matches its stack file must have besides: all members of etcd, and its data. */
+  flaws(): string[] {
+    const { machines, linstor, api } = this.site.world;
+    const nodes = [...machines.vms.values()].flatMap(({ node }) => node ?? []);
+    const members = machines.etcd.members.map(({ hostname }) => hostname).sort();
+    const wanted = nodes.flatMap(({ name, role }) => (role === 'controlplane' ? name : [])).sort();
+    const isServing = (name: string): boolean =>
+      machines.serves(name) && api.at(`/api/v1/nodes/${name}`)?.spec.unschedulable !== true;
+    const good = linstor.model.cluster.replicas().filter((replica) => !isDiskless(replica) && isUpToDate(replica));
+    const volumes = [...linstor.model.cluster.definitions.values()];
+    return [
+      ...nodes.flatMap(({ name }) => (isServing(name) ? [] : `${name} is not in service`)),
+      ...(members.join() === wanted.join() && machines.etcd.live().length === wanted.length
+        ? []
+        : [`etcd has the members ${members.join()}, of which ${machines.etcd.live().length} run`]),
+      ...volumes.flatMap((one) => (good.some(({ definition }) => definition === one) ? [] : `${one.name} has no copy`)),
+      ...(machines.of(WITH_PHOTOS)?.data?.id === this.photos?.id ? [] : [`${WITH_PHOTOS} lacks its photos`]),
+    ];
+  }
+
+  protected override async passing<T>(work: Promise<T>, limit = HOUR): Promise<T> {
+    const { world, backend } = this.site;
+    return wiredTo(this.hosts, world.clock, () => super.passing(work, limit)).finally(() =>
+      forgetDataDisks(backend.entries),
+    );
+  }
+
+  private async build(): Promise<void> {
+    const { world, backend } = this.site;
+    const model = new EngineModel([], [], QUIET);
+    backend.entries = await this.outside('up', (process) =>
+      new WholeStack(this.site, process, {}, undefined, {}).build(model),
+    );
+    this.guests = new Guests(world, this.hosts);
+    this.photos = this.guests.newest.get(WITH_PHOTOS);
+    world.addPhotos(WITH_PHOTOS);
+    this.successors = new SuccessorRule(
+      (_, what) => world.truth.violate(`I16: ${what}`),
+      () => this.proxmox.parts(),
+    );
+    this.hosts.events.subscribe((event) => this.successors.onEvent(event, 'by' in event && event.by !== 'hand'));
+  }
+
+  /** A command that takes no lease. */
+  private async outside<T>(command: string, act: (process: Process) => Promise<T>): Promise<T> {
+    const { world } = this.site;
+    const process = new Process(world, 'laptop', command);
+    return this.passing(world.clock.delay(0).then(() => act(process))).finally(() => process.kill());
+  }
+
+  private async restoreDisk(args: string[]): Promise<Ended> {
+    const { values, positionals } = parseArgs({ args, options: { from: { type: 'string' } }, allowPositionals: true });
+    const { site } = this;
+    const restore = async (): Promise<string> => {
+      // It looks for the state on this machine first, which takes no virtual time.
+      const reader = new Process(site.world, 'laptop', 'restore-disk');
+      const stack = new SimulatedStack(site, reader, []).asStack();
+      const disks = await disksOf(stack, site.file.read().config, positionals[1] ?? '', {
+        from: Number(values.from),
+      }).finally(() => reader.kill());
+      return this.outside('restore-disk', async (process) => {
+        const { writer } = this.hosts.clientOf(process);
+        for (const disk of disks) await checkRestoredDisk(writer, disk);
+        for (const disk of disks) await giveDiskBack(writer, disk);
+        return '';
+      });
+    };
+    const output = await restore().catch(String);
+    return { exitCode: output === '' ? 0 : 1, begun: [], output };
+  }
+
+  /** Neither a run nor its advice may delete what a node has written to its data disk. */
+  private checkData(): void {
+    for (const [node, data] of this.guests.newest)
+      if (!this.exists(data)) this.site.world.truth.violate(`the data disk of ${node} was deleted`);
+  }
+
+  private exists({ id, written }: Data): boolean {
+    const all = this.proxmox.site.volumes.all().map(({ content }) => dataOn(content));
+    return all.some((other) => other?.id === id && other.written === written);
+  }
+}

@@ -20,7 +20,7 @@ import { migrationsIn, readState } from './state';
 import type { Permission } from '@prox-ops/operations/runtime/permission';
 import { keptFile } from '../../config/reading/keptFiles';
 import { undecidedIn } from './handChanges';
-import { removedHostsIn } from './removedHosts';
+import { leftDrivesIn, removedHostsIn } from './lostHosts';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
 export type Permissions = Record<string, Permission>;
@@ -135,7 +135,13 @@ async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {
   const state = await readState(stack);
   const placed = {
     ...options,
-    run: mergedContext(migrationsIn(state), await undecidedIn(stack, state), hosts, options.run ?? {}),
+    run: mergedContext(
+      migrationsIn(state),
+      leftDrivesIn(state, config),
+      await undecidedIn(stack, state),
+      hosts,
+      options.run ?? {},
+    ),
   };
   await withNeededPlugins((more) => runOnce(stack, placed, act, { ...memory, ...variables, ...more }));
 }

@@ -19,31 +19,28 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
   let backup: ReturnType<ReturnType<typeof byHand>['backup']>;
   let before: Record<string, number>;
   let data: unknown;
+  const contents = () => structuredClone(dataDisk(engine, WORKER).content);
 
   it('asks another host while that one is silent, and does not count it as lost', async () => {
-    [backup, before, data] = [byHand().backup(WORKER_VM), generations(engine), dataDisk(engine, WORKER)];
+    [backup, before, data] = [byHand().backup(WORKER_VM), generations(engine), contents()];
     byHand().killHost(HOST);
     await untilUnknown(engine, CONTROL_PLANE, WORKER);
     const status = await engine.exits(0, 'status');
-    console.log(status, data);
     assert.match(status, /uses\s+the\s+host\s+heimdall/);
     assert.match(status, /its\s+host\s+baldar\s+is\s+offline/);
 
     for (const node of [CONTROL_PLANE, WORKER]) setKey(engine, `nodes.${node}.host`, NEXT_HOST);
-    console.log((await engine.proxOps('plan')).output);
     await assertBlocked(engine, 'vm-on-silent-host', 'roll', '--yes');
   });
 
   it('names the folder that keeps the ids of the VMs after the host was removed', async () => {
     byHand().removeHost(HOST);
-    console.log((await engine.proxOps('status')).output);
     assert.match(await engine.exits(0, 'status'), /mv \/etc\/pve\/nodes\/baldar/);
     await assertBlocked(engine, 'removed-host-has-vms', 'roll', '--yes');
   });
 
   it('names restore-disk for the data that is gone', async () => {
     byHand().removeHostFolder(HOST);
-    console.log((await engine.proxOps('status')).output);
     console.log((await engine.proxOps('plan')).output);
     const blockers = await assertBlocked(engine, 'linstor-last-copy-gone', 'roll', '--yes');
     assert.match(blockers, /restore-disk k8s-work-2 --from VMID/);
@@ -62,7 +59,7 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
     assert.deepEqual([hosts[CONTROL_PLANE], hosts[WORKER]], [NEXT_HOST, NEXT_HOST]);
     for (const name of ['k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1'])
       assert.equal(generations(engine)[name], before[name]);
-    console.log(dataDisk(engine, WORKER));
+    assert.deepEqual(contents(), data);
     await engine.exits(0, 'health', '--wait');
   });
 

@@ -8,6 +8,7 @@ import type { ActionId } from './actions';
 import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
 import { command, inTurn, onHost } from './ways';
+import { DEAD_HOST } from '@prox-ops/operations/runtime/runbooks';
 
 /** No data disk has this slot, so no holder has the id that follows from it. */
 const SLOT_OF_CLONE = 32;
@@ -101,7 +102,9 @@ export function powerOf(config: StackConfig, { wanted, recorded, live }: Sides):
   if (row === null)
     return down('delete', 'deleted', `its VM ${vmId} does not exist`, command('create it again', ...replace));
   if (row.status === undefined)
-    return down('host-shutdown', 'unknown', `its host ${row.node} is offline`, { text: 'Switch that host on.' });
+    return down('host-shutdown', 'unknown', `its host ${row.node} is offline`, {
+      text: `Switch that host on. If it never returns: ${DEAD_HOST}`,
+    });
   const state = row.status === 'running' ? guestState : row.status;
   if (PAUSED.includes(state)) {
     const purpose = state === 'io-error' ? 'resume it once its storage has room and works' : 'resume it';

@@ -74,6 +74,8 @@ export interface NodeInRun {
   isReplaced?: boolean;
   /** It gets a new VM only because the user has asked for it. */
   isRequested?: boolean;
+  /** The state shows that it had a VM with its id on another host, which may have left its cloud-init drive. */
+  hadDrive?: boolean;
   /** Its new VM, if it gets one, is a linked clone of its template instead of a copy. */
   isLinked?: boolean;
   /** Its template was copied before the drain. Its new VM takes that disk before it starts. */
@@ -190,6 +192,7 @@ const NODE_FORMS: Record<keyof NodeInRun, Form> = {
   undecided: NAMES,
   isReplaced: FLAG,
   isRequested: FLAG,
+  hadDrive: FLAG,
   isLinked: FLAG,
   hasCopiedDisk: FLAG,
   isUpgraded: FLAG,

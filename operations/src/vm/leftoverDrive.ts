@@ -23,6 +23,8 @@ export interface NextVm {
   host: string;
   /** Of its cloud-init drive. */
   storage: string;
+  /** See `NodeInRun`. A host that is lost deletes nothing, so no task proves whose drive it is. */
+  hadDrive?: boolean | undefined;
 }
 
 /**
@@ -80,7 +82,7 @@ async function doubtAbout(api: Api, vm: NextVm, { volid, size = Infinity }: Volu
   if (size > LARGEST) return 'it is larger than a cloud-init drive and may hold data';
   const { shared = 1 } = (await readStorages(api, vm.host)).find(({ storage }) => storage === vm.storage) ?? {};
   // VM ids are only unique within one Proxmox cluster.
-  if (shared === 0 || (await wasLeftByDeletion(api, vm.vmId, volid))) return undefined;
+  if (shared === 0 || vm.hadDrive === true || (await wasLeftByDeletion(api, vm.vmId, volid))) return undefined;
   return `it may belong to another Proxmox cluster that uses ${vm.storage}`;
 }
 

@@ -16,6 +16,7 @@ import type { VmDevices } from '../preflight/hostDevices.js';
 import { findLeftoverDrive, removeLeftoverDrive } from './leftoverDrive.js';
 import { proxOps, remedyText } from '../runtime/remedy.js';
 import { named } from '../runtime/words.js';
+import { nodeInRun } from '../runtime/runContext.js';
 
 export interface ProxmoxAccess {
   /** https://host:8006 */
@@ -83,8 +84,9 @@ export async function freeCloudInitDrive(
 ): Promise<string | undefined> {
   if (storage === undefined) return undefined;
   const api = new ProxmoxWriter(endpoint, token, realClock);
-  if (!isPreview) return removeLeftoverDrive(api, { ...vm, storage }, realClock);
-  await findLeftoverDrive(api, { ...vm, storage });
+  const next = { ...vm, storage, hadDrive: nodeInRun(vm.name).hadDrive };
+  if (!isPreview) return removeLeftoverDrive(api, next, realClock);
+  await findLeftoverDrive(api, next);
   return undefined;
 }
 

@@ -51,6 +51,11 @@ describe('a cloud-init drive that a deleted VM has left behind', () => {
     assert.ok(exists(drive()));
   });
 
+  it('is deleted on shared storage if the node had it on a host that is lost', async () => {
+    put('vms-ceph');
+    assert.equal(await removeLeftoverDrive(proxmoxOf(lab).writer, { ...next(), hadDrive: true }, realClock), drive());
+  });
+
   it('is deleted on local storage, unless another VM uses it', async () => {
     put('local-lvm');
     const other = lab.cluster.byHand.create({ name: 'other', host: 'odin', options: { ide2: drive('local-lvm') } });

@@ -6,6 +6,10 @@ import { CommandError } from '../run/exit';
 import { proxmoxToken } from './access';
 import type { ReadableStack } from './directRead';
 import { clusterPorts } from './ports';
+import { placeOf } from '../../config/nodes/placement';
+import { valueAt } from '../../config/reading/values';
+import { appliedVm } from './appliedVm';
+import type { StackState } from './state';
 
 /**
  * Tells the policies on which hosts no control plane can be placed any more. Proxmox is asked only if control planes share a
@@ -22,4 +26,16 @@ export async function removedHostsIn(stack: ReadableStack, config: StackConfig |
     return { removedHosts: empty.filter((_, index) => states[index] === 'removed').map(({ name }) => name) };
   };
   return ask().catch(onError([ProxmoxError, CommandError], () => ({})));
+}
+
+/** Marks the nodes that get another host, and keep their VM id and their storage. */
+export function leftDrivesIn(state: StackState, config: StackConfig | undefined): RunContext {
+  const moved = state.builtNodes().filter(({ name, host, vmId }) => {
+    const node = config?.nodes[name];
+    if (!config || !node || node.host === host || node.vmId !== vmId) return false;
+    // A host may have its own storage, and the state of an earlier release does not have that of a VM that is gone.
+    const storage = valueAt(appliedVm(state, name), ['initialization', 'datastoreId']);
+    return (storage ?? placeOf(config, { ...node, host }, 'storage')) === placeOf(config, node, 'storage');
+  });
+  return moved.length > 0 ? { nodes: Object.fromEntries(moved.map(({ name }) => [name, { hadDrive: true }])) } : {};
 }

@@ -38,6 +38,9 @@ import { proxOps } from '../runtime/remedy.js';
 import { ended, named } from '../runtime/words.js';
 import { toleranceFindings } from './etcd.js';
 
+/** The blockers of a node whose VM Proxmox still lists on a host that does not answer. */
+const DEAD_HOST = ['vm-on-silent-host', 'removed-host-has-vms'];
+
 const { blocker } = findingsAbout('reachability');
 
 export interface Preflight {
@@ -92,11 +95,11 @@ export function findProblems(
     ...(site ? proxmoxFindings(site, request, inProgress) : []),
     ...(state ? workloadFindings(state, snapshot, request).filter(stillApplies) : []),
   ];
-  // Until their ids are free, the nodes of a removed host do not count as gone. The other findings would call them broken.
-  const leftOver = ofNodes.filter(
-    ({ code, node = '' }) => code === 'removed-host-has-vms' && !inProgress.includes(node),
+  // The nodes of such a host do not count as gone yet. The other findings would call them broken, with other remedies.
+  const ofDeadHost = ofNodes.filter(
+    ({ code = '', node = '' }) => DEAD_HOST.includes(code) && !inProgress.includes(node),
   );
-  if (leftOver.length > 0) return { findings: leftOver, replicas: {}, storage: {} };
+  if (ofDeadHost.length > 0) return { findings: ofDeadHost, replicas: {}, storage: {} };
   const findings = [
     ...unreachable(snapshot),
     ...leaseFindings(lease, at, gone),

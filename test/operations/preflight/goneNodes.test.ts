@@ -108,10 +108,11 @@ describe('a node that gets another host while its VM is still listed', () => {
     assertBlocks(await planned([]), 'removed-host-has-vms', 'mv /etc/pve/nodes/pve2');
   });
 
-  it('gives no other advice until that folder is gone', async () => {
+  it('gives no other advice until the host is back, or its folder is gone', async () => {
     const world = cluster();
     world.ready('w2', false);
     assert.deepEqual(codes(await planned([], world), 'blocker'), ['removed-host-has-vms']);
+    assert.deepEqual(codes(await planned([{ name: 'pve2', online: false }], world), 'blocker'), ['vm-on-silent-host']);
   });
 });
 

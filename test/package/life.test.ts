@@ -14,9 +14,9 @@ import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { version } from '../../package.json';
 import { RELEASES } from '../compat/releases';
-import { generations, setKey } from '../support/engine-cluster';
+import { generations } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
-import { addDataDisk, installPackage, PROXMOX, stackIn, STATE, withNpm } from '../support/installedPackage';
+import { addDataDisk, installPackage, PROXMOX, STATE, withNpm } from '../support/installedPackage';
 import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
 import { NPM_12 } from '../support/nodePrograms';
@@ -156,18 +156,24 @@ describe('the life of a cluster with the installed package', () => {
     await run('node', '-e', 'for (const file of process.argv.slice(1)) require(`prox-ops/build/${file}`)', ...modules);
   });
 
-  // test/e2e/tutorial.test.ts has `plan` and an upgrade in place, also with the installed package.
-  it("replaces the worker for a new release, and updates the user's resource", async () => {
+  it('plans a new release, and upgrades the control plane in place', async () => {
     await proxOps('release', NEW);
-    setKey(stackIn(folder), 'nodes.home-ctrl-1.release', 'a');
+    assert.match(await proxOps('plan'), /home-ctrl-1[^]*home-work-1/);
+    const before = machines();
+    await proxOps('roll', '--nodes', 'home-ctrl-1', '--yes');
+    assert.equal(await get('nodes', '..osImage'), `Talos (${NEW}) Talos (${OLD})`);
+    assert.deepEqual(machines(), before);
+  });
+
+  it("replaces the worker, and updates the user's resource", async () => {
     const [before, uid] = [machines(), await get('configmap/nodes', '.metadata.uid')];
     await proxOps('roll', '--strategy', 'replace', '--yes');
-    assert.equal(await get('nodes', '..osImage'), `Talos (${OLD}) Talos (${NEW})`);
+    assert.equal(await get('nodes', '..osImage'), `Talos (${NEW}) Talos (${NEW})`);
     assert.deepEqual(
       Object.keys(before).filter((name) => machines()[name] !== before[name]),
       ['home-work-1'],
     );
-    assert.deepEqual(JSON.parse(await get('configmap/nodes', '.data')), { 'home-ctrl-1': OLD, 'home-work-1': NEW });
+    assert.deepEqual(JSON.parse(await get('configmap/nodes', '.data')), { 'home-ctrl-1': NEW, 'home-work-1': NEW });
     assert.equal(await get('configmap/nodes', '.metadata.uid'), uid);
   });
 

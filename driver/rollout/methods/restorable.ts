@@ -1,5 +1,6 @@
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/inPlace';
+import { lacksNewParts } from '@prox-ops/operations/methods/inPlace/otherForm';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
@@ -55,8 +56,7 @@ export class Restorable implements Method {
     const leased = lease?.inProgress.find(({ node }) => node === name);
     const undo = leased && undoOf(leased);
     if (undo) return takeBackSettings(options, name, undo);
-    if (leased?.installBoot && (await (await this.steps()).withoutLease('upgrade', hasPendingInstallation)))
-      return this.reinstall();
+    if (leased?.installBoot && (await this.isHalfInstalled())) return this.reinstall();
     if (progress.isHalfReplaced) {
       const restoring = await this.restoring(progress, new PhaseTracker(name, log));
       // Neither a policy nor Ctrl-C may keep the node out of service.
@@ -116,6 +116,16 @@ export class Restorable implements Method {
       },
       onEvent: (event) => events.add(event),
     };
+  }
+
+  /** Whether its next boot may start another release, or it still lacks the settings that were removed for that one. */
+  private async isHalfInstalled(): Promise<boolean> {
+    const { applied } = await nodeInputs(this.options.stack, this.name);
+    const steps = await this.steps();
+    return steps.withoutLease(
+      'upgrade',
+      async (step) => (await hasPendingInstallation(step)) || lacksNewParts(step, applied),
+    );
   }
 
   /** Installs the release that it runs, over the one that its next boot would start. */

@@ -3,6 +3,7 @@ import { readEtcd } from '@prox-ops/operations/cluster/etcdView';
 import { UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { PreconditionFailed, mismatchText } from '@prox-ops/operations/runtime/errors';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { etcdOf } from '../../../config/releases/etcd';
@@ -56,9 +57,12 @@ export function talosRollback(
   const { config, inputs, joined = inputs.release } = running;
   const { name } = inputs.node;
   const [etcd, newer] = [joined, release].map(({ talos }) => etcdOf(config, name, talos));
+  // The same release is installed over an interrupted one, which may have been older.
+  const mayLackParts = !readsNewForm(release.talos) || release.talos === joined.talos;
   const previous = {
     image: installerImage(config, joined.schematic, joined.talos, running.planned),
     release: joined,
+    ...(mayLackParts && { configuration: running.applied }),
     ...(etcd !== undefined && isOlderEtcd(etcd, newer) && { etcd }),
   };
   return new UpgradeRollback({ ...inputs, release }, stepOptions(options, name), previous, withoutApi);

@@ -15,6 +15,7 @@ import { CommandError, ExitCode, failAs } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../../engine/ports';
 import { unlessDown } from '@prox-ops/operations/node/unlessDown';
+import { appliedConfiguration } from '../../plan/machines/compare';
 import { askedMachine, blockOnSilence } from '../../plan/askedMachine';
 
 interface KnownNode {
@@ -23,6 +24,8 @@ interface KnownNode {
   inputs: StepInputs;
   /** The release with which it last passed the health checks. */
   joined: ReleaseTarget | undefined;
+  /** Its machine configuration in the state. A secret. */
+  applied: string | undefined;
 }
 
 /** A node that will be changed in place, with the release that it runs now. */
@@ -80,6 +83,7 @@ export async function nodeInputs(stack: Stack, name: string, read?: StackState):
     config,
     planned,
     joined: state.releaseOf(name),
+    applied: appliedConfiguration(state, name),
     inputs: withControlPlanes({ node, access, settings }, state.members()),
   };
 }

@@ -13,7 +13,7 @@ import { rebootMachine } from '../../node/reboots.js';
 import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { checkBeforeStop } from './beforeStop.js';
-import { addNewParts, installRelease, readableBy } from './otherForm.js';
+import { addNewParts, installRelease, lacksNewParts, readableBy } from './otherForm.js';
 import { machineOf, unlessDown } from '../../node/unlessDown.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
@@ -90,6 +90,8 @@ export interface Installer {
   release: ReleaseTarget;
   /** Its version of etcd, if that is older than the one that it replaces. */
   etcd?: string;
+  /** The node's configuration with that release, if the other one may have removed parts of it. A secret. */
+  configuration?: string | undefined;
 }
 
 /** Installs the Talos of its inputs. */
@@ -184,9 +186,17 @@ export class UpgradeRollback extends InPlace {
   change(): Promise<void> {
     const { steps, previous } = this;
     this.machine = 'changed';
-    const write = this.withoutApi ? onlyWithoutApi : fenced;
-    const install = (step: Step): Promise<void> =>
-      installRelease(step, { talos: previous.release.talos, image: previous.image }, write);
+    const { configuration, image, release } = previous;
+    const install = async (step: Step): Promise<void> => {
+      if (this.withoutApi) await installRelease(step, { talos: release.talos, image }, onlyWithoutApi);
+      else {
+        const { installBoot = '' } = (await requireLease(step)).progress;
+        const note = (boot: string): Promise<void> => recordProgress(step, { installBoot: boot || installBoot });
+        await installRelease(step, { talos: release.talos, image }, fenced, note);
+      }
+      if (configuration !== undefined && (await lacksNewParts(step, configuration)))
+        await addNewParts(step, configuration);
+    };
     return steps.phase('roll back', () => steps[this.withoutApi ? 'withoutLease' : 'underLease']('upgrade', install));
   }
 

@@ -47,21 +47,28 @@ export async function installRelease(
   const apply = (text: string): Promise<void> =>
     write(step, () => step.session.talos.applyConfiguration(step.node.address, text, 'no-reboot'));
   let mayBeInstalled = false;
+  // While the settings are missing, the lease must show an installation: after a kill, that makes a run return them.
+  await note?.(await step.session.talos.bootId(step.node.address));
   step.report(`removing the settings that Talos ${talos} cannot read`);
   try {
     await apply(forms.readable);
-    await upgradeMachine(step, image, write, async (boot) => {
-      await note?.(boot);
-      mayBeInstalled = boot !== '';
-    });
+    await upgradeMachine(step, image, write, (boot) => Promise.resolve(void (mayBeInstalled = boot !== '')));
   } catch (error) {
-    // The next run would take the missing settings for a change by hand, and would not restore them.
     if (!mayBeInstalled)
-      await apply(forms.live).catch((cause: unknown) =>
-        step.report(`the removed settings could not be restored: ${messageOf(cause)}`),
-      );
+      await apply(forms.live)
+        .then(() => note?.(''))
+        .catch((cause: unknown) => step.report(`the removed settings could not be restored: ${messageOf(cause)}`));
     throw error;
   }
+}
+
+/** Whether the machine has this configuration, but for the parts that were removed for a release that it does not run. */
+export async function lacksNewParts({ session, node }: Step, configuration: string | undefined): Promise<boolean> {
+  if (configuration === undefined) return false;
+  const readable = forOlderTalos(configuration);
+  if (riskyChanges(readable, configuration).length === 0) return false;
+  if (!readsNewForm(await session.talos.version(node.address))) return false;
+  return riskyChanges(await session.talos.machineConfiguration(node.address), readable).length === 0;
 }
 
 /** Call after an upgrade, while the node is still drained. @param configuration with what its earlier release could not read. */

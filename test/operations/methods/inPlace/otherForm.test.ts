@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { TalosError } from '../../../../operations/src/clients/talos';
-import { Upgrade, UpgradeRollback } from '../../../../operations/src/methods/inPlace/inPlace';
+import {
+  hasPendingInstallation,
+  Upgrade,
+  UpgradeRollback,
+  type InPlace,
+} from '../../../../operations/src/methods/inPlace/inPlace';
 import { changeNodes } from '../../../../operations/src/procedure/changeNodes';
 import { addressOf, RELEASE, World } from '../../support/world';
 
@@ -62,6 +67,51 @@ describe('an installation across Talos 1.14', () => {
     it('keeps the older form if the next boot may start the older release', async () => {
       failWith('connection reset by peer');
       assert.deepEqual(await install('v1.14.8', 'v1.13.9', live), ['unfinished', 'apply no-reboot']);
+    });
+  });
+
+  describe('that is interrupted', () => {
+    const live = withDocument('kind: FilesystemTrimConfig\ninterval: 1h');
+    const NEWER = { ...RELEASE, talos: 'v1.14.8' };
+    const run = (method: InPlace) =>
+      world.clock.run(changeNodes([method], { report: () => undefined, ended: () => undefined }));
+    const backTo = (release: typeof RELEASE, configuration?: string) =>
+      new UpgradeRollback(world.inputs('w1'), world.run('run-1'), { image: release.talos, release, configuration });
+
+    const methods = {
+      'a downgrade': () =>
+        new Upgrade(
+          { ...world.inputs('w1'), release: { ...RELEASE, talos: 'v1.13.9' } },
+          world.run('run-1'),
+          'v1.13.9',
+        ),
+      'a rollback': () => backTo(RELEASE),
+    };
+    for (const [title, make] of Object.entries(methods))
+      it(`shows in the lease whenever ${title} writes the configuration`, async () => {
+        Object.assign(world.machine('w1'), { version: 'v1.14.8', configuration: live });
+        world.talos.upgrade = () => Promise.reject(new TalosError('other', 'error pulling upgrade image'));
+        const method = make();
+        const isPending = () => method.steps.withoutLease('upgrade', hasPendingInstallation);
+        const apply = world.talos.applyConfiguration.bind(world.talos);
+        const seen: boolean[] = [];
+        world.talos.applyConfiguration = async (...given) => {
+          seen.push(await isPending());
+          return apply(...given);
+        };
+        await run(method);
+        assert.deepEqual([...seen, await world.clock.run(isPending())], [true, true, false]);
+      });
+
+    it('returns the removed settings with the release that reads them', async () => {
+      Object.assign(world.machine('w1'), { version: 'v1.14.8', configuration: MAIN });
+      assert.deepEqual([await run(backTo(NEWER, live)), world.machine('w1').configuration], ['changed', live]);
+    });
+
+    it('does not overwrite a change by hand for them', async () => {
+      const byHand = `${MAIN}  sysctls: { a: b }\n`;
+      Object.assign(world.machine('w1'), { version: 'v1.14.8', configuration: byHand });
+      assert.deepEqual([await run(backTo(NEWER, live)), world.machine('w1').configuration], ['changed', byHand]);
     });
   });
 

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { parseAllDocuments } from 'yaml';
 import { CONTROL_PLANE } from '../kubernetes/names.js';
 import type { ClusterPki, Machine } from '../world/world.js';
+import { apiServerDocuments, withoutNewerDocuments } from './newer-documents.js';
 
 export type Role = 'controlplane' | 'worker';
 
@@ -103,15 +104,14 @@ export class MachineConfiguration {
     readonly text: string,
     readonly v1alpha1: V1Alpha1,
     private readonly documents: Document[],
+    private readonly ofApiServer: object[],
   ) {}
 
   /** @throws Error when the text is not YAML. @returns undefined when it has no v1alpha1 document. */
   static parse(text: string): MachineConfiguration | undefined {
-    const documents = parseAllDocuments(text).map((document) => {
-      const problem = document.errors[0];
-      if (problem) throw new Error(`error decoding document: yaml: ${problem.message.split('\n')[0]}`);
-      return (document.toJS() ?? {}) as Document;
-    });
+    const [problem] = parseAllDocuments(text).flatMap(({ errors }) => errors);
+    if (problem) throw new Error(`error decoding document: yaml: ${problem.message.split('\n')[0]}`);
+    const documents = parseAllDocuments(withoutNewerDocuments(text)).map((one) => (one.toJS() ?? {}) as Document);
     const main = documents.find(({ kind, version }) => kind === undefined && version === 'v1alpha1');
     return (
       main &&
@@ -119,6 +119,7 @@ export class MachineConfiguration {
         text,
         main as V1Alpha1,
         documents.filter((document) => document !== main),
+        apiServerDocuments(text),
       )
     );
   }
@@ -211,7 +212,7 @@ export class MachineConfiguration {
   }
 
   get staticPods(): { version: string; revision: string } {
-    const settings = JSON.stringify(this.v1alpha1.cluster?.apiServer ?? {});
+    const settings = JSON.stringify([this.v1alpha1.cluster?.apiServer ?? {}, this.ofApiServer]);
     const revision = createHash('sha256').update(settings).digest('hex').slice(0, 8);
     return { version: this.clusterPki.kubernetesVersion, revision };
   }

@@ -2,35 +2,11 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { parseAllDocuments } from 'yaml';
 
 const run = promisify(execFile);
 
 /** talosctl rejected a machine configuration. The message is talosctl's. */
 export class ConfigurationRefused extends Error {}
-
-/** The documents of Talos 1.14 that the lab's machines accept, with their fields. They have no effect there. */
-const SINCE_1_14 = new Map([
-  ['FilesystemTrimConfig', ['interval']],
-  ['FilesystemScrubConfig', ['interval']],
-  ['SecurityProfileConfig', ['workloadIsolation']],
-  ['EtcFileConfig', ['name', 'mode', 'contents']],
-]);
-
-/** What the pinned talosctl can validate for a machine with Talos 1.14. @throws ConfigurationRefused for an unknown field. */
-export function withoutNewerDocuments(text: Buffer): Buffer {
-  const documents = parseAllDocuments(text.toString('utf8'));
-  const older = documents.filter((document) => {
-    const fields = SINCE_1_14.get(String(document.get('kind')));
-    if (!fields) return true;
-    const unknown = Object.keys(document.toJS() as object).find(
-      (key) => !['apiVersion', 'kind', ...fields].includes(key),
-    );
-    if (unknown !== undefined) throw new ConfigurationRefused(`unknown keys found during decoding:\n${unknown}`);
-    return false;
-  });
-  return older.length === documents.length ? text : Buffer.from(older.map(String).join(''));
-}
 
 /**
  * Validates a machine configuration with the real talosctl.

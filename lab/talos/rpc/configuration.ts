@@ -1,8 +1,9 @@
 import { whyReboot } from '../configuration-changes.js';
 import { MachineConfiguration } from '../configuration.js';
 import { atLeast } from '../factory/version.js';
+import { whyRefused, withoutNewerDocuments } from '../newer-documents.js';
 import { reboot } from '../sequences.js';
-import { ConfigurationRefused, validateConfiguration, withoutNewerDocuments } from '../validation.js';
+import { ConfigurationRefused, validateConfiguration } from '../validation.js';
 import type { CallContext, Methods, Guest, Boot } from '../context.js';
 import { ADMIN } from './roles.js';
 import { invalidArgument, permissionDenied, unimplemented } from './status.js';
@@ -60,8 +61,11 @@ async function apply(guest: Guest, request: ApplyRequest, { roles, signal }: Cal
 
 async function validate(boot: Boot, data: Buffer, signal: AbortSignal): Promise<string[]> {
   const { talosctl, world } = boot.fleet;
+  const readsNewer = atLeast(boot.system.version, 1, 14);
+  const refusal = readsNewer ? whyRefused(data.toString('utf8')) : undefined;
+  if (refusal !== undefined) throw invalidArgument(refusal);
   try {
-    const known = atLeast(boot.system.version, 1, 14) ? withoutNewerDocuments(data) : data;
+    const known = readsNewer ? Buffer.from(withoutNewerDocuments(data.toString('utf8'))) : data;
     return await validateConfiguration(talosctl, known, world.directory, signal);
   } catch (error) {
     throw error instanceof ConfigurationRefused ? invalidArgument(error.message) : error;

@@ -59,7 +59,7 @@ describe('the files that runs keep adding', () => {
     const stored = [...store(`${RUNS}/${runId}.jsonl`), ...(changes ? storeChange(began + 1000) : [])];
     const types = ['run.opened', ...(changes ? ['run.started'] : []), 'run.finished'];
     const fields = { at: new Date(began).toISOString(), exitCode, nodes: [{ name: 'ctrl-1' }] };
-    const events = types.map((type) => ({ type, ...fields }) as Recorded);
+    const events = types.map((type) => ({ type, ...fields }) as unknown as Recorded);
     const log = { events, notice: (_: string, message: string) => void notices.push(message) };
     await expireOldFiles({ project, runId, log, isUnattended }, began + 2000);
     return stored;

@@ -1,3 +1,6 @@
+import { realClock } from '@prox-ops/operations';
+import { nodeInRun } from '@prox-ops/operations/runtime/runContext';
+import { removeLeftoverDrive } from '@prox-ops/operations/vm/leftoverDrive';
 import * as guards from '@prox-ops/operations/vm/vmGuard';
 import { changedKeys } from '../../../lab/plugins/protocol/plan.js';
 import { InitError, type Call } from '../../../lab/plugins/protocol/provider.js';
@@ -76,7 +79,10 @@ export function pluginProvider(hosts: Hosts, process: Process, options: VmOption
     create: async (inputs) => {
       await guards.assertIdIsFree(access, guardedVm(inputs));
       await guards.assertDisksAreFree(access, guardedVm(inputs));
-      await guards.freeCloudInitDrive(access, guardedVm(inputs), false);
+      const { cloudInitStorage: storage, ...vm } = guardedVm(inputs);
+      const { hadDrive } = nodeInRun(vm.name, process.env);
+      if (storage !== undefined)
+        await removeLeftoverDrive(hosts.clientOf(process).writer, { ...vm, storage, hadDrive }, realClock);
       const { id, properties } = await resource.create({ ...RUN, inputs: inputs as PropertyMap }).catch(halfMade);
       return { id, outputs: properties };
     },

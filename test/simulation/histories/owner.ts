@@ -314,9 +314,9 @@ function chosen({ keep, undo }: Ways, random: Random): WayOut {
   return keep?.command && (random.chance(0.5) || !undo.command) ? keep : undo;
 }
 
-/** Proxmox gives a VM other hardware only when it starts, and a data disk gets its holder only while the VM is off. */
+/** Other hardware, a larger disk and the protection of a data disk need a restart. */
 function isKeptAsItRuns({ text, action }: Difference): boolean {
-  return !text.startsWith('memory') && !/^(hardware|options|(move|restore)-data-disk)$/.test(action ?? '');
+  return !text.startsWith('memory') && [undefined, 'migrate', 'move-system-disk'].includes(action);
 }
 
 function releaseOf(node: Pick<TrueNode, 'talos' | 'kubernetes'> | undefined): string {

@@ -37,7 +37,7 @@ export const WITH_PHOTOS = 'w1';
 export class ProxmoxHistory extends SimulatedHistory {
   private guests!: Guests;
   private successors!: SuccessorRule;
-  private lastStatus: { at: string; status: Status } | undefined;
+  private lastStatus: { text: string; status: Status } | undefined;
   private photos: Data | undefined;
 
   static async start(storages: NonNullable<RollRequest['storages']>, story?: string[]): Promise<ProxmoxHistory> {
@@ -105,8 +105,8 @@ export class ProxmoxHistory extends SimulatedHistory {
 
   /** It is the costliest command, and an owner asks again only after something has happened. */
   override async status(): Promise<Status> {
-    const now = (): string => `${this.site.world.clock.now()} ${this.text}`;
-    if (this.lastStatus?.at !== now()) this.lastStatus = { status: await super.status(), at: now() };
+    const { text } = this;
+    if (this.lastStatus?.text !== text) this.lastStatus = { status: await super.status(), text };
     return this.lastStatus.status;
   }
 
@@ -147,6 +147,7 @@ export class ProxmoxHistory extends SimulatedHistory {
 
   protected override async passing<T>(work: Promise<T>, limit = HOUR): Promise<T> {
     const { world, backend } = this.site;
+    this.lastStatus = undefined;
     return wiredTo(this.hosts, world.clock, () => super.passing(work, limit)).finally(() =>
       forgetDataDisks(backend.entries),
     );

@@ -10,7 +10,7 @@ import { type Belongings, Scene } from './scene';
 import type { Blocker, Ended, Status } from './site';
 
 /** The actions and findings whose advice is to restore a backup, and to run `restore-disk`. */
-const NEEDS_BACKUP = ['remove-data-disk', 'data-disk-missing', 'data-disk-gone', 'last-copy', 'linstor-last-copy-gone'];
+const NEEDS_BACKUP = ['remove-data-disk', 'data-disk-missing', 'linstor-last-copy-gone'];
 /** Those whose advice is to delete /etc/pve/nodes/HOST. */
 const NEEDS_CLEANING = ['host-remove', 'removed-host-has-vms'];
 const BLOCKED = 2;
@@ -120,8 +120,13 @@ export class ProxmoxOwner extends Owner {
     if (known) {
       this.own.repairs = this.own.repairs.filter((other) => other !== known);
       await this.site.inProxmox(known.act);
-    } else if (NEEDS_BACKUP.includes(found)) await this.restoreDisk(node);
-    return known !== undefined || NEEDS_BACKUP.includes(found);
+      return true;
+    }
+    // For a node that has its VM, the same finding refuses an edit.
+    const isGone = found === 'last-copy' && !(node in (await this.site.nodes()));
+    if (!isGone && !NEEDS_BACKUP.includes(found)) return false;
+    await this.restoreDisk(node);
+    return true;
   }
 
   /** As docs/backup.md says. */

@@ -97,15 +97,19 @@ export function deviceId(option: string, parts: Parts = {}): string {
 function slotsIn(other: VmOptions, live: VmOptions): Map<string, string> {
   const slots = new Map<string, string>();
   const free = new Set(Object.keys(other));
-  const pair = (fits: (option: string, candidate: string) => boolean): void => {
-    for (const option of Object.keys(live).sort()) {
-      const found = slots.has(option) ? undefined : [...free].find((candidate) => fits(option, candidate));
+  const pair = (options: string[], keyOf: (option: string, parts?: Parts) => string): void => {
+    const candidates = [...free].map((name) => ({ name, key: keyOf(name, other[name]) }));
+    for (const option of options) {
+      const wanted = keyOf(option, live[option]);
+      const found = candidates.find(({ name, key }) => key === wanted && free.has(name))?.name;
       if (found !== undefined && free.delete(found)) slots.set(option, found);
     }
   };
-  pair((option, candidate) => deviceId(option, live[option]) === deviceId(candidate, other[candidate]));
+  const options = Object.keys(live).sort();
+  pair(options, deviceId);
   // A device that is given by its address may be the one of a mapping, so only their numbers can be compared.
-  pair((option, candidate) => live[option]?.['host'] !== undefined && kindOf(option) === kindOf(candidate));
+  const byAddress = options.filter((option) => !slots.has(option) && live[option]?.['host'] !== undefined);
+  pair(byAddress, kindOf);
   return slots;
 }
 

@@ -5,6 +5,7 @@ export type Act = 'drained' | 'reconfigured' | 'stopped' | 'deleted';
 export interface ShownEvent {
   type: string;
   command?: string;
+  arguments?: readonly string[];
   nodes?: readonly (string | { name: string; actions?: string[] | undefined })[];
   inProgress?: string[] | undefined;
   node?: string | undefined;
@@ -91,6 +92,9 @@ export class ShownRun {
   onEvent(event: ShownEvent): void {
     const { type, node = '' } = event;
     if (type === 'run.started') this.onPlan(event);
+    // It asks about the one node that it was given, and then attaches a disk to its VM.
+    else if (type === 'run.opened' && this.command === 'restore-disk')
+      this.first.set(event.arguments?.[0] ?? '', ['reconfigured']);
     else if (type === 'node.started') this.open.set(node, this.open.get(node) ?? new Set());
     else if (type === 'node.finished') this.onOutcome(node, event.outcome ?? '');
     else if (type === 'rollback.started') this.onRollback(node);

@@ -21,8 +21,9 @@ const FILES = [new StackFile({ nodes: [] }), new StackFile({ nodes: ['w1'], meth
 const NEEDED = FILES.flatMap((file) => neededPrivileges(file.read().config));
 const GRANTED: Record<string, Record<string, 1>> = {};
 for (const { path, privilege } of NEEDED) (GRANTED[path] ??= {})[privilege] = 1;
+const ALL = Object.fromEntries(NEEDED.map(({ privilege }) => [privilege, 1]));
 /** Nodes of a history may get any VM id. */
-const EVERYTHING = new Proxy(GRANTED, { get: () => Object.fromEntries(NEEDED.map(({ privilege }) => [privilege, 1])) });
+const EVERYTHING = new Proxy(GRANTED, { get: () => ALL });
 
 /** What all machines that run prox-ops share. */
 export interface Site {

@@ -53,6 +53,13 @@ describe('safety monitor, I15: the plan of a run', () => {
     );
   });
 
+  it('lets restore-disk change the node that it was given, but not stop it', async () => {
+    log('run.opened', { command: 'restore-disk', arguments: [NODE], actor: { pid: ++pid } });
+    configure();
+    reboot();
+    assert.deepEqual(await reported(), [`${NODE} was stopped, although the plan of restore-disk did not show that`]);
+  });
+
   it('reports a harsher method than the planned one, also in a rollback', async () => {
     begin(['upgrade']);
     log('rollback.started', { node: NODE });

@@ -1,3 +1,5 @@
+import { type Node, talosAddress } from '../clients/kubernetesObjects.js';
+import { nodePath } from '../node/cordon.js';
 import { messageOf } from '../runtime/errors.js';
 import { apiServerProblems, vipProblems } from './apiServers.js';
 import { verdict, type Check, type CheckContext, type Symptom, symptom } from './check.js';
@@ -18,14 +20,16 @@ export const etcdCheck: Check = {
 export type State = { problems: (string | Symptom)[]; good: string };
 
 /** Of the etcd members and their API servers. */
-export async function etcdState({ session, access }: CheckContext): Promise<State> {
-  const view = await readEtcd(session.talos, access.controlPlanes).catch(messageOf);
+export async function etcdState(ctx: CheckContext): Promise<State> {
+  const { session } = ctx;
+  const controlPlanes = await expectedControlPlanes(ctx);
+  const view = await readEtcd(session.talos, controlPlanes).catch(messageOf);
   if (typeof view === 'string') return { problems: [view], good: '' };
   const problems = [
     ...unhealthyMembers(view),
     ...view.troubles.map((text) => symptom(text, `etcd does not answer at ${ended(text)}`)),
   ];
-  const wanted = access.controlPlanes.length;
+  const wanted = controlPlanes.length;
   if (view.members.length !== wanted)
     problems.push(
       symptom(
@@ -38,4 +42,12 @@ export async function etcdState({ session, access }: CheckContext): Promise<Stat
   if (problems.length > 0) return { problems, good };
   const served = await Promise.all([apiServerProblems(session.apiServers, view), vipProblems(session.apiServers)]);
   return { problems: served.flat(), good };
+}
+
+/** Control planes that were lost together return one by one. One that waits for its turn has left etcd with the first. */
+async function expectedControlPlanes({ session, access, settings, away = [] }: CheckContext): Promise<string[]> {
+  const waiting = away.filter((name) => settings.goneNodes?.includes(name));
+  const nodes = await Promise.all(waiting.map((name) => session.kubernetes.get<Node>(nodePath(name))));
+  const absent = nodes.map((node) => node && talosAddress(node));
+  return access.controlPlanes.filter((address) => !absent.includes(address));
 }

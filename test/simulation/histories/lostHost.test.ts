@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { edited } from './edits';
+import { ProxmoxHistory } from './proxmoxHistory';
+
+describe('a host that is lost with two of five control planes', () => {
+  it('takes one edit and one roll', async () => {
+    const story: string[] = [];
+    const site = await ProxmoxHistory.start({ system: 'local-lvm', data: 'local-lvm' }, story);
+    const roll = async (edits: Record<string, unknown>): Promise<string[]> => {
+      site.text = edited(
+        site.text,
+        Object.entries(edits).map(([key, value]) => ({ key: `nodes.${key}`, value })),
+      );
+      const { exitCode, begun } = await site.run(['roll']);
+      assert.equal(exitCode, 0, story.slice(-30).join('\n'));
+      return begun;
+    };
+    const role = 'controlplane';
+    await roll({
+      c4: { role, vmId: 104, host: 'thor', address: '127.251.0.4' },
+      c5: { role, vmId: 105, host: 'loki', address: '127.251.0.5' },
+    });
+    await site.inProxmox(() => {
+      site.proxmox.byHand.removeHost('thor');
+      site.proxmox.byHand.removeHostFolder('thor');
+    });
+    assert.deepEqual(await roll({ 'c2.host': 'frey', 'c4.host': 'odin', 'w2.host': 'frey' }), ['c2', 'c4', 'w2']);
+    assert.deepEqual([site.violations(), site.flaws(), (await site.status()).differences], [[], [], []]);
+  });
+});

@@ -1,4 +1,4 @@
-import type { WayOut, Ways } from '@prox-ops/operations/runtime/finding';
+import type { StackEdit, WayOut, Ways } from '@prox-ops/operations/runtime/finding';
 import { Random } from '../random';
 import type { Step } from './draw';
 import { edited, EDITS, type EditKind, type EditName, otherPatch, StackView } from './edits';
@@ -62,9 +62,10 @@ export class Owner {
     this.ranBefore.delete(node);
   }
 
-  /** No edit so far can be taken back. */
-  protected keepEdits(): void {
-    this.earlier = [];
+  /** These edits stay when earlier ones are taken back. */
+  protected editForGood(edits: StackEdit[]): void {
+    this.site.text = edited(this.site.text, edits);
+    this.earlier = this.earlier.map((text) => edited(text, edits));
   }
 
   protected get stack(): StackView {

@@ -2,7 +2,6 @@ import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import { PveError } from '../../../lab/proxmox/errors.js';
 import { Random } from '../random';
 import type { Step } from './draw';
-import { edited } from './edits';
 import { IN_PROXMOX } from './inProxmox';
 import { Broken, Owner } from './owner';
 import type { ProxmoxHistory } from './proxmoxHistory';
@@ -20,7 +19,7 @@ export class ProxmoxOwner extends Owner {
   private readonly own: Belongings = {
     backups: new Map(),
     repairs: [],
-    edit: (edits) => void (this.site.text = edited(this.site.text, edits)),
+    edit: (edits) => this.editForGood(edits),
   };
 
   constructor(
@@ -168,7 +167,7 @@ export class ProxmoxOwner extends Owner {
     await this.site.inProxmox(() => this.scene().bootHost(host));
   }
 
-  /** Besides `restore-disk` and deleting the host's folder, one plain `roll` must bring all its nodes back. */
+  /** Besides `restore-disk` and deleting the host's folder, one plain `roll` must bring all its nodes back, or finish a killed one. */
   private async loseHost(random: Random): Promise<void> {
     const { host, nodes } = await this.killHost(random);
     const { byHand } = this.site.proxmox;
@@ -176,16 +175,21 @@ export class ProxmoxOwner extends Owner {
     await this.site.inProxmox(() => byHand.removeHost(host));
     if (random.chance(0.5)) this.own.repairs.push({ codes: NEEDS_CLEANING, act: clean });
     else await this.site.inProxmox(clean);
-    this.keepEdits();
-    let ended = await this.run(['roll']);
-    for (let left = 2; left > 0 && ended.exitCode === BLOCKED && (await this.repair(ended.blockers?.[0] ?? {})); left--)
-      ended = await this.run(['roll']);
+    const first = await this.rollPastRepairs(random.chance(0.3) ? 1 + random.below(20) : undefined);
+    const ended = first.exitCode === 'killed' ? await this.rollPastRepairs() : first;
     const now = await this.site.nodes();
     if (ended.exitCode !== 0 || nodes.some((node) => !now[node]?.runs))
       throw new Broken(
         `one roll has not brought back the nodes of ${host}: ${ended.blockers?.map(({ code }) => code).join(', ')}\n${ended.output}`,
       );
-    if (this.stack.nodes[ended.begun[0] ?? '']?.role !== 'controlplane')
-      throw new Broken(`roll has begun with ${ended.begun[0]}, although etcd lacked a member`);
+    if (this.stack.nodes[first.begun[0] ?? '']?.role !== 'controlplane')
+      throw new Broken(`roll has begun with ${first.begun[0]}, although etcd lacked a member`);
+  }
+
+  private async rollPastRepairs(killedAt?: number): Promise<Ended> {
+    for (let left = 2; ; left--) {
+      const ended = await this.run(['roll'], killedAt);
+      if (left === 0 || ended.exitCode !== BLOCKED || !(await this.repair(ended.blockers?.[0] ?? {}))) return ended;
+    }
   }
 }

@@ -14,6 +14,8 @@ type Ability = (step: Step) => Promise<string | undefined>;
 
 /** Seconds. Talos needs a moment to restart what a setting concerns, and until then everything still works. */
 export const STABLE_FOR = 10;
+/** Milliseconds. A log keeps its lines, so it need not be read as often as the status. */
+const READ_LOGS_EVERY = 2_000;
 const REGISTRY_ANSWERS = 15;
 const MOST_REGISTRIES = 8;
 /** No registry has it. Talos does not ask the registry for an image that the machine has already. */
@@ -54,11 +56,15 @@ export class MachineChecks {
   async awaitWorking(step: Step, timeout: number, failures?: NewFailures): Promise<void> {
     const { clock } = step.ctx;
     let stableSince = clock.elapsed();
+    let logsReadAt = clock.elapsed();
     const look = async (): Promise<Look<void>> => {
-      const [trouble] = await Promise.all([this.troubleOfTalos(step), failures?.assertNoneLasts(step)]);
+      const readsLogs = clock.elapsed() - logsReadAt >= READ_LOGS_EVERY;
+      if (readsLogs) logsReadAt = clock.elapsed();
+      const [trouble] = await Promise.all([this.troubleOfTalos(step), readsLogs && failures?.assertNoneLasts(step)]);
       if (trouble !== undefined) stableSince = clock.elapsed();
       const endsIn = stableSince + STABLE_FOR * 1000 - clock.elapsed();
       if (endsIn > 0) return trouble ?? { waiting: `its services must stay healthy for ${STABLE_FOR} s`, endsIn };
+      if (!readsLogs) await failures?.assertNoneLasts(step);
       const lost = (await Promise.all(this.abilities.map((ability) => ability(step)))).flatMap((one) => one ?? []);
       return lost.length === 0 ? { done: undefined } : { waiting: listed(lost) };
     };

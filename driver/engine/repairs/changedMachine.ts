@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { withFormerRelease } from '@prox-ops/operations/lifecycle/diff';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -40,11 +41,12 @@ function withMachine(entry: StateEntry, machine: ChangedMachine): StateEntry {
     inputs: { ...inputs, ...both },
     outputs: editedOutputs({ ...outputs, ...both, ...more }),
   });
-  if (type === CONFIGURATION_TYPE && configuration !== undefined)
-    return edited(
-      { machineConfigurationInput: secret(configuration) },
-      { machineConfiguration: secret(configuration) },
-    );
+  if (type === CONFIGURATION_TYPE && configuration !== undefined) {
+    const text = secret(configuration);
+    // With the old hash, the provider would send the configuration again.
+    const machineConfigurationHash = createHash('sha256').update(configuration).digest('hex');
+    return edited({ machineConfigurationInput: text }, { machineConfiguration: text, machineConfigurationHash });
+  }
   if (type === IDENTITY_TYPE && ranBefore)
     return edited({}, { formerReleases: withFormerRelease(outputs['formerReleases'] as ReleaseTarget[], ranBefore) });
   if (type === VM_TYPE && (description ?? vmId) !== undefined) {

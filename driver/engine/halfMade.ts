@@ -12,7 +12,7 @@ import { ended } from '@prox-ops/operations/runtime/words';
 import { connectCluster, proxmoxToken, savedEtcd } from './access';
 import { isUsersResource, nodeOf } from '../run/urn';
 import { Blocked, messageOf } from '../run/exit';
-import { VM_TYPE, type StackState, type StateResource } from './state';
+import { CONFIGURATION_TYPE, VM_TYPE, type StackState, type StateResource } from './state';
 import { stackConfig } from '../stack/stackFile';
 import { clusterPorts } from './ports';
 
@@ -93,13 +93,25 @@ async function unconfigured(stack: Stack, state: StackState): Promise<Vm[]> {
     const { uuid } = (resource.inputs.smbios ?? {}) as { uuid?: unknown };
     const vm = await suspect(stack, resource);
     const proxmox = proxmoxOf(stack, vm);
+    const disks = isConfigured(state, vm) ? [] : disksOf(resource.inputs).map((disk) => disk.interface);
     const isHalfMade =
       resource.inputs.template === true
         ? !isUsersResource(resource.urn) && (await isUnfinishedTemplate(vm.vmId, resource.inputs, proxmox))
-        : typeof uuid === 'string' && (await isUnconfigured({ ...vm, uuid }, proxmox));
+        : typeof uuid === 'string' && (await isUnconfigured({ ...vm, uuid, disks }, proxmox));
     if (isHalfMade) found.push(resource);
   }
   return found;
+}
+
+/** A disk that a machine lacks after it has got its configuration was detached by hand. */
+function isConfigured(state: StackState, { node }: HalfMadeSuspect): boolean {
+  return state
+    .ofNode(node?.name ?? '')
+    .some(({ type, pendingReplacement }) => type === CONFIGURATION_TYPE && !pendingReplacement);
+}
+
+function disksOf(inputs: Vm['inputs']): { interface: string; size: number }[] {
+  return (inputs.disks ?? []) as { interface: string; size: number }[];
 }
 
 /** A complete template stays, even if its last update has failed: it may have linked clones. */
@@ -108,7 +120,7 @@ async function isUnfinishedTemplate(vmId: number, inputs: Vm['inputs'], proxmox:
   const live = await proxmox.vm(vmId).catch(onError([ProxmoxError], () => undefined));
   const config = live?.config;
   if (!config) return false;
-  const disks = (inputs.disks ?? []) as { interface: string; size: number }[];
+  const disks = disksOf(inputs);
   return Number(config['template']) !== 1 || disks.some((disk) => (sizeIn(config[disk.interface]) ?? 0) < disk.size);
 }
 

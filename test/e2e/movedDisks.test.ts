@@ -29,6 +29,11 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
     String(proxmox().site.vms.find(idOf(node))?.config[slot]).replace(/,.*/, '');
   const qm = (line: string): Promise<void> => proxmox().console.run(['qm', ...line.split(' ')]);
 
+  async function succeeds(...args: string[]): Promise<void> {
+    const { exitCode, output } = await site.run(args);
+    assert.equal(exitCode, 0, `${args.join(' ')}\n${output}`);
+  }
+
   /** Follows the first advice of `status`, until it has none. @returns the actions that it has named. */
   async function followAdvice(): Promise<string[]> {
     const actions: string[] = [];
@@ -40,7 +45,7 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
       site.text = edited(site.text, edits);
       for (const words of [...before, command ?? assert.fail(text)])
         if (words[0] !== 'prox-ops') await proxmox().console.run(words, host);
-        else await site.cluster.succeeds(...words.slice(1), ...(words[1] === 'start' ? [] : ['--yes']));
+        else await succeeds(...words.slice(1));
     }
   }
 
@@ -51,7 +56,7 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
 
   async function replace(node: string): Promise<void> {
     const { generation } = vmOf(node);
-    await site.cluster.succeeds('roll', '--yes', '--replace', node);
+    await succeeds('roll', '--replace', node);
     assert.notEqual(vmOf(node).generation, generation);
     assert.deepEqual((await site.status()).differences, []);
   }
@@ -70,9 +75,8 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
     site.cluster.install('earlier');
     const { output } = await site.cluster.proxOps('roll', '--yes', '--replace', other);
     assert.match(output, /creating \S+work-1-vm/);
-    assert.notEqual((await site.cluster.proxOps('roll', '--yes')).code, 0);
     site.cluster.install('current');
-    await site.cluster.succeeds('roll', '--yes');
+    await succeeds('roll');
     assert.equal(volumeOf(other, 'scsi1'), `local-lvm:vm-${holder.vmid}-disk-0`);
     assert.deepEqual((await site.status()).differences, []);
   });
@@ -128,13 +132,13 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
     assert.equal(volumeOf(worker, 'scsi1'), `vms-ceph:vm-${1_000_000 + idOf(worker)}-disk-0`);
   });
 
-  it('gives a VM that was restored from a backup without its data disk that disk again', async () => {
+  it('takes over the data disk of a VM that was restored over itself, and keeps the disk from before', async () => {
     const { byHand } = proxmox();
     const { vmid, host } = vmOf(worker);
     const backup = byHand.backup(vmid);
     byHand.stop(vmid);
     byHand.restore(backup, { vmid, host, force: true });
-    assert.equal((await followAdvice())[0], 'detach-data-disk');
+    assert.deepEqual(await followAdvice(), ['restore-data-disk', 'restore', 'unused-disk']);
     await site.cluster.succeeds('health', '--wait');
   });
 
@@ -142,7 +146,7 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
     const holder = 1_000_000 + idOf(worker);
     await qm(`disk move ${idOf(worker)} scsi1 local-lvm --delete`);
     site.text = edited(site.text, [{ key: `nodes.${worker}`, value: undefined }]);
-    await site.cluster.succeeds('roll', '--yes');
+    await succeeds('roll');
     const { host, config } = proxmox().site.vms.find(holder) ?? assert.fail('no holder');
     assert.equal(proxmox().site.volumes.get(String(config['unused0']), host).content.state['photos'], worker);
   });

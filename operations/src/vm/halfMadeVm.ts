@@ -80,13 +80,15 @@ export async function vmExists(
 
 /**
  * Whether the VM was cloned but never configured: the clone sets its name, and the configuration sets the planned
- * SMBIOS UUID. Such a machine has never run as the node.
+ * SMBIOS UUID, and then attaches its `disks`. Such a machine has never run as the node.
  * @throws ProxmoxError when Proxmox or the VM's host does not answer.
  */
 export async function isUnconfigured(
-  vm: HalfMadeVm & { uuid: string },
+  vm: HalfMadeVm & { uuid: string; disks?: string[] },
   proxmox = new ProxmoxClient(vm.endpoint, vm.token),
 ): Promise<boolean> {
   const found = await proxmox.vm(vm.vmId);
-  return found?.name === vm.name && found.uuid !== vm.uuid.toLowerCase();
+  if (found?.name !== vm.name) return false;
+  const { uuid, config } = found;
+  return uuid !== vm.uuid.toLowerCase() || (vm.disks ?? []).some((slot) => config && config[slot] === undefined);
 }

@@ -290,7 +290,8 @@ function proxmoxOf(world: World, process: Process): Proxmox {
         const memory = world.settings.of(vm)?.configuredMemory;
         const config = {
           ...(memory !== undefined && { memory }),
-          ...(vm?.inputs && { name: vm.name, ...optionsOf(vm.inputs, vm.disks) }),
+          name: vm?.name,
+          ...(vm?.inputs && optionsOf(vm.inputs, vm.disks)),
           ...(lock !== undefined && { lock }),
           ...(hotplug !== undefined && { hotplug }),
         };

@@ -164,10 +164,10 @@ export class LabHistory implements HistorySite {
       return isLost ? `${name} has lost its data` : [];
     });
     // The monitor needs the lab's workloads for most other invariants.
-    const { violations = [] } = lab.monitor.current().invariants.find(({ invariant }) => invariant === 'I15') ?? {};
+    const checked = lab.monitor.current().invariants.filter(({ invariant }) => ['I15', 'I16'].includes(invariant));
     return [
       ...lost,
-      ...violations.map(({ what }) => `I15: ${what}`),
+      ...checked.flatMap(({ invariant, violations }) => violations.map(({ what }) => `${invariant}: ${what}`)),
       ...failures.map(({ part, message }) => `the lab's ${part} has failed: ${message}`),
     ];
   }

@@ -164,7 +164,7 @@ function reasonLines(nodes: PlannedNode[]): string[] {
 }
 
 function orderText(nodes: PlannedNode[], parallel: number): string {
-  const withVm = nodes.filter(({ metal }) => !metal);
+  const withVm = nodes.filter(({ metal, isVmGone }) => !metal && !isVmGone);
   const deleted = namesOf(
     withVm.filter(({ action, losesVm }) => losesVm || ['replace', 'roll back', 'remove'].includes(action)),
   );
@@ -198,7 +198,9 @@ function watchLines(nodes: PlannedNode[]): string[] {
 type ShownAction = PlannedNode['action'] | 'downgrade';
 
 /** Talos installs an older release like a newer one, so both are the action `upgrade`, also in JSON. */
-function shownAction({ action, from, to }: PlannedNode): ShownAction {
+function shownAction({ action, from, to, isVmGone }: PlannedNode): ShownAction {
+  // To the engine, a VM that the state has forgotten looks like an interrupted replacement.
+  if (isVmGone && action === 'finish') return 'replace';
   const isOlder = action === 'upgrade' && from !== undefined && semver.valid(from) && semver.lt(to, from);
   return isOlder ? 'downgrade' : action;
 }
@@ -254,10 +256,11 @@ const FATES: Record<NodeStorage['fate'], string> = {
 
 /** What each storage system keeps on the nodes, and what happens to it. */
 function storageLines(nodes: PlannedNode[], { storage }: PreflightReport): string[] {
+  const isGone = (name: string): boolean => nodes.some((node) => node.name === name && node.isVmGone);
   return namesOf(nodes).flatMap((name) =>
     (storage[name] ?? []).map(({ system, copies, bytes, fate }) => {
       const size = bytes > 0 ? `, ${bytesText(bytes)}` : '';
-      return `${counted(copies, 'volume')} on ${name} (${system}${size}) ${FATES[fate]}.`;
+      return `${counted(copies, 'volume')} on ${name} (${system}${size}) ${fate === 'lost' && isGone(name) ? 'will be missing' : FATES[fate]}.`;
     }),
   );
 }

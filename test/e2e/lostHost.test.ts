@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { dataDisk, generations, setKey, untilUnknown } from '../support/engine-cluster';
+import { coreApi, dataDisk, generations, setKey, untilUnknown } from '../support/engine-cluster';
 import { assertBlocked, useCluster } from '../support/lab-suite';
 import { testAddress } from '../support/network';
 
@@ -8,7 +8,6 @@ const [HOST, NEXT_HOST] = ['baldar', 'thor'];
 const [CONTROL_PLANE, WORKER, WORKER_VM] = ['k8s-ctrl-1', 'k8s-work-2', 8005];
 const RESTORED_VM = 900;
 
-/** Each volume has one replica, so the worker's data exists only in its backup. */
 describe("a cluster that loses the endpoint's host, with a control plane and a worker", function () {
   this.bail(true);
   const nodes = [CONTROL_PLANE, 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', WORKER];
@@ -21,8 +20,24 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
   let data: unknown;
   const contents = () => structuredClone(dataDisk(engine, WORKER).content);
 
+  /** A volume whose only copy is on the worker's data disk. */
+  async function createPhotos(): Promise<void> {
+    const api = await coreApi(engine);
+    const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [WORKER] }];
+    const [metadata, storage] = [{ name: 'photos' }, { storage: '1Gi' }];
+    const spec = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
+    const place = {
+      local: { path: '/var/mnt/data' },
+      nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } },
+    };
+    await api.createPersistentVolume({ body: { metadata, spec: { ...spec, ...place, capacity: storage } } });
+    const claim = { metadata, spec: { ...spec, volumeName: 'photos', resources: { requests: storage } } };
+    await api.createNamespacedPersistentVolumeClaim({ namespace: 'default', body: claim });
+  }
+
   it('asks another host while that one is silent, and does not count it as lost', async () => {
     [backup, before, data] = [byHand().backup(WORKER_VM), generations(engine), contents()];
+    await createPhotos();
     byHand().killHost(HOST);
     await untilUnknown(engine, CONTROL_PLANE, WORKER);
     const status = await engine.exits(0, 'status');
@@ -41,19 +56,16 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
 
   it('names restore-disk for the data that is gone', async () => {
     byHand().removeHostFolder(HOST);
-    console.log((await engine.proxOps('plan')).output);
-    const blockers = await assertBlocked(engine, 'linstor-last-copy-gone', 'roll', '--yes');
-    assert.match(blockers, /restore-disk k8s-work-2 --from VMID/);
+    const blockers = await assertBlocked(engine, 'last-copy', 'roll', '--yes');
+    assert.match(blockers, /default\/photos.*restore-disk k8s-work-2 --from VMID/);
   });
 
   it('returns with restore-disk and one roll, also with a new endpoint', async () => {
     byHand().restore(backup, { vmid: RESTORED_VM, host: NEXT_HOST });
     const restored = await engine.exits(0, 'restore-disk', WORKER, '--from', String(RESTORED_VM), '--yes');
-    console.log(restored);
     assert.match(restored, /a VM:\s+npx prox-ops roll\n/);
     const output = await engine.exits(0, 'roll', '--yes');
-    console.log(output);
-    assert.doesNotMatch(output, /interrupted/);
+    assert.doesNotMatch(output, /interrupted|empty data disk|forgotten/);
 
     const hosts = Object.fromEntries(engine.lab.status().vms.map(({ name, host }) => [name, host]));
     assert.deepEqual([hosts[CONTROL_PLANE], hosts[WORKER]], [NEXT_HOST, NEXT_HOST]);
@@ -66,10 +78,8 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
   it('uses a new endpoint from the first update on', async () => {
     setKey(engine, 'proxmox.endpoint', `https://${testAddress(BASE, '66.12')}:8006`);
     const output = await engine.exits(0, 'roll', '--yes', '--replace', 'k8s-ctrl-2');
-    console.log(output);
     assert.doesNotMatch(output, /does not answer at/);
     const state = await engine.pulumiSucceeds('stack', 'export', '--show-secrets');
     assert.equal(state.includes(testAddress(BASE, '66.10:')), false);
-    console.log((await engine.proxOps('plan')).output);
   });
 });

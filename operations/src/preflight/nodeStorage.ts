@@ -51,7 +51,7 @@ export function storageOf(change: NodeChange, snapshot: Snapshot): NodeStorage[]
 
 function fateOf(system: StorageSystem, change: NodeChange, snapshot: Snapshot): NodeStorage['fate'] {
   if (stays(system, change, snapshot)) return 'stays';
-  if (system.evacuation) return 'moved';
+  if (system.evacuation) return change.isVmGone ? 'rebuilt' : 'moved';
   if (keepsVm(change)) return 'stays';
   return system.rebuilds ? 'rebuilt' : 'lost';
 }
@@ -191,7 +191,7 @@ export function movedReplicas(changes: NodeChange[], snapshot: Snapshot, setting
     if (!system.evacuation) continue;
     for (const change of changes) {
       const sum = (moved[change.name] ??= { count: 0, bytes: 0 });
-      if (stays(system, change, snapshot)) continue;
+      if (change.isVmGone || stays(system, change, snapshot)) continue;
       const { count, bytes } = system.evacuation.replicas(change.name, settings);
       moved[change.name] = { count: sum.count + count, bytes: sum.bytes + bytes };
     }

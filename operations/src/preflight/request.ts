@@ -22,6 +22,8 @@ export interface NodeChange extends WithAction {
   host?: string;
   /** The part of Kubernetes that is updated on the running machine. */
   part?: KubernetesPart;
+  /** Its VM no longer exists, and no run has deleted it. */
+  isVmGone?: true;
   /** The next VM gets the node's data disk with everything on it. */
   keepsDataDisk?: true;
   /** A storage system that can move its copies away does so, even from a disk that is kept. */

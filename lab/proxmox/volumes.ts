@@ -1,7 +1,7 @@
 import type { ProxmoxStorage } from '../world/inventory.js';
 import type { DiskContent, World } from '../world/world.js';
 import { refusal } from './errors.js';
-import type { Backup } from './vm/backup.js';
+import type { Backup } from './vm/model.js';
 
 export type ContentType = ProxmoxStorage['content'][number];
 

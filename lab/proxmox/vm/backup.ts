@@ -1,23 +1,14 @@
 import { randomUUID } from 'node:crypto';
-import type { DiskContent } from '../../world/world.js';
 import { reasonOf, refusal } from '../errors.js';
 import { parseFlag, printSize } from '../property-string.js';
 import type { Site } from '../site.js';
 import { addUnused, isCloudInitDrive, ownDrives, printDrive } from './drives.js';
-import type { Config, Vm } from './model.js';
+import type { Backup, Config, Vm } from './model.js';
 import { parseNic, printNic, randomMac } from './nics.js';
 import { powerOn } from './power.js';
 import { assertUnlocked, assertUnprotected } from './registry.js';
 import { withUuid } from './smbios.js';
 import { convertDisks } from './template.js';
-
-/** What vzdump saves of a VM. It does not depend on the VM or its host. */
-export interface Backup {
-  vmid: number;
-  config: Config;
-  /** By the drive's key. */
-  disks: Record<string, { bytes: number; content: DiskContent }>;
-}
 
 export interface RestoreOrder {
   vmid: number;

@@ -28,6 +28,14 @@ export interface Snapshot {
   hasMemory: boolean;
 }
 
+/** What vzdump saves of a VM. It does not depend on the VM or its host. */
+export interface Backup {
+  vmid: number;
+  config: Config;
+  /** By the drive's key. */
+  disks: Record<string, { bytes: number; content: DiskContent }>;
+}
+
 /** A running VM as its guest sees it: without configuration changes since its start. */
 export interface Power {
   pid: number;

@@ -1,5 +1,4 @@
 import { type Node, talosAddress } from '../clients/kubernetesObjects.js';
-import { nodePath } from '../node/cordon.js';
 import { messageOf } from '../runtime/errors.js';
 import { apiServerProblems, vipProblems } from './apiServers.js';
 import { verdict, type Check, type CheckContext, type Symptom, symptom } from './check.js';
@@ -47,7 +46,7 @@ export async function etcdState(ctx: CheckContext): Promise<State> {
 /** Control planes that were lost together return one by one. One that waits for its turn has left etcd with the first. */
 async function expectedControlPlanes({ session, access, settings, away = [] }: CheckContext): Promise<string[]> {
   const waiting = away.filter((name) => settings.goneNodes?.includes(name));
-  const nodes = await Promise.all(waiting.map((name) => session.kubernetes.get<Node>(nodePath(name))));
+  const nodes = await Promise.all(waiting.map((name) => session.kubernetes.get<Node>(`/api/v1/nodes/${name}`)));
   const absent = nodes.map((node) => node && talosAddress(node));
   return access.controlPlanes.filter((address) => !absent.includes(address));
 }

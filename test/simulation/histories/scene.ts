@@ -1,8 +1,7 @@
 import type { StackEdit } from '@prox-ops/operations/runtime/finding';
 import type { ProxmoxCluster } from '../../../lab/proxmox/cluster.js';
 import { refusal } from '../../../lab/proxmox/errors.js';
-import type { Backup } from '../../../lab/proxmox/vm/backup.js';
-import type { Vm } from '../../../lab/proxmox/vm/model.js';
+import type { Backup, Vm } from '../../../lab/proxmox/vm/model.js';
 import type { Random } from '../random';
 import type { StackView } from './edits';
 

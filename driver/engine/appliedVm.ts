@@ -28,6 +28,8 @@ export function lostInRefresh(state: State, node: string): Mapping {
   const [description = inputs['description']] = OWN_DESCRIPTION.exec(String(inputs['description'])) ?? [];
   return {
     ...Object.fromEntries(changedProperties(inputs, { ...inputs, ...hardware }).map((key) => [key, hardware[key]])),
+    // `prox-ops start` starts a VM that someone has stopped.
+    ...(inputs['started'] === false && { started: true }),
     ...(host !== inputs['nodeName'] && { nodeName: host }),
     ...(description !== inputs['description'] && { description }),
   };
@@ -40,5 +42,16 @@ export function isRefreshed(inputs: Mapping): boolean {
 /** The properties in which a VM that the provider has read is not what an update has made it. */
 export function changedProperties(read: Mapping, applied: Mapping): string[] {
   const differences = vmDifferences(plannedOptions(read), plannedOptions(applied)).filter(({ isByHand }) => isByHand);
-  return [...new Set(differences.flatMap(({ option }) => propertyWith(option) ?? []))];
+  const properties = differences.flatMap(({ option }) => propertyWith(option) ?? []);
+  return [...new Set([...properties, ...(hasOtherVolume(read, applied) ? ['disks'] : [])])];
+}
+
+/** A data disk was moved or restored. Its options do not show that. */
+function hasOtherVolume(read: Mapping, applied: Mapping): boolean {
+  const disksOf = ({ disks }: Mapping): Mapping[] => [disks ?? []].flat().map(mapping);
+  const [, ...dataDisks] = disksOf(applied).filter((disk, index) => index === 0 || disk['pathInDatastore']);
+  return dataDisks.some((disk) => {
+    const now = disksOf(read).find((one) => one['interface'] === disk['interface']);
+    return ['datastoreId', 'pathInDatastore'].some((key) => now?.[key] !== undefined && now[key] !== disk[key]);
+  });
 }

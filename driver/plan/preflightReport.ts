@@ -116,7 +116,7 @@ export async function preflightReport(
 
 /** Blockers of the preflight, with the findings of the comparison that know their cause. */
 const EXPLAINED_BY: Record<string, RegExp> = {
-  'vm-id-reused': /^vm-(renamed|converted)$/,
+  'vm-id-reused': /^vm-(renamed|converted|uuid-changed)$/,
   'vm-locked': /^vm-locked$/,
   'data-disk-not-transferable': /^(data-disk-(holder-changed|missing|detached)|vm-has-snapshots|unused-disk)$/,
 };

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
@@ -36,14 +37,20 @@ export async function followMovedDisks(
     const volume = await volumeOf(proxmox.writer, vms, order, valueAt(vm?.inputs, ['name'])).catch(
       onError([ProxmoxError, PreconditionFailed], () => undefined),
     );
-    if (volume === undefined || volume === known) continue;
-    entry.outputs = { ...entry.outputs, volume };
+    if (volume === undefined) continue;
     const moved = (properties: unknown): Mapping => withVolume(mapping(plain(properties)), keyOf(order), volume);
+    // `pulumi refresh` may have read a name that the disk had for a while.
+    const isRead =
+      valueAt(ready?.inputs, ['node', 'keepsDataDisk']) === true &&
+      vm?.inputs?.['nodeName'] === order.host &&
+      !isDeepStrictEqual(moved(vm.outputs)['disks'], plain(vm.outputs?.['disks']));
+    if (volume === known && !isRead) continue;
+    entry.outputs = { ...entry.outputs, volume };
     if (vm?.inputs) vm.inputs = { ...vm.inputs, ...moved(vm.inputs) };
     if (vm?.outputs) vm.outputs = editedOutputs({ ...vm.outputs, ...moved(vm.outputs) });
     for (const side of [ready?.inputs, ready?.outputs])
       if (side?.['hardware']) side['hardware'] = { ...mapping(plain(side['hardware'])), ...moved(side['hardware']) };
-    report(`the data disk of ${order.node} was moved: the state has it as ${volume} instead of ${known}`);
+    report(`the data disk of ${order.node} was moved or restored: the state has it as ${volume}`);
     hasChanged = true;
   }
   return hasChanged;
@@ -64,5 +71,7 @@ function withVolume({ disks }: Mapping, slot: string, volume: string): Mapping {
   if (!Array.isArray(disks)) return {};
   const [datastoreId, pathInDatastore] = volume.split(/:(.*)/);
   const isIt = (disk: Mapping): boolean => disk['interface'] === slot && Boolean(disk['pathInDatastore']);
-  return { disks: disks.map(mapping).map((disk) => (isIt(disk) ? { ...disk, datastoreId, pathInDatastore } : disk)) };
+  const moved = (disk: unknown): unknown =>
+    isIt(mapping(disk)) ? { ...mapping(disk), datastoreId, pathInDatastore } : disk;
+  return { disks: disks.map(moved) };
 }

@@ -74,7 +74,7 @@ export const ACTIONS = {
   }),
   unknown: blocking('VM', 'Any other option', BY_HAND, 'Remove it, or accept its loss.'),
   rename: blocking('VM', 'Name', 'vm-renamed', 'Give it its name back.'),
-  uuid: blocking('VM', 'SMBIOS UUID, Restore with Unique', 'vm-uuid-changed', 'Give it its UUID back.', FIRST),
+  uuid: blocking('VM', 'Another SMBIOS UUID, or another VM with its id', 'vm-uuid-changed', 'Undo it.', FIRST),
   protect: blocking('VM', 'Protection', 'vm-protected', 'Turn it off.'),
   lock: blocking('VM', 'A task that leaves its lock', 'vm-locked', 'Wait for the task, or unlock the VM.', FIRST),
   convert: blocking('VM', 'Convert to template', 'vm-converted', 'Clone it, and replace the node.', FIRST),
@@ -87,7 +87,7 @@ export const ACTIONS = {
   ),
   'resize-data-disk': open('disk', 'Resize of a data disk', 'data-disk-grown', 'Set its `hardware.dataDisk`.'),
   'detach-data-disk': blocking('disk', 'Detach a data disk', 'data-disk-detached', 'Attach it again.', FIRST),
-  'detach-system-disk': open('disk', 'Detach the system disk', 'system-disk-detached', 'Attach it again.', FIRST),
+  'detach-system-disk': blocking('disk', 'Detach the system disk', 'system-disk-detached', 'Attach it again.', FIRST),
   'remove-data-disk': blocking(
     'disk',
     'Remove or Reassign Owner of a data disk',

@@ -2,14 +2,7 @@ import { holderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { sizeIn } from '@prox-ops/operations/clients/proxmox/options';
 import { storageOf } from '@prox-ops/operations/clients/proxmox/volumes';
 import { spareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
-import {
-  ATTACHED,
-  fileIn,
-  holderTags,
-  isCsiVolume,
-  ownerOf,
-  volumeAfterMove,
-} from '@prox-ops/operations/dataDisk/holder';
+import { ATTACHED, fileIn, holderTags, isAlike, isCsiVolume, ownerOf } from '@prox-ops/operations/dataDisk/holder';
 import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
@@ -25,6 +18,8 @@ import { command, inTurn, keeping, onHost } from './ways';
 
 /** What was done to the disks of a node and to their holders. No way out deletes a disk. */
 export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
+  // Proxmox renames the disks of a template. The way out of the conversion brings them back.
+  if (Number(sides.live.config?.template) === 1) return [];
   const system = detachedSystemDisk(sides);
   return [
     ...system,
@@ -36,7 +31,8 @@ export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
 
 /** Whether a restart would give a data disk of the node back to its holder. */
 export function awaitsProtection({ live }: Sides): boolean {
-  return (live.disks ?? []).some((disk) => isOwnedByVm(disk) && !disk.obstacle);
+  // One that is off may have been restored, and is started first.
+  return live.row?.status === 'running' && (live.disks ?? []).some((disk) => isOwnedByVm(disk) && !disk.obstacle);
 }
 
 function isOwnedByVm({ volume, user }: LiveDisk): boolean {
@@ -49,11 +45,11 @@ function ofDataDisk(sides: Sides, disk: LiveDisk): Drift | undefined {
   return ofHolder(disk, disk.volume) ?? detached(sides, disk, disk.volume);
 }
 
-function unprotected({ live }: Sides, { user, holder, volume = '', earlier, obstacle }: LiveDisk): Drift {
+function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: LiveDisk): Drift {
   const { node, vmId, host } = user;
   const about = { node, of: 'disk', setting: keyOf(user), found: volume } as const;
   // Move Storage cannot put a copy next to its original.
-  const isRestored = earlier === volumeAfterMove(volume, holder?.vmid ?? 0);
+  const isRestored = earlier !== undefined && isAlike(earlier, volume);
   const message =
     `The data disk of ${node} ${isRestored ? 'was restored as' : 'is now'} ${volume}. VM ${vmId} owns that, so Proxmox would delete it with the VM.` +
     (earlier === undefined ? '' : ` The disk from before, ${earlier}, still exists.`);

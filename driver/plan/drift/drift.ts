@@ -37,7 +37,16 @@ export function driftBy(
 export function inOrderOfAdvice(drifts: Drift[]): Drift[] {
   const isFirst = ({ action }: Drift): boolean => action !== undefined && ACTIONS[action].beforeStart === true;
   const isBlocking = ({ action }: Drift): boolean => action !== undefined && ACTIONS[action].outcome === 'blocks';
-  const rank = (one: Drift): number => [isFirst(one), one.of === 'power', isBlocking(one), true].indexOf(true);
+  // No node is drained while another one is down.
+  const drains = ({ ways }: Drift): boolean => ways?.undo.command?.[1] === 'reboot';
+  // Other ways out may need a new VM, and so its template.
+  const rank = (one: Drift): number =>
+    [
+      (isFirst(one) && !drains(one)) || (one.of === 'site' && isBlocking(one)),
+      one.of === 'power',
+      isBlocking(one),
+      true,
+    ].indexOf(true);
   const advised = drifts.map((drift) => {
     const before = drift.of === 'power' && drifts.find((one) => one.node === drift.node && isFirst(one))?.ways;
     return before ? { ...drift, ways: { undo: before.keep ?? before.undo } } : drift;

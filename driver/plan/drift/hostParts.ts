@@ -6,14 +6,14 @@ import { readStorageEntries, type StorageEntry, storageOf } from '@prox-ops/oper
 import { ATTACHED, fileIn } from '@prox-ops/operations/dataDisk/holder';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/proxmox';
-import { lacksDisk } from '@prox-ops/operations/preflight/successor';
+import { lacksDisk, removal } from '@prox-ops/operations/preflight/successor';
 import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
 import { kindOf } from '@prox-ops/operations/vmOptions/optionTable';
 import { type StackState, VM_TYPE } from '../../engine/state';
 import type { ActionId } from './actions';
 import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
-import { command, inTurn, onHost } from './ways';
+import { command, onHost } from './ways';
 
 type Proxmox = Pick<ProxmoxClient, 'site' | 'writer'>;
 
@@ -117,10 +117,7 @@ async function ofTemplate(
     const back = onHost('migrate it back', guest.host, ['qm', 'migrate', vmId, host]);
     return drift('template-migrate', `was migrated to ${guest.host}`, back);
   }
-  if (!(await lacksDisk(proxmox.writer, template))) return [];
-  return drift(
-    'template-disk',
-    'has lost its disk',
-    inTurn(onHost('delete it', host, ['qm', 'destroy', vmId]), create),
-  );
+  return (await lacksDisk(proxmox.writer, template))
+    ? drift('template-disk', 'has lost its disk', removal(template))
+    : [];
 }

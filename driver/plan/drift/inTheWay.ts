@@ -71,15 +71,14 @@ export function findingsOfPlan(
 function blocksDeletion(changes: PlannedNode[], { action, of }: Drift): boolean {
   const [replacement] = changes.filter(replacesVm);
   if (!replacement || action === undefined) return false;
-  const isOfDataDisk = of === 'disk' && action !== 'unused-disk';
+  const isOfDataDisk = of === 'disk' && action !== 'unused-disk' && action !== 'detach-system-disk';
   return ACTIONS[action].outcome === 'blocks' && (!isOfDataDisk || replacement.keepsDataDisk === true);
 }
 
 /** A restart and a replacement give a data disk back to its holder. */
 function isProtectedBy(changes: PlannedNode[], { action, ways }: Drift): boolean {
-  const isOwnedByVm = action === 'move-data-disk' || action === 'restore-data-disk';
   const stops = changes.some((one) => one.action === 'restart' || replacesVm(one));
-  return isOwnedByVm && stops && ways?.keep?.command !== undefined;
+  return action === 'move-data-disk' && stops && ways?.keep?.command !== undefined;
 }
 
 /** Whether the change sends a request to the machine. Other hardware does not, and may be what lets its VM start. */

@@ -5,7 +5,7 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { findSpareVm, freeUnusedKey, spareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { onError } from '@prox-ops/operations/runtime/errors';
-import { liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { readDisks } from './liveDisks';
 import type { Live, Readers, Recorded } from './sides';
 
@@ -24,11 +24,13 @@ export async function readVm(readers: Readers, recorded: Recorded): Promise<Live
     return { row, ...(await readStorage(readers, rows, recorded).catch(onError([ProxmoxError], () => ({})))) };
   }
   const vm = await proxmox.vm(node.vmId);
-  if (vm?.uuid !== node.uuid.toLowerCase()) {
-    const { tags, smbios1 = '' } = (vm?.config ?? {}) as { tags?: string; smbios1?: string };
-    const isOurs = vm?.name === node.name && ['prox-ops', cluster].every((tag) => tagsIn(tags).includes(tag));
-    // Another machine with its id has its own finding.
-    return isOurs ? { row, otherUuid: smbios1 } : {};
+  if (!vm) return {};
+  if (vm.uuid !== node.uuid.toLowerCase()) {
+    const { tags, smbios1 = '', net0 = '' } = (vm.config ?? {}) as Record<string, string | undefined>;
+    const mac = plannedOptions(recorded.vm ?? {})['net0']?.['macaddr'];
+    const isKnown = vm.name === node.name || (mac !== undefined && net0.toUpperCase().includes(mac));
+    const isOurs = isKnown && ['prox-ops', cluster].every((tag) => tagsIn(tags).includes(tag));
+    return isOurs ? { row, otherUuid: smbios1 } : { row, stranger: vm.name };
   }
   const { config } = vm;
   const options = config && liveOptions(config, vm.vmid);

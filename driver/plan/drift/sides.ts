@@ -56,6 +56,8 @@ export interface Live {
   config?: GuestConfig | undefined;
   /** The option smbios1 of a VM that is the node's in all but its UUID. */
   otherUuid?: string;
+  /** The name of another VM that has its id. */
+  stranger?: string;
   /** What QEMU says about a VM that Proxmox lists as running. */
   guestState?: string | undefined;
   /** It has got older disks, and is still off. Or it is a control plane whose etcd does not run on them. */

@@ -30,6 +30,15 @@ export function vmByHand(sides: Sides): Drift[] {
     const what = 'has another SMBIOS UUID, so it is not changed or replaced';
     return drift('uuid', 'uuid', what, set('give it its UUID back', '--smbios1', smbios));
   }
+  if (live.stranger !== undefined) {
+    const text = `If it is the node's VM, give it the name ${vmName} and the SMBIOS UUID ${uuid} back. Otherwise give that guest another id, by a clone or a backup.`;
+    return drift(
+      'uuid',
+      'id',
+      `is now ${live.stranger || 'a VM without a name'}, with another UUID, so it is not touched`,
+      { text },
+    );
+  }
   if (!config) return [];
   if (Number(config.template) === 1)
     return drift('convert', 'template', 'was converted to a template, which cannot start', fromTemplate(sides, host));
@@ -82,7 +91,7 @@ export function powerOf(config: StackConfig, { wanted, recorded, live }: Sides):
   const down = (action: ActionId, found: string, text: string, undo: WayOut): Drift[] => [
     { node, of: 'power', setting: 'power', found, wanted: 'running', text, action, ways: { undo } },
   ];
-  if (row === undefined) return [];
+  if (row === undefined || live.stranger !== undefined) return [];
   if (live.isHostRemoved) {
     const { host } = recorded.node;
     const text = `its host ${row?.node ?? host} was removed from the Proxmox cluster`;

@@ -170,7 +170,11 @@ export async function handOver(api: Api, user: DiskUser, report: Report = () => 
   const checked: [DiskUser, HandOver][] = [];
   for (const disk of eachDisk(user)) checked.push([disk, await checkHandOver(api, disk)]);
   await shutDown(api, user);
-  for (const [disk, way] of checked) if (way.isOwn) await moveToHolder(api, disk, way, report);
+  for (const [disk, way] of checked.filter(([, { isOwn }]) => isOwn)) {
+    const moved = await moveToHolder(api, disk, way, report);
+    if (moved !== way.volume)
+      throw wouldBeLost(disk, way.volume, `Proxmox has named it ${moved}`, 'let the next run record that name');
+  }
   return checked.map(([, { volume }]) => volume).join(', ');
 }
 
@@ -200,18 +204,19 @@ export async function protectDisk(api: Api, user: DiskUser & { slot: number }, r
   if (typeof drive !== 'string') return attachAgain(api, user, true);
   const way = await checkOwnedDisk(api, user);
   if (!way) return;
-  await moveToHolder(api, user, way, report);
-  const renamed = new URLSearchParams({ [keyOf(user)]: drive.replace(/^[^,]*/, way.volume) });
+  const volume = await moveToHolder(api, user, way, report);
+  const renamed = new URLSearchParams({ [keyOf(user)]: drive.replace(/^[^,]*/, volume) });
   await api.call('PUT', `${guestPath(user)}/config?${renamed.toString()}`);
-  report(`its data disk ${way.volume} belongs to ${holderName(user)} again`);
+  report(`its data disk ${volume} belongs to ${holderName(user)} again`);
 }
 
+/** @returns the volume. */
 async function moveToHolder(
   api: Api,
   user: DiskUser,
   { holder: old, volume }: HandOver,
   report: Report,
-): Promise<void> {
+): Promise<string> {
   const holder =
     old && (await vacateHolder(api, user, old, report))
       ? old
@@ -219,7 +224,7 @@ async function moveToHolder(
   await api.call('PUT', `${guestPath(holder)}/config?protection=1`);
   await reassign(api, user, keyOf(user), holder, 'unused0');
   const moved = await heldVolume(api, holder);
-  if (moved === volume) return;
+  if (moved !== undefined) return moved;
   throw wouldBeLost(user, volume, notHeld(holder, moved));
 }
 

@@ -2,7 +2,7 @@ import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { tagsIn } from '../clients/proxmox/options.js';
 import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { eachDisk, holderName, keyOf, serialOf, type Slots } from '../clients/diskSlots.js';
 import {
   type GuestConfig,
@@ -12,7 +12,7 @@ import {
   readSnapshotNames,
   readVolumes,
 } from '../clients/proxmox/reads.js';
-import { isHostDown } from '../clients/proxmox/request.js';
+import { isHostDown, ProxmoxError } from '../clients/proxmox/request.js';
 import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
 
 /**
@@ -173,9 +173,24 @@ export function volumeAfterMove(volume: string, holder: number): string {
   return volume.replace(/:\d+\//, `:${holder}/`).replace(/vm-\d+-disk-\d+/, `vm-${holder}-disk-0`);
 }
 
+/** Whether two volumes have the same storage and format. */
+export function isAlike(volume: string, other: string): boolean {
+  return volumeAfterMove(volume, 0) === volumeAfterMove(other, 0);
+}
+
 /** The name that a data disk of the node's VM gets from its holder, also if that does not exist yet. */
 export async function volumeInHolder(api: Api, user: DiskUser, own: string, holder?: ProxmoxRow): Promise<string> {
-  return volumeAfterMove(own, holder?.vmid ?? (await freeId(api, { ...user, storage: storageOf(own) })));
+  const storage = storageOf(own);
+  const id = holder?.vmid ?? (await freeId(api, { ...user, storage }));
+  // Proxmox takes the first free number. The holder's disk makes room before. Without a list, the hand-over checks the name.
+  const held = holder && (await heldVolume(api, holder));
+  const volumes = await readVolumes(api, user.host, storage, 'images').catch(onError([ProxmoxError], () => []));
+  const taken = volumes.flatMap(({ volid }) =>
+    volid === held ? [] : (new RegExp(`-${id}-disk-(\\d+)`).exec(volid)?.[1] ?? []),
+  );
+  let number = 0;
+  while (taken.includes(String(number))) number++;
+  return volumeAfterMove(own, id).replace('-disk-0', `-disk-${number}`);
 }
 
 /** Gives a disk to another VM on the same host. Proxmox only renames the volume. */

@@ -10,6 +10,7 @@ import {
   findHolder,
   heldVolume,
   holderId,
+  isAlike,
   ownerOf,
   reassign,
   volumeAfterMove,
@@ -100,7 +101,7 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
   }
   const renamed = volumeAfterMove(restored, holder?.vmid ?? holderId(vmId, disk.slot));
   const wanted = known ?? held ?? renamed;
-  if (renamed !== wanted)
+  if (!isAlike(renamed, wanted))
     throw new PreconditionFailed({
       message: `${restored} cannot become ${wanted}, the data disk of ${node}.`,
       remedy: `move ${keyOf(disk)} of VM ${from} to the same storage and format (Disk Action, Move Storage)`,
@@ -126,7 +127,8 @@ export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string
     await reassign(api, source, keyOf(disk), holder, 'unused0');
   }
   const volume = await heldVolume(api, holder);
-  if (volume === undefined || volume !== (disk.known ?? volume))
+  // Proxmox chooses its number, which the next run records in the state.
+  if (volume === undefined || !isAlike(volume, disk.known ?? volume))
     throw new PreconditionFailed({
       message: `VM ${holder.vmid} should now have ${disk.known ?? 'a disk'} as unused0, but has ${volume ?? 'none'}.`,
       remedy: `do not start VM ${disk.vmId}. Look for other volumes of VM ${holder.vmid} on ${holder.node}`,

@@ -5,7 +5,7 @@ import { eachDisk, keyOf } from '../clients/diskSlots.js';
 import { checkHandOver } from '../dataDisk/handOver.js';
 import { ATTACHED, fileIn } from '../dataDisk/holder.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { type Finding, findingsAbout, refuseBlockers } from '../runtime/finding.js';
+import { type Finding, findingsAbout, refuseBlockers, type WayOut } from '../runtime/finding.js';
 import { proxOps } from '../runtime/remedy.js';
 import type { Step } from '../step/step.js';
 import { userOf } from '../storageSteps/dataDisks.js';
@@ -57,15 +57,23 @@ export async function lacksDisk(api: Reader, template: Template): Promise<boolea
   return drives.length === 0;
 }
 
+/** A template has no data. */
+export function removal({ vmId, host }: Template): WayOut {
+  const command = ['qm', 'destroy', String(vmId)];
+  return { text: `To let the next rollout create it again, run on ${host}: ${command.join(' ')}`, command, host };
+}
+
 export async function templateDiskFindings(api: Reader, node: string, template: Template): Promise<Finding[]> {
   if (!(await lacksDisk(api, template))) return [];
   const { vmId, host } = template;
+  const undo = removal(template);
   return [
     blocker('template-without-disk', {
       node,
       object: `template ${vmId}`,
       message: `${node} cannot get a new VM, because its template ${vmId} on ${host} has lost its disk.`,
-      advice: `Delete the template on ${host}: qm destroy ${vmId}\nThen this creates it again: ${proxOps('roll')}`,
+      advice: undo.text,
+      ways: { undo },
     }),
   ];
 }

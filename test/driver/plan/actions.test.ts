@@ -130,6 +130,7 @@ describe('what an owner does in Proxmox', () => {
     ['hibernate', 'vm-down', `qm suspend ${vmId} --todisk`],
     ['rename', 'vm-renamed', `qm set ${vmId} --name photos`],
     ['uuid', 'vm-uuid-changed', `qm set ${vmId} --smbios1 uuid=11111111-2222-3333-4444-555555555555`],
+    ['uuid', 'vm-uuid-changed', `qm set ${vmId} --name photos --smbios1 uuid=11111111-2222-3333-4444-555555555555`],
     ['protect', 'vm-protected', `qm set ${vmId} --protection 1`],
     ['lock', 'vm-locked', `qm set ${vmId} --lock snapshot`],
     ['snapshot', 'vm-has-snapshots', `qm snapshot ${vmId} monday`],
@@ -253,6 +254,16 @@ describe('what an owner does in Proxmox', () => {
     assert.deepEqual(
       [...first, command].map(([, verb]) => verb),
       ['clone', 'set', 'destroy', 'restore-disk', 'roll'],
+    );
+  });
+
+  it('gives no command for another VM that has got its id', async () => {
+    lab.cluster.byHand.remove(vmId);
+    lab.cluster.byHand.create({ name: 'nas', vmid: vmId, host });
+    const findings = handFindings((await compare()).drifts);
+    assert.deepEqual(
+      findings.map(({ code, ways }) => [code, ways?.undo.command]),
+      [['vm-uuid-changed', undefined]],
     );
   });
 

@@ -186,6 +186,13 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       assert.equal(volumes.get(String(spare['unused0']), 'odin').content, earlier);
     });
 
+    it('gets the next number if a template has left a disk with the first one', async () => {
+      createVm({ scsi1: await provide() }, false);
+      for (const verb of ['template', 'destroy']) await lab.cluster.console.run(['qm', verb, '8004']);
+      create('Talos v1.11.3');
+      assert.equal(await handOver(api, user), `local-lvm:vm-${HOLDER}-disk-1`);
+    });
+
     it('gets a new holder if that was deleted', async () => {
       create('Talos v1.11.3');
       assert.equal(await handOver(api, user), VOLUME);

@@ -4,10 +4,14 @@ import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { nextVm } from '../../config/machines/vmHardware';
-import { planCluster } from '../../config/plan';
+import { bootConfiguration } from '../../config/nodes/bootConfiguration';
+import { hasSecureBoot } from '../../config/nodes/images';
+import { schematicText } from '../../config/nodes/variants';
+import { describeMachine, planCluster } from '../../config/plan';
 import { propertyOf } from '../../config/planner/vmProperties';
 import { mapping } from '../../config/reading/values';
 import type { StackConfig } from '../../config/schema';
+import { builtSchematic } from '../plan/schematics';
 import { stackConfig } from '../stack/stackFile';
 import { appliedVm, changedProperties, lostInRefresh } from './appliedVm';
 import type { Change } from './changes';
@@ -25,10 +29,15 @@ type State = Pick<StackState, 'ofNode'>;
 /** Lets the engine ignore the changes by hand that the state has. */
 export async function undecidedIn(stack: Stack, state: StackState): Promise<Pick<RunContext, 'nodes'>> {
   const names = state.resources().flatMap(({ type, urn, parent }) => (type === VM_TYPE && nodeOf(urn, parent)) || []);
-  const changed = names.filter((name) => readByProvider(state, name).length > 0);
+  const changed = names.filter(
+    (name) => readByProvider(state, name).length > 0 || 'description' in lostInRefresh(state, name),
+  );
   if (changed.length === 0) return {};
   const config = await stackConfig(stack);
-  const nodes = changed.map((name) => [name, { undecided: byDecision(config, state, name).undecided }] as const);
+  const nodes = changed.map((name) => {
+    const notes = hasOnlyNewNotes(config, state, name) ? ['description'] : [];
+    return [name, { undecided: byDecision(config, state, name).undecided.concat(notes) }] as const;
+  });
   return { nodes: Object.fromEntries(nodes) };
 }
 
@@ -50,6 +59,19 @@ export function againstApplied(config: StackConfig, state: State, change: Change
       ops: ops.map((op) => (op === 'same' ? 'update' : op)),
     }),
   };
+}
+
+/** Whether a refresh has read notes into a description that would otherwise stay. A preview would replace the VM for them. */
+function hasOnlyNewNotes(config: StackConfig, state: StackState, name: string): boolean {
+  const { description } = lostInRefresh(state, name);
+  const node = description === undefined ? undefined : planCluster(config).nodes.find((one) => one.name === name);
+  if (!node) return false;
+  const { variant, release, installer } = node;
+  const built = builtSchematic(state, variant);
+  const image = installer ?? (built?.text === schematicText(config, variant) ? built.id : '');
+  return (
+    description === describeMachine(release, image, bootConfiguration(config, node), hasSecureBoot(config, variant))
+  );
 }
 
 /** The properties of a node's VM whose outputs have a change by hand. */

@@ -22,7 +22,8 @@ import { changesByHand, hasOtherImage, hasOtherSettings } from './byHand';
 import { type Drift, inOrderOfAdvice } from './drift';
 import { editsOf } from './edits';
 import { hostPartsByHand } from './hostParts';
-import { liveSchematic, readLive, recordedOf, type Sides } from './sides';
+import { readLive } from './readLive';
+import { liveSchematic, recordedOf, type Sides } from './sides';
 import { editedValues } from './values';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */

@@ -2,7 +2,15 @@ import { holderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { sizeIn } from '@prox-ops/operations/clients/proxmox/options';
 import { storageOf } from '@prox-ops/operations/clients/proxmox/volumes';
 import { spareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
-import { ATTACHED, fileIn, holderTags, isAlike, isCsiVolume, ownerOf } from '@prox-ops/operations/dataDisk/holder';
+import {
+  ATTACHED,
+  fileIn,
+  holderId,
+  holderTags,
+  isAlike,
+  isCsiVolume,
+  ownerOf,
+} from '@prox-ops/operations/dataDisk/holder';
 import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
@@ -73,7 +81,8 @@ function fixIn({ next = '' }: NonNullable<LiveDisk['obstacle']>): string {
   return next.split('\n')[0] ?? '';
 }
 
-function missing({ live }: Sides, { user, holder, volume = 'none', attached }: LiveDisk): Drift {
+function missing(sides: Sides, disk: LiveDisk): Drift {
+  const [{ live }, { user, holder, volume = 'none', attached }] = [sides, disk];
   const { node, vmId } = user;
   const isInUse = live.row?.status === 'running' && attached === volume;
   const lines = [
@@ -81,10 +90,30 @@ function missing({ live }: Sides, { user, holder, volume = 'none', attached }: L
     `If another VM got it, reassign it to VM ${holder?.vmid ?? vmId} as ${holder ? 'unused0' : keyOf(user)} (Disk Action, Reassign Owner).`,
     `Otherwise restore a backup of VM ${vmId} with a free id, do not start that, and run: ${proxOps(`restore-disk ${node} --from ID`)}`,
     `The steps are in ${packagePath('docs/backup.md')}`,
+    withEmptyDisk(sides, disk),
   ];
   const about = { node, of: 'disk', setting: keyOf(user), wanted: volume } as const;
   const undo = { text: lines.filter(Boolean).join('\n') };
   return driftBy('remove-data-disk', about, `The data disk of ${node} (${volume}) no longer exists.`, { undo });
+}
+
+/** Only as text, because a script must not give up the data. The new disk gets the name of the lost one. */
+function withEmptyDisk({ wanted, live }: Sides, { user, holder, volume }: LiveDisk): string | undefined {
+  const planned = wanted.dataDisks.find(({ slot }) => slot === user.slot);
+  if (!planned) return undefined;
+  const id = holder?.vmid ?? ownerOf(volume) ?? holderId(user.vmId, user.slot);
+  const disk = `${volume === undefined ? planned.storage : storageOf(volume)}:${planned.size}`;
+  const commands = [
+    ...(live.row?.status === 'running' ? [['qm', 'stop', user.vmId]] : []),
+    holder
+      ? ['qm', 'set', id, '--protection', 0]
+      : ['qm', 'create', id, '--name', holderName(user), '--tags', holderTags(user).join(';')],
+    ['qm', 'set', id, '--scsi0', disk],
+    ['qm', 'set', id, '--delete', 'scsi0'],
+    ['qm', 'set', id, '--protection', 1],
+  ];
+  const empty = onHost('go on without a backup, with an empty disk', holder?.node ?? user.host, ...commands);
+  return inTurn(empty, command('give the node a VM with that disk', 'roll', '--replace', user.node)).text;
 }
 
 function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): Drift | undefined {

@@ -35,7 +35,11 @@ export function driftBy(
 
 /** In the order in which their ways out work. A VM is not started before it is whole again. */
 export function inOrderOfAdvice(drifts: Drift[]): Drift[] {
-  const isFirst = ({ action }: Drift): boolean => action !== undefined && ACTIONS[action].beforeStart === true;
+  const lacksDisk = (node: string): boolean =>
+    drifts.some((one) => one.node === node && one.action === 'remove-data-disk');
+  // `restore-disk` refuses a VM with snapshots.
+  const isFirst = ({ node, action }: Drift): boolean =>
+    action !== undefined && (ACTIONS[action].beforeStart === true || (action === 'snapshot' && lacksDisk(node)));
   const isBlocking = ({ action }: Drift): boolean => action !== undefined && ACTIONS[action].outcome === 'blocks';
   // No node is drained while another one is down.
   const drains = ({ ways }: Drift): boolean => ways?.undo.command?.[1] === 'reboot';

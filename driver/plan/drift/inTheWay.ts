@@ -70,6 +70,9 @@ export function findingsOfPlan(
 /** The row of the action decides. A node that leaves its data disk behind needs nothing of that disk. */
 function blocksDeletion(changes: PlannedNode[], { action, of }: Drift): boolean {
   const [replacement] = changes.filter(replacesVm);
+  // The machine would not return with its disks.
+  const stops = changes.some((one) => keepsVm(one) && isDrained(one) && one.action !== 'drain');
+  if (stops && of === 'disk' && action !== undefined && ACTIONS[action].beforeStart) return true;
   if (!replacement || action === undefined) return false;
   const isOfDataDisk = of === 'disk' && action !== 'unused-disk' && action !== 'detach-system-disk';
   return ACTIONS[action].outcome === 'blocks' && (!isOfDataDisk || replacement.keepsDataDisk === true);

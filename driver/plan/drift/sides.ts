@@ -1,19 +1,13 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
-import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
-import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
-import type { NodeState } from '@prox-ops/operations/node/status';
-import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { onError } from '@prox-ops/operations/runtime/errors';
-import { schematicIn, type Schematics } from '@prox-ops/operations/preflight/installed';
+import type { TalosCli } from '@prox-ops/operations/clients/talos';
+import type { Schematics } from '@prox-ops/operations/preflight/installed';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
 import { plain } from '../../engine/deployment';
 import type { LiveDisk } from './liveDisks';
-import { readVm } from './readVm';
 import type { GuestConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import type { DiskUser } from '@prox-ops/operations/dataDisk/holder';
 import { DATA_DISK_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
@@ -112,41 +106,6 @@ function volumeOf({ type, outputs }: { type: string; outputs?: unknown }): [slot
   const { order, volume } =
     type === DATA_DISK_TYPE ? (plain(outputs ?? {}) as { order?: DiskUser; volume?: string }) : {};
   return volume ? [[order?.slot ?? 1, volume]] : [];
-}
-
-/** Changes nothing. */
-export async function readLive(readers: Readers, recorded: Recorded, node: NodeState | undefined): Promise<Live> {
-  const [machine, vm] = await Promise.all([
-    node?.ready || !readers.onlyReady
-      ? readMachine(readers, recorded)
-      : { image: { trouble: 'the node is not Ready' } },
-    recorded.node.metal
-      ? {}
-      : readVm(readers, recorded).catch(onError([ProxmoxError], ({ message }) => ({ vmTrouble: message }))),
-  ]);
-  return {
-    isReady: node?.ready,
-    talos: node?.talos || undefined,
-    kubelet: node?.kubelet || undefined,
-    ...machine,
-    ...vm,
-  };
-}
-
-async function readMachine({ talos }: Readers, { node, release }: Recorded): Promise<Live> {
-  try {
-    const [extensions, { active, stored }] = await Promise.all([
-      talos.extensions(node.address),
-      talos.machineConfigurations(node.address),
-    ]);
-    const reported = schematicIn(extensions);
-    // A machine cannot report an own installer.
-    const image = isOwnInstaller(release.schematic) ? { id: release.schematic } : reported;
-    return { image, configuration: active || undefined, stored };
-  } catch (error) {
-    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
-    return { image: { trouble: error.message } };
-  }
 }
 
 /** The id of the schematic that the machine runs, `none` for an image without one. Undefined if it did not answer. */

@@ -2,7 +2,7 @@ import { holderName } from '../clients/diskSlots.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
 import { tagsIn } from '../clients/proxmox/options.js';
-import { type GuestConfig, guestPath, readConfig } from '../clients/proxmox/reads.js';
+import { type GuestConfig, guestPath, readConfig, readStatus } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
 import { PreconditionFailed } from '../runtime/errors.js';
@@ -91,6 +91,7 @@ export async function vacateHolder(
   // On Ceph, Proxmox cannot remove the entry of a disk that is gone.
   if (earlier?.is !== 'gone' && holder.node === user.host) return true;
   await api.call('PUT', `${path}/config?protection=0`);
+  if ((await readStatus(api, holder)) !== 'stopped') await api.task(holder.node, 'POST', `${path}/status/stop`);
   await api.task(holder.node, 'DELETE', path);
   return false;
 }

@@ -360,6 +360,8 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
   // A node can be rebooted while the stack file has a further disk that was not created yet.
   if (slot > 1 && !holder && attached === undefined && !isOff) return;
   const held = holder && (await heldVolume(api, holder));
+  // A holder that was deleted is no reason to keep the node out of service. Its data is checked next.
+  if (held === undefined && attached !== undefined && !isCsiVolume(attached, vmId)) return;
   if (held === undefined || (attached !== held && (attached !== undefined || !isOff)))
     throw new PreconditionFailed({
       message: `VM ${vmId} has ${attached ?? 'no disk'} as ${key}, instead of the data disk of ${node} (${held ?? `that of VM ${holderName(user)}`}).`,

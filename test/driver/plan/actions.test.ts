@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError } from '@prox-ops/operations/clients/talos';
-import { protectDisk } from '@prox-ops/operations/dataDisk/handOver';
+import { handOver, protectDisk } from '@prox-ops/operations/dataDisk/handOver';
 import { type Api, provideDataDisk } from '@prox-ops/operations/dataDisk/holder';
 import { refuseImpossibleVm } from '@prox-ops/operations/preflight/successor';
 import type { WayOut } from '@prox-ops/operations/runtime/finding';
@@ -150,6 +150,7 @@ describe('what an owner does in Proxmox', () => {
       unprotect,
       `qm destroy ${HOLDER}`,
     ],
+    ['move-data-disk', 'data-disk-unprotected', `qm start ${HOLDER}`, `qm disk move ${vmId} scsi1 vms-ceph --delete`],
     ['detach-data-disk', 'data-disk-detached', `qm set ${vmId} --delete scsi1`],
     ['detach-data-disk', 'data-disk-detached', `qm stop ${vmId}`, `qm set ${vmId} --delete scsi1`],
     ['detach-system-disk', 'system-disk-detached', `qm stop ${vmId}`, `qm set ${vmId} --delete scsi0`],
@@ -245,6 +246,22 @@ describe('what an owner does in Proxmox', () => {
     );
     for (const { advice } of findings) assert.match(advice ?? '', /Reassign Owner.*restore-disk k8s-work-1/s);
   });
+
+  for (const lost of [[], [vmId], [HOLDER], [vmId, HOLDER]])
+    it(`says how to go on with an empty disk if the data disk is gone, with the VMs [${lost.join(', ')}]`, async () => {
+      const { byHand, site } = lab.cluster;
+      site.volumes.free(site.volumes.get(VOLUME, host));
+      for (const id of lost) byHand.remove(id);
+      const { text, command } = adviceOf((await compare()).drifts[0]!);
+      assert.equal(command, undefined);
+      for (const line of /empty disk, run on \w+: (.*)/.exec(text)?.[1]?.split(' && ') ?? [])
+        await lab.cluster.console.run(line.replaceAll("'", '').split(' '), host);
+      assert.deepEqual(
+        (await compare()).drifts.map(({ of }) => of),
+        ['power'],
+      );
+      if (!lost.includes(vmId)) assert.equal(await handOver(writer, user), VOLUME);
+    });
 
   it('copies a VM that was converted to a template before it frees its id', async () => {
     await run(`qm stop ${vmId}`, `qm template ${vmId}`);

@@ -1,0 +1,44 @@
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
+import type { NodeState } from '@prox-ops/operations/node/status';
+import { schematicIn } from '@prox-ops/operations/preflight/installed';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { readVm } from './readVm';
+import type { Live, Readers, Recorded } from './sides';
+
+/** Changes nothing. */
+export async function readLive(readers: Readers, recorded: Recorded, node: NodeState | undefined): Promise<Live> {
+  const [machine, vm] = await Promise.all([
+    node?.ready || !readers.onlyReady
+      ? readMachine(readers, recorded)
+      : { image: { trouble: 'the node is not Ready' } },
+    recorded.node.metal
+      ? {}
+      : readVm(readers, recorded).catch(onError([ProxmoxError], ({ message }) => ({ vmTrouble: message }))),
+  ]);
+  return {
+    isReady: node?.ready,
+    talos: node?.talos || undefined,
+    kubelet: node?.kubelet || undefined,
+    ...machine,
+    ...vm,
+  };
+}
+
+async function readMachine({ talos }: Readers, { node, release }: Recorded): Promise<Live> {
+  try {
+    const [extensions, { active, stored }] = await Promise.all([
+      talos.extensions(node.address),
+      talos.machineConfigurations(node.address),
+    ]);
+    const reported = schematicIn(extensions);
+    // A machine cannot report an own installer.
+    const image = isOwnInstaller(release.schematic) ? { id: release.schematic } : reported;
+    return { image, configuration: active || undefined, stored };
+  } catch (error) {
+    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
+    return { image: { trouble: error.message } };
+  }
+}

@@ -4,8 +4,9 @@ import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
 import type { Volume } from '../volumes.js';
 import { isCloudInitDrive, ownDrives, printDrive } from './drives.js';
-import type { Vm } from './model.js';
+import { isTemplate, type Vm } from './model.js';
 import { assertUnlocked } from './registry.js';
+import { convertDisks } from './template.js';
 
 export interface MigrateOrder {
   target: string;
@@ -63,6 +64,7 @@ export function relocate(site: Site, vm: Vm, target: string, storage?: string, t
     for (const config of [vm.config, ...(vm.power ? [vm.power.config] : [])]) config[key] = printDrive(drives);
   }
   vm.host = target;
+  if (isTemplate(vm)) convertDisks(site, vm);
 }
 
 interface Move {

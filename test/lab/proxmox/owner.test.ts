@@ -79,7 +79,7 @@ describe('Proxmox: what an owner does in the web interface', () => {
     assert.ok(volume(KEPT));
   });
 
-  it("keeps a template's disk a base image when it is moved", async () => {
+  it("keeps a template's disk a base image when it is moved or migrated", async () => {
     lab.cluster.byHand.create({
       name: 'talos',
       vmid: 9000,
@@ -88,6 +88,8 @@ describe('Proxmox: what an owner does in the web interface', () => {
     });
     await qm('qm disk move 9000 scsi0 local-lvm --delete');
     assert.match((await config(9000)).scsi0 ?? '', /^local-lvm:base-9000-disk-0,/);
+    await qm('qm migrate 9000 thor');
+    assert.ok(lab.cluster.site.volumes.find('local-lvm:base-9000-disk-0', 'thor'));
   });
 
   it('migrates a copy of a disk that another VM has open, and leaves the original behind', async () => {

@@ -136,7 +136,7 @@ export class Volumes {
   /** Gives an image to another VM: the owner is part of the name. */
   rename(volume: Volume, vmid: number): Volume {
     const storage = this.storage(volume.storage);
-    const host = volume.host ?? '';
+    const host = volume.host ?? storage.hosts?.[0] ?? '';
     const label = this.freeName({ storage: volume.storage, host, vmid, bytes: volume.bytes });
     this.volumes.delete(place(storage, host, volume.volid));
     return this.add(storage, host, { ...volume, name: imagePath(storage, vmid, label, volume.format), owner: vmid });

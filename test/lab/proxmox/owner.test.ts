@@ -98,6 +98,13 @@ describe('Proxmox: what an owner does in the web interface', () => {
     assert.deepEqual(lab.cluster.site.volumes.get(KEPT, 'thor').content.state, {});
   });
 
+  it('reassigns a disk on a shared storage that only some hosts may use', async () => {
+    await qm('pvesm set vms-ceph --nodes thor,odin');
+    await qm('qm stop 8004');
+    await qm('qm disk move 8004 scsi0 --target-vmid 9104 --target-disk unused1');
+    assert.equal((await config(9104)).unused1, 'vms-ceph:vm-9104-disk-0');
+  });
+
   it('finds the volume of a deleted VM again with a rescan', async () => {
     await qm('qm destroy 9104');
     await lab.cluster.console.run(['qm', 'create', '9104', '--name', 'holder'], 'odin');

@@ -219,7 +219,15 @@ describe('the resources of the production cluster', () => {
       for (const name of ['k8s-work-1-gate', 'k8s-work-1-turn', 'k8s-work-1-identity'])
         assert.deepEqual(marked.get(name).inputs.node, running);
       assert.deepEqual(marked.get('k8s-work-1-config').opts.ignoreChanges, ['*']);
-      const ofTheVm = ['*', 'disks[0].speed', 'disks[1].speed', 'disks[1].size', 'clone.full', 'clone.datastoreId'];
+      const ofTheVm = [
+        '*',
+        'disks[0].speed',
+        'disks[1].speed',
+        'disks[1].size',
+        'clone.full',
+        'clone.datastoreId',
+        'initialization.datastoreId',
+      ];
       assert.deepEqual(marked.get('k8s-work-1-vm').opts.ignoreChanges, ofTheVm);
       for (const name of ['k8s-work-2-vm', 'k8s-work-2-config'])
         assert.ok(!marked.get(name).opts.ignoreChanges?.includes('*'));

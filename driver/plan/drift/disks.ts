@@ -123,7 +123,7 @@ function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): 
     driftBy(
       action,
       { node, of: 'disk', setting: name },
-      `VM ${id} (${name}), which keeps the data disk of ${node}, ${what}.`,
+      `VM ${id} (${name}), which keeps the data disk of ${node} (${volume}), ${what}.`,
       { undo },
     );
   const set = (...words: (string | number)[]): (string | number)[] => ['qm', 'set', id, ...words];

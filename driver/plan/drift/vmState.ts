@@ -59,7 +59,8 @@ export function vmByHand(sides: Sides): Drift[] {
     found.push(...drift('protect', 'protection', what, set('turn that off', '--protection', 0)));
   }
   if (snapshots.length > 0) {
-    const what = `cannot be replaced, because it has ${counted(snapshots.length, 'snapshot')} of its data disk: ${named(snapshots)}`;
+    const volumes = (live.disks ?? []).flatMap(({ volume }) => volume ?? []);
+    const what = `cannot be replaced, because it has ${counted(snapshots.length, 'snapshot')} of its data disk (${volumes.join(', ')}): ${named(snapshots)}`;
     const removals = snapshots.map((snapshot) => ['qm', 'delsnapshot', vmid, snapshot]);
     const undo = onHost('remove each once you no longer need to go back to it', host, ...removals);
     found.push(...drift('snapshot', 'snapshots', what, undo));

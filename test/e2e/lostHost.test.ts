@@ -67,6 +67,8 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
     const output = await engine.exits(0, 'roll', '--yes');
     assert.doesNotMatch(output, /interrupted|empty data disk|forgotten/);
 
+    // It has the worker's name.
+    byHand().remove(RESTORED_VM);
     const hosts = Object.fromEntries(engine.lab.status().vms.map(({ name, host }) => [name, host]));
     assert.deepEqual([hosts[CONTROL_PLANE], hosts[WORKER]], [NEXT_HOST, NEXT_HOST]);
     for (const name of ['k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1'])

@@ -138,7 +138,8 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
     const backup = byHand.backup(vmid);
     byHand.stop(vmid);
     byHand.restore(backup, { vmid, host, force: true });
-    assert.deepEqual(await followAdvice(), ['restore-data-disk', 'restore', 'unused-disk']);
+    // Without a task of the restore, the VM only counts as stopped.
+    assert.deepEqual(await followAdvice(), ['restore-data-disk', 'stop', 'unused-disk']);
     await site.cluster.succeeds('health', '--wait');
   });
 

@@ -8,6 +8,7 @@ import { type Api, provideDataDisk } from '@prox-ops/operations/dataDisk/holder'
 import { refuseImpossibleVm } from '@prox-ops/operations/preflight/successor';
 import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import type { Step } from '@prox-ops/operations/step/step';
+import { saveDataDisk } from '@prox-ops/operations/storageSteps/dataDisks';
 import { OPTION_KINDS } from '@prox-ops/operations/vmOptions/optionTable';
 import { planCluster, targetOf } from '../../../config/plan';
 import { VM_TYPE } from '../../../driver/engine/state';
@@ -195,6 +196,19 @@ describe('what an owner does in Proxmox', () => {
     };
     Object.assign(lab.cluster.site.vms.find(vmId)!.config, written);
     assert.deepEqual((await compare()).drifts, []);
+  });
+
+  it('keeps a moved data disk when its node is removed or the cluster is destroyed', async () => {
+    await run(`qm disk move ${vmId} scsi1 vms-ceph --delete`);
+    const step = {
+      node: target,
+      inputs: { access: { clusterName: cluster } },
+      session: { proxmox },
+      report: () => undefined,
+    };
+    await saveDataDisk({ ...step, ctx: { successor: null } } as unknown as Step);
+    await run(`qm destroy ${vmId} --destroy-unreferenced-disks 1`);
+    assert.equal(lab.cluster.site.volumes.get(`vms-ceph:vm-${HOLDER}-disk-0`, host).content.state['photos'], 'all');
   });
 
   it('finds the disk of a deleted holder again', async () => {

@@ -163,6 +163,12 @@ describe('what an owner does in Proxmox', () => {
     ],
     ['holder-unprotect', 'data-disk-holder-changed', unprotect],
     ['holder-attach', 'data-disk-holder-changed', `qm set ${HOLDER} --virtio0 ${VOLUME}`],
+    [
+      'holder-attach',
+      'data-disk-holder-changed',
+      `qm set ${HOLDER} --scsi0 ${VOLUME}`,
+      `qm disk move ${vmId} scsi1 vms-ceph`,
+    ],
     ['holder-retag', 'data-disk-holder-changed', `qm set ${HOLDER} --delete tags`],
     ['template-rename', 'template-changed', `qm set ${templateVmId} --name mine`],
     ['template-migrate', 'template-changed', `qm migrate ${templateVmId} odin`],

@@ -31,6 +31,10 @@ const OWN_UPSTREAMS = machine({ features: { hostDNS: { forwardKubeDNSToHost: fal
 /** A change for each row of the table of settings. talosctl renders no setting without a row. */
 export const SAMPLES: Record<Exclude<keyof typeof TABLE, 'unknown'>, Sample> = {
   subnets: { after: cluster({ network: { dnsDomain: 'home.arpa' } }) },
+  masks: {
+    role: 'controlplane',
+    after: cluster({ controllerManager: { extraArgs: { 'node-cidr-mask-size': '25' } } }),
+  },
   cni: {
     role: 'controlplane',
     before: cluster({ network: { cni: { name: 'none' } } }),

@@ -22,7 +22,7 @@ describe('nodes whose VMs are gone with their host', () => {
 
   beforeEach(() => {
     home = new LivedIn();
-    home.world.linstor.replica('pvc-1', 'w1', 1, { state: undefined });
+    delete home.world.linstor.replica('pvc-1', 'w1').state;
     lose(home.world, 'c1', 'w1');
   });
 
@@ -63,6 +63,16 @@ describe('nodes whose VMs are gone with their host', () => {
     await new NodeSteps(home.world).leave('evacuation');
     assert.deepEqual(home.world.linstor.writes, ['lose w1']);
     assert.equal(home.world.lease()?.metadata.annotations['prox-ops.io/replicas-lost'], 'true');
+  });
+
+  it('get their replicas replaced when they join again', async () => {
+    const { world } = home;
+    const steps = new NodeSteps(world);
+    secondReplica();
+    await steps.leave('evacuation');
+    world.linstor.satellite('w1');
+    await steps.join('evacuation');
+    assert.deepEqual(world.linstor.writes, ['lose w1', 'place pvc-1 2 times']);
   });
 
   it('name restore-disk for a local volume, which counts as kept once the disk is back', async () => {

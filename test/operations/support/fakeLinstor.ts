@@ -202,6 +202,17 @@ export class FakeLinstor implements Linstor {
     await this.reply(undefined);
     this.writes.push(`lose ${node}`);
     this.nodesList = this.nodesList.filter(({ name }) => name !== node);
+    this.list = this.list.filter(({ node_name }) => node_name !== node);
+    return [];
+  }
+
+  async autoplace(resource: string, replicas: number): Promise<LinstorEntry[]> {
+    await this.reply(undefined);
+    this.writes.push(`place ${resource} ${replicas} times`);
+    const free = this.nodesList.filter(({ name }) => !this.on(name).includes(resource));
+    const missing = replicas - (this.nodesList.length - free.length);
+    if (free.length < missing) return [entry('error', 996, 'Not enough available nodes')];
+    for (const { name } of free.slice(0, missing)) this.replica(resource, name);
     return [];
   }
 

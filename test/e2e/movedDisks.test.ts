@@ -40,7 +40,7 @@ describe('a cluster whose owner moves and restores disks in Proxmox', function (
     for (;;) {
       const [first] = (await site.status()).differences;
       if (!first) return actions;
-      assert.ok(first.ways && actions.push(first.action ?? first.of) <= 4, JSON.stringify([actions, first]));
+      assert.ok(first.ways && actions.push(first.action ?? first.text) <= 4, JSON.stringify([actions, first]));
       const { text, edits = [], first: before = [], command, host } = first.ways.keep ?? first.ways.undo;
       site.text = edited(site.text, edits);
       for (const words of [...before, command ?? assert.fail(text)])

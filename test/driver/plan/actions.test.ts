@@ -241,7 +241,11 @@ describe('what an owner does in Proxmox', () => {
       const { recorded } = (await compare()).sides.get(node)!;
       const member = { ...recorded, node: { ...target, role: 'controlplane' as const } };
       const readers = { proxmox, talos: { etcdStatus }, rows: await proxmox.list(), cluster } as unknown as Readers;
-      const sides = { wanted: { ...wanted, ...member.node }, recorded: member, live: await readVm(readers, member) };
+      const sides = {
+        wanted: { ...wanted, role: member.node.role },
+        recorded: member,
+        live: await readVm(readers, member),
+      };
       return powerOf(config, { ...sides, isOut: false }).map((drift) => adviceOf(drift).command?.join(' '));
     };
     const fails = (): Promise<never> => Promise.reject(new TalosError('unreachable', 'no etcd'));

@@ -24,14 +24,17 @@ export async function followMovedVms(
     const node = nodeOf(entry.urn, entry.parent);
     const { vmId, name, nodeName, smbios } = plain(entry.inputs ?? {}) as Properties;
     const row = vms.find(({ vmid }) => vmid === vmId);
+    // `pulumi refresh` may have read a host that the VM has left again.
+    const from = [nodeName, entry.outputs?.['nodeName'] ?? nodeName].find((host) => host !== row?.node);
     // The configuration of a VM on a host that is offline cannot be read.
-    if (node === undefined || row?.status === undefined || row.node === nodeName || row.name !== name) continue;
+    if (node === undefined || row?.status === undefined || typeof from !== 'string' || row.name !== name) continue;
     const vm = await proxmox.vm(row.vmid).catch(onError([ProxmoxError], () => undefined));
     const own = resources.filter(({ urn, parent }) => nodeOf(urn, parent) === node);
     const uuids = [valueAt(smbios, ['uuid']), ...own.map(({ inputs }) => valueAt(inputs, ['node', 'uuid']))];
     if (!vm || !uuids.some((uuid) => typeof uuid === 'string' && uuid.toLowerCase() === vm.uuid)) continue;
     for (const one of own) moveTo(one, String(nodeName), vm.host);
-    report(`VM ${row.vmid} (${node}) was migrated from ${String(nodeName)} to ${vm.host}: recorded in the state`);
+    if (entry.outputs) entry.outputs = editedOutputs({ ...entry.outputs, nodeName: vm.host });
+    report(`VM ${row.vmid} (${node}) was migrated from ${from} to ${vm.host}: recorded in the state`);
     hasChanged = true;
   }
   return hasChanged;
@@ -48,6 +51,5 @@ function moveTo(entry: StateEntry, from: string, to: string): void {
     return { ...properties, node: { ...node, host: to, ...(home !== to && { home }) } };
   };
   if (entry.inputs) entry.inputs = moved(entry.inputs);
-  if (entry.outputs)
-    entry.outputs = entry.type === VM_TYPE ? editedOutputs(moved(entry.outputs)) : moved(entry.outputs);
+  if (entry.outputs) entry.outputs = moved(entry.outputs);
 }

@@ -187,6 +187,12 @@ describe("an owner's cluster", () => {
       assert.deepEqual([await talosOf('w1'), (await site.nodes())['w1']?.host], ['v1.12.5', 'thor']);
     });
 
+    it('replaces it after a refresh and a migration back', async () => {
+      await site.refresh();
+      await site.byHand('w1', { what: 'migrate', host: 'odin' });
+      await ops('roll', '--replace', 'w1');
+    });
+
     it('replaces it on the host of the stack file', async () => {
       merge('v1.13.1');
       await assertSettles();

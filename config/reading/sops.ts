@@ -39,9 +39,14 @@ export function decryptedText(text: string, file: string, directory: string): st
   if (!isSopsText(text)) return text;
   const plain = opened.get(text) ?? runSops(file, directory);
   opened.set(text, plain);
-  const readable = new Set(valuesIn(text));
-  for (const value of valuesIn(plain)) if (!readable.has(value)) values.add(value);
+  noteDecrypted(plain, text);
   return plain;
+}
+
+/** Makes the values of this YAML secrets. @param readable YAML with those that were not encrypted. */
+export function noteDecrypted(plain: string, readable = ''): void {
+  const known = new Set(valuesIn(readable));
+  for (const value of valuesIn(plain)) if (!known.has(value)) values.add(value);
 }
 
 /** The texts and numbers that this process has decrypted. */

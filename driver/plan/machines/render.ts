@@ -3,7 +3,9 @@ import { ended } from '@prox-ops/operations/runtime/words';
 import { imageKeyOf, ownImageOf } from '../../../config/nodes/images';
 import { patchLayers } from '../../../config/machines/machinePatches';
 import { installerImage, planCluster, type ClusterPlan } from '../../../config/plan';
-import { mapping } from '../../../config/reading/values';
+import { expandPatches, patchLists } from '../../../config/reading/expand';
+import { noteDecrypted } from '../../../config/reading/sops';
+import { mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
@@ -101,9 +103,19 @@ async function renderPlanned(
   }
 }
 
-/** The configuration as the program gets it. */
+/** The configuration as the program gets it. @throws Blocked if a patch that is encrypted as a whole is none. */
 export function withPlaintexts(config: StackConfig, plaintexts: Plaintexts): StackConfig {
   if (plaintexts.size === 0) return config;
   const revive = (_: string, value: unknown): unknown => plaintexts.get(String(mapping(value)['secure'])) ?? value;
-  return JSON.parse(JSON.stringify(config), revive) as StackConfig;
+  const plain = JSON.parse(JSON.stringify(config), revive) as StackConfig;
+  const texts = patchLists(plain).flatMap((at) => [valueAt(plain, at)].flat().filter((one) => typeof one === 'string'));
+  if (texts.length === 0) return plain;
+  for (const text of texts) noteDecrypted(text);
+  const { problems, files } = expandPatches(mapping(plain), undefined);
+  if (problems.length > 0 || files.length > 0)
+    throw new Blocked(
+      `Nothing was changed, because an encrypted entry of ${problems[0]?.at.slice(0, 3).join('.') ?? 'the patches'} is not ` +
+        'the YAML of a strategic merge patch. Encrypt the text of the patch again.',
+    );
+  return plain;
 }

@@ -76,6 +76,22 @@ describe('the whole machine configuration of a node', () => {
     assert.equal(valueAt(documents[0], ['machine', 'nodeLabels', 'site']), '(hidden)');
   });
 
+  it('has the settings of a patch that is encrypted as a whole, but not their values', async () => {
+    const whole =
+      'machine: { nodeLabels: { room: attic7 } }\n---\nmachine: { kubelet: { extraConfig: { maxPods: 4714 } } }';
+    const documents = await shown([{ secure: 'a' }], { plaintexts: { a: whole } });
+    assertLacks(documents, ['attic7', '4714']);
+    assert.equal(valueAt(documents[0], ['machine', 'nodeLabels', 'room']), '(hidden)');
+    assert.equal(valueAt(documents[0], ['machine', 'kubelet', 'extraConfig', 'maxPods']), '(hidden)');
+  });
+
+  for (const text of ['hush: [hush', 'hush', '@hush.yaml'])
+    it(`is refused without quoting it if an encrypted patch is "${text}"`, () =>
+      assert.rejects(shown([{ secure: 'a' }], { plaintexts: { a: text } }), ({ message }: Error) => {
+        assert.match(message, /an encrypted entry of .* is not the YAML/);
+        return !message.includes('hush');
+      }));
+
   it('has no value of a file that sops has encrypted', async () => {
     const patch = 'machine: { nodeLabels: { site: psst }, kubelet: { extraConfig: { maxPods: 4713 } } }';
     const documents = await shown(['@secret.yaml'], { files: { 'secret.yaml': encrypted(patch) } });

@@ -15,7 +15,6 @@ describe('changes that only Talos makes', () => {
 
   before(() => void ([original, vms] = [readFileSync(engine.stackFile, 'utf8'), generations(engine)]));
   afterEach(() => assert.deepEqual(generations(engine), vms));
-  after(() => assertInvariants(engine));
 
   const patch = (machine: object): void => setKey(engine, 'talos.patches', { cluster: [{ machine }] });
 
@@ -78,6 +77,7 @@ describe('changes that only Talos makes', () => {
   });
 
   it('continues a killed upgrade in place, and ends it with one update', async () => {
+    await assertInvariants(engine);
     await release(engine, NEW);
     await killAfter(CONTROL_PLANE, 'roll', '--strategy', 'in-place');
     assert.deepEqual(await differing(), [FIRST, SECOND]);
@@ -86,5 +86,9 @@ describe('changes that only Talos makes', () => {
     assert.deepEqual(await roll(), [FIRST, SECOND]);
     assert.deepEqual([(await updates()) - before, Object.values(talosVersions(engine))], [1, [NEW, NEW, NEW]]);
     await assertNoChange(engine);
+    // The only control plane has rebooted.
+    const { invariants } = await engine.lab.monitor.judgement();
+    const violated = invariants.flatMap(({ violations }) => violations.map(({ what }) => what));
+    assert.deepEqual(violated, ['etcd lost its quorum: 0 of 1 voters run']);
   });
 });

@@ -1,13 +1,14 @@
 import { contractOf, hasHostnameDocument } from '../releases/contract';
 import { familyOf, hostOf } from '../values/ip';
 import { patchText } from '../reading/patchText';
+import { translated } from '../reading/translated';
 import { mapping, type Mapping } from '../reading/values';
 import type { NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
 import { taintsOf } from '../values/taints';
 import { hasNvidiaGpu } from '../nodes/variants';
 import { installDisk } from '../nodes/vmArguments';
-import { olderLayers, translated, type OlderLayer } from './olderLayers';
+import { olderLayers, type OlderLayer } from './olderLayers';
 import { intoOwnDocuments } from './ownDocuments';
 
 /**
@@ -45,7 +46,7 @@ export function patchLayers(config: StackConfig, node: NodePlan, installer: stri
   return tracedLayers(config, node, installer).map(({ patch }) => patch);
 }
 
-/** The patches as YAML, each translated by itself. For digests: only `patchLayers` renders what Talos means. */
+/** The patches as YAML, each translated separately. For digests: only `patchLayers` renders what Talos means. */
 export function machinePatches(config: StackConfig, node: NodePlan, installer: string): string[] {
   const patches = writtenPatches(config, node, installer).flatMap(translated);
   return [...patches, ...intoOwnDocuments(patches)].map(patchText);

@@ -1,19 +1,14 @@
 import { isNewDocument, nameOf } from '@prox-ops/operations/talosForm/newParts';
-import { formOf, olderPatches, withSettings } from '@prox-ops/operations/talosForm/olderForm';
+import { formOf, withSettings } from '@prox-ops/operations/talosForm/olderForm';
 import { hasFamily } from '@prox-ops/operations/talosForm/places';
-import { canonical } from '../reading/expand';
 import { mergedDocuments } from '../reading/merged';
+import { translated } from '../reading/translated';
 import { isDeletion, mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
 
 /** A patch in the older form, and the patch that it comes from. */
 export interface OlderLayer {
   patch: Mapping;
   written: Mapping;
-}
-
-/** One patch in the older form, whatever other patches do to its document. Stored digests depend on this. */
-export function translated(written: Mapping): Mapping[] {
-  return olderPatches(written).map((patch) => (patch === written ? patch : (canonical(patch) as Mapping)));
 }
 
 /**
@@ -40,7 +35,7 @@ function winsOverMain({ patch, written }: OlderLayer): boolean {
   return fields !== undefined && isOwn?.(written) === true && !('kind' in patch);
 }
 
-/** Only patches make this document. The first of those that count stands for all of them. */
+/** Only patches make this document. The first of those that count gets the settings of all. */
 function ofOwnDocument(earlier: Mapping[], patch: Mapping, later: Mapping[]): Mapping[] {
   const hidden = formOf(patch)?.hides;
   const section = (value: Mapping): Mapping[] => (hidden === undefined ? [] : [withSettings({}, { [hidden]: value })]);

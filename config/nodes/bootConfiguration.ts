@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { isStaged } from '@prox-ops/operations/methods/settings/table';
 import { mapping, type Mapping } from '@prox-ops/operations/runtime/values';
-import { translated } from '../machines/olderLayers';
 import { patchJson } from '../reading/patchText';
+import { translated } from '../reading/translated';
 import type { NodeConfig, StackConfig } from '../schema';
 
 /**
@@ -20,7 +20,7 @@ export function bootConfiguration(
   return createHash('sha256').update(patchJson(settings)).digest('hex').slice(0, 12);
 }
 
-/** The stack file's patches for a node, in the order in which they are applied. Each is translated by itself. */
+/** The stack file's patches for a node, in the order in which they are applied. Each is translated separately. */
 export function patchesOf(
   { talos: { patches } }: Pick<StackConfig, 'talos'>,
   node: Pick<NodeConfig, 'role' | 'variant' | 'patches'>,

@@ -1,4 +1,4 @@
-import { translated } from '../machines/olderLayers';
+import { translated } from '../reading/translated';
 import type { NodeConfig, StackConfig } from '../schema';
 
 export type Patch = Record<string, unknown>;

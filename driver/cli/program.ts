@@ -349,7 +349,7 @@ function automation(program: Command): void {
     .option('--public', 'for a public repository: only checks without credentials; the cluster pulls what is merged')
     .option('--no-public', 'go back to the workflows of a private repository')
     .action(run(async () => (await import('./commands/ci.js')).ciInitCommand));
-  // The workflows of `ci init` run the following steps. Nobody types them, so the help leaves them out.
+  // The workflows of `ci init` run the following steps. No one types them, so the help leaves them out.
   ci.command('guard <environment>', { hidden: true })
     .description('fail if forks or branches could reach the runner or the secrets of this job')
     .action(run(async () => (await import('./commands/ci.js')).ciGuardCommand));

@@ -11,7 +11,7 @@ import { describeMachine, planCluster } from '../../config/plan';
 import { propertyOf } from '../../config/planner/vmProperties';
 import { mapping } from '../../config/reading/values';
 import type { StackConfig } from '../../config/schema';
-import { builtSchematic } from '../plan/schematics';
+import { builtSchematic } from './schematics';
 import { stackConfig } from '../stack/stackFile';
 import { appliedVm, changedProperties, lostInRefresh } from './appliedVm';
 import type { Change } from './changes';

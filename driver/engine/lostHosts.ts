@@ -12,7 +12,7 @@ import { appliedVm } from './appliedVm';
 import type { StackState } from './state';
 
 /**
- * Tells the policies on which hosts no control plane can be placed any more. Proxmox is asked only if control planes share a
+ * Shows the policies on which hosts no control plane can be placed any more. Proxmox is asked only if control planes share a
  * host while another one has no node. Without an answer, all hosts count.
  */
 export async function removedHostsIn(stack: ReadableStack, config: StackConfig | undefined): Promise<RunContext> {

@@ -18,8 +18,8 @@ export const backendPorts = portsOr({
   writeState,
   lockStore,
   ownership,
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- it loads Pulumi's SDK, which `status` does not need
   installPlugins: (project: string): Promise<void> =>
+    // eslint-disable-next-line @typescript-eslint/no-require-imports -- it loads Pulumi's SDK, which `status` does not need
     (require('./programs') as typeof Programs).installPlugins(project),
 });
 export type BackendPorts = ReturnType<typeof backendPorts>;

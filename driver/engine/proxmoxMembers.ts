@@ -10,8 +10,8 @@ import { type Project, readableStack } from './project';
 import { StackNote } from './stackNote';
 
 /*
- * Every member of a Proxmox cluster serves the whole API, but the stack file names only one. Nobody can be asked for the
- * others once that one is down, so each run notes them beside the state.
+ * Every member of a Proxmox cluster serves the whole API, but the stack file names only one. No host can be asked for the
+ * others once that one is down, so each run notes them next to the state.
  */
 
 const members = z.object({

@@ -1,5 +1,5 @@
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
-import type { Deployment as ExportedState, StateEntry } from './deployment';
+import type { StateEntry } from './deployment';
 import { stateWithoutCli } from './directRead';
 import { waitForStackLock } from './engine';
 import { CommandError, ExitCode } from '../run/exit';
@@ -44,7 +44,7 @@ export function setInState(
   return whileLocked(stack, options, async (files) => {
     const stored = await ports.entriesWithoutCli(stack);
     if (stored) return stored.write(await change(stored.entries));
-    const { deployment, ...versions } = (await exportWithCli(stack)) as ExportedState;
+    const { deployment, ...versions } = await exportWithCli(stack);
     const resources = await change(deployment.resources ?? []);
     await ports.writeState(files, stack, { ...versions, deployment: { ...deployment, resources } });
   });

@@ -3,7 +3,7 @@ import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory
 import { keepsVm } from '@prox-ops/operations/preflight/action';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
-import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/successor';
+import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/template';
 import { admissionFindings } from '@prox-ops/operations/preflight/admission';
 import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';

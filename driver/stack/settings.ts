@@ -46,7 +46,7 @@ export function overrideSlots(
   addToContext(stack, kept);
 }
 
-/** Tells the steps of all further updates which nodes still have no VM. */
+/** Shows the steps of all further updates which nodes still have no VM. */
 export function noteGoneNodes(stack: Pick<StackPlace, 'workspace'>, goneNodes: string[]): void {
   if (goneNodes.length > 0 || runContext(stack.workspace.envVars).goneNodes) addToContext(stack, { goneNodes });
 }

@@ -31,7 +31,7 @@ export function removeHost(site: Site, name: string): void {
   hosts.splice(hosts.indexOf(site.hosts.find(name)!), 1);
   site.world.faults.clear('host-offline', name);
   for (const vm of site.vms.on(name)) {
-    // Nobody removes a host within the five minutes for which its last report is shown.
+    // No one removes a host within the five minutes for which its last report is shown.
     site.figures.forget(`qemu/${vm.vmid}`);
     site.announce('vm.deleted', vm, HAND);
   }

@@ -41,7 +41,7 @@ export function partsOfClone(site: Site, sourceId: number, host: string, storage
   ];
 }
 
-/** Emits the parts that these options name for a VM, and that its host lacks. Of its own volumes, only the storage counts. */
+/** Emits the parts that these options name for a VM, and that its host lacks. For volumes that it owns, only the storage counts. */
 export function noteOptions(site: Site, vm: Vm, options: Config): void {
   const { vmid, host } = vm;
   const disks = ownDrives(options).flatMap(({ drive: { file } }) => {

@@ -21,7 +21,7 @@ const WITHOUT_WATCH = { watchTime: 0, firstWatchTime: 0, healthPasses: 1 };
 
 type Row = [what: string, cost: Partial<Cost>, against: string, reference: Cost, goal: number];
 
-/** How soon `status` and `plan` show one changed sysctl, beside a dry run of talosctl for each node. */
+/** How soon `status` and `plan` show one changed sysctl, compared with a dry run of talosctl for each node. */
 export function pending(): Promise<string> {
   return withCluster(FEW, async (engine) => {
     const applyWithTalosctl = await changeSysctl(engine);
@@ -37,7 +37,7 @@ export function pending(): Promise<string> {
   });
 }
 
-/** One sysctl on four nodes, beside a plan without changes. */
+/** One sysctl on four nodes, compared with a plan without changes. */
 export function sysctl(): Promise<string> {
   return withCluster(FEW, async (engine) => {
     const plan = await cheapest(2, () => succeeded(engine.proxOps('plan')));
@@ -47,7 +47,7 @@ export function sysctl(): Promise<string> {
   });
 }
 
-/** What each further node adds to the change of one sysctl, beside one `talosctl apply-config`. */
+/** What each further node adds to the change of one sysctl, compared with one `talosctl apply-config`. */
 export async function furtherNode(): Promise<string> {
   const all = Object.keys(production().nodes);
   const [few, many] = [await withCluster(FEW, applySysctl), await withCluster(all, applySysctl)];

@@ -137,7 +137,7 @@ describe('a change that only Talos makes', () => {
       }
     });
 
-  it('needs no update of its own to record a patch release of Kubernetes', async () => {
+  it('needs no separate update to record a patch release of Kubernetes', async () => {
     const [site] = start([
       { key: 'releases.b', value: { talos: 'v1.12.4', kubernetes: 'v1.34.2' } },
       { key: 'releases.active', value: 'b' },

@@ -43,7 +43,7 @@ const UNPROTECTED = 'data-disk-unprotected';
 const TEMPLATE = 'template-changed';
 
 export const ACTIONS = {
-  reboot: harmless('VM', 'Start, Reboot, Reset, Console', 'The node returns by itself.'),
+  reboot: harmless('VM', 'Start, Reboot, Reset, Console', 'The node returns automatically.'),
   backup: harmless('VM', 'Backup now', 'A rollout waits for the backup.'),
   clone: harmless('VM', 'Clone', "Never start the clone, because it has the node's address."),
   notes: harmless('VM', 'Notes, CD/DVD Drive, Cloud-Init', 'A new VM does not have the change.'),

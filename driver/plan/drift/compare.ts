@@ -17,7 +17,7 @@ import { compareImage, readImage } from '../machines/image';
 import { configurationsOf } from '../machines/render';
 import { removedNodes } from '../renamedNodes';
 import type { MachineDifference } from '../rollPlan';
-import { builtSchematic } from '../schematics';
+import { builtSchematic } from '../../engine/schematics';
 import { changesByHand, hasOtherImage, hasOtherSettings } from './byHand';
 import { type Drift, inOrderOfAdvice } from './drift';
 import { editsOf } from './edits';

@@ -117,7 +117,7 @@ function withEmptyDisk({ wanted, live }: Sides, { user, holder, volume }: LiveDi
     ['qm', 'set', id, '--delete', 'scsi0'],
     ['qm', 'set', id, '--protection', 1],
   ];
-  const empty = onHost('go on without a backup, with an empty disk', holder?.node ?? user.host, ...commands);
+  const empty = onHost('continue without a backup, with an empty disk', holder?.node ?? user.host, ...commands);
   return inTurn(empty, command('give the node a VM with that disk', 'roll', '--replace', user.node)).text;
 }
 
@@ -216,7 +216,7 @@ function unusedDisks(sides: Sides): Drift[] {
   const { name, tags } = spareVm({ node: wanted.name, vmId: row.vmid });
   const create = ['qm', 'create', spare.vmId, '--name', name, '--tags', tags.join(';'), '--protection', 1];
   const move = ['qm', 'disk', 'move', row.vmid, key, '--target-vmid', spare.vmId, '--target-disk', spare.freeKey];
-  const keep = onHost('keep it in a VM of its own', row.node, ...(spare.exists ? [] : [create]), move);
+  const keep = onHost('keep it in a separate VM', row.node, ...(spare.exists ? [] : [create]), move);
   const undo = {
     text: `If you are sure that it has no data that you need, remove it under Hardware of VM ${row.vmid}.`,
   };

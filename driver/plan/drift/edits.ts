@@ -13,7 +13,7 @@ import { DATA_DISK_SIZE_TYPE, type StackState } from '../../engine/state';
 import { isSetByProxOps } from '../machines/configuration';
 import { settingChanges } from '../machines/settings';
 import { nextVm } from '../../../config/machines/vmHardware';
-import { builtSchematic } from '../schematics';
+import { builtSchematic } from '../../engine/schematics';
 import { type Drift, driftOf } from './drift';
 import { awaitingRestart, liveSchematic, type Sides } from './sides';
 

@@ -156,7 +156,7 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
   return isDeepStrictEqual(liveVm, {}) ? node : { ...node, differences, liveVm };
 }
 
-/** Another storage needs a new VM, unless the system disk is there already. */
+/** Another storage needs a new VM, unless the system disk is already on it. */
 function withMovedSystemDisk(node: PlannedNode, { sides: { recorded, live }, resources }: Machine): PlannedNode {
   const after = resources.find(({ type }) => type === VM_TYPE)?.after;
   const [[system, ...others], [next]] = [objects(recorded.vm?.['disks']), objects(after?.['disks'])];

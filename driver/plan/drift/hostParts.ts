@@ -6,7 +6,7 @@ import { readStorageEntries, type StorageEntry, storageOf } from '@prox-ops/oper
 import { ATTACHED, fileIn } from '@prox-ops/operations/dataDisk/holder';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/proxmox';
-import { lacksDisk, removal } from '@prox-ops/operations/preflight/successor';
+import { lacksDisk, removal } from '@prox-ops/operations/preflight/template';
 import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
 import { kindOf } from '@prox-ops/operations/vmOptions/optionTable';
 import { type StackState, VM_TYPE } from '../../engine/state';

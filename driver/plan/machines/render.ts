@@ -14,7 +14,7 @@ import type { StackState } from '../../engine/state';
 import { Blocked } from '../../run/exit';
 import { portsOr } from '../../stack/ports';
 import { renderMachine, TalosRefusal } from '../../stack/renderMachine';
-import { wantedSchematics } from '../schematics';
+import { wantedSchematics } from '../../engine/schematics';
 import { appliedConfiguration } from './compare';
 
 const renderPorts = portsOr({ renderMachine });

@@ -8,7 +8,7 @@ import type { StackConfig } from '../../../config/schema';
 import type { Plaintexts } from '../../engine/stackSecrets';
 import type { StackState } from '../../engine/state';
 import { SecretFilter } from '../../run/secretFilter';
-import { builtSchematic } from '../schematics';
+import { builtSchematic } from '../../engine/schematics';
 import { render, withPlaintexts } from './render';
 import { HIDDEN, withoutSecrets } from './shown';
 

@@ -9,7 +9,7 @@ import type { StackConfig } from '../../../config/schema';
 import { readState, type StackState } from '../../engine/state';
 import { templatesOf, withPreview } from '../common/prepare';
 import { type WayBack, wayBackTo } from '../methods/previousSlot';
-import { wantedSchematics } from '../../plan/schematics';
+import { wantedSchematics } from '../../engine/schematics';
 import { planRoll, type PlannedNode } from '../../plan/rollPlan';
 import { readPlan } from '../../plan/readPlan';
 import { needNewVm } from '../../../config/planner/planner';

@@ -13,7 +13,7 @@ import { whyOf } from '../../show/reasons';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { wantedSchematics } from '../../plan/schematics';
+import { wantedSchematics } from '../../engine/schematics';
 import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { filePorts, stackFileOf } from '../../stack/stackFile';

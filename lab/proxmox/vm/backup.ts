@@ -72,7 +72,7 @@ export function restoreArchive(site: Site, archive: string, order: RestoreOrder,
 
 /**
  * Each restored disk is a new volume that belongs to the VM, also one that belonged to another id. An overwritten VM
- * loses its snapshots and those of its own disks that the backup replaces. Its other own disks become unused.
+ * loses its snapshots and the disks that it owns and the backup replaces. The others that it owns become unused.
  */
 export function restoreVm(site: Site, backup: Backup, order: RestoreOrder, by: string): void {
   const { vmid, host } = order;

@@ -43,7 +43,7 @@ export async function etcdState(ctx: CheckContext): Promise<State> {
   return { problems: served.flat(), good };
 }
 
-/** Control planes that were lost together return one by one. One that waits for its turn has left etcd with the first. */
+/** Control planes that were lost together return one by one. One that still waits has left etcd with the first. */
 async function expectedControlPlanes({ session, access, settings, away = [] }: CheckContext): Promise<string[]> {
   const waiting = away.filter((name) => settings.goneNodes?.includes(name));
   const nodes = await Promise.all(waiting.map((name) => session.kubernetes.get<Node>(`/api/v1/nodes/${name}`)));

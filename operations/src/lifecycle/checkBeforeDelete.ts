@@ -13,7 +13,7 @@ import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
 import { onOtherMachine, plannedVm, OTHER_MACHINE } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
-import { refuseImpossibleVm } from '../preflight/successor.js';
+import { refuseImpossibleVm } from './possibleVm.js';
 import { sortPods } from '../workloads/podFilters.js';
 import { trustedStorage } from '../storageSteps/stepStorage.js';
 import { assertEvacuated, refuseLastCopies } from '../storageSteps/storageGuard.js';

@@ -11,7 +11,7 @@ import { recordNamePaths } from '../checks/outsideNames.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
 import { haManagerFindings } from '../preflight/haManager.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
-import { refuseImpossibleVm } from '../preflight/successor.js';
+import { refuseImpossibleVm } from './possibleVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { plannedVm, refuseProtectedVm } from '../vm/plannedVm.js';
 import { refuseFailingBoot } from '../node/bootGuard.js';

@@ -55,7 +55,9 @@ const maskSize =
     isDeletion(size) ? {} : { [`cluster.controllerManager.extraArgs.node-cidr-mask-size-${family}`]: String(size) };
 
 export function hasFamily(subnets: unknown, family: 4 | 6): boolean {
-  return [subnets ?? []].flat().some((subnet) => String(subnet).includes(':') === (family === 6));
+  return [subnets ?? []]
+    .flat()
+    .some((subnet) => (typeof subnet === 'string' && subnet.includes(':')) === (family === 6));
 }
 
 /** Whether the older form implies this value of a control plane's taint. */

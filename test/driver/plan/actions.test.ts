@@ -5,7 +5,7 @@ import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations/clients/proxmo
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { handOver, protectDisk } from '@prox-ops/operations/dataDisk/handOver';
 import { type Api, provideDataDisk } from '@prox-ops/operations/dataDisk/holder';
-import { refuseImpossibleVm } from '@prox-ops/operations/preflight/successor';
+import { refuseImpossibleVm } from '@prox-ops/operations/lifecycle/possibleVm';
 import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import type { Step } from '@prox-ops/operations/step/step';
 import { saveDataDisk } from '@prox-ops/operations/storageSteps/dataDisks';
@@ -272,7 +272,7 @@ describe('what an owner does in Proxmox', () => {
   });
 
   for (const lost of [[], [vmId], [HOLDER], [vmId, HOLDER]])
-    it(`says how to go on with an empty disk if the data disk is gone, with the VMs [${lost.join(', ')}]`, async () => {
+    it(`says how to continue with an empty disk if the data disk is gone, with the VMs [${lost.join(', ')}]`, async () => {
       const { byHand, site } = lab.cluster;
       site.volumes.free(site.volumes.get(VOLUME, host));
       for (const id of lost) byHand.remove(id);

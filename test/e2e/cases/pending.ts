@@ -12,7 +12,7 @@ const [VALUE, SECRET] = ['262147', 'cellar'];
 
 /** Needs a cluster without a pending change, and leaves none. */
 export function testPending(engine: EngineLab): void {
-  describe('the commands that tell what is pending', () => {
+  describe('the commands that show what is pending', () => {
     async function withPatches(act: () => Promise<void>): Promise<void> {
       await withEdits(engine, async () => {
         setKey(engine, 'talos.patches', { cluster: [{ machine: { sysctls: { 'vm.max_map_count': VALUE } } }] });

@@ -84,7 +84,7 @@ export class Guests {
     }
   }
 
-  /** A migration and a new size of memory have no event of their own. */
+  /** A migration and a new size of memory have no event. */
   private follow(): void {
     const { machines, settings } = this.world;
     for (const vm of machines.vms.values()) {

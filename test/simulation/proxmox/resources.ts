@@ -25,7 +25,7 @@ const { DATA_DISK_TYPE, DATA_DISK_SIZE_TYPE } = product('build/driver/engine/sta
 
 type Inputs = Entry['inputs'];
 
-/** The process of a simulated provider ends by itself. */
+/** The process of a simulated provider ends automatically. */
 const PROCESSES = { endWithEngine: () => undefined };
 
 /** A value in place of Pulumi's `Output`, for the components that only call `apply`. */

@@ -1,19 +1,15 @@
-import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
-import { type Reader, readConfig } from '../clients/proxmox/reads.js';
 import { volumeExists } from '../clients/proxmox/volumes.js';
 import { eachDisk, keyOf } from '../clients/diskSlots.js';
 import { checkHandOver } from '../dataDisk/handOver.js';
-import { ATTACHED, fileIn } from '../dataDisk/holder.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { type Finding, findingsAbout, refuseBlockers, type WayOut } from '../runtime/finding.js';
+import { refuseBlockers } from '../runtime/finding.js';
 import { proxOps } from '../runtime/remedy.js';
 import type { Step } from '../step/step.js';
 import { userOf } from '../storageSteps/dataDisks.js';
 import { keepsDataDisk } from '../storageSteps/keptStorage.js';
-import { refuseAbsentDevices } from './hostDevices.js';
-import { hostProblems, hostUnavailable } from './proxmox.js';
-
-const { blocker } = findingsAbout('template');
+import { refuseAbsentDevices } from '../preflight/hostDevices.js';
+import { hostProblems, hostUnavailable } from '../preflight/proxmox.js';
+import { hasTemplate, templateDiskFindings } from '../preflight/template.js';
 
 /**
  * Call before a VM is deleted for a replacement. Asks Proxmox for everything that the next VM names: the plan may be hours
@@ -41,41 +37,6 @@ export async function refuseImpossibleVm(step: Step): Promise<void> {
     });
   refuseBlockers(await templateDiskFindings(session.proxmox.writer, name, template), { next: 'retry' });
   await refuseOtherVolumes(step, host, volumes);
-}
-
-type Template = { vmId: number; host: string };
-
-export function hasTemplate({ guests }: ProxmoxSite, { vmId, host }: Template): boolean {
-  return guests.some((guest) => guest.vmid === vmId && guest.template && guest.host === host);
-}
-
-/** Whether the template has no disk to clone. */
-export async function lacksDisk(api: Reader, template: Template): Promise<boolean> {
-  const config = await readConfig(api, template);
-  const drives = Object.keys(config).filter((key) => ATTACHED.test(key) && !/media=cdrom/.test(String(config[key])));
-  for (const key of drives) if (!(await volumeExists(api, template.host, fileIn(config[key]) ?? ''))) return true;
-  return drives.length === 0;
-}
-
-/** A template has no data. */
-export function removal({ vmId, host }: Template): WayOut {
-  const command = ['qm', 'destroy', String(vmId)];
-  return { text: `To let the next rollout create it again, run on ${host}: ${command.join(' ')}`, command, host };
-}
-
-export async function templateDiskFindings(api: Reader, node: string, template: Template): Promise<Finding[]> {
-  if (!(await lacksDisk(api, template))) return [];
-  const { vmId, host } = template;
-  const undo = removal(template);
-  return [
-    blocker('template-without-disk', {
-      node,
-      object: `template ${vmId}`,
-      message: `${node} cannot get a new VM, because its template ${vmId} on ${host} has lost its disk.`,
-      advice: undo.text,
-      ways: { undo },
-    }),
-  ];
 }
 
 /** The next VM must name the volumes that will have the node's data, and not earlier copies of them. */

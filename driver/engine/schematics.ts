@@ -1,5 +1,5 @@
 import { splitUrn } from '../run/urn';
-import { SCHEMATIC_TYPE, type StackState } from '../engine/state';
+import { SCHEMATIC_TYPE, type StackState } from './state';
 
 type State = Pick<StackState, 'resources'>;
 type Built = { id: string; text: unknown };

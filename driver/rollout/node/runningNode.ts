@@ -77,7 +77,11 @@ export async function nodeInputs(stack: Stack, name: string, read?: StackState):
       `Expected a node of the stack (${nodes.map((node) => node.name).join(', ')}), found ${name}.`,
     );
   const access = await clusterAccess(stack, config);
-  const node = { ...targetOf(placed), ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }) };
+  const node = {
+    ...targetOf(placed),
+    ...presentVm(state, name),
+    ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }),
+  };
   const settings = settingsOfSteps(stack, config);
   return {
     config,
@@ -86,4 +90,12 @@ export async function nodeInputs(stack: Stack, name: string, read?: StackState):
     applied: appliedConfiguration(state, name),
     inputs: withControlPlanes({ node, access, settings }, state.members()),
   };
+}
+
+/** The stack file may already have the host, address or id of the node's next VM. */
+function presentVm(state: StackState, name: string): Partial<NodeTarget> {
+  const joined = state.joinedNodes().find((node) => node.name === name);
+  if (!joined || joined.metal || state.halfReplacedNodes().includes(name)) return {};
+  const { host, address, vmId, uuid } = joined;
+  return { host, address, vmId, uuid };
 }

@@ -60,6 +60,12 @@ describe("an owner's cluster", () => {
       await assertSettles();
     });
 
+    it('reboots a node whose next VM has another host and address', async () => {
+      set('nodes.w2.host', 'odin');
+      set('nodes.w2.address', '127.251.0.42');
+      await ops('reboot', 'w2');
+    });
+
     it('starts a stopped VM, although a new node is not built yet', async () => {
       set('nodes.w5', { role: 'worker', vmId: 115, host: 'odin', address: '127.251.0.15' });
       await site.byHand('w2', { what: 'stop' });

@@ -1,4 +1,5 @@
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
+import { startStoppedVm } from '@prox-ops/operations/lifecycle/stoppedVm';
 import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { lacksNewParts } from '@prox-ops/operations/methods/inPlace/otherForm';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
@@ -59,6 +60,7 @@ export class Restorable implements Method {
     if (leased?.installBoot && (await this.isHalfInstalled())) return this.reinstall();
     if (progress.isHalfReplaced) {
       const restoring = await this.restoring(progress, new PhaseTracker(name, log));
+      await this.startOldVm(progress);
       // Neither a policy nor Ctrl-C may keep the node out of service.
       await applyUpdate(options, {
         ...restoring,
@@ -99,6 +101,16 @@ export class Restorable implements Method {
   protected async steps(): Promise<NodeSteps> {
     const { options, name, tracker } = this;
     return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
+  }
+
+  /** The engine deletes the machine configuration right before the VM, which may be off by then. */
+  private async startOldVm({ state, resources, ready, hasVm, hasUnjoinedVm }: NodeProgress): Promise<void> {
+    const { options, name, tracker } = this;
+    const node = ready?.inputs.node as NodeTarget | undefined;
+    const isDeleted = resources.some((one) => one.type === CONFIGURATION_TYPE && one.pendingReplacement);
+    if (!node || !isDeleted || !hasVm || hasUnjoinedVm) return;
+    const steps = new NodeSteps(await inputsFromState(options.stack, state, node), stepOptions(options, name, tracker));
+    await steps.withoutLease('roll back', startStoppedVm);
   }
 
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */

@@ -87,6 +87,15 @@ describe("an owner's cluster", () => {
         assert.equal((await site.nodes())['w4']?.runs, true);
       });
 
+    for (const host of ['odin', 'thor'])
+      it(`starts a VM again that a killed run has shut down for its successor on ${host}`, async () => {
+        set('nodes.w1.host', host);
+        assert.equal((await site.run(['roll', '--replace', 'w1'], 5)).exitCode, 'killed');
+        await ops('abort');
+        assert.equal((await site.status()).isUnfinished, false);
+        await assertSettles();
+      });
+
     it('returns a node to service after a killed run, although no slot has its release any more', async () => {
       merge('v1.13.1');
       assert.equal((await site.run(['roll', '--nodes', 'w1'], 2)).exitCode, 'killed');

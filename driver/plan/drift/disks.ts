@@ -154,6 +154,13 @@ function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): 
     const what = 'has that disk attached, and two running VMs would destroy its file system';
     return drift('holder-attach', what, onHost('detach the disk, which keeps its data', host, ...detach));
   }
+  // A rescan finds only volumes with the VM's own id.
+  if (config['unused0'] === undefined && id !== ownerOf(volume))
+    return drift(
+      'holder-delete',
+      'is only a copy of the VM that owned it',
+      onHost('remove its tags', host, set('--delete', 'tags')),
+    );
   if (config['unused0'] === undefined)
     return drift('holder-delete', 'no longer lists that disk', onHost('let it find the disk', host, rescan));
   if (config.protection === 1) return undefined;

@@ -59,7 +59,7 @@ export function changesByHand(sources: HandSources, sides: Sides): Drift[] {
     ...imageByHand(sources, sides),
     ...settings
       .filter((change) => !isSetByProxOps(change))
-      .map((change) => byDifference(node, 'configuration', differenceOf(node, change, sources.encrypted), false)),
+      .map((change) => byDifference(node, 'configuration', differenceOf(node, change, sources.encrypted))),
     ...hostByHand(sources, sides),
     ...hardwareByHand(sources, sides).filter(({ setting }) => !ofDisks.some((one) => one.setting === setting)),
     ...vmByHand(sides),
@@ -146,12 +146,12 @@ function kubernetesIn(changes: SettingChange[]): string | undefined {
   return images.flatMap(({ live }) => (typeof live === 'string' ? live.split(':').slice(-1) : []))[0];
 }
 
-function byDifference(node: string, of: Drift['of'], difference: OptionDifference, needsNewVm: boolean): Drift {
+function byDifference(node: string, of: Drift['of'], difference: OptionDifference): Drift {
   const { setting, live, next, toKeep, edit, furtherEdits = [] } = difference;
   const keep = toKeep !== undefined && { keep: keeping(toKeep, edit && [edit, ...furtherEdits]) };
   return {
     ...driftOf({ node, of, setting }, live, next),
-    ways: { ...keep, undo: undoing(node, [setting], needsNewVm) },
+    ways: { ...keep, undo: undoing(node, [setting]) },
   };
 }
 
@@ -179,14 +179,15 @@ function hardwareByHand(
   { wanted, recorded: { vm, isVmUnsure }, live: { options } }: Sides,
 ): Drift[] {
   if (!options || !vm) return [];
-  return (
-    compareVm(config, wanted, options, vm)
-      .filter(({ isByHand, setting }) => isByHand || (isVmUnsure && !wanted.found && SIZES.includes(setting)))
-      // The state does not have all options of an adopted VM.
-      .filter(({ setting }) => !(wanted.name in config.adopted.nodes) || SIZES.includes(setting))
-      .map((difference) => ({
-        ...byDifference(wanted.name, 'hardware', difference, !SIZES.includes(difference.setting)),
-        action: actionFor(difference.setting),
-      }))
-  );
+  const differences = compareVm(config, wanted, options, vm)
+    .filter(({ isByHand, setting }) => isByHand || (isVmUnsure && !wanted.found && SIZES.includes(setting)))
+    // The state does not have all options of an adopted VM.
+    .filter(({ setting }) => !(wanted.name in config.adopted.nodes) || SIZES.includes(setting));
+  // A new VM undoes all of them, and each one that is not accepted would block it.
+  const lost = differences.map(({ setting }) => setting).filter((setting) => !SIZES.includes(setting));
+  return differences.map((difference) => {
+    const drift = { ...byDifference(wanted.name, 'hardware', difference), action: actionFor(difference.setting) };
+    const ways = { ...drift.ways, undo: undoing(wanted.name, lost, true) };
+    return lost.includes(difference.setting) ? { ...drift, ways } : drift;
+  });
 }

@@ -181,7 +181,10 @@ export class Scene {
     const { host } = holder;
     await this.qm(holder, `migrate ID ${this.otherHost(holder)}`);
     // mv /etc/pve/nodes/...
-    this.canRepair('holder-migrate data-disk-holder-changed', () => void (holder.host = host));
+    this.canRepair(
+      'holder-migrate data-disk-holder-changed data-disk-not-transferable',
+      () => void (holder.host = host),
+    );
   }
 
   async removeBridge(host: string, iface: string): Promise<void> {

@@ -21,6 +21,21 @@ describe('a replacement that would lose data', () => {
 
   testSharedProxmox(engine);
 
+  it('returns a node to service if Proxmox refuses to delete its VM after the shutdown', async () => {
+    const node = 'k8s-work-2';
+    const { byHand } = engine.lab.parts.proxmox;
+    const [before, { volid }] = [generations(engine), dataDisk(engine, node)];
+    const { vmid } = engine.lab.status().vms.find(({ name }) => name === node) ?? assert.fail();
+    const stop = engine.lab.world.events.on('vm.stopped', () => byHand.edit(vmid, { protection: '1' }));
+    const roll = await engine.proxOps('roll', '--yes', '--replace', node).finally(stop);
+    assert.match(roll.output, /protection mode enabled/);
+    await engine.exits(0, 'abort');
+    byHand.edit(vmid, { protection: undefined });
+    assert.deepEqual([generations(engine), dataDisk(engine, node).volid], [before, volid]);
+    assert.equal(await cordoned(engine, node), false);
+    await engine.exits(0, 'health');
+  });
+
   describe('with storage that is wrong', () => {
     it('I9 keeps the last copy of a volume when the stack file names a storage pool that does not exist', async () => {
       const node = 'k8s-work-3';

@@ -13,7 +13,7 @@ import { changesWithStaged, isSame, type SettingChange } from '../machines/setti
 import { oneLine } from '../machines/shown';
 import { compareVm } from '../machines/vm';
 import { actionFor } from './actions';
-import { disksByHand } from './disks';
+import { detaching, disksByHand } from './disks';
 import { type Drift, driftOf } from './drift';
 import { type Live, liveSchematic, type Sides } from './sides';
 import { powerOf, vmByHand } from './vmState';
@@ -174,10 +174,9 @@ function hostByHand({ config }: HandSources, { wanted, recorded, live: { row } }
   ];
 }
 
-function hardwareByHand(
-  { config }: HandSources,
-  { wanted, recorded: { vm, isVmUnsure }, live: { options } }: Sides,
-): Drift[] {
+function hardwareByHand({ config }: HandSources, sides: Sides): Drift[] {
+  const { wanted, recorded, live } = sides;
+  const [{ vm, isVmUnsure }, { options }] = [recorded, live];
   if (!options || !vm) return [];
   const differences = compareVm(config, wanted, options, vm)
     .filter(({ isByHand, setting }) => isByHand || (isVmUnsure && !wanted.found && SIZES.includes(setting)))
@@ -185,9 +184,14 @@ function hardwareByHand(
     .filter(({ setting }) => !(wanted.name in config.adopted.nodes) || SIZES.includes(setting));
   // A new VM undoes all of them, and each one that is not accepted would block it.
   const lost = differences.map(({ setting }) => setting).filter((setting) => !SIZES.includes(setting));
+  // But it is refused while the VM has a disk that would be deleted with it.
+  const detach = detaching(
+    sides,
+    differences.flatMap(({ setting, next }) => (next === undefined ? setting : [])),
+  );
   return differences.map((difference) => {
     const drift = { ...byDifference(wanted.name, 'hardware', difference), action: actionFor(difference.setting) };
-    const ways = { ...drift.ways, undo: undoing(wanted.name, lost, true) };
+    const ways = { ...drift.ways, undo: detach ?? undoing(wanted.name, lost, true) };
     return lost.includes(difference.setting) ? { ...drift, ways } : drift;
   });
 }

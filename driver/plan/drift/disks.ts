@@ -14,6 +14,7 @@ import {
 import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { named } from '@prox-ops/operations/runtime/words';
 import { SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { hardwareOf } from '../../../config/nodes/placement';
@@ -41,6 +42,19 @@ export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
 export function awaitsProtection({ live }: Sides): boolean {
   // One that is off may have been restored, and is started first.
   return live.row?.status === 'running' && (live.disks ?? []).some((disk) => isOwnedByVm(disk) && !disk.obstacle);
+}
+
+/** Undefined unless one of these options is a disk that the VM owns, and that is no data disk. */
+export function detaching({ live: { config = {}, row, disks = [] } }: Sides, options: string[]): WayOut | undefined {
+  const isAdded = (key: string): boolean =>
+    ATTACHED.test(key) &&
+    !disks.some(({ user }) => keyOf(user) === key) &&
+    !String(config[key]).includes('media=cdrom') &&
+    ownerOf(fileIn(config[key])) === row?.vmid;
+  const added = options.filter(isAdded);
+  if (!row || added.length === 0) return undefined;
+  const purpose = `undo it, detach ${named(added)} first. To do that without losing data`;
+  return onHost(purpose, row.node, ['qm', 'set', row.vmid, '--delete', added.join(',')]);
 }
 
 function isOwnedByVm({ volume, user }: LiveDisk): boolean {

@@ -161,6 +161,7 @@ describe('what an owner does in Proxmox', () => {
       `qm set ${vmId} --scsi2 vms-ceph:1 --scsi3 vms-ceph:1`,
       `qm set ${vmId} --delete scsi2,scsi3`,
     ],
+    ['hardware', 'changed-by-hand', `qm set ${vmId} --scsi5 vms-ceph:1 --virtio1 vms-ceph:1`],
     ['holder-unprotect', 'data-disk-holder-changed', unprotect],
     ['holder-attach', 'data-disk-holder-changed', `qm set ${HOLDER} --virtio0 ${VOLUME}`],
     [

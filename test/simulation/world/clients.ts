@@ -291,7 +291,7 @@ function proxmoxOf(world: World, process: Process): Proxmox {
         const config = {
           ...(memory !== undefined && { memory }),
           name: vm?.name,
-          ...(vm?.inputs && optionsOf(vm.inputs, vm.disks)),
+          ...(vm?.inputs ? optionsOf(vm.inputs, vm.disks) : vm?.disks),
           ...(lock !== undefined && { lock }),
           ...(hotplug !== undefined && { hotplug }),
         };

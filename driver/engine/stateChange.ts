@@ -1,5 +1,5 @@
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
-import type { StateEntry } from './deployment';
+import type { Deployment as ExportedState, StateEntry } from './deployment';
 import { stateWithoutCli } from './directRead';
 import { waitForStackLock } from './engine';
 import { CommandError, ExitCode } from '../run/exit';
@@ -72,7 +72,7 @@ export async function exportState(stack: Stack): Promise<Deployment> {
   return (await stateWithoutCli(stack)) ?? exportWithCli(stack);
 }
 
-async function exportWithCli(stack: Stack): Promise<Deployment> {
+async function exportWithCli(stack: Stack): Promise<ExportedState> {
   try {
     return await stack.exportStack();
   } catch (error) {

@@ -6,12 +6,11 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { nextVm } from '../../config/machines/vmHardware';
 import { bootConfiguration } from '../../config/nodes/bootConfiguration';
 import { hasSecureBoot } from '../../config/nodes/images';
-import { schematicText } from '../../config/nodes/variants';
 import { describeMachine, planCluster } from '../../config/plan';
 import { propertyOf } from '../../config/planner/vmProperties';
 import { mapping } from '../../config/reading/values';
 import type { StackConfig } from '../../config/schema';
-import { builtSchematic } from './schematics';
+import { currentSchematicId } from './schematics';
 import { stackConfig } from '../stack/stackFile';
 import { appliedVm, changedProperties, lostInRefresh } from './appliedVm';
 import type { Change } from './changes';
@@ -67,8 +66,7 @@ function hasOnlyNewNotes(config: StackConfig, state: StackState, name: string): 
   const node = description === undefined ? undefined : planCluster(config).nodes.find((one) => one.name === name);
   if (!node) return false;
   const { variant, release, installer } = node;
-  const built = builtSchematic(state, variant);
-  const image = installer ?? (built?.text === schematicText(config, variant) ? built.id : '');
+  const image = installer ?? currentSchematicId(config, state, variant) ?? '';
   return (
     description === describeMachine(release, image, bootConfiguration(config, node), hasSecureBoot(config, variant))
   );

@@ -1,3 +1,5 @@
+import { schematicText } from '../../config/nodes/variants';
+import type { StackConfig } from '../../config/schema';
 import { splitUrn } from '../run/urn';
 import { SCHEMATIC_TYPE, type StackState } from './state';
 
@@ -12,6 +14,12 @@ export function wantedSchematics(state: State): Record<string, string> {
 /** The schematic that the last update has sent to the factory, with its id. */
 export function builtSchematic(state: State, variant: string): Built | undefined {
   return builtSchematics(state).get(variant);
+}
+
+/** The id of the variant's schematic. Undefined if the stack file has edited it since the last update. */
+export function currentSchematicId(config: StackConfig, state: State, variant: string): string | undefined {
+  const built = builtSchematic(state, variant);
+  return built?.text === schematicText(config, variant) ? built.id : undefined;
 }
 
 const known = new WeakMap<State, Map<string, Built>>();

@@ -4,7 +4,6 @@ import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { noDiskFor } from '../../../config/nodes/images';
-import { schematicText } from '../../../config/nodes/variants';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -13,7 +12,7 @@ import { DATA_DISK_SIZE_TYPE, type StackState } from '../../engine/state';
 import { isSetByProxOps } from '../machines/configuration';
 import { settingChanges } from '../machines/settings';
 import { nextVm } from '../../../config/machines/vmHardware';
-import { builtSchematic } from '../../engine/schematics';
+import { currentSchematicId } from '../../engine/schematics';
 import { type Drift, driftOf } from './drift';
 import { awaitingRestart, liveSchematic, type Sides } from './sides';
 
@@ -59,10 +58,10 @@ function imageEdits({ config, state }: Known, { wanted, recorded, live }: Sides)
       : [driftOf({ node, of: 'image', setting: 'image' }, has, installer ?? 'that of the factory')];
   // An adopted machine keeps its image, although the next one may need other kernel arguments.
   if (wanted.found) return [];
-  const built = builtSchematic(state, variant);
-  if (built?.text !== schematicText(config, variant)) return [other(node, 'image', 'extensions or kernel arguments')];
-  if (has === built.id && recorded.release.schematic === built.id) return [];
-  return [driftOf({ node, of: 'image', setting: 'schematic' }, has.slice(0, 12), built.id.slice(0, 12))];
+  const id = currentSchematicId(config, state, variant);
+  if (id === undefined) return [other(node, 'image', 'extensions or kernel arguments')];
+  if (has === id && recorded.release.schematic === id) return [];
+  return [driftOf({ node, of: 'image', setting: 'schematic' }, has.slice(0, 12), id.slice(0, 12))];
 }
 
 function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, live }: Sides): Drift[] {

@@ -1,14 +1,13 @@
 import { asWritten } from '@prox-ops/operations/talosForm/documents';
 import { parse } from 'yaml';
 import { imageKeyOf, ownImageOf } from '../../../config/nodes/images';
-import { schematicText } from '../../../config/nodes/variants';
 import { decryptedValues } from '../../../config/reading/sops';
 import { isMapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import type { Plaintexts } from '../../engine/stackSecrets';
 import type { StackState } from '../../engine/state';
 import { SecretFilter } from '../../run/secretFilter';
-import { builtSchematic } from '../../engine/schematics';
+import { currentSchematicId } from '../../engine/schematics';
 import { render, withPlaintexts } from './render';
 import { HIDDEN, withoutSecrets } from './shown';
 
@@ -44,9 +43,8 @@ export async function shownConfiguration(sources: Sources, name: string): Promis
 function schematicOf({ config, state }: Sources, name: string): string | undefined {
   const node = config.nodes[name];
   if (!node) return undefined;
-  const built = builtSchematic(state, node.variant);
   const own = ownImageOf(config, imageKeyOf(config, node))?.installer;
-  return own ?? (built?.text === schematicText(config, node.variant) ? built.id : undefined);
+  return own ?? currentSchematicId(config, state, node.variant);
 }
 
 function textsIn(value: unknown): string[] {

@@ -114,6 +114,12 @@ export class Volumes {
     return volume;
   }
 
+  /** @throws PveError for a missing image on Ceph, which opens it to delete it. Other storages accept that. */
+  assertFreeable(volid: string, host: string): void {
+    const storage = this.world.inventory.storages.find(({ name }) => name === volid.split(':')[0]);
+    if (storage?.type === 'rbd' && !this.find(volid, host)) throw refusal(missingText(storage, volid));
+  }
+
   /** Deletes a volume. @throws PveError while it has linked clones. */
   free(volume: Volume): void {
     if (this.isUsed(volume)) throw refusal(`base volume '${volume.volid}' is still in use by linked clones`);

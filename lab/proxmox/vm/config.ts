@@ -110,8 +110,10 @@ function removeKey(site: Site, vm: Vm, key: string, force: boolean): void {
   const value = vm.config[key];
   if (value === undefined) return;
   if (/^unused/.test(key)) {
-    const volume = site.volumes.find(parseDrive(value).file, vm.host);
+    const { file } = parseDrive(value);
+    const volume = site.volumes.find(file, vm.host);
     assertUnprotected(vm.config, `can't remove unused disk '${value}'`);
+    if (file.includes(`:vm-${vm.vmid}-`)) site.volumes.assertFreeable(file, vm.host);
     if (volume?.owner === vm.vmid && isInSnapshot(vm, volume.volid))
       throw refusal(`unable to delete '${volume.volid}' - volume is still in use (snapshot?)`);
     // Of a volume that belongs to another id, only the entry is removed.

@@ -16,14 +16,20 @@ import { type Api, DISK, type DiskUser, fileIn, heldVolume, holderId, reassign }
 
 /** No data disk has this slot, so no holder has the id that follows from it. */
 const SPARE_SLOT = 31;
+const SPARE_TAG = 'old-disks-of-';
 
 /** The protected VM that keeps the disks which a node no longer uses. */
 export function spareVm({ node, vmId }: Pick<DiskUser, 'node' | 'vmId'>) {
   return {
     firstId: holderId(vmId, SPARE_SLOT),
     name: `${node}-old-disks`,
-    tags: ['prox-ops', `old-disks-of-${node}`],
+    tags: ['prox-ops', `${SPARE_TAG}${node}`],
   };
+}
+
+/** Undefined if a VM with these tags keeps no old disks. */
+export function nodeOfSpareVm(tags: readonly string[]): string | undefined {
+  return tags.includes('prox-ops') ? tags.find((tag) => tag.startsWith(SPARE_TAG))?.slice(SPARE_TAG.length) : undefined;
 }
 
 export function findSpareVm(rows: ProxmoxRow[], user: DiskUser): ProxmoxRow | undefined {
@@ -88,12 +94,17 @@ export async function vacateHolder(
     await api.call('PUT', `${path}/config?protection=0`);
     await api.call('PUT', `${path}/config?delete=unused0`);
   }
-  // On Ceph, Proxmox cannot remove the entry of a disk that is gone.
   if (earlier?.is !== 'gone' && holder.node === user.host) return true;
+  await removeEmptyHolder(api, holder);
+  return false;
+}
+
+/** Also the way to be rid of the entry of a disk that is gone, which Proxmox cannot remove on Ceph. */
+export async function removeEmptyHolder(api: Api, holder: ProxmoxRow): Promise<void> {
+  const path = guestPath(holder);
   await api.call('PUT', `${path}/config?protection=0`);
   if ((await readStatus(api, holder)) !== 'stopped') await api.task(holder.node, 'POST', `${path}/status/stop`);
   await api.task(holder.node, 'DELETE', path);
-  return false;
 }
 
 /** Move Storage lists the original as an unused disk of the node's VM. That VM does not own it, so only the entry goes. */

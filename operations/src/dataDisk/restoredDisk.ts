@@ -15,7 +15,7 @@ import {
   reassign,
   volumeAfterMove,
 } from './holder.js';
-import { freeUnusedKey } from './earlierDisk.js';
+import { freeUnusedKey, removeEmptyHolder } from './earlierDisk.js';
 import { growDataDisk } from './grow.js';
 import { keyOf } from '../clients/diskSlots.js';
 import { guestPath, readConfig, readStatus, readVolumes } from '../clients/proxmox/reads.js';
@@ -121,7 +121,7 @@ export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string
     // It has the node's address, and would start with its host.
     if (source !== vm) await set(source, { onboot: '0' });
     await growDataDisk(api, { ...disk, vmId: source.vmid, host: source.node });
-    await emptyHolder(api, holder, source, restored);
+    await emptyHolder(api, disk, { holder, source, restored });
     const tags = tagsIn((await readConfig(api, holder)).tags).filter((tag) => !/^restored-\d+-/.test(tag));
     await set(holder, { tags: [...tags, mark].join(';'), protection: '1' });
     await reassign(api, source, keyOf(disk), holder, 'unused0');
@@ -138,16 +138,20 @@ export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string
   return volume;
 }
 
-/** Moves the holder's disk to the restored VM. If the disk no longer exists, only its entry is removed. */
-async function emptyHolder(api: Api, holder: ProxmoxRow, source: ProxmoxRow, restored: string): Promise<void> {
+/** Moves the holder's disk to the restored VM. If the disk no longer exists, a new holder gets the same id. */
+async function emptyHolder(
+  api: Api,
+  disk: RestoredDisk,
+  { holder, source, restored }: { holder: ProxmoxRow; source: ProxmoxRow; restored: string },
+): Promise<void> {
   const held = await heldVolume(api, holder);
   if (held === undefined) return;
   const storage = held.split(':')[0] ?? '';
   const volumes = (await readVolumes(api, holder.node, storage, 'images')).map(({ volid }) => volid);
-  // Removing the entry would delete a disk that exists. A list without the restored disk proves nothing.
+  // Removing the holder would delete a disk that exists. A list without the restored disk proves nothing.
   if (volumes.includes(restored) && !volumes.includes(held)) {
-    await api.call('PUT', `${guestPath(holder)}/config?protection=0`);
-    await api.call('PUT', `${guestPath(holder)}/config?delete=unused0`);
+    await removeEmptyHolder(api, holder);
+    await createHolder(api, { ...disk, host: holder.node }, false, holder.vmid);
     return;
   }
   await reassign(api, holder, 'unused0', source, freeUnusedKey(await readConfig(api, source)));

@@ -80,6 +80,16 @@ describe("a data disk in Proxmox's backups", () => {
       }
     });
 
+  it('returns after a deleted disk on Ceph, where Proxmox cannot remove the entry of a missing image', async () => {
+    for (const { vmid } of lab.cluster.site.vms.all()) lab.cluster.byHand.remove(vmid);
+    const disk = { ...DISK, storage: 'vms-ceph', known: `vms-ceph:vm-${HOLDER}-disk-0` };
+    lab.cluster.site.volumes.free(volume(await provideDataDisk(api, disk)));
+    restoreAs(900, 'vms-ceph');
+
+    assert.equal(await giveDiskBack(api, disk), disk.known);
+    assert.deepEqual([data(config(HOLDER).unused0), config(HOLDER).protection], ['restored', '1']);
+  });
+
   const REFUSALS: [string, () => void, RegExp][] = [
     ['the node runs', () => lab.cluster.byHand.start(8004), /VM 8004 must be off/],
     ['the backup is of another node', () => lab.cluster.byHand.edit(900, { name: 'w2' }), /is not w1 of home, but w2/],

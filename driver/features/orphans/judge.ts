@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { nodeOfSpareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { diskOfHolder } from '@prox-ops/operations/dataDisk/holder';
 import { holderName } from '@prox-ops/operations/clients/diskSlots';
 import { releaseInDescription } from '../../../config/plan';
@@ -12,7 +13,7 @@ import type { Own } from './own';
  * Pure.
  */
 export function judge(found: Evidence, own: Own): Leftover[] {
-  const judges = [judgeDataDisks, judgeImages, judgeSnippets, judgeBootImages, judgeTemplates];
+  const judges = [judgeDataDisks, judgeOldDisks, judgeImages, judgeSnippets, judgeBootImages, judgeTemplates];
   return judges.flatMap((one) => one(found, own)).sort(byKind);
 }
 
@@ -32,13 +33,29 @@ function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
       where: host,
       verdict: 'stale',
       evidence: `${held.node} had it and ${unused.why}; VM ${vmId} (${name}) owns it`,
-      remedy:
-        `${unused.nextUser} gets it back. To delete its data for good, on ${host}: ` +
-        `qm set ${vmId} --protection 0 && qm destroy ${vmId}`,
+      remedy: `${unused.nextUser} gets it back. To delete its data for good, ${destroying(vmId, host)}`,
       size: disk?.size,
       created: disk?.created,
     };
   });
+}
+
+/** What a node had before its disk was moved or restored. Nothing uses it, but it may be newer than the restored copy. */
+function judgeOldDisks({ machines, images }: Evidence, own: Own): Leftover[] {
+  return machines.flatMap(({ vmId, host, name, tags }) => {
+    const node = nodeOfSpareVm(tags);
+    if (node === undefined || !(own.nodes.has(node) || own.nodesInState.has(node))) return [];
+    const disks = images.filter((image) => image.vmId === vmId);
+    return disks.map(({ volid, size, created }): Leftover => {
+      const evidence = `${node} no longer uses it; VM ${vmId} (${name}) owns it`;
+      const remedy = `to delete all disks of that VM for good, ${destroying(vmId, host)}`;
+      return { kind: 'data disk', name: volid, where: host, verdict: 'stale', evidence, remedy, size, created };
+    });
+  });
+}
+
+function destroying(vmId: number, host: string): string {
+  return `on ${host}: qm set ${vmId} --protection 0 && qm destroy ${vmId}`;
 }
 
 /** Undefined if its node still uses the disk. */

@@ -5,6 +5,7 @@ import { judge } from '../../../../driver/features/orphans/judge';
 import type { Own } from '../../../../driver/features/orphans/own';
 import { holderTags } from '../../../../operations/src/index';
 import { evidence as nothingBut, file, guest, image, OWN } from '../../../support/orphans';
+import { spareVm } from '../../../../operations/src/dataDisk/earlierDisk';
 
 const evidence = (more: Partial<Evidence> = {}): Evidence => nothingBut({ images: [image(8001)], ...more });
 const verdicts = (found: Evidence, own = OWN) => judge(found, own).map(({ verdict }) => verdict);
@@ -204,6 +205,17 @@ describe('orphans: the data disk of a node that left', () => {
       ['data disk', held.volid, 'stale', undefined],
     );
     assert.match(disk?.remedy ?? '', /qm set 1008001 --protection 0 && qm destroy 1008001$/);
+  });
+
+  it('is listed if it was moved or restored, and only the earlier copy is left over', () => {
+    const listed = (node: string) => {
+      const { firstId, name, tags } = spareVm({ node, vmId: 8001 });
+      const machines = [{ ...guest(firstId, { name, protected: true }), tags }];
+      const all = judge(nothingBut({ machines, images: [image(firstId)], guests: new Set([firstId]) }), OWN);
+      return all.map(({ kind, name, verdict, target }) => [kind, name, verdict, target]);
+    };
+    assert.deepEqual(listed('w1'), [['data disk', image(31_008_001).volid, 'stale', undefined]]);
+    assert.deepEqual(listed('of-another-cluster'), []);
   });
 
   it('is not listed while its node is in the stack file', () => {

@@ -57,4 +57,16 @@ describe('an upgrade in place that is killed when its installer may have started
     }
     assert.fail('no abort has installed anything');
   });
+
+  for (const command of ['roll', 'abort'] as const)
+    it(`is taken back by ${command} if the machine has booted the release, which the stack file no longer has`, async () => {
+      const site = await Scenario.start({ nodes: ['w1'], method: 'upgrade' }, kill('health w1'));
+      await site.expect('killed', site.change());
+      site.file.edit('active: b', 'active: a');
+      site.world.truth.rollback = 'requested';
+      await site.expect(0, site[command]());
+      assert.match(site.story, /installing \S+:v1\.12\.5[^]*installing \S+:v1\.12\.4/);
+      await site.expect(0, site.roll());
+      assert.doesNotMatch(site.story, /by hand/);
+    });
 });

@@ -1,12 +1,12 @@
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { startStoppedVm } from '@prox-ops/operations/lifecycle/stoppedVm';
-import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/inPlace';
+import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { lacksNewParts } from '@prox-ops/operations/methods/inPlace/otherForm';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
-import type { StepInputs } from '@prox-ops/operations/step/step';
+import type { Step, StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
@@ -16,7 +16,8 @@ import { slotWith } from '../../../config/releases/slots';
 import type { StackConfig } from '../../../config/schema';
 import { ChangeSet } from '../../engine/changes';
 import { preview, type UpdateOptions } from '../../engine/engine';
-import { CONFIGURATION_TYPE } from '../../engine/state';
+import { currentSchematicId } from '../../engine/schematics';
+import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { readLease, tryReadLease } from '../common/lease';
@@ -57,7 +58,7 @@ export class Restorable implements Method {
     const leased = lease?.inProgress.find(({ node }) => node === name);
     const undo = leased && undoOf(leased);
     if (undo) return takeBackSettings(options, name, undo);
-    if (leased?.installBoot && (await this.isHalfInstalled())) return this.reinstall();
+    if (leased?.installBoot && (await this.hasStrayInstallation())) return this.reinstall();
     if (progress.isHalfReplaced) {
       const restoring = await this.restoring(progress, new PhaseTracker(name, log));
       await this.startOldVm(progress);
@@ -130,17 +131,24 @@ export class Restorable implements Method {
     };
   }
 
-  /** Whether its next boot may start another release, or it still lacks the settings that were removed for that one. */
-  private async isHalfInstalled(): Promise<boolean> {
-    const { applied } = await nodeInputs(this.options.stack, this.name);
-    const steps = await this.steps();
-    return steps.withoutLease(
-      'upgrade',
-      async (step) => (await hasPendingInstallation(step)) || lacksNewParts(step, applied),
-    );
+  /**
+   * Whether an interrupted upgrade has left what would count as a change by hand: another release for its next boot, removed
+   * settings, or a running release that neither the state nor the stack file has.
+   */
+  private async hasStrayInstallation(): Promise<boolean> {
+    const { stack } = this.options;
+    const state = await readState(stack);
+    const { config, planned, joined, applied } = await nodeInputs(stack, this.name, state);
+    const schematic = planned.installer ?? currentSchematicId(config, state, planned.variant);
+    const wanted = schematic === undefined ? [] : [{ talos: planned.release.talos, schematic }];
+    const isStray = async (step: Step): Promise<boolean> =>
+      (await hasPendingInstallation(step)) ||
+      (await lacksNewParts(step, applied)) ||
+      (joined !== undefined && runsNoneOf(step, [joined, ...wanted]));
+    return (await this.steps()).withoutLease('upgrade', isStray);
   }
 
-  /** Installs the release that it runs, over the one that its next boot would start. */
+  /** Installs the release that the state has for it. */
   private async reinstall(): Promise<void> {
     const { options, name } = this;
     const running = await runningNode(options.stack, name);

@@ -15,6 +15,7 @@ import { proxOps } from '../../runtime/remedy.js';
 import { checkBeforeStop } from './beforeStop.js';
 import { addNewParts, installRelease, lacksNewParts, readableBy } from './otherForm.js';
 import { machineOf, unlessDown } from '../../node/unlessDown.js';
+import { isOwnInstaller } from '../../node/ownInstaller.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
 export abstract class InPlace implements Method {
@@ -82,6 +83,21 @@ export class Reboot extends InPlace {
 export async function hasPendingInstallation(step: Step): Promise<boolean> {
   const { installBoot = '' } = (await ownRecord(step)) ?? {};
   return installBoot !== '' && installBoot === (await step.session.talos.bootId(step.node.address));
+}
+
+/** Whether the machine runs none of these. Of an own installer, it can only report the version. */
+export async function runsNoneOf(
+  { session, node }: Step,
+  releases: Pick<ReleaseTarget, 'talos' | 'schematic'>[],
+): Promise<boolean> {
+  const [version, extensions] = await Promise.all([
+    session.talos.version(node.address),
+    session.talos.extensions(node.address),
+  ]);
+  const image = schematicOf(extensions);
+  const mayBeIt = (schematic: string): boolean =>
+    image === undefined || isOwnInstaller(schematic) || schematic === image;
+  return !releases.some(({ talos, schematic }) => talos === version && mayBeIt(schematic));
 }
 
 /** A Talos release with its installer. */

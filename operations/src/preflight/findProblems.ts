@@ -219,13 +219,27 @@ export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): F
   const controller = silent("LINSTOR's controller", linstor);
   // If the Kubernetes API is down, the other systems of the cluster are most likely down for the same reason.
   const ofCluster = api.length > 0 ? [[...api, ...members, ...controller]] : [members, controller];
+  const mayBeOff = api.length > 0 && members.length > 0;
+  const reach = mayBeOff
+    ? `Make the cluster reachable from this machine. If it is off, start it: ${proxOps('start')}`
+    : MAKE_REACHABLE;
+  const credentials = 'Correct the credentials, and try again.';
   return [
-    ...ofCluster.flatMap((systems) => withoutAnswer(systems, api.length > 0 && members.length > 0)),
-    ...withoutAnswer(silent('the Proxmox API', proxmox), false),
+    ...ofCluster.flatMap((systems) => withoutAnswer(systems, { reach, credentials })),
+    ...withoutAnswer(silent('the Proxmox API', proxmox), OF_PROXMOX),
   ];
 }
 
-const OTHER_ENDPOINT = 'If the host in proxmox.endpoint is down, set that key to another host.';
+/** What to do about a system that is silent, and about one that refuses us. */
+type Advice = Record<'reach' | 'credentials', string>;
+
+const MAKE_REACHABLE = 'Make it reachable from this machine, and try again.';
+const OF_PROXMOX: Advice = {
+  reach: `${MAKE_REACHABLE} If the host in proxmox.endpoint is down, set that key to another host.`,
+  credentials:
+    'Put a valid API token where the old one is: in .prox-ops/stacks/STACK/proxmox-token, in PROXMOX_VE_API_TOKEN, or in ' +
+    'the secret prox-ops:proxmoxToken.',
+};
 
 interface Silent {
   object: string;
@@ -234,19 +248,12 @@ interface Silent {
 }
 
 /** One finding for each system, all with the same message. */
-function withoutAnswer(systems: Silent[], mayBeOff: boolean): Finding[] {
+function withoutAnswer(systems: Silent[], { reach, credentials }: Advice): Finding[] {
   const [first, ...others] = systems;
   if (!first) return [];
   const name = first.object.replace(/^the/, 'The');
   const also = others.length > 0 ? ` There is also no answer from ${named(others.map(({ object }) => object))}.` : '';
   const message = `${name} ${first.isRefused ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}`;
-  const credentials = first.object.includes('Proxmox')
-    ? 'Put a valid API token where the old one is: in .prox-ops/stacks/STACK/proxmox-token, in PROXMOX_VE_API_TOKEN, or in ' +
-      'the secret prox-ops:proxmoxToken.'
-    : 'Correct the credentials, and try again.';
-  const reach = mayBeOff
-    ? `Make the cluster reachable from this machine. If it is off, start it: ${proxOps('start')}`
-    : `Make it reachable from this machine, and try again.${first.object.includes('Proxmox') ? ` ${OTHER_ENDPOINT}` : ''}`;
   return systems.map((system) =>
     blocker('unreachable', {
       object: system.object,

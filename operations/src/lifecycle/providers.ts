@@ -109,7 +109,7 @@ export function identityProvider(): Provider<IdentityInputs> {
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
         const devices = news.devices && { next: news.devices, former: describedDevices(olds) };
-        noteSuccessor(news.node, devices, news.noNewVm, news.needs);
+        noteSuccessor({ node: news.node, noNewVm: news.noNewVm, needs: news.needs, devices });
         await refuseInterrupted(olds);
         await refuseDeletedVm(olds);
         return diffIdentity(olds, news);

@@ -5,18 +5,19 @@ import type { NodeTarget, StepContext } from '../runtime/contract.js';
  * with the program before it replaces the VM, in the same process. It does not for a node that leaves for good.
  */
 
-type Successor = { node: NodeTarget; noNewVm?: string | undefined } & Pick<StepContext, 'devices' | 'needs'>;
+interface Successor {
+  node: NodeTarget;
+  /** Why its next VM could not be created. */
+  noNewVm?: string | undefined;
+  devices?: StepContext['devices'] | undefined;
+  needs?: StepContext['needs'] | undefined;
+}
 
 const successors = new Map<string, Successor>();
 const dataDiskHosts = new Map<string, string>();
 
-export function noteSuccessor(
-  node: NodeTarget,
-  devices?: StepContext['devices'],
-  noNewVm?: string,
-  needs?: StepContext['needs'],
-): void {
-  successors.set(node.name, { node, noNewVm, ...(devices && { devices }), ...(needs && { needs }) });
+export function noteSuccessor(successor: Successor): void {
+  successors.set(successor.node.name, successor);
 }
 
 /** @throws Error if the VM of the node would be deleted, and the next one could not be created. */

@@ -42,9 +42,9 @@ describe('a rollout with own images', () => {
 
   it('stops a plain update before the node is drained', () => {
     const target = targetOf(planCluster(config).first);
-    noteSuccessor(target, undefined, 'c1 cannot get a new VM.');
+    noteSuccessor({ node: target, noNewVm: 'c1 cannot get a new VM.' });
     assert.throws(() => refuseWithoutSuccessor(target), /c1 cannot get a new VM/);
-    noteSuccessor(target);
+    noteSuccessor({ node: target });
     assert.doesNotThrow(() => refuseWithoutSuccessor(target));
   });
 

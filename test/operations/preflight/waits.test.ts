@@ -272,7 +272,7 @@ describe('the plan of an untidy cluster', () => {
     const { ctx, deps } = world.run('run');
     const inputs = world.inputs('w7');
     const update = (next: Record<string, { mapping: string }>) => {
-      noteSuccessor(inputs.node, { next, former: undefined });
+      noteSuccessor({ node: inputs.node, devices: { next, former: undefined } });
       return world.clock.run(leave('turn', inputs, { ...ctx, ...successorOf(inputs.node) }, deps));
     };
     await expectStepError(update({}), /acceptMissing=w7:hostpci0,w7:gpu.intel.com\/i915/);

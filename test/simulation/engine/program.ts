@@ -187,7 +187,7 @@ function identityProvider({ env }: ProviderHost): Provider {
     diff: (olds, news) => {
       const node = news['node'] as LifecycleInputs['node'];
       // The steps that delete the node learn here which machine follows.
-      noteSuccessor(node, undefined, undefined, news['needs'] as VmNeeds | undefined);
+      noteSuccessor({ node, needs: news['needs'] as VmNeeds | undefined });
       const differs = ['settings', 'node', 'needs'].some(
         (key) => JSON.stringify(olds[key]) !== JSON.stringify(news[key]),
       );

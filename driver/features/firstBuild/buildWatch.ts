@@ -39,6 +39,8 @@ interface Awaited {
   /** When it got to this phase, or last had a reason to be silent. */
   since: number;
   last?: Diagnosis;
+  /** A report has said that it waits. */
+  isReported?: true;
 }
 
 interface WatchPorts {
@@ -104,7 +106,11 @@ export class BuildWatch {
   }
 
   private enter(node: NodePlan, phase: Awaited['phase']): void {
-    this.awaited.set(node.name, { node, phase, since: this.ports.clock.elapsed() });
+    const before = this.awaited.get(node.name);
+    const now = { node, phase, since: this.ports.clock.elapsed() };
+    this.awaited.set(node.name, now);
+    // A wait is shown a few seconds after its report, unless another one takes its place.
+    if (before?.isReported) this.reportWait(now);
   }
 
   private finish({ name, role }: NodePlan): void {
@@ -114,12 +120,18 @@ export class BuildWatch {
   }
 
   private report(): void {
-    const say = (message: string, node?: string): void =>
-      this.ports.log.emit({ type: 'progress', node, message, detail: 'wait' });
     const work = resourcesText([...this.running.values()].filter(({ isWait }) => !isWait));
-    if (work !== '' || this.awaited.size === 0) say(`waiting for ${work || 'Pulumi'}`);
-    for (const { node, phase, last } of this.awaited.values())
-      if (phase !== 'vm' || !node.metal) say(`waiting ${AWAITED[phase]}${last ? `: ${last.reported}` : ''}`, node.name);
+    if (work !== '' || this.awaited.size === 0) this.say(`waiting for ${work || 'Pulumi'}`);
+    for (const one of this.awaited.values()) if (one.phase !== 'vm' || !one.node.metal) this.reportWait(one);
+  }
+
+  private reportWait(one: Awaited): void {
+    one.isReported = true;
+    this.say(`waiting ${AWAITED[one.phase]}${one.last ? `: ${one.last.reported}` : ''}`, one.node.name);
+  }
+
+  private say(message: string, node?: string): void {
+    this.ports.log.emit({ type: 'progress', node, message, detail: 'wait' });
   }
 
   private async ask(signal: AbortSignal): Promise<void> {

@@ -91,6 +91,16 @@ describe('the wait for new nodes', () => {
     assert.deepEqual([hints.length, watch.lastWords()], [1, ['n1 did not join: no answer. Check the VLAN.']]);
   });
 
+  it('replaces its report when the VM exists, so that no delayed line says the opposite', async () => {
+    const { watch, reports } = await watched(step('resourcePreEvent', VM_TYPE), silent);
+    watch.add(step('resOutputsEvent', VM_TYPE));
+    const [before, now] = reports.slice(-2).map((one) => 'message' in one && one.message);
+    assert.deepEqual(
+      [before, now],
+      ['waiting for Proxmox to create its VM', 'waiting for it to boot and take its configuration'],
+    );
+  });
+
   it('reports although the machine keeps its answer back', async () => {
     assert.equal((await watched(configuring, new Promise(() => undefined))).reports.length, 4);
   });

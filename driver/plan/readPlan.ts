@@ -1,3 +1,4 @@
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { takesEffect, type SettingChange } from '@prox-ops/operations/methods/settings/differences';
 import { changesOn, isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
@@ -67,14 +68,13 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
   if (!known.state.isBuilt()) return previewed.nodes;
   const render = configurationsOf(stack, known.config, known.state);
   const settingsOf = settingsReader(stack, known, render);
-  const pending: PlannedNode[] = [];
-  // One at a time, because each starts talosctl.
-  for (const [name, resources] of groupedBy(previewed.changes ?? [], ({ node = '' }) => node)) {
+  const byNode = [...groupedBy(previewed.changes ?? [], ({ node = '' }) => node)];
+  const pending = await fewAtOnce(byNode, async ([name, resources]): Promise<PlannedNode[]> => {
     const sides = known.machines?.sides.get(name);
     const undone = known.machines?.drifts.filter((one) => one.node === name && isAcceptedLoss(known.config, one)) ?? [];
     const waits =
       sides !== undefined && (pendingProperties({ sides, resources }).length > 0 || awaitsProtection(sides));
-    if (name === '' || !(resources.some(isTouched) || undone.length > 0 || waits)) continue;
+    if (name === '' || !(resources.some(isTouched) || undone.length > 0 || waits)) return [];
     const planned = previewed.nodes.find((node) => node.name === name);
     const settings = await settingsOf(name, resources);
     const node = withNewDisk(name, resources, settings) ||
@@ -93,9 +93,9 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
     const followed = sides ? followMachine(due, { sides, undone, resources, next }) : due;
     const hasMethod = (one: PlannedNode): boolean => one.differences.some((it) => methodOf(it) !== 'none');
     // What the machine has already is only recorded, but a plain update might set it again.
-    if (planned || hasMethod(due) || hasMethod(followed)) pending.push(followed);
-  }
-  return pending.sort(replacementOrder);
+    return planned || hasMethod(due) || hasMethod(followed) ? [followed] : [];
+  });
+  return pending.flat().sort(replacementOrder);
 }
 
 /** The engine does not know that a setting or a smaller size needs a new disk. If it would keep the VM, the replacement is forced. */

@@ -7,9 +7,13 @@ import { withoutDecrypted } from '../../config/reading/sops';
 import type { StackConfig } from '../../config/schema';
 import { redactSecretShapes } from '../../config/values/secretShapes';
 import { run } from '../../tools/process';
+import { remembered } from '../run/remembered';
 
 /** What talosctl printed when it failed. It can quote a patch. */
 export class TalosRefusal extends Error {}
+
+/** By all inputs of talosctl. The plan, its report, the change and the check of its effect need the same configuration. */
+const renderings = new Map<string, Promise<string>>();
 
 /** A secrets.yaml of no cluster. */
 export function newSecrets(): Promise<string> {
@@ -29,13 +33,16 @@ export async function renderMachine(
 ): Promise<string> {
   // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
   const patchFlag = role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
-  const rendered = await withSecretPipes([secrets, ...renderable(patches)], ([bundle = '', ...paths]) =>
-    talosctl([
-      ...['gen', 'config', config.cluster.name, endpoint, '--with-secrets', bundle],
-      ...['--talos-version', contractOf(config, release), '--kubernetes-version', release.kubernetes.slice(1)],
-      ...['--with-docs=false', '--with-examples=false', '--output-types', role, '--output', '-'],
-      ...paths.flatMap((path) => [patchFlag, `@${path}`]),
-    ]),
+  const command = [
+    ...['gen', 'config', config.cluster.name, endpoint],
+    ...['--talos-version', contractOf(config, release), '--kubernetes-version', release.kubernetes.slice(1)],
+    ...['--with-docs=false', '--with-examples=false', '--output-types', role, '--output', '-'],
+  ];
+  const inputs = [secrets, ...renderable(patches)];
+  const rendered = await remembered(renderings, JSON.stringify([command, inputs]), () =>
+    withSecretPipes(inputs, ([bundle = '', ...paths]) =>
+      talosctl([...command, '--with-secrets', bundle, ...paths.flatMap((path) => [patchFlag, `@${path}`])]),
+    ),
   );
   const whole = withNewParts(rendered, patches, release.talos);
   if (validate)

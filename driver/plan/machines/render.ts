@@ -12,6 +12,7 @@ import { clusterPorts } from '../../engine/ports';
 import { nestedSecrets, type Plaintexts } from '../../engine/stackSecrets';
 import type { StackState } from '../../engine/state';
 import { Blocked } from '../../run/exit';
+import { remembered } from '../../run/remembered';
 import { portsOr } from '../../stack/ports';
 import { renderMachine, TalosRefusal } from '../../stack/renderMachine';
 import { wantedSchematics } from '../../engine/schematics';
@@ -44,13 +45,16 @@ export function configurationsOf(
   };
 }
 
+const secretsByConfiguration = new Map<string, Promise<string>>();
+
 /** The text of the secrets.yaml of a built cluster. */
 export function clusterSecrets(stack: ReadableStack, config: StackConfig, state: StackState): Promise<string> {
   const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
     ({ role }) => role === 'controlplane',
   );
   const [applied = ''] = controlPlanes.flatMap(({ name }) => appliedConfiguration(state, name) ?? []);
-  return clusterPorts(stack).talos(String(state.outputs()['talosconfig'])).secretsOf(applied);
+  const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
+  return remembered(secretsByConfiguration, applied, () => talos.secretsOf(applied));
 }
 
 /** In place of an id that the image factory has yet to compute. */

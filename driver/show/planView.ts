@@ -255,12 +255,15 @@ const FATES: Record<NodeStorage['fate'], string> = {
 };
 
 /** What each storage system keeps on the nodes, and what happens to it. */
-function storageLines(nodes: PlannedNode[], { storage }: PreflightReport): string[] {
-  const isGone = (name: string): boolean => nodes.some((node) => node.name === name && node.isVmGone);
+function storageLines(nodes: PlannedNode[], { storage, warnings }: PreflightReport): string[] {
+  // The run deletes neither a disk that is gone, nor one that stays on its host.
+  const isNotDeleted = (name: string): boolean =>
+    nodes.some((node) => node.name === name && node.isVmGone) ||
+    warnings.some(({ code, node }) => code === 'data-disk-left' && node === name);
   return namesOf(nodes).flatMap((name) =>
     (storage[name] ?? []).map(({ system, copies, bytes, fate }) => {
       const size = bytes > 0 ? `, ${bytesText(bytes)}` : '';
-      return `${counted(copies, 'volume')} on ${name} (${system}${size}) ${fate === 'lost' && isGone(name) ? 'will be missing' : FATES[fate]}.`;
+      return `${counted(copies, 'volume')} on ${name} (${system}${size}) ${fate === 'lost' && isNotDeleted(name) ? 'will be missing' : FATES[fate]}.`;
     }),
   );
 }

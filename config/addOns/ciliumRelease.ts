@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { familyOf } from '../values/ip';
@@ -7,6 +7,7 @@ import type { StackConfig } from '../schema';
 import { isMapping, valueAt, type Mapping } from '../reading/values';
 import { readOldBooleans, yamlErrorText } from '../reading/yaml';
 import { keptFile } from '../reading/keptFiles';
+import { readTextFile, Unreadable } from '../reading/textFile';
 
 /** Chart and values of the first Cilium. */
 export interface CiliumRelease {
@@ -103,13 +104,17 @@ export function isPath(chart: string): boolean {
   return !/^(oci|https?):/.test(chart);
 }
 
+/** Helm keeps a release with its values in one Secret. */
+const MOST_MIB = 1;
+
 function readValues(file: string, directory: string): Mapping | Problem {
   const wrong = (expected: string, found: string): Problem => new Problem(['cilium', 'values'], expected, found);
   let text: string;
   try {
-    text = readFileSync(keptFile(resolve(directory, file)), 'utf8');
+    text = readTextFile(keptFile(resolve(directory, file)), 'a readable file', MOST_MIB);
   } catch (error) {
-    return wrong('a readable file', `${file}: ${(error as NodeJS.ErrnoException).code ?? 'unreadable'}`);
+    if (!(error instanceof Unreadable)) throw error;
+    return wrong(error.expected, `${file}: ${error.found}`);
   }
   const document = parseDocument(text);
   const [error] = document.errors;

@@ -1,17 +1,36 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Pod } from '@prox-ops/operations/clients/kubernetesObjects';
 import { kubeletRestartFindings } from '@prox-ops/operations/preflight/kubeletRestarts';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { ofKind } from '../../config/planner/differences';
+import type { Change } from '../engine/changes';
+import { NODE_READY_TYPE } from '../engine/state';
 import type { PlannedNode } from './rollPlan';
 
-type Planned = Pick<PlannedNode, 'name' | 'action' | 'part' | 'differences'>;
+interface Planned {
+  nodes: Pick<PlannedNode, 'name' | 'action' | 'part' | 'differences'>[];
+  changes?: Pick<Change, 'type' | 'node' | 'before' | 'after'>[];
+}
 
-/** What pauses on the nodes whose kubelet restarts without a drain. */
-export function kubeletRestarts(planned: Planned[], pods: Pod[] = []): Finding[] {
-  const restarts = ({ action, part, differences }: Planned): boolean =>
+/** The nodes whose kubelet restarts without a drain, grouped by when. */
+export function restartingKubelets({ nodes, changes = [] }: Planned): string[][] {
+  const restarts = ({ action, part, differences }: Planned['nodes'][number]): boolean =>
     action === 'apply'
       ? ofKind(differences, 'setting').some(({ name }) => name.startsWith('machine.kubelet.'))
       : action === 'kubernetes' && part !== 'control plane';
-  const names = planned.filter(restarts).map(({ name }) => name);
-  return kubeletRestartFindings(names, pods);
+  // The kubelet of a worker has its taints as a setting. Nodes without another change get them in one update.
+  const tainted = changes.flatMap(({ type, node, before, after }) =>
+    type === NODE_READY_TYPE && node && before && after && !isDeepStrictEqual(before['taints'], after['taints'])
+      ? [node]
+      : [],
+  );
+  const alone = nodes.filter((one) => restarts(one) || (one.action === 'apply' && tainted.includes(one.name)));
+  const together = tainted.filter((name) => !nodes.some((one) => one.name === name));
+  const names = [...new Set(alone.map(({ name }) => name))];
+  return [...names.map((name) => [name]), ...(together.length > 0 ? [together] : [])];
+}
+
+/** What pauses on these nodes. */
+export function kubeletRestarts(plan: Planned, pods: Pod[] = []): Finding[] {
+  return kubeletRestartFindings(restartingKubelets(plan), pods);
 }

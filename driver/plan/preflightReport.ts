@@ -78,7 +78,7 @@ export async function preflightReport(
   const all = withWaysOut(plan.byHand ?? [], [
     ...context.locks,
     ...nextBoots(plan.nodes, snapshot, request.settings),
-    ...kubeletRestarts(plan.nodes, live?.pods),
+    ...kubeletRestarts(plan, live?.pods),
     ...(await staleState(stack, plan, context, machines.findings)),
     ...(await unknownReleases(plan, config, planPorts(stack).factoryList)),
     ...(await failureFindings(stack, context, plan.nodes)),

@@ -1,4 +1,5 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
+import type { Pod } from '@prox-ops/operations/clients/kubernetesObjects';
 import { openStep } from '@prox-ops/operations/step/step';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import { named } from '@prox-ops/operations/runtime/words';
@@ -9,6 +10,7 @@ import { connectKubernetes } from '../../engine/access';
 import { readState } from '../../engine/state';
 import { actionBlockers } from '../../plan/actionNeeds';
 import { compareCluster, type Comparison } from '../../plan/drift/compare';
+import { kubeletRestarts, restartingKubelets } from '../../plan/kubeletRestarts';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { groupedBy } from '../../run/format';
@@ -64,7 +66,17 @@ export async function planUp(
   refuse(plan.byHand?.filter(({ severity }) => severity === 'blocker') ?? []);
   plan.differences = await refuseLostSettings(stack, { ...plan, nodes });
   refuse(await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease)));
+  await warnOfPauses(options, config, plan);
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
+}
+
+/** A cluster that does not answer has nothing that could pause. */
+async function warnOfPauses({ stack, log }: ChangeOptions, config: StackConfig, plan: RollPlan): Promise<void> {
+  if (restartingKubelets(plan).length === 0) return;
+  const read = async (): Promise<Pod[] | undefined> =>
+    (await connectKubernetes(stack, config)).list<Pod>('/api/v1/pods');
+  const warnings = kubeletRestarts(plan, await read().catch(() => undefined));
+  if (warnings.length > 0) log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
 }
 
 /** A node whose disk grows has a reboot in its plan, which `up` leaves to the user. */

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
-import { kubeletRestarts } from '../../../driver/plan/kubeletRestarts';
+import { NODE_READY_TYPE } from '../../../driver/engine/state';
+import { kubeletRestarts as ofPlan } from '../../../driver/plan/kubeletRestarts';
 import type { Pod } from '../../../operations/src/clients/kubernetesObjects';
 import { of } from '../../operations/support/controllers';
 
-type Planned = Parameters<typeof kubeletRestarts>[0][number];
+type Planned = Parameters<typeof ofPlan>[0]['nodes'][number];
+
+const kubeletRestarts = (nodes: Planned[], all: Pod[]) => ofPlan({ nodes }, all);
 
 const PROBED = [{ name: 'main', readinessProbe: {} }];
 
@@ -42,6 +45,15 @@ describe('a plan that restarts a kubelet without a drain', () => {
     ];
     assert.equal(kubeletRestarts(update('kubelet'), dns).length, 1);
     assert.deepEqual(kubeletRestarts(update('control plane'), dns), []);
+  });
+
+  it('names those of all workers that get another taint, which restart at the same time', () => {
+    const after = { taints: [{ key: 'media', effect: 'NoSchedule' }] };
+    const changes = ['w1', 'w2'].map((node) => ({ type: NODE_READY_TYPE, node, before: {}, after }));
+    const spread = pods('Deployment', 'coredns', ['w1', 'w2']);
+    assert.match(ofPlan({ nodes: [], changes }, spread)[0]?.message ?? '', /coredns.*kubelet of w1 and w2/);
+    assert.equal(ofPlan({ nodes: [setting('machine.sysctls')], changes }, dns)[0]?.node, 'w1');
+    assert.deepEqual(ofPlan({ nodes: [setting('machine.env', 'reboot')], changes }, spread), []);
   });
 
   it('names no workload with a replica elsewhere, without a readiness probe, or of a DaemonSet', () => {

@@ -6,6 +6,8 @@ import { hostname, tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import * as s3 from '@aws-sdk/client-s3';
 import { LocalWorkspace, PulumiCommand, Stack } from '@pulumi/pulumi/automation';
+import { expireOldFiles } from '../../driver/features/expiry/afterRun';
+import type { Recorded } from '../../driver/run/runLog';
 import { createLabProject, LAB_PASSPHRASE, LAB_STACK } from '../../lab/inventory/project';
 import { freePorts } from '../../lab/kubernetes/ports';
 import { launchersDirectory } from '../../lab/locations';
@@ -152,6 +154,35 @@ describe('the state in an S3 bucket', () => {
     }
   });
 
+  it('lets the copies of old updates expire, but not one from before a run', async () => {
+    const history = `.pulumi/history/prox-ops/${LAB_STACK}/`;
+    const update = async (): Promise<string[]> => {
+      const before = await keys(history);
+      const args = ['up', '--yes', '--skip-preview', '--non-interactive'];
+      const { code, output } = await finished(start('pulumi', args, join(root, 'holding'), { ENDS: '1' }));
+      assert.equal(code, 0, output);
+      return (await keys(history)).filter((key) => !before.includes(key));
+    };
+    const direct = await update();
+    const began = Date.now();
+    const own = await update();
+    const later = Array.from({ length: 20 }, (_, n) => `${history}${LAB_STACK}-${Date.now() + n}000000.history.json`);
+    for (const Key of later) await client.send(new s3.PutObjectCommand({ Bucket: BUCKET, Key, Body: '{}' }));
+
+    const directory = join(root, 'project');
+    const project = { directory, stackName: LAB_STACK, stackFile: join(directory, `Pulumi.${LAB_STACK}.yaml`) };
+    const events = [{ type: 'run.finished', at: new Date(began).toISOString(), exitCode: 0 }] as Recorded[];
+    const log = { events, notice: (_: string, message: string) => assert.fail(message) };
+    const restoreVariables = savedVariables();
+    Object.assign(process.env, environment);
+    const inFiveWeeks = began + 35 * 86_400_000;
+    await expireOldFiles({ project, runId: '', log, isUnattended: false }, inFiveWeeks).finally(restoreVariables);
+
+    const left = await keys(history);
+    const kept = (all: string[]): number => all.filter((key) => left.includes(key)).length;
+    assert.deepEqual([direct.length, own.length, kept(direct), kept(own), kept(later)], [2, 2, 2, 0, 20]);
+  });
+
   it('keeps old versions of the state: the first one can be restored after 30 more writes', async () => {
     await write(0, 0);
     const [first = ''] = await versions(STATE);
@@ -189,13 +220,14 @@ describe('the state in an S3 bucket', () => {
     }
   }
 
-  /** Creates the same project and stack with a program that never ends. */
+  /** Creates the same project and stack with a program that never ends, unless ENDS is set. */
   function holdingProject(): void {
     const directory = join(root, 'holding');
     mkdirSync(directory);
     writeFileSync(join(directory, 'Pulumi.yaml'), 'name: prox-ops\nruntime: nodejs\nmain: index.js\n');
     writeFileSync(join(directory, 'package.json'), '{"name":"holding"}');
-    const program = "console.log('holding'); module.exports = () => new Promise(() => setInterval(() => {}, 60_000));";
+    const holds = 'module.exports = () => new Promise(() => setInterval(() => {}, 60_000));';
+    const program = `console.log('holding'); if (!process.env.ENDS) ${holds}`;
     writeFileSync(join(directory, 'index.js'), program);
     symlinkSync(join(REPOSITORY, 'node_modules'), join(directory, 'node_modules'));
   }
@@ -207,8 +239,10 @@ describe('the state in an S3 bucket', () => {
     return child;
   }
 
-  async function locks(): Promise<string[]> {
-    const { Contents = [] } = await client.send(new s3.ListObjectsV2Command({ Bucket: BUCKET, Prefix: LOCKS }));
+  const locks = (): Promise<string[]> => keys(LOCKS);
+
+  async function keys(Prefix: string): Promise<string[]> {
+    const { Contents = [] } = await client.send(new s3.ListObjectsV2Command({ Bucket: BUCKET, Prefix }));
     return Contents.map(({ Key = '' }) => Key);
   }
 

@@ -43,9 +43,12 @@ export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args:
 const ASKS_PROXMOX =
   /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|plan|status|verify|versions|check|shutdown|start|orphans|catch-up|restore-disk|host .*|secrets rotate|ci (checks|decide|roll|stopped))$/;
 
-/** These change nodes, so they keep the project's files as they first read them. */
+/**
+ * These keep the project's files as they first read them: most change nodes. Pulumi also gets a copy of the stack file,
+ * which it prints anew if it misses its salt there, even in a preview.
+ */
 const KEEPS_FILES =
-  /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|host .*|secrets rotate|ci (roll|stopped))$/;
+  /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|plan|check|host .*|secrets rotate|ci (roll|stopped))$/;
 
 /** Remedies are worded for the running command, in this process and in the engines that it starts. */
 function announce(command: Command): void {

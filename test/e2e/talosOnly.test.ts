@@ -61,6 +61,15 @@ describe('changes that only Talos makes', () => {
     assert.deepEqual(nodesWith('262147'), []);
   });
 
+  it('plans without a write to the stack file, also if that lacks the salt of the state', async () => {
+    const text = original.replace(/^encryptionsalt:.*\n/m, '');
+    assert.notEqual(text, original);
+    writeFileSync(engine.stackFile, text);
+    await engine.exits(0, 'plan');
+    assert.equal(readFileSync(engine.stackFile, 'utf8'), text);
+    writeFileSync(engine.stackFile, original);
+  });
+
   it('gives all nodes a sysctl with one update', async () => {
     patch({ sysctls: { 'vm.max_map_count': '262147' } });
     const before = await updates();

@@ -96,10 +96,16 @@ function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, liv
   ];
 }
 
-function configurationEdits({ wanted, recorded: { configuration } }: Sides, next: string | undefined): Drift[] {
+function configurationEdits({ wanted, recorded: { configuration }, live }: Sides, next: string | undefined): Drift[] {
   if (configuration === undefined || next === undefined) return [];
   const changes = settingChanges(documentsOf(configuration), documentsOf(next));
   // An update of Kubernetes that was begun and taken back has left other images.
   const edited = changes.filter((change) => !isSetByProxOps(change) || /^cluster\..*\.image$/.test(change.name));
-  return edited.map(({ name }) => other(wanted.name, 'configuration', name));
+  if (edited.length === 0) return [];
+  const left = live.configuration && settingChanges(documentsOf(live.configuration), documentsOf(next));
+  return edited.map(({ name }) => {
+    const drift = other(wanted.name, 'configuration', name);
+    const isThere = left && !left.some((one) => one.name.startsWith(name) || name.startsWith(one.name));
+    return isThere ? { ...drift, text: `${name} is not recorded yet` } : drift;
+  });
 }

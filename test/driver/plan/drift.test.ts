@@ -49,6 +49,21 @@ describe('how a node differs from the stack file', () => {
     ]);
   });
 
+  it('says that only the record lacks a setting which the machine has already', () => {
+    const [before, next] = ['1', '2'].map((value) => `machine: { sysctls: { a: "${value}" } }`);
+    const textWith = (configuration: string | undefined) => {
+      const all = sides({ configuration });
+      const state = { ofNode: () => [], resources: () => [] };
+      const found = editsOf({ config, state }, { ...all, recorded: { ...all.recorded, configuration: before } }, next);
+      return found.find(({ of }) => of === 'configuration')?.text;
+    };
+    assert.deepEqual([next, before, undefined].map(textWith), [
+      'machine.sysctls.a is not recorded yet',
+      'other machine.sysctls.a',
+      'other machine.sysctls.a',
+    ]);
+  });
+
   it('has no change by hand if nothing answers, or while a run has it out of service', () => {
     assert.deepEqual(byHand({}), []);
     assert.deepEqual(byHand({ talos: 'v1.99.0', row: null }, { isOut: true }), []);

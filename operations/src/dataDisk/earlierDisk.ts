@@ -6,6 +6,8 @@ import { type GuestConfig, guestPath, readConfig, readStatus } from '../clients/
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
 import { PreconditionFailed } from '../runtime/errors.js';
+import { LEFT_TO_DO } from '../runtime/leftToDo.js';
+import { proxOps } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
 import { type Api, DISK, type DiskUser, fileIn, heldVolume, holderId, reassign } from './holder.js';
 
@@ -88,7 +90,10 @@ export async function vacateHolder(
   if (earlier?.is === 'there') {
     const spare = await provideSpareVm(api, { ...user, host: holder.node });
     await reassign(api, holder, 'unused0', spare, freeUnusedKey(await readConfig(api, spare)));
-    report(`the earlier copy of its data disk now belongs to VM ${spare.vmid} (${spareVm(user).name})`);
+    report(
+      `${LEFT_TO_DO}VM ${spare.vmid} (${spareVm(user).name}) keeps the earlier copy of its data disk. ` +
+        `When you no longer need that, this shows how to delete it: ${proxOps('orphans')}`,
+    );
   }
   if (earlier?.is === 'without storage') {
     await api.call('PUT', `${path}/config?protection=0`);

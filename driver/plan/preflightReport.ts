@@ -99,13 +99,15 @@ export async function preflightReport(
     ...(await actionFindings(stack, request, { ...context, site, inProgress })),
     ...(site ? await templateDisks(await proxmoxOf(stack, config), site, request) : []),
   ]);
+  // That blocker names the cause, which no waiver for a node would remove.
+  const isCutOff = all.some(({ code }) => code === 'unreachable');
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {
     return [name, expectedDuration(role, replicas[name], history, SUCCESS[action], watch)] as const;
   });
   return {
     blockers: all.filter(({ severity }) => severity === 'blocker'),
-    warnings: all.filter(({ severity }) => severity === 'warning'),
+    warnings: all.filter(({ severity, code }) => severity === 'warning' && !(isCutOff && code === 'check-unanswered')),
     replicas,
     storage,
     differences: machines.differences,

@@ -14,7 +14,7 @@ import { compareCluster, type Comparison, type WithValues } from './drift/compar
 import type { Drift } from './drift/drift';
 
 /** A stack's nodes in the stack file and in the cluster. */
-export interface StackStatus extends Pick<Comparison, 'drifts' | 'unread'> {
+export interface StackStatus extends Pick<Comparison, 'drifts' | 'unread' | 'proxmoxTrouble'> {
   nodes: NodePlan[];
   state: ClusterState;
   installed: Schematics;
@@ -38,7 +38,7 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus & W
   const noteWhy = onError([LinstorUnreachable, LinstorError], ({ message }): undefined => {
     linstorTrouble = message;
   });
-  const [[cluster, { sides, drifts, unread, values }], stored] = await Promise.all([
+  const [[cluster, { sides, ...compared }], stored] = await Promise.all([
     compare(),
     linstor?.resources().catch(noteWhy),
   ]);
@@ -47,7 +47,7 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus & W
     [...sides].flatMap(([name, { live }]) => (live.image ? [[name, live.image]] : [])),
   );
   const kept = nodes.filter(({ slot }) => slot !== config.releases.active).map(({ name }) => name);
-  return { nodes, state, installed, drifts, unread, kept, linstorTrouble, values };
+  return { nodes, state, installed, ...compared, kept, linstorTrouble };
 }
 
 /** The nodes that run another release or image than the stack file has, with the differences in words. */

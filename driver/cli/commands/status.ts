@@ -107,12 +107,18 @@ export function statusText(status: StackStatus, situation: Situation | undefined
 }
 
 /** The edits that wait for a rollout, or that nothing differs. */
-function staleLines({ drifts, unread, state }: StackStatus, situation: Situation | undefined): string[] {
-  const unknown = unread.length > 0 ? [`${unreadText(unread)} To see why: ${proxOps('verify')}`] : [];
+function staleLines(status: StackStatus, situation: Situation | undefined): string[] {
+  const { drifts, unread, state } = status;
+  const unknown = unread.length > 0 ? [whyUnread(status)] : [];
   const edits = editLines(drifts).map((line) => `  ${line}`);
   if (edits.length > 0) return [...unknown, 'These nodes differ from the stack file:', ...edits];
   const isUnfinished = Boolean(state.lease?.inProgress.length) && situation?.kind !== 'host drained';
   return isUnfinished || drifts.length + unread.length > 0 ? unknown : ['All nodes are up to date.'];
+}
+
+function whyUnread({ unread, proxmoxTrouble }: StackStatus): string {
+  if (proxmoxTrouble === undefined) return `${unreadText(unread)} To see why: ${proxOps('verify')}`;
+  return `No VM could be compared with the stack file: ${ended(proxmoxTrouble)} To see what to do: ${proxOps('plan')}`;
 }
 
 function storageLines({ state: { faulty }, linstorTrouble }: StackStatus): string[] {

@@ -33,6 +33,8 @@ export interface Comparison {
   drifts: Drift[];
   /** Nodes whose machine or VM did not answer, although nothing explains that. */
   unread: string[];
+  /** Why Proxmox did not list its VMs. */
+  proxmoxTrouble?: string | undefined;
 }
 
 export interface WithValues {
@@ -97,7 +99,8 @@ export async function compareCluster(
     secrets.clean(
       all.flatMap((one) => editedValues(one, rendered.get(one.wanted.name), drifts, [...plaintexts.values()])),
     );
-  return { sides: new Map(all.map((sides) => [sides.wanted.name, sides])), drifts, unread, values };
+  const proxmoxTrouble = all.find(({ live }) => live.listTrouble)?.live.listTrouble;
+  return { sides: new Map(all.map((sides) => [sides.wanted.name, sides])), drifts, unread, proxmoxTrouble, values };
 }
 
 async function ofHostParts(stack: ReadableStack, { config, state }: Known, sides: Promise<Sides[]>): Promise<Drift[]> {
@@ -121,7 +124,10 @@ async function readSides(
 ): Promise<Sides[]> {
   const ports = clusterPorts(stack);
   const proxmox = ports.proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  const rows = hasProxmox(config) ? await proxmox.list().catch(onError([ProxmoxError], () => undefined)) : [];
+  const listed = hasProxmox(config)
+    ? await proxmox.list().catch(onError([ProxmoxError], ({ message }) => message))
+    : [];
+  const [rows, listTrouble] = typeof listed === 'string' ? [undefined, listed] : [listed, undefined];
   const readers = {
     talos: ports.talos(String(state.outputs()['talosconfig'])),
     proxmox,
@@ -132,7 +138,7 @@ async function readSides(
   const nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
   return fewAtOnce(joined, async (one) => ({
     ...one,
-    live: await readLive(readers, one.recorded, nodes.get(one.wanted.name)),
+    live: { ...(await readLive(readers, one.recorded, nodes.get(one.wanted.name))), listTrouble },
   }));
 }
 

@@ -63,6 +63,8 @@ export interface Live {
   spare?: { vmId: number; exists: boolean; freeKey: string };
   /** Why Proxmox did not report the VM. */
   vmTrouble?: string;
+  /** Why it did not report any VM. */
+  listTrouble?: string | undefined;
 }
 
 /** The three descriptions of a node that has joined the cluster. */

@@ -237,8 +237,8 @@ const MAKE_REACHABLE = 'Make it reachable from this machine, and try again.';
 const OF_PROXMOX: Advice = {
   reach: `${MAKE_REACHABLE} If the host in proxmox.endpoint is down, set that key to another host.`,
   credentials:
-    'Put a valid API token where the old one is: in .prox-ops/stacks/STACK/proxmox-token, in PROXMOX_VE_API_TOKEN, or in ' +
-    'the secret prox-ops:proxmoxToken.',
+    'Put a valid API token where the old one is: in the file proxmox-token below .prox-ops/stacks/, in ' +
+    'PROXMOX_VE_API_TOKEN, or in the secret prox-ops:proxmoxToken.',
 };
 
 interface Silent {

@@ -26,6 +26,8 @@ describe('what status says below its table', () => {
   });
 
   it('does not advise roll for a node that does not answer', () => {
+    const refused = lines({ unread: ['w1'], proxmoxTrouble: '401 Authentication failed' }).join('\n');
+    assert.match(refused, /: 401 Authentication failed\. .*prox-ops plan\nNo rollout/);
     assert.match(lines({ unread: ['w1'] }).join('\n'), /^w1 .*prox-ops verify\nNo rollout.*$/);
   });
 

@@ -151,10 +151,15 @@ function remainingText(remaining: RollPlan['remaining']): string {
 
 function nodesTable(nodes: PlannedNode[]): string {
   const rows = nodes.map((node, index) => {
-    const { name, role, vmId, from, to } = node;
-    return [index + 1, name, role, vmId || '', fromTo(from, to), shownAction(node)];
+    const { name, role, vmId } = node;
+    return [index + 1, name, role, vmId || '', releaseText(node), shownAction(node)];
   });
   return textTable(['', 'node', 'role', 'VM', 'release', 'action'], rows);
+}
+
+/** What this entry changes. Its Talos has another entry. */
+function releaseText({ action, kubernetes, from, to }: PlannedNode): string {
+  return action === 'kubernetes' && kubernetes ? fromTo(kubernetes.from, kubernetes.to) : fromTo(from, to);
 }
 
 /** One line for the nodes that have the same reasons. */

@@ -13,3 +13,14 @@ describe('what a plan says about a volume that the next VM lacks', () => {
     assert.match(planText(plan, { ...PREFLIGHT, storage, warnings: [left] }), /\(local volumes\) will be missing/);
   });
 });
+
+describe('the table of a plan', () => {
+  it('has the versions of Kubernetes in the rows that update it', () => {
+    const kubernetes = { from: 'v1.34.1', to: 'v1.34.2' };
+    const plan = planOf(
+      plannedNode('w1', { action: 'upgrade' }),
+      plannedNode('w1', { action: 'kubernetes', kubernetes }),
+    );
+    assert.match(planText(plan), /v1\.11\.3 -> v1\.12\.4 │ upgrade.*\n.*v1\.34\.1 -> v1\.34\.2 │ kubernetes/);
+  });
+});

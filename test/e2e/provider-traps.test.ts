@@ -196,7 +196,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     });
     const up = await engine.proxOps('up');
     assert.notEqual(up.code, 0);
-    assert.match(up.output, /VM 8004 .*detach scsi2/);
+    assert.match(up.output, /k8s-work-1 has scsi2[^]*qm set 8004 --delete scsi2/);
     assert.equal(site.vms.find(8004)?.config['scsi2'], photos);
     byHand.edit(8004, { scsi2: undefined });
     byHand.remove(300);
@@ -204,17 +204,18 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     assert.equal(again.code, 0, again.output);
   });
 
-  it('moves a running VM back to its host after it was moved by hand, and shows that in the plan', async () => {
+  it('leaves a VM that was moved by hand on its new host, also after a refresh, and shows that in the plan', async () => {
     const before = generations(engine);
     const [since, home] = [engine.lab.world.events.all().length, hostOf(MOVED)];
     engine.lab.parts.proxmox.byHand.move(MOVED, 'heimdall');
     const refresh = await engine.pulumi(['refresh', '--yes']);
     assert.equal(refresh.code, 0, refresh.output);
     const plan = await engine.proxOps('plan');
-    assert.match(plan.output, /k8s-ctrl-1 .*nodeName/);
+    assert.match(plan.output, /k8s-ctrl-1 was migrated from baldar to heimdall/);
     const up = await engine.proxOps('up');
     assert.equal(up.code, 0, up.output);
-    assert.equal(hostOf(MOVED), home);
+    assert.equal(hostOf(MOVED), 'heimdall');
+    engine.lab.parts.proxmox.byHand.move(MOVED, home!);
     assert.deepEqual(generations(engine), before);
     const went = engine.lab.world.events.all().slice(since);
     assert.deepEqual(

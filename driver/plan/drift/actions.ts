@@ -55,7 +55,12 @@ export const ACTIONS = {
   pause: open('VM', 'Pause', DOWN, 'Resume it.'),
   hibernate: open('VM', 'Hibernate', DOWN, 'Start it in Proxmox.'),
   delete: open('VM', 'Remove', DOWN, 'A rollout creates it again, with its data disks.'),
-  migrate: open('VM', 'Migrate', 'vm-moved', 'Set its `host`, or migrate it back.'),
+  migrate: open(
+    'VM',
+    'Migrate',
+    'vm-moved',
+    'Set its `host`, or migrate it back. Proxmox refuses a VM with a local data disk.',
+  ),
   rollback: open('VM', 'Rollback', DOWN, 'Start it. One of several control planes is replaced instead.'),
   restore: open('VM', 'Restore', DOWN, 'As for Rollback.'),
   'restore-data-disk': open('disk', 'Restore, with a data disk', UNPROTECTED, 'Run `restore-disk`.', FIRST),

@@ -44,13 +44,14 @@ export function awaitsProtection({ live }: Sides): boolean {
   return live.row?.status === 'running' && (live.disks ?? []).some((disk) => isOwnedByVm(disk) && !disk.obstacle);
 }
 
-/** Undefined unless one of these options is a disk that the VM owns, and that is no data disk. */
+/** Undefined unless one of these options is a disk of a VM, and neither a data disk nor a volume of Proxmox CSI. */
 export function detaching({ live: { config = {}, row, disks = [] } }: Sides, options: string[]): WayOut | undefined {
   const isAdded = (key: string): boolean =>
     ATTACHED.test(key) &&
     !disks.some(({ user }) => keyOf(user) === key) &&
     !String(config[key]).includes('media=cdrom') &&
-    ownerOf(fileIn(config[key])) === row?.vmid;
+    ownerOf(fileIn(config[key])) !== undefined &&
+    !isCsiVolume(config[key], row?.vmid ?? 0);
   const added = options.filter(isAdded);
   if (!row || added.length === 0) return undefined;
   const purpose = `undo it, detach ${named(added)} first. To do that without losing data`;

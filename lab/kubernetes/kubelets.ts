@@ -47,6 +47,9 @@ export class Kubelets {
       Object.assign(machine, { staticPods: version, staticPodsRevision: revision });
       if (session) this.enqueue(node, () => this.recreateMirrorPods(session, machine));
     });
+    world.events.on('machine.kubelet', ({ node, runs }) => {
+      if (runs) this.enqueue(node, () => this.registerIfDeleted(node));
+    });
     world.faults.onChange(({ name, subject }, change) => {
       if (name === 'never-ready' && change === 'cleared') this.enqueue(subject, () => this.clearNeverReady(subject));
     });
@@ -84,6 +87,13 @@ export class Kubelets {
   serving(node: string): Machine | undefined {
     const run = this.runs.get(node);
     return run?.registered ? run.machine : undefined;
+  }
+
+  /** A kubelet creates its Node only when it starts. */
+  private async registerIfDeleted(node: string): Promise<void> {
+    const [{ session }, machine] = [this, this.serving(node)];
+    if (!session || !machine || (await ifExists(session.connection.get<V1Node>(nodePath(node))))) return;
+    if (this.serving(node) === machine) this.up(machine);
   }
 
   private enqueue(node: string, work: () => Promise<void>): void {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { SystemDisk } from '../../lab/talos/disk';
-import { clusterVms, generations, powerCut, release, setKey, talosVersions } from '../support/engine-cluster';
+import { clusterVms, coreApi, generations, powerCut, release, setKey, talosVersions } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
-import { assertNoChange, SMALL, useCluster } from '../support/lab-suite';
+import { assertBlocked, assertNoChange, SMALL, useCluster } from '../support/lab-suite';
 import { eventsOf, untilEvent } from '../support/run-events';
 
 const [CONTROL_PLANE, FIRST, SECOND] = SMALL.nodes as [string, string, string];
@@ -68,6 +68,15 @@ describe('changes that only Talos makes', () => {
     await engine.exits(0, 'plan');
     assert.equal(readFileSync(engine.stackFile, 'utf8'), text);
     writeFileSync(engine.stackFile, original);
+  });
+
+  it('notices a Node that was deleted from Kubernetes, drains no other one, and registers it with start', async () => {
+    await (await coreApi(engine)).deleteNode({ name: SECOND });
+    assert.match(await engine.exits(2, 'health'), new RegExp(`Kubernetes has no node ${SECOND}`));
+    assert.match(await engine.exits(0, 'status'), new RegExp(`${SECOND} is down[^]*prox-ops start`));
+    await assertBlocked(engine, 'changed-by-hand', 'roll', '--yes', '--replace', FIRST);
+    await engine.exits(0, 'start');
+    assert.deepEqual(await differing(), []);
   });
 
   it('gives all nodes a sysctl with one update', async () => {

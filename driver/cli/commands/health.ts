@@ -16,6 +16,7 @@ import { secrets } from '../../run/secretFilter';
 import { watchInterrupts } from '../../run/interrupts';
 import { clusterPorts } from '../../engine/ports';
 import { readableStack } from '../../engine/project';
+import { readState } from '../../engine/state';
 import { stackConfig } from '../../stack/stackFile';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
@@ -71,7 +72,9 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
   const access = await clusterAccess(stack, config);
   const { deps, clock } = clusterPorts(stack);
   const session = await deps.connect(access, clock);
+  const joined = (await readState(stack)).joinedNodes().map(({ name }) => name);
   const context = {
+    members: joined.filter((name) => name in config.nodes),
     session,
     access,
     settings: settingsOfSteps(stack, config),

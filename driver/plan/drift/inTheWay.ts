@@ -11,6 +11,7 @@ import { SIZES } from './byHand';
 import type { Comparison } from './compare';
 import { type Drift, isByHand } from './drift';
 import { handFinding } from './findings';
+import { REGISTRATION } from './vmState';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { type Change, isTouched } from '../../engine/changes';
@@ -49,10 +50,13 @@ export function findingsOfPlan(
       );
     // Its new VM is the way out.
     if (own.some((one) => one.action === 'replace' || (one.isVmGone && !keepsVm(one)))) return [];
-    if (own.some(needsTalos)) return handFinding(drift, true);
+    const isUnregistered = drift.setting === REGISTRATION;
+    // New settings may be what its kubelet needs to register.
+    if (own.some(needsTalos) && !isUnregistered) return handFinding(drift, true);
     // Once Kubernetes has noticed it, the preflight has its own blocker.
     const isUnnoticed =
-      sides.get(node)?.live.isReady === true && !config.rollout.acceptMissing?.includes(nodeSubject(node));
+      (isUnregistered || sides.get(node)?.live.isReady === true) &&
+      !config.rollout.acceptMissing?.includes(nodeSubject(node));
     return handFinding(
       drift,
       isUnnoticed && changes.some((one) => isDrained(one) && one.action !== 'add' && !one.isVmGone),

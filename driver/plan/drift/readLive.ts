@@ -20,6 +20,7 @@ export async function readLive(readers: Readers, recorded: Recorded, node: NodeS
   ]);
   return {
     isReady: node?.ready,
+    ...(!node && { isUnregistered: true }),
     talos: node?.talos || undefined,
     kubelet: node?.kubelet || undefined,
     ...machine,

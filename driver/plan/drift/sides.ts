@@ -32,6 +32,8 @@ export interface Recorded {
 /** What Kubernetes, Talos and Proxmox report about a node. What they did not report is undefined. */
 export interface Live {
   isReady?: boolean | undefined;
+  /** Kubernetes has no Node with its name. */
+  isUnregistered?: true;
   talos?: string | undefined;
   kubelet?: string | undefined;
   image?: Schematics[string];

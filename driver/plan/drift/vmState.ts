@@ -84,8 +84,20 @@ function fromTemplate({ recorded: { node } }: Sides, host: string): WayOut {
   );
 }
 
-/** The stack file cannot keep a node off, so there is only one way out. */
-export function powerOf(config: StackConfig, { wanted, recorded, live }: Sides): Drift[] {
+/** Why a node is down. The stack file cannot keep a node off, so there is only one way out. */
+export function powerOf(config: StackConfig, sides: Sides): Drift[] {
+  const ofVm = powerOfVm(config, sides);
+  const { wanted, live } = sides;
+  if (ofVm.length > 0 || !live.isUnregistered || live.stranger !== undefined) return ofVm;
+  const about = { node: wanted.name, of: 'power', setting: REGISTRATION, found: 'none', wanted: 'present' } as const;
+  const undo = command('let its kubelet register it again', 'start');
+  return [{ ...about, text: 'its Node was deleted from Kubernetes', ways: { undo } }];
+}
+
+/** The setting of a node whose machine may run, but that Kubernetes does not know. */
+export const REGISTRATION = 'registration';
+
+function powerOfVm(config: StackConfig, { wanted, recorded, live }: Sides): Drift[] {
   const { name: node, role } = wanted;
   const { row, guestState = 'running', wasReset } = live;
   const { vmId } = recorded.node;

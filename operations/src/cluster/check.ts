@@ -19,6 +19,8 @@ export interface CheckContext {
   away?: readonly string[];
   /** Of all nodes and pods, only this node and its pods are checked. What the whole cluster shares still is. */
   only?: string;
+  /** Names of nodes that Kubernetes must know. */
+  members?: readonly string[];
 }
 
 /** Whether problems of this node count. */

@@ -1,6 +1,7 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { type Check, type CheckContext, isChecked, type Symptom, verdict, symptom } from './check.js';
 import { etcdCheck, etcdState, type State } from './etcdCheck.js';
+import { proxOps } from '../runtime/remedy.js';
 import { counted, named } from '../runtime/words.js';
 
 /** Conditions that mean a problem when their status is True. */
@@ -52,7 +53,19 @@ async function nodesState(ctx: CheckContext): Promise<State> {
     return why.length > 0 ? wrong(`${name}: ${why.join(', ')}`, `${name} ${named(states)}.`) : [];
   });
   if (nodes.length === 0) problems.push(`Kubernetes has no ${ctx.only === undefined ? 'nodes' : `node ${ctx.only}`}`);
+  else problems.push(...unregistered(ctx, all));
   return { problems, good: `${ctx.only ?? counted(nodes.length, 'node')} Ready` };
+}
+
+function unregistered(ctx: CheckContext, nodes: Node[]): Symptom[] {
+  return (ctx.members ?? [])
+    .filter((name) => isChecked(ctx, name) && !nodes.some(({ metadata }) => metadata.name === name))
+    .map((name) =>
+      symptom(
+        `Kubernetes has no node ${name}`,
+        `Kubernetes has no node ${name}. To see what to do: ${proxOps('status')}`,
+      ),
+    );
 }
 
 /** Set to the run's id when prox-ops cordons a node. Nodes without it were cordoned by a person and stay cordoned. */

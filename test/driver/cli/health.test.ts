@@ -6,9 +6,10 @@ const { healthOf } = product('build/driver/cli/commands/health');
 
 describe('prox-ops health NODE', () => {
   /** The report as text, in a cluster where a person has cordoned w1. */
-  async function health(node?: string): Promise<string> {
+  async function health(node?: string, deleted?: string): Promise<string> {
     const site = await Scenario.start({ nodes: ['w1'] });
     site.world.api.change('/api/v1/nodes/w1', { spec: { unschedulable: true } });
+    if (deleted) site.world.api.remove(`/api/v1/nodes/${deleted}`);
     let shown = '';
     const run = site['run']('laptop', 'health', async ({ stack }) => {
       shown = await healthOf(stack, { node }).then(
@@ -20,6 +21,10 @@ describe('prox-ops health NODE', () => {
     await site.expect(0, run);
     return shown;
   }
+
+  it('fails without a name if Kubernetes has lost a node of the cluster', async () => {
+    assert.match(await health(undefined, 'w1'), /^false .*Kubernetes has no node w1/);
+  });
 
   it('reports on that node alone', async () => {
     assert.match(await health('w1'), /^false \[\] w1: \d\/\d checks passed; nodes: w1: cordoned$/);

@@ -64,6 +64,16 @@ describe('how a node differs from the stack file', () => {
     ]);
   });
 
+  it('is down if its Node was deleted, unless its VM explains that', () => {
+    const texts = ['running', 'stopped'].flatMap((status) =>
+      byHand({ isUnregistered: true, row: { ...ROW, status } }).map(({ text, ways }) => [text, ways?.undo.command]),
+    );
+    assert.deepEqual(texts, [
+      ['its Node was deleted from Kubernetes', ['prox-ops', 'start']],
+      [`its VM ${wanted.vmId} is stopped`, ['prox-ops', 'start']],
+    ]);
+  });
+
   it('has no change by hand if nothing answers, or while a run has it out of service', () => {
     assert.deepEqual(byHand({}), []);
     assert.deepEqual(byHand({ talos: 'v1.99.0', row: null }, { isOut: true }), []);

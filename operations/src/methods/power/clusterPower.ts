@@ -1,4 +1,7 @@
 import { awaitHealthy, healthText, passedText } from '../../checks/runner.js';
+import { KubernetesUnreachable } from '../../clients/kubernetes.js';
+import { TalosError } from '../../clients/talos.js';
+import { readNode } from '../../node/cordon.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { readLeaseRecord, type RolloutLease } from '../../lease/leaseRecord.js';
 import { nextBootFindings } from '../../node/bootGuard.js';
@@ -8,7 +11,7 @@ import type { Clock, NodeTarget } from '../../runtime/contract.js';
 import { realDeps, type Step, type StepInputs } from '../../step/step.js';
 import type { Method } from '../../procedure/changeNodes.js';
 import type { Progress } from '../../procedure/recovery.js';
-import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import { messageOf, onError, PreconditionFailed } from '../../runtime/errors.js';
 import { until, type Look } from '../../runtime/waiting.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
 import { stepsFor, stepsOf } from '../../runtime/table.js';
@@ -88,6 +91,7 @@ export class ClusterPower implements Method {
     const all = [...controlPlanes, ...workers].map(
       (node) => new NodeSteps({ ...inputs, node }, stepOptions(node.name)),
     );
+    for (const steps of all) await steps.withoutLease('start', registerAgain);
     for (const steps of all)
       await steps.join(stepsFor('machine').filter((step) => stepsOf(steps.inputs.node.role).includes(step)));
     await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
@@ -153,6 +157,20 @@ export class ClusterPower implements Method {
       remedy: `fix the problem, then check with ${proxOps('health')}`,
     });
   }
+}
+
+/** A kubelet creates its Node only when it starts. One that has not started yet does so without our help. */
+async function registerAgain(step: Step): Promise<void> {
+  // The wait for the node follows, and reports what does not answer.
+  const isMissing = await readNode(step).then(
+    (node) => !node,
+    onError([KubernetesUnreachable], () => false),
+  );
+  if (!isMissing) return;
+  step.report('Kubernetes does not know the node: restarting its kubelet');
+  await step.session.talos
+    .restartKubelet(step.node.address)
+    .catch(onError([TalosError], ({ message }) => step.report(`its kubelet was not restarted: ${message}`)));
 }
 
 function refuse(problems: string[]): void {

@@ -35,6 +35,7 @@ import type { MachineDifference } from './rollPlan';
 import { planPorts } from './ports';
 import { unanswered } from './unanswered';
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
+import type { FullPlan } from './readPlan';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
 export interface PreflightReport {
@@ -60,10 +61,15 @@ export interface ParallelPlan {
 
 export async function preflightReport(
   stack: Stack,
-  plan: ComparedPlan,
+  plan: ComparedPlan & Partial<Pick<FullPlan, 'pending'>>,
   context: RolloutContext,
 ): Promise<PreflightReport> {
-  const { config, snapshot, controlPlanes, halfMade } = context;
+  const { config, snapshot, halfMade } = context;
+  // No etcd can answer on a node that has not joined, also if this run leaves it out.
+  const unbuilt = (plan.pending ?? []).flatMap(({ name, action }) =>
+    action === 'add' ? (config.nodes[name]?.address ?? []) : [],
+  );
+  const controlPlanes = context.controlPlanes.filter((address) => !unbuilt.includes(address));
   const { clock, deps } = clusterPorts(stack);
   const [live, site] = [kubernetesIn(context), siteIn(context)];
   // Nothing in the cluster blocks settings that need no drain: they may be the cure.

@@ -53,6 +53,14 @@ describe("an owner's cluster", () => {
       assert.ok('w4' in (await site.nodes()));
     });
 
+    it('removes only a worker, although two control planes were added', async () => {
+      for (const n of [4, 5])
+        set(`nodes.c${n}`, { role: 'controlplane', vmId: 100 + n, host: 'odin', address: `127.251.0.${n}` });
+      set('nodes.w4');
+      assert.deepEqual((await ops('roll', '--nodes', 'w4')).begun, ['w4']);
+      assert.deepEqual((await ops('roll', '--nodes', 'c4')).begun, ['c4']);
+    });
+
     it('exchanges its first control plane during a release', async () => {
       set('nodes.c4', { role: 'controlplane', vmId: 104, host: 'odin', address: '127.251.0.4' });
       set('nodes.c1');

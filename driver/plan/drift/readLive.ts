@@ -10,7 +10,7 @@ import type { Live, Readers, Recorded } from './sides';
 
 /** Changes nothing. */
 export async function readLive(readers: Readers, recorded: Recorded, node: NodeState | undefined): Promise<Live> {
-  const [machine, vm] = await Promise.all([
+  const [machine, vm]: [Live, Live] = await Promise.all([
     node?.ready || !readers.onlyReady
       ? readMachine(readers, recorded)
       : { image: { trouble: 'the node is not Ready' } },
@@ -18,11 +18,13 @@ export async function readLive(readers: Readers, recorded: Recorded, node: NodeS
       ? {}
       : readVm(readers, recorded).catch(onError([ProxmoxError], ({ message }) => ({ vmTrouble: message }))),
   ]);
+  // Its Node still shows what the lost VM ran.
+  const runs = vm.row === null || vm.isHostRemoved ? undefined : node;
   return {
     isReady: node?.ready,
     ...(!node && { isUnregistered: true }),
-    talos: node?.talos || undefined,
-    kubelet: node?.kubelet || undefined,
+    talos: runs?.talos || undefined,
+    kubelet: runs?.kubelet || undefined,
     ...machine,
     ...vm,
   };

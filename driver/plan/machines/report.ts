@@ -100,7 +100,8 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     if (failure !== undefined && isReady && mayBlock)
       report.findings.push(unanswered(config, node, 'which settings would be lost', failure));
     // The machine of a node that an earlier run has left out of service may be gone already.
-    else if (compared.unread !== undefined && !isOut) report.findings.push(unread(node, compared.unread));
+    else if (compared.unread !== undefined && !isOut && !entries.some(({ isVmGone }) => isVmGone))
+      report.findings.push(unread(node, compared.unread));
   }
   return secrets.clean(report);
 }

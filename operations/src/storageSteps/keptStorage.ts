@@ -37,7 +37,7 @@ export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
     Promise.all([readKeptPlaces(talos, step.node.address), talos.dataDiskContents(step.node.address, dataSlots)]),
   );
   if (!answer) {
-    step.report('cannot find out which directories are on its data disk, because the machine is down');
+    step.report('cannot find out which directories are on its data disk, because the machine is down', 'routine');
     return unconfirmedPlaces(step.settings, step.node.name);
   }
   const [places, contents] = answer;

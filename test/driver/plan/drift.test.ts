@@ -6,7 +6,8 @@ import { SCHEMATIC_TYPE } from '../../../driver/engine/state';
 import { changesByHand } from '../../../driver/plan/drift/byHand';
 import { editsOf } from '../../../driver/plan/drift/edits';
 import { handFindings } from '../../../driver/plan/drift/findings';
-import type { Live, Sides } from '../../../driver/plan/drift/sides';
+import { readLive } from '../../../driver/plan/drift/readLive';
+import type { Live, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { production } from '../../support/stack-files';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 
@@ -72,6 +73,17 @@ describe('how a node differs from the stack file', () => {
       ['its Node was deleted from Kubernetes', ['prox-ops', 'start']],
       [`its VM ${wanted.vmId} is stopped`, ['prox-ops', 'start']],
     ]);
+  });
+
+  it('runs no other release once its VM is gone, whatever its Node still shows', async () => {
+    const node = { name: wanted.name, ready: false, schedulable: true, talos: 'v1.10.0', kubelet: 'v1.33.0' };
+    const site = () => Promise.resolve({ quorate: true, hosts: [] });
+    const readers = { rows: [], proxmox: { site }, onlyReady: true } as unknown as Readers;
+    const found = byHand(await readLive(readers, sides({}).recorded, node));
+    assert.deepEqual(
+      found.map(({ of }) => of),
+      ['power'],
+    );
   });
 
   it('has no change by hand if nothing answers, or while a run has it out of service', () => {

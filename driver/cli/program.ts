@@ -81,7 +81,9 @@ function build(program: Command): void {
     .description('build the cluster, or apply changes that drain no node')
     .action(run(async () => (await import('./commands/up.js')).upCommand));
   neverAsks(common(program.command('release [talos]')))
-    .description('write a Talos release into the stack file, for the next roll (default: the one that prox-ops pins)')
+    .description(
+      'write a Talos release into the stack file, for the next roll (default: the pinned one, if it is newer)',
+    )
     .option('--kubernetes <version>', 'Kubernetes version (default: unchanged, or the pinned one)')
     .addOption(new Option('--undo', 'take back a release that no node runs yet').conflicts('kubernetes'))
     .action(run(async () => (await import('./commands/release.js')).releaseCommand));

@@ -146,7 +146,8 @@ function stackDifferences(rows: VersionRow[]): string[] {
     .map((row) => `${labelOf(row)} ${row.stack} instead of the pinned ${row.pinned}`)
     .join(', and ');
   const isRefused = differing.some((row) => row.stack && pathProblem(labelOf(row), row.stack, row.pinned));
-  const next = isRefused ? '' : ` To set the pinned release: ${proxOps('release')}`;
+  const isBehind = differing.some(({ stack = '', pinned }) => differenceBetween(pinned, stack) === 'older');
+  const next = isRefused || !isBehind ? '' : ` To set the pinned release: ${proxOps('release')}`;
   return [`The stack file asks for ${what}.${next}`];
 }
 

@@ -1,6 +1,7 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import semver from 'semver';
 import { withV } from '../../../config/reading/typed';
 import { isSameRelease, oppositeOf } from '../../../config/releases/slots';
 import type { Release } from '../../../config/schema';
@@ -21,7 +22,7 @@ export interface ReleaseCommandOptions extends CommonOptions {
 }
 
 /**
- * `prox-ops release [v1.12.4]`: writes a release (default: the pinned one) to a slot of the stack file and activates that
+ * `prox-ops release [v1.12.4]`: writes a release (default: the pinned one, unless that is older) to a slot of the stack file and activates that
  * slot. Changes nothing else.
  */
 export async function releaseCommand(talos: string | undefined, options: ReleaseCommandOptions): Promise<void> {
@@ -35,8 +36,9 @@ export async function releaseCommand(talos: string | undefined, options: Release
     );
   }
   const { kubernetes } = options;
+  const pinned = talos === undefined ? await pinnedUnlessOlder(project) : undefined;
   const release = {
-    ...(talos === undefined ? knownPins().release : { talos: withV(talos) }),
+    ...(pinned ?? { talos: withV(talos ?? '') }),
     ...(kubernetes !== undefined && { kubernetes: withV(kubernetes) }),
   };
   if (talos === undefined && kubernetes !== undefined) release.talos = await talosToSet(project, release.talos);
@@ -45,11 +47,28 @@ export async function releaseCommand(talos: string | undefined, options: Release
   const { releases } = await readStackFile(project.stackFile);
   const lines = [
     `${project.stackFile}: slot ${slot} is now active, with ${releaseText(releases[releases.active] as Release)}. No node was changed yet.`,
+    ...(pinned && kubernetes === undefined ? olderPinsText(pinned) : []),
     `To see what changes: ${proxOps('plan')}`,
     `To change the nodes: ${proxOps('roll')}`,
     `To take a release back: ${proxOps('release --undo')}`,
   ];
   say(lines.join('\n'));
+}
+
+/** A downgrade must be asked for by its version. */
+async function pinnedUnlessOlder(project: Project): Promise<Release> {
+  const { releases } = await readStackFile(project.stackFile);
+  const [pinned, active] = [knownPins().release, releases[releases.active]];
+  const newer = (part: 'talos' | 'kubernetes'): string =>
+    active && semver.gt(active[part], pinned[part]) ? active[part] : pinned[part];
+  return { ...pinned, talos: newer('talos'), kubernetes: newer('kubernetes') };
+}
+
+function olderPinsText(chosen: Release): string[] {
+  const pinned = knownPins().release;
+  if (isSameRelease(chosen, pinned)) return [];
+  const back = proxOps(`release ${pinned.talos} --kubernetes ${pinned.kubernetes}`);
+  return [`Newer versions than the pinned ones were kept. To go back to ${releaseText(pinned)}: ${back}`];
 }
 
 /** What the nodes run. The state is read only if a slot would lose its release. @throws Blocked if that fails. */

@@ -36,6 +36,18 @@ describe('release with only --kubernetes', function () {
     assert.ok(output.includes(talos) && output.includes('v1.36.4'), output);
   });
 
+  it('keeps a Kubernetes that is newer than the pinned one, unless a version is named', async () => {
+    const bare = (...more: string[]) =>
+      execFileSync(process.execPath, [...COMMAND.slice(0, -2), ...more], { cwd, encoding: 'utf8' });
+    const pinned = knownPins().release;
+    const newer = { ...pinned, kubernetes: pinned.kubernetes.replace(/\d+$/, '99') };
+    for (const release of [pinned, newer]) await setRelease(join(cwd, 'Pulumi.lab.yaml'), release);
+    const [, advised = ''] = /To go back[^]*prox-ops\s+release\s+(\S+\s+--kubernetes\s+\S+)/.exec(bare()) ?? [];
+    assert.deepEqual(await active(), newer);
+    bare(...advised.split(/\s+/));
+    assert.deepEqual(await active(), pinned);
+  });
+
   it('overwrites no slot while the state cannot be read', async () => {
     const file = join(cwd, 'Pulumi.lab.yaml');
     await setRelease(file, { talos: 'v1.13.10' });

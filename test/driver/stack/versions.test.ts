@@ -98,6 +98,13 @@ describe('prox-ops versions', () => {
     ]);
   });
 
+  it('does not advise it for a stack file that is ahead of the pins', () => {
+    const releases = { active: 'a', a: { talos: 'v1.12.4', kubernetes: 'v1.34.2' } };
+    assert.deepEqual(differences(undefined, { ...STACK, releases } as StackConfig), [
+      'The stack file asks for Kubernetes v1.34.2 instead of the pinned v1.34.1.',
+    ]);
+  });
+
   it('names a node with an unknown version', () => {
     assert.deepEqual(differences(installed({ nodes: [node('w1', ''), node('w2')] })), [
       'The version of Talos on w1 is unknown, but v1.12.4 is pinned.',

@@ -1,4 +1,4 @@
-import type { ProxmoxClient, TalosCli } from '@prox-ops/operations';
+import { type ProxmoxClient, type TalosCli, TalosError } from '@prox-ops/operations';
 import type { ProxmoxVm } from '@prox-ops/operations/clients/proxmox/client';
 import type { AccessPorts } from '../../driver/engine/access';
 import type { StackLock, StackLocks } from '../../driver/engine/locks/store';
@@ -63,7 +63,10 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
           return { active, stored: own?.isWritten ? own.persisted : undefined };
         },
         secretsOf: () => Promise.resolve(''),
-        links: () => Promise.resolve([]),
+        links: (address: string) =>
+          world.machines.at(address)
+            ? Promise.resolve([])
+            : Promise.reject(new TalosError('unreachable', 'no machine')),
       }) as unknown as TalosCli,
     renderMachine: (config, node) => awake(() => configurationOf(config, node)),
     readAccess: (_stack, config) => awake(() => accessOf(config, backend.isWhole ? file.read().plan : world.plan)),

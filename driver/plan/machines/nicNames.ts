@@ -17,8 +17,8 @@ import { hasPredictableNames, isPredictableName, namesNic, PREDICTABLE_NAMES } f
 import type { NodePlan } from '../../../config/plan';
 import { listOf, mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import { VM_TYPE, type StackState } from '../../engine/state';
-import { macsOf } from './compare';
+import { NODE_READY_TYPE, VM_TYPE, type StackState } from '../../engine/state';
+import { inputsOf, macsOf } from './compare';
 import { mainDocument } from './documents';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { unanswered } from '../unanswered';
@@ -52,8 +52,11 @@ interface Cause {
  * Blocks a change after which a NIC has another name, if a patch or a NetworkAttachmentDefinition uses its current one.
  * Call it only for a node that is Ready.
  */
-export async function renamedNics(sources: NicSources, node: NodePlan, change: NicChange): Promise<Finding[]> {
+export async function renamedNics(sources: NicSources, planned: NodePlan, change: NicChange): Promise<Finding[]> {
   if (change.image === undefined && !change.devices) return [];
+  // The stack file may have the address of its next VM.
+  const { address } = (inputsOf(sources.state, planned.name, NODE_READY_TYPE)?.['node'] ?? planned) as NodePlan;
+  const node = { ...planned, address };
   const gone = await goneNames(sources, node, change).catch(
     onError([TalosError, UnexpectedOutput, ProxmoxError], ({ message }) => message),
   );

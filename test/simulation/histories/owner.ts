@@ -235,6 +235,10 @@ export class Owner {
     const first = blockers.find((one) => one.ways);
     this.undecided.decide(first?.node);
     if (first?.ways) return void (await this.follow(chosen(first.ways, random), first, false));
+    // Taking the edit back would hide that the plan has asked the wrong machine.
+    const isUnanswered = blockers.some(({ code }) => code === 'check-unanswered');
+    if (isUnanswered && Object.values(await this.site.nodes()).every(({ runs }) => runs))
+      throw new Broken(`a check got no answer, although all machines run\n${output}`);
     for (const { code } of blockers.length > 0 ? blockers : [{ code: 'no plan' }]) this.refusals.add(code ?? '');
     if (this.takeBack() || (await this.clearRollback())) return;
     throw new Broken(`a dead end: ${blockers.map(({ code }: Blocker) => code).join(', ')}\n${output}`);

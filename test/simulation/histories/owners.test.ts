@@ -40,6 +40,12 @@ describe("an owner's cluster", () => {
       await assertSettles();
     });
 
+    it('gets a release, and another address for a worker', async () => {
+      set('nodes.w1.address', '127.251.0.77');
+      merge('v1.13.1');
+      await assertSettles();
+    });
+
     it('gets a release that overwrites a slot, with a new extension', async () => {
       set('talos.extensions.standard', ['siderolabs/drbd', 'siderolabs/iscsi-tools']);
       merge('v1.13.1');

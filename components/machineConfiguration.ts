@@ -59,6 +59,8 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
       await validateOnce(whole, args, parent);
       return whole;
     } catch (error) {
+      // The engine is gone, because the error of another resource has ended the update.
+      if (pulumi.isGrpcError(error as Error)) throw error;
       throw invalid(node.name, error);
     }
   });

@@ -204,7 +204,7 @@ export class TalosNode extends pulumi.ComponentResource {
   private createConfiguration(): talos.machine.ConfigurationApply {
     const { node, secrets } = this.args;
     // With an address that depends on the VM, the configuration is replaced together with the VM.
-    const address = this.machineId.apply(() => node.address);
+    const address = this.machineId.apply(() => (node.kept ?? node).address);
     const { nodeReadyTimeout } = forThisRun(this.args.config).rollout;
     const booted = this.vm ? this.args.booted : ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
     const disk = node.awaitsDisk ? [systemDiskHook(nextVmOf(node), this.proxmoxAccess())] : [];
@@ -244,7 +244,11 @@ function applyMode(talos: string): 'no_reboot' | 'auto' {
   return semver.gte(talos, '1.13.0') ? 'no_reboot' : 'auto';
 }
 
+/**
+ * Never `node`. The state keeps this list, and the engine asks it at the next replacement of the VM. It would then update the
+ * configuration of the deleted machine, and never start the new one.
+ */
 function ignoredOfConfiguration({ kept, found }: NodePlan): string[] {
-  if (kept) return ['*'];
+  if (kept) return ['machineConfigurationInput', 'clientConfiguration', 'applyMode', 'timeouts'];
   return found?.keepConfiguration === true ? ['machineConfigurationInput'] : [];
 }

@@ -218,7 +218,17 @@ describe('the resources of the production cluster', () => {
       const marked = await Recording.of(config, markNodes(planCluster(config), run));
       for (const name of ['k8s-work-1-gate', 'k8s-work-1-turn', 'k8s-work-1-identity'])
         assert.deepEqual(marked.get(name).inputs.node, running);
-      assert.deepEqual(marked.get('k8s-work-1-config').opts.ignoreChanges, ['*']);
+      // With an ignored address, the engine would not replace the configuration with the node's next VM.
+      const { inputs, opts } = marked.get('k8s-work-1-config');
+      assert.deepEqual(
+        [inputs.node, opts.ignoreChanges?.toSorted()],
+        [
+          running.address,
+          Object.keys(inputs)
+            .filter((key) => key !== 'node')
+            .toSorted(),
+        ],
+      );
       const ofTheVm = [
         '*',
         'disks[0].speed',

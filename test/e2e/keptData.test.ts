@@ -19,8 +19,6 @@ describe('a replacement that would lose data', () => {
     await engine.pulumiSucceeds('up', '--yes', '--skip-preview');
   }
 
-  testSharedProxmox(engine);
-
   it('returns a node to service if Proxmox refuses to delete its VM after the shutdown', async () => {
     const node = 'k8s-work-2';
     const { byHand } = engine.lab.parts.proxmox;
@@ -35,6 +33,9 @@ describe('a replacement that would lose data', () => {
     assert.equal(await cordoned(engine, node), false);
     await engine.exits(0, 'health');
   });
+
+  // It replaces the node that was just returned to service.
+  testSharedProxmox(engine);
 
   describe('with storage that is wrong', () => {
     it('I9 keeps the last copy of a volume when the stack file names a storage pool that does not exist', async () => {

@@ -21,6 +21,7 @@ import { followMovedVms } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { clusterPorts } from '../ports';
 import { restoreRefreshedVms } from './refreshedVms';
+import { tieConfigurationsToVms } from './restoredNodes';
 import { followEndpoint } from './endpoint';
 
 interface ReconcileOptions {
@@ -63,6 +64,10 @@ const OF_PLACES: Correction[] = [
   {
     make: ({ exported, found }) => found && followEndpoint(exported.deployment.resources ?? [], found.proxmox.endpoint),
     says: () => 'another endpoint of Proxmox is recorded in the state',
+  },
+  {
+    make: ({ exported }) => tieConfigurationsToVms(exported.deployment.resources ?? []),
+    says: (count) => `corrected ${counted(count, 'machine configuration')} in the state, so that a new VM gets its own`,
   },
   { make: ({ exported, report }) => restoreRefreshedVms(exported, report) },
   {

@@ -120,6 +120,18 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
     );
   }
 
+  private hasImage(template: TemplatePlan): pulumi.ResourceHook {
+    const { config, guards } = this.args;
+    const { host } = template;
+    const { fileName, url } = this.source(template);
+    const sha256 = ownImageOf(config, template)?.disk?.sha256;
+    const storage = placeOf(config, { host }, 'imageStorage');
+    const image = pulumi
+      .all([fileName, url])
+      .apply(([file = '', from]) => ({ host, storage, file, url: from, sha256 }));
+    return guards.hasImage(`template-${template.key}`, image);
+  }
+
   private createTemplate(template: TemplatePlan): proxmox.VmLegacy {
     const { config, guards } = this.args;
     // The image of an adopted template no longer exists.
@@ -166,7 +178,10 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
         replaceOnChanges: ['description', 'disks[0].importFrom', 'disks[0].datastoreId', 'disks[0].interface'],
         ignoreChanges: ['disks[0].speed', ...(template.found?.keep ?? [])],
         dependsOn: image ? [image] : [],
-        hooks: guards.vm,
+        hooks: {
+          ...guards.vm,
+          beforeCreate: [...(guards.vm.beforeCreate ?? []), ...(image ? [this.hasImage(template)] : [])],
+        },
       },
     );
   }

@@ -1,6 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
-import { assertImageExists, removeStaleImage } from '@prox-ops/operations/vm/staleImage';
+import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import {
+  assertImageExists,
+  type ImageSource,
+  removeStaleImage,
+  restoreImage,
+} from '@prox-ops/operations/vm/staleImage';
 import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/progress';
@@ -20,6 +27,8 @@ export interface VmGuards {
   vm: pulumi.ResourceHookBinding;
   /** For images. */
   image: pulumi.ResourceHookBinding;
+  /** For a template that imports this image. @param name of the template's resource. */
+  hasImage: (name: string, image: pulumi.Output<ImageSource>) => pulumi.ResourceHook;
 }
 
 type HookArgs = pulumi.ResourceHookArgs;
@@ -86,9 +95,18 @@ export function vmGuards(
       file: String(field(newInputs, 'fileName')),
     });
   });
+  // The templates of both slots may need the same file, and Proxmox refuses a second download.
+  let downloads = Promise.resolve();
+  const restore = async (image: ImageSource): Promise<void> => {
+    const api = new ProxmoxWriter(endpoint, await valueOf(token), realClock);
+    const download = downloads.then(() => restoreImage(api, image));
+    downloads = download.catch(() => undefined);
+    return download;
+  };
   return {
     vm: { beforeCreate: [canBeCreated], beforeUpdate: [growsOnly, isComplete] },
     image: { beforeCreate: [isFresh] },
+    hasImage: (name, image) => new pulumi.ResourceHook(`${name}-has-image`, async () => restore(await valueOf(image))),
   };
 }
 

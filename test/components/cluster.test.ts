@@ -428,8 +428,9 @@ function nodeVms(recording: Recording): Registration[] {
 }
 
 /** Checked before it is created and before it is changed. */
-function guarded({ name, opts }: Registration, beforeUpdate = 2): void {
-  assert.equal(opts.hooks?.beforeCreate?.length, 1, name);
+function guarded({ name, opts, inputs }: Registration, beforeUpdate = 2): void {
+  // A template also needs its image.
+  assert.equal(opts.hooks?.beforeCreate?.length, inputs.template ? 2 : 1, name);
   assert.equal(opts.hooks?.beforeUpdate?.length, beforeUpdate, name);
   assert.equal(opts.hooks?.beforeDelete, undefined, 'a destroy without the program would be refused');
 }

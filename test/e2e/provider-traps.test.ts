@@ -162,7 +162,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
   });
 
   it('continues an update when a template was already deleted, and recreates it if needed', async () => {
-    const { byHand } = engine.lab.parts.proxmox;
+    const { byHand, site } = engine.lab.parts.proxmox;
     const other = ['config', 'prox-ops:releases', 'b'];
     const templates = () => engine.lab.status().vms.filter(({ template }) => template);
     const before = templates();
@@ -174,6 +174,10 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     const added = templates().filter(({ vmid }) => !before.some((one) => one.vmid === vmid));
     const [unwanted, wanted] = [added[0]!.vmid, before[0]!.vmid];
     for (const vmid of [unwanted, wanted]) byHand.remove(vmid);
+    // The new template needs its image, which the state still has.
+    const { host } = before[0]!;
+    for (const image of site.volumes.list('local', host).filter(({ type }) => type === 'import'))
+      site.volumes.free(image);
     editStack(engine, (document) => {
       document.deleteIn(other);
     });

@@ -116,7 +116,11 @@ export const ACTIONS = {
   'template-rename': blocking('template', 'Name', TEMPLATE, 'Give it its name back.'),
   'template-migrate': blocking('template', 'Migrate', TEMPLATE, 'Migrate it back.'),
   'template-disk': blocking('template', 'Detach or Remove its disk', TEMPLATE, 'Remove it. `roll` creates it again.'),
-  'image-delete': harmless('storage', 'Remove an imported image', 'Templates have their own copy.'),
+  'image-delete': harmless(
+    'storage',
+    'Remove an imported image',
+    'Templates have their own copy. A new one downloads it again.',
+  ),
   'storage-disable': blocking('storage', 'Enable, Content, Nodes', 'storage-unusable', 'Undo it.', FIRST),
   'storage-remove': blocking('storage', 'Remove', 'storage-unusable', 'Add it again with the same name.', FIRST),
   'host-reboot': harmless('host', 'Reboot, Upgrade', 'Its nodes return with it. `host drain` avoids the outage.'),

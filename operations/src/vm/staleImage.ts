@@ -1,6 +1,7 @@
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { realClock } from '../runtime/clock.js';
 import { readVolumes } from '../clients/proxmox/reads.js';
+import type { Api } from '../dataDisk/holder.js';
 import { awaitImage, type BuildWait } from './imageBuild.js';
 import type { ProxmoxAccess } from './vmGuard.js';
 
@@ -22,6 +23,21 @@ export async function removeStaleImage(access: ProxmoxAccess, { host, storage, f
   const volid = `${storage}:import/${file}`;
   if (!files.some((one) => one.volid === volid)) return;
   await api.task(host, 'DELETE', `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volid)}`);
+}
+
+/** An image with its origin. */
+export interface ImageSource extends ImageFile {
+  url: string;
+  sha256?: string | undefined;
+}
+
+/** Call right before a template is created. People delete images to free space, and the state would not notice. */
+export async function restoreImage(api: Api, { host, storage, file, url, sha256 }: ImageSource): Promise<void> {
+  const files = await readVolumes(api, host, storage, 'import');
+  if (files.some(({ volid }) => volid === `${storage}:import/${file}`)) return;
+  const verified = sha256 === undefined ? {} : { checksum: sha256, 'checksum-algorithm': 'sha256' };
+  const order = new URLSearchParams({ content: 'import', filename: file, url, ...verified });
+  await api.task(host, 'POST', `/nodes/${host}/storage/${storage}/download-url?${order.toString()}`);
 }
 
 /** All hosts download the same image. */

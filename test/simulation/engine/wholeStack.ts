@@ -193,9 +193,9 @@ export class WholeStack {
         dependencies: [made, image.urn],
       };
       const { resources } = this;
-      return resources
-        ? [resources.image(planned, schematic, image), resources.template(planned, image, template)]
-        : [image, template];
+      if (!resources) return [image, template];
+      const file = resources.image(planned, schematic, image);
+      return [file, resources.template(planned, file, template)];
     });
     return [...new Map(goals.map((goal) => [goal.urn, goal])).values()];
   }

@@ -73,7 +73,12 @@ export class ProxmoxResources {
     };
     const replaceOnChanges = ['description', 'disks[0].importFrom', 'disks[0].datastoreId'];
     const provider = pluginProvider(this.hosts, process, { ignoreChanges: ['disks[0].speed'], replaceOnChanges });
-    return { ...plain, inputs, provider };
+    // As its hook, but the simulation has no image factory to download from.
+    const create: Provider['create'] = async (given) => {
+      if (!this.hosts.cluster.site.volumes.find(importFrom, template.host)) await image.provider.create(image.inputs);
+      return provider.create(given);
+    };
+    return { ...plain, inputs, provider: { ...provider, create } };
   }
 
   /** The first data disk of a node. The simulation has no further ones. */

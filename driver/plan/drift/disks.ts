@@ -70,7 +70,9 @@ function ofDataDisk(sides: Sides, disk: LiveDisk): Drift | undefined {
     return (earlier === undefined ? undefined : ofHolder(disk, earlier)) ?? unprotected(sides, disk);
   }
   if (!disk.exists || disk.volume === undefined) return missing(sides, disk);
-  return ofHolder(disk, disk.volume) ?? detached(sides, disk, disk.volume);
+  const held = ofHolder(disk, disk.volume);
+  // A node must not start without its disk, and no two VMs may have it.
+  return held?.action === 'holder-attach' ? held : (detached(sides, disk, disk.volume) ?? held);
 }
 
 function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: LiveDisk): Drift {

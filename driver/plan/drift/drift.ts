@@ -43,10 +43,11 @@ export function inOrderOfAdvice(drifts: Drift[]): Drift[] {
   const isBlocking = ({ action }: Drift): boolean => action !== undefined && ACTIONS[action].outcome === 'blocks';
   // No node is drained while another one is down.
   const drains = ({ ways }: Drift): boolean => ways?.undo.command?.[1] === 'reboot';
-  // Other ways out may need a new VM, and so its template.
+  // Other ways out may need a storage, or a new VM and so its template.
   const rank = (one: Drift): number =>
     [
-      (isFirst(one) && !drains(one)) || (one.of === 'site' && isBlocking(one)),
+      one.of === 'site' && isBlocking(one),
+      isFirst(one) && !drains(one),
       one.of === 'power',
       isBlocking(one),
       true,

@@ -125,7 +125,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
       type: CONFIGURATION_TYPE,
       parent,
       inputs: {
-        node: node.address,
+        node: (node.kept ?? node).address,
         kubernetes: release.kubernetes,
         kubelet: node.kubelet ?? release.kubernetes,
         satellite: node.satellite,

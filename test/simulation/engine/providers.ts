@@ -151,9 +151,9 @@ export function configurationProvider(
   guard: () => Promise<void>,
 ): Provider {
   const { machines, clock } = world;
-  const apply = (vm: Vm | undefined): boolean => {
+  const apply = (vm: Vm | undefined, hasIt: boolean): boolean => {
     const isOther = vm?.release.kubernetes !== kubelet || (vm.apiServer ?? release.kubernetes) !== release.kubernetes;
-    if (vm?.stage === 'running' && isOther) world.truth.noteAct(process, vm, 'reconfigured');
+    if (vm?.stage === 'running' && isOther && !hasIt) world.truth.noteAct(process, vm, 'reconfigured');
     if (vm?.stage === 'maintenance' && world.showsOptions && role === 'controlplane') vm.apiServer = release.kubernetes;
     if (vm?.stage === 'maintenance') machines.configure(vm, { name, role, satellite });
     else if (vm?.stage !== 'running') return false;
@@ -161,13 +161,14 @@ export function configurationProvider(
     machines.setKubernetes(vm, release.kubernetes, kubelet);
     return true;
   };
-  const ask = (): Promise<boolean> =>
+  /** @param hasIt the driver has applied this very text, which changes no version in this model. */
+  const ask = (hasIt = false): Promise<boolean> =>
     process
       .ask(
         'talos',
         `talosctl apply-config ${name}`,
         true,
-        () => apply(machines.at(address)),
+        () => apply(machines.at(address), hasIt),
         (why) => new TalosError('unreachable', why),
       )
       .catch((error: unknown) => {
@@ -191,7 +192,8 @@ export function configurationProvider(
         await sessionOf(world, process).talos.applyConfiguration(address, text, 'no-reboot');
         if (!world.showsOptions) return;
       }
-      if (!(await ask())) throw new Error(`${name}: the Talos API does not answer`);
+      const hasIt = typeof text === 'string' && text === olds['machineConfigurationInput'];
+      if (!(await ask(hasIt))) throw new Error(`${name}: the Talos API does not answer`);
     },
     create: async ({ machineConfigurationInput: text }) => {
       const end = clock.now() + CONFIGURED_WITHIN;

@@ -9,7 +9,7 @@ import { ProxmoxHistory } from './proxmoxHistory';
 import { historyWith, liveThrough } from './simulate';
 
 /** `npm run simulate -- --histories` and the nightly workflow run new ones. */
-const SEEDS = [2, 3, 10, 18, 20, 26, 30, 40, 11_431, 11_647, 11_749];
+const SEEDS = [2, 3, 10, 18, 20, 26, 30, 40, 11_431, 11_647, 11_749, 30_010, 30_127, 30_273, 30_291, 30_310];
 
 describe('simulated histories', () => {
   for (const seed of SEEDS)

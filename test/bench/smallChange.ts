@@ -21,36 +21,46 @@ const WITHOUT_WATCH = { watchTime: 0, firstWatchTime: 0, healthPasses: 1 };
 
 type Row = [what: string, cost: Partial<Cost>, against: string, reference: Cost, goal: number];
 
-/** How soon `status` and `plan` show one changed sysctl, compared with a dry run of talosctl for each node. */
-export function pending(): Promise<string> {
-  return withCluster(FEW, async (engine) => {
+type Applied = { own: Cost; talosctl: Cost };
+type OnFewNodes = Applied & Record<'plan' | 'dryRun' | 'status', Cost> & { firstValue: number };
+
+let onFewNodes: Promise<OnFewNodes> | undefined;
+
+/** The three topics share this cluster. */
+function measureFewNodes(): Promise<OnFewNodes> {
+  return (onFewNodes ??= withCluster(FEW, async (engine) => {
+    const plan = await cheapest(2, () => succeeded(engine.proxOps('plan')));
     const applyWithTalosctl = await changeSysctl(engine);
     const [dryRun, status] = await inTurns(REPEATS, [
       () => applyWithTalosctl('--dry-run'),
       () => succeeded(engine.proxOps('status')),
     ]);
-    const ms = Math.min(await firstValueOfPlan(engine), await firstValueOfPlan(engine));
-    return table([
-      ['status', status!, 'dry runs of talosctl', dryRun!, 2],
-      ['plan shows the first changed value', { ms }, 'dry runs of talosctl', dryRun!, 3],
-    ]);
-  });
+    const firstValue = Math.min(await firstValueOfPlan(engine), await firstValueOfPlan(engine));
+    return { plan, dryRun: dryRun!, status: status!, firstValue, ...(await applySysctl(engine, applyWithTalosctl)) };
+  }));
+}
+
+/** How soon `status` and `plan` show one changed sysctl, compared with a dry run of talosctl for each node. */
+export async function pending(): Promise<string> {
+  const { status, firstValue, dryRun } = await measureFewNodes();
+  return table([
+    ['status', status, 'dry runs of talosctl', dryRun, 2],
+    ['plan shows the first changed value', { ms: firstValue }, 'dry runs of talosctl', dryRun, 3],
+  ]);
 }
 
 /** One sysctl on four nodes, compared with a plan without changes. */
-export function sysctl(): Promise<string> {
-  return withCluster(FEW, async (engine) => {
-    const plan = await cheapest(2, () => succeeded(engine.proxOps('plan')));
-    const { own, talosctl } = await applySysctl(engine);
-    const what = `one sysctl on ${FEW.length} nodes, without the waits`;
-    return `${table([[what, own, 'plan without changes', plan, 2.2]])}\ntalosctl takes ${seconds(talosctl.ms)} for it.`;
-  });
+export async function sysctl(): Promise<string> {
+  const { own, plan, talosctl } = await measureFewNodes();
+  const what = `one sysctl on ${FEW.length} nodes, without the waits`;
+  return `${table([[what, own, 'plan without changes', plan, 2.2]])}\ntalosctl takes ${seconds(talosctl.ms)} for it.`;
 }
 
 /** What each further node adds to the change of one sysctl, compared with one `talosctl apply-config`. */
 export async function furtherNode(): Promise<string> {
   const all = Object.keys(production().nodes);
-  const [few, many] = [await withCluster(FEW, applySysctl), await withCluster(all, applySysctl)];
+  const few = await measureFewNodes();
+  const many = await withCluster(all, async (engine) => applySysctl(engine, await changeSysctl(engine)));
   const more = all.length - FEW.length;
   const each = { ms: (many.own.ms - few.own.ms) / more, cpu: (many.own.cpu - few.own.cpu) / more };
   const one = { ms: many.talosctl.ms / all.length, cpu: many.talosctl.cpu / all.length };
@@ -71,8 +81,7 @@ async function withCluster<T>(nodes: string[], act: (engine: EngineLab) => Promi
 }
 
 /** The CPU time includes the checks during the waits. */
-async function applySysctl(engine: EngineLab): Promise<{ own: Cost; talosctl: Cost }> {
-  const applyWithTalosctl = await changeSysctl(engine);
+async function applySysctl(engine: EngineLab, applyWithTalosctl: () => Promise<void>): Promise<Applied> {
   const { ms, cpu } = await costOf(() => succeeded(engine.proxOps('up')));
   const waits = engine.lab.status().machines.length * STABLE_FOR * 1000;
   return { own: { ms: ms - waits, cpu }, talosctl: await cheapest(REPEATS, applyWithTalosctl) };

@@ -13,6 +13,16 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
     nodes: ['c1', 'c2'],
     events: [at('deleting c1-drain', 1, { kind: 'bad machine', how: 'API server' })],
   },
+  'a run that loses the API while it takes settings back does not leave Flux suspended in silence': {
+    nodes: ['c2'],
+    method: 'restart',
+    keepsDisks: true,
+    events: [
+      at('roll back c2', 1, { kind: 'refused request' }),
+      at('roll back c2', 5, { kind: 'silent', system: 'kubernetes', seconds: 400 }),
+      at('roll', 1, { kind: 'bad machine', how: 'API server' }),
+    ],
+  },
   'a wrong storage pool does not disable the LINSTOR guard': {
     nodes: ['w2'],
     events: [at('deleting w2-drain', 1, { kind: 'wrong setting', what: 'storage pool' })],

@@ -9,6 +9,8 @@ import { FluxSuspension } from './fluxSuspension';
 import { readLease, isLeaseHeldByAnotherRun } from '../common/lease';
 import type { Result } from '../common/outcome';
 import type { ChangeOptions } from '../common/update';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { ended } from '@prox-ops/operations/runtime/words';
 
 /** The condition's reason when a run has ended. */
 const REASONS: Partial<Record<ExitCode, string>> = {
@@ -70,6 +72,7 @@ export async function cleanUpAfterCrash(run: ChangeOptions, config: StackConfig,
     const status = new RolloutStatus(await connectKubernetes(run.stack, config), run);
     await (result ? status.end(result) : status.flux.resume());
   } catch (error) {
-    run.log.emit({ type: 'notice', subject: 'cluster', message: messageOf(error) });
+    const left = `What a run has suspended in Flux stays suspended until ${proxOps('roll')}`;
+    run.log.emit({ type: 'notice', subject: 'cluster', message: `${ended(messageOf(error))} ${left}` });
   }
 }

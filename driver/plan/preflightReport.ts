@@ -105,21 +105,30 @@ export async function preflightReport(
     ...(await actionFindings(stack, request, { ...context, site, inProgress })),
     ...(site ? await templateDisks(await proxmoxOf(stack, config), site, request) : []),
   ]);
-  // That blocker names the cause, which no waiver for a node would remove.
-  const isCutOff = all.some(({ code }) => code === 'unreachable');
+  const shown = withoutNeedlessWaivers(all);
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {
     return [name, expectedDuration(role, replicas[name], history, SUCCESS[action], watch)] as const;
   });
   return {
-    blockers: all.filter(({ severity }) => severity === 'blocker'),
-    warnings: all.filter(({ severity, code }) => severity === 'warning' && !(isCutOff && code === 'check-unanswered')),
+    blockers: shown.filter(({ severity }) => severity === 'blocker'),
+    warnings: shown.filter(({ severity }) => severity === 'warning'),
     replicas,
     storage,
     differences: machines.differences,
     expected: Object.fromEntries(expected),
     window: nextWindow(config.rollout.windows, clock.now()),
   };
+}
+
+/** Leaves out the checks without an answer whose cause has its own blocker. Their waiver would not get past that. */
+export function withoutNeedlessWaivers(all: Finding[]): Finding[] {
+  const causes = all.filter(({ severity }) => severity === 'blocker');
+  const isExplained = ({ node, severity }: Finding): boolean =>
+    causes.some((cause) =>
+      cause.code === 'unreachable' ? severity === 'warning' : cause.code === 'host-unavailable' && cause.node === node,
+    );
+  return all.filter((one) => one.code !== 'check-unanswered' || !isExplained(one));
 }
 
 /** Blockers of the preflight, with the findings of the comparison that know their cause. */

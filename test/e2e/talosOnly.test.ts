@@ -70,15 +70,6 @@ describe('changes that only Talos makes', () => {
     writeFileSync(engine.stackFile, original);
   });
 
-  it('notices a Node that was deleted from Kubernetes, drains no other one, and registers it with start', async () => {
-    await (await coreApi(engine)).deleteNode({ name: SECOND });
-    assert.match(await engine.exits(2, 'health'), new RegExp(`Kubernetes has no node ${SECOND}`));
-    assert.match(await engine.exits(0, 'status'), new RegExp(`${SECOND} is down[^]*prox-ops start`));
-    await assertBlocked(engine, 'changed-by-hand', 'roll', '--yes', '--replace', FIRST);
-    await engine.exits(0, 'start');
-    assert.deepEqual(await differing(), []);
-  });
-
   it('gives all nodes a sysctl with one update', async () => {
     patch({ sysctls: { 'vm.max_map_count': '262147' } });
     const before = await updates();
@@ -108,5 +99,14 @@ describe('changes that only Talos makes', () => {
     const { invariants } = await engine.lab.monitor.judgement();
     const violated = invariants.flatMap(({ violations }) => violations.map(({ what }) => what));
     assert.deepEqual(violated, ['etcd lost its quorum: 0 of 1 voters run']);
+  });
+
+  it('notices a Node that was deleted from Kubernetes, drains no other one, and registers it with start', async () => {
+    await (await coreApi(engine)).deleteNode({ name: SECOND });
+    assert.match(await engine.exits(2, 'health'), new RegExp(`Kubernetes has no node ${SECOND}`));
+    assert.match(await engine.exits(0, 'status'), new RegExp(`${SECOND} is down[^]*prox-ops start`));
+    await assertBlocked(engine, 'changed-by-hand', 'roll', '--yes', '--replace', FIRST);
+    await engine.exits(0, 'start');
+    assert.deepEqual(await differing(), []);
   });
 });

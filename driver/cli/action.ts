@@ -45,7 +45,7 @@ const ASKS_PROXMOX =
 
 /**
  * These keep the project's files as they first read them: most change nodes. Pulumi also gets a copy of the stack file,
- * which it prints anew if it misses its salt there, even in a preview.
+ * which it prints again if it misses its salt there, even in a preview.
  */
 const KEEPS_FILES =
   /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|plan|check|host .*|secrets rotate|ci (roll|stopped))$/;

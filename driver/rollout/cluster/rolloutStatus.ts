@@ -3,14 +3,13 @@ import { keepDriversOff } from '@prox-ops/operations/drain/otherRunners';
 import { allowDrivers, reportRolloutStatus } from '@prox-ops/operations/lease/rolloutStatus';
 import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes } from '../../engine/access';
-import { ExitCode, messageOf } from '../../run/exit';
+import { ExitCode } from '../../run/exit';
 import { bestEffort } from '../common/bestEffort';
 import { FluxSuspension } from './fluxSuspension';
 import { readLease, isLeaseHeldByAnotherRun } from '../common/lease';
 import type { Result } from '../common/outcome';
 import type { ChangeOptions } from '../common/update';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { ended } from '@prox-ops/operations/runtime/words';
 
 /** The condition's reason when a run has ended. */
 const REASONS: Partial<Record<ExitCode, string>> = {
@@ -67,12 +66,11 @@ export class RolloutStatus {
  * @param result to report in the cluster. Undefined: a blocked run only resumes Flux, and changes nothing else.
  */
 export async function cleanUpAfterCrash(run: ChangeOptions, config: StackConfig, result?: Result): Promise<void> {
-  try {
+  const cleanUp = async (): Promise<void> => {
     if (await isLeaseHeldByAnotherRun(run, readLease)) return;
     const status = new RolloutStatus(await connectKubernetes(run.stack, config), run);
     await (result ? status.end(result) : status.flux.resume());
-  } catch (error) {
-    const left = `What a run has suspended in Flux stays suspended until ${proxOps('roll')}`;
-    run.log.emit({ type: 'notice', subject: 'cluster', message: `${ended(messageOf(error))} ${left}` });
-  }
+  };
+  const left = `What a run has suspended in Flux stays suspended until ${proxOps('roll')}`;
+  await bestEffort(run.log, 'cluster', cleanUp, left);
 }

@@ -44,8 +44,8 @@ const ASKS_PROXMOX =
   /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|plan|status|verify|versions|check|shutdown|start|orphans|catch-up|restore-disk|host .*|secrets rotate|ci (checks|decide|roll|stopped))$/;
 
 /**
- * These keep the project's files as they first read them: most change nodes. Pulumi also gets a copy of the stack file,
- * which it prints again if it misses its salt there, even in a preview.
+ * These work on copies of the project's files, so that an edit cannot reach a run. `plan` and `check` need that because even
+ * a preview rewrites a stack file that lacks `encryptionsalt`.
  */
 const KEEPS_FILES =
   /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|plan|check|host .*|secrets rotate|ci (roll|stopped))$/;

@@ -157,7 +157,7 @@ function nodesTable(nodes: PlannedNode[]): string {
   return textTable(['', 'node', 'role', 'VM', 'release', 'action'], rows);
 }
 
-/** What this entry changes. Its Talos has another entry. */
+/** The Kubernetes versions for an update of Kubernetes, otherwise the Talos versions. */
 function releaseText({ action, kubernetes, from, to }: PlannedNode): string {
   return action === 'kubernetes' && kubernetes ? fromTo(kubernetes.from, kubernetes.to) : fromTo(from, to);
 }

@@ -22,8 +22,8 @@ export interface ReleaseCommandOptions extends CommonOptions {
 }
 
 /**
- * `prox-ops release [v1.12.4]`: writes a release (default: the pinned one, unless that is older) to a slot of the stack file and activates that
- * slot. Changes nothing else.
+ * `prox-ops release [v1.12.4]`: writes a release (default: the pinned one, unless that is older) to a slot of the
+ * stack file and activates that slot. Changes nothing else.
  */
 export async function releaseCommand(talos: string | undefined, options: ReleaseCommandOptions): Promise<void> {
   const project = projectFrom(options);

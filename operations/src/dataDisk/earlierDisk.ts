@@ -104,7 +104,7 @@ export async function vacateHolder(
   return false;
 }
 
-/** Also the way to be rid of the entry of a disk that is gone, which Proxmox cannot remove on Ceph. */
+/** Also for a holder that lists a missing disk: on Ceph, Proxmox cannot remove only that entry. */
 export async function removeEmptyHolder(api: Api, holder: ProxmoxRow): Promise<void> {
   const path = guestPath(holder);
   await api.call('PUT', `${path}/config?protection=0`);

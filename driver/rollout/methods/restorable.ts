@@ -76,7 +76,8 @@ export class Restorable implements Method {
   async inspect(): Promise<Progress> {
     const progress = await readProgress(this.options.stack, this.name);
     if (!progress.isHalfReplaced) return { machine: 'old' };
-    return progress.hasVm ? this.withOldVm(progress) : { machine: 'changed' };
+    // `restore` looks for the machine where the node last joined.
+    return progress.hasVm && !progress.hasMoved ? this.withOldVm(progress) : { machine: 'changed' };
   }
 
   /** Whether `restore` would change the machine configuration, because the stack file was corrected meanwhile. */

@@ -1,6 +1,7 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { LIFECYCLE, lifecycleType, type LifecycleStep } from '@prox-ops/operations/runtime/table';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { vmAddress } from '../../engine/halfMade';
 import { HEALTH_GATE_TYPE, IDENTITY_TYPE, NODE_READY_TYPE, readState, VM_TYPE } from '../../engine/state';
 import type { StackState, StateResource } from '../../engine/state';
 
@@ -25,6 +26,8 @@ export interface NodeProgress {
   isPastLastCheck: boolean;
   /** Its VM was created after its last join. Apart from that, it looks like a VM that is about to be deleted. */
   hasUnjoinedVm: boolean;
+  /** That VM has another id, host or address than the node had at its last join. */
+  hasMoved: boolean;
 }
 
 export async function readProgress(stack: Stack, name: string): Promise<NodeProgress> {
@@ -39,12 +42,19 @@ export function progressIn(state: StackState, name: string): NodeProgress {
   const hasVm = state.hasVm(name);
   const isPastLastCheck = deleted.includes(NODE_READY_TYPE);
   const createdAt = (resource?: StateResource): number => Date.parse(resource?.created ?? '') || 0;
+  const hasUnjoinedVm = hasVm && isPastLastCheck && createdAt(vm) > createdAt(ready);
   return {
-    ...{ name, state, resources, vm, ready, hasVm, isPastLastCheck },
+    ...{ name, state, resources, vm, ready, hasVm, isPastLastCheck, hasUnjoinedVm },
     identity: identity?.inputs.node as NodeTarget | undefined,
     isHalfReplaced: deleted.length > 0,
     leftSteps: LIFECYCLE.map(({ step }) => step).filter((step) => deleted.includes(lifecycleType(step))),
     isLeaving: hasVm && (gate === undefined || gate.pendingReplacement === true),
-    hasUnjoinedVm: hasVm && isPastLastCheck && createdAt(vm) > createdAt(ready),
+    hasMoved: hasUnjoinedVm && isElsewhere(vm?.inputs, ready?.inputs.node as NodeTarget | undefined),
   };
+}
+
+function isElsewhere(vm: StateResource['inputs'] | undefined, joined: NodeTarget | undefined): boolean {
+  if (!vm || !joined) return false;
+  const { vmId, host, address } = joined;
+  return vm.vmId !== vmId || vm.nodeName !== host || (vmAddress(vm) ?? address) !== address;
 }

@@ -3,6 +3,7 @@ import { forgetAnnouncements } from '@prox-ops/operations/step/planRefusal';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { portsOf, type Ports, type Site } from '../ports';
+import { previewCreation } from '../proxmox/vmPlugin';
 import { Process } from '../process';
 import { EngineModel, type Goal, type Step } from './model';
 import { describeNodes, TOKEN, VM_TYPE } from './program';
@@ -58,11 +59,21 @@ export class SimulatedStack {
     await whole?.compareDisks(model);
     const ofNodes = this.planned(model, whole?.nodes ?? this.describe(this.driver, replace).values());
     for (const step of whole?.preview(model, ofNodes) ?? ofNodes) onEvent?.(eventOf('before', step));
+    const { proxmox } = this.site.world;
+    for (const step of ofNodes)
+      if (proxmox && step.new && step.type === VM_TYPE && /^(create|replace)/.test(step.op))
+        await previewCreation(proxmox, this.driver, this.env, step.new.inputs).catch((error: unknown) => {
+          onEvent?.(eventOf('failed', step, error));
+          throw error;
+        });
+  }
+
+  private get env(): Process['env'] {
+    return { ...this.driver.env, ...this.workspace.envVars };
   }
 
   private whole(process: Process, target: Options['target'], how: ConstructorParameters<typeof WholeStack>[4]) {
-    const env = { ...this.driver.env, ...this.workspace.envVars };
-    return this.site.backend.isWhole ? new WholeStack(this.site, process, env, target, how) : undefined;
+    return this.site.backend.isWhole ? new WholeStack(this.site, process, this.env, target, how) : undefined;
   }
 
   /** @throws Error when another process holds the stack's lock, or a step failed. */
@@ -73,7 +84,7 @@ export class SimulatedStack {
     if (backend.locks.length > 0)
       throw new ConcurrentUpdateError({ toString: () => 'the stack is currently locked' } as never);
     const engine = new Process(world, driver.host, 'engine', driver);
-    engine.env = { ...driver.env, ...this.workspace.envVars };
+    engine.env = this.env;
     const lock = backend.lock(engine, world.clock.now());
     const killed = engine.ended.then(() => Promise.reject(new Error('pulumi up was ended by SIGKILL')));
     const update = this.update(engine, options).finally(() => backend.unlock(lock));
@@ -83,7 +94,7 @@ export class SimulatedStack {
   /** @param process runs the providers. */
   private describe(process: Process, replace: string[] = []): Map<string, Goal[]> {
     const { world, file } = this.site;
-    const env = { ...this.driver.env, ...this.workspace.envVars };
+    const { env } = this;
     const { nodes = {}, releases = {}, onlyNodes = this.nodes } = runContext(env);
     const run = { onlyNodes, nodes, releases };
     return describeNodes({ world, process, env, replace }, file.read().config, run);

@@ -65,6 +65,9 @@ export class ProxmoxOwner extends Owner {
   }
 
   protected override async getPast(ended: Ended, random: Random): Promise<void> {
+    // A hook of the preview has no finding, only its sentence.
+    const [text, host = '', command = ''] = /run on (\w+): (pvesm free \S+)/.exec(ended.output) ?? [];
+    if (text !== undefined) return void (await this.shell(command.split(' '), { text, host }));
     const [first] = ended.blockers ?? [];
     if (!first || first.ways || !(await this.repair(first))) await super.getPast(ended, random);
   }

@@ -1,6 +1,6 @@
 import { realClock } from '@prox-ops/operations';
-import { nodeInRun } from '@prox-ops/operations/runtime/runContext';
-import { removeLeftoverDrive } from '@prox-ops/operations/vm/leftoverDrive';
+import { nodeInRun, runContext } from '@prox-ops/operations/runtime/runContext';
+import { findLeftoverDrive, type NextVm, removeLeftoverDrive } from '@prox-ops/operations/vm/leftoverDrive';
 import * as guards from '@prox-ops/operations/vm/vmGuard';
 import { changedKeys } from '../../../lab/plugins/protocol/plan.js';
 import { InitError, type Call } from '../../../lab/plugins/protocol/provider.js';
@@ -79,10 +79,8 @@ export function pluginProvider(hosts: Hosts, process: Process, options: VmOption
     create: async (inputs) => {
       await guards.assertIdIsFree(access, guardedVm(inputs));
       await guards.assertDisksAreFree(access, guardedVm(inputs));
-      const { cloudInitStorage: storage, ...vm } = guardedVm(inputs);
-      const { hadDrive } = nodeInRun(vm.name, process.env);
-      if (storage !== undefined)
-        await removeLeftoverDrive(hosts.clientOf(process).writer, { ...vm, storage, hadDrive }, realClock);
+      const next = withDrive(inputs, process.env);
+      if (next) await removeLeftoverDrive(hosts.clientOf(process).writer, next, realClock);
       const { id, properties } = await resource.create({ ...RUN, inputs: inputs as PropertyMap }).catch(halfMade);
       return { id, outputs: properties };
     },
@@ -95,6 +93,22 @@ export function pluginProvider(hosts: Hosts, process: Process, options: VmOption
     },
     delete: (outputs) => resource.delete({ ...RUN, id: String(outputs['vmId']), properties: outputs as PropertyMap }),
   };
+}
+
+/** What the hook of a new VM asks in a preview. */
+export async function previewCreation(
+  hosts: Hosts,
+  process: Process,
+  env: Process['env'],
+  inputs: Properties,
+): Promise<void> {
+  const next = withDrive(inputs, env);
+  if (next && runContext(env).acceptUsedIds !== true) await findLeftoverDrive(hosts.clientOf(process).writer, next);
+}
+
+function withDrive(inputs: Properties, env: Process['env']): NextVm | undefined {
+  const { cloudInitStorage: storage, ...vm } = guardedVm(inputs);
+  return storage === undefined ? undefined : { ...vm, storage, hadDrive: nodeInRun(vm.name, env).hadDrive };
 }
 
 /** The entry of a VM after `pulumi refresh`. Undefined if the VM is gone. */

@@ -38,6 +38,7 @@ const blocking = (...row: Parameters<typeof open>): Action => ({ ...open(...row)
 const FIRST = { beforeStart: true } as const;
 const BY_HAND = 'changed-by-hand';
 const DOWN = 'vm-down';
+const CLONED = 'vm-cloned';
 const HOLDER = 'data-disk-holder-changed';
 const UNPROTECTED = 'data-disk-unprotected';
 const TEMPLATE = 'template-changed';
@@ -45,7 +46,6 @@ const TEMPLATE = 'template-changed';
 export const ACTIONS = {
   reboot: harmless('VM', 'Start, Reboot, Reset, Console', 'The node returns automatically.'),
   backup: harmless('VM', 'Backup now', 'A rollout waits for the backup.'),
-  clone: harmless('VM', 'Clone', "Never start the clone, because it has the node's address."),
   notes: harmless('VM', 'Notes, CD/DVD Drive, Cloud-Init', 'A new VM does not have the change.'),
   membership: harmless('VM', 'HA, Replication, Firewall, Permissions, pool', 'A new VM gets them, too.'),
   records: harmless('VM', 'VM State storage, and what Proxmox notes itself', 'It is not compared.', {
@@ -63,6 +63,7 @@ export const ACTIONS = {
   ),
   rollback: open('VM', 'Rollback', DOWN, 'Start it. One of several control planes is replaced instead.'),
   restore: open('VM', 'Restore', DOWN, 'As for Rollback.'),
+  clone: open('VM', 'Clone, or Restore with another id', CLONED, 'Turn off _Start at boot_ of the copy.'),
   'restore-data-disk': open('disk', 'Restore, with a data disk', UNPROTECTED, 'Run `restore-disk`.', FIRST),
   'move-system-disk': open('disk', 'Move Storage of the system disk', BY_HAND, 'Set its `storage`. Nothing restarts.', {
     settings: /^system\.storage$/,
@@ -80,6 +81,7 @@ export const ACTIONS = {
   unknown: blocking('VM', 'Any other option', BY_HAND, 'Remove it, or accept its loss.'),
   rename: blocking('VM', 'Name', 'vm-renamed', 'Give it its name back.'),
   uuid: blocking('VM', 'Another SMBIOS UUID, or another VM with its id', 'vm-uuid-changed', 'Undo it.', FIRST),
+  'clone-start': blocking('VM', 'Start a clone', CLONED, "Stop it, because it has the node's address.", FIRST),
   protect: blocking('VM', 'Protection', 'vm-protected', 'Turn it off.'),
   lock: blocking('VM', 'A task that leaves its lock', 'vm-locked', 'Wait for the task, or unlock the VM.', FIRST),
   convert: blocking('VM', 'Convert to template', 'vm-converted', 'Clone it, and replace the node.', FIRST),

@@ -13,6 +13,7 @@ import { changesWithStaged, isSame, type SettingChange } from '../machines/setti
 import { oneLine } from '../machines/shown';
 import { compareVm } from '../machines/vm';
 import { actionFor } from './actions';
+import { clonesByHand } from './clones';
 import { detaching, disksByHand } from './disks';
 import { type Drift, driftOf } from './drift';
 import { type Live, liveSchematic, type Sides } from './sides';
@@ -62,6 +63,7 @@ export function changesByHand(sources: HandSources, sides: Sides): Drift[] {
       .map((change) => byDifference(node, 'configuration', differenceOf(node, change, sources.encrypted))),
     ...hostByHand(sources, sides),
     ...hardwareByHand(sources, sides).filter(({ setting }) => !ofDisks.some((one) => one.setting === setting)),
+    ...clonesByHand(sides),
     ...vmByHand(sides),
     ...ofDisks,
     ...powerOf(sources.config, sides),

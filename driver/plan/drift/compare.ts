@@ -42,6 +42,8 @@ export interface WithValues {
   values: () => MachineDifference[];
 }
 
+type Reading = { all: Sides[] } & Pick<Comparison, 'proxmoxTrouble'>;
+
 interface Known {
   config: StackConfig;
   state: StackState;
@@ -68,7 +70,7 @@ export async function compareCluster(
   };
   const joined = joinedNodes(known);
   const reading = readSides(stack, known, joined, what === 'by hand');
-  const [all, ofHosts] = await Promise.all([
+  const [{ all, proxmoxTrouble }, ofHosts] = await Promise.all([
     reading,
     what === 'all' && hasProxmox(config) ? ofHostParts(stack, known, reading) : [],
     what === 'all' && fewAtOnce(joined, render),
@@ -99,13 +101,16 @@ export async function compareCluster(
     secrets.clean(
       all.flatMap((one) => editedValues(one, rendered.get(one.wanted.name), drifts, [...plaintexts.values()])),
     );
-  const proxmoxTrouble = all.find(({ live }) => live.listTrouble)?.live.listTrouble;
   return { sides: new Map(all.map((sides) => [sides.wanted.name, sides])), drifts, unread, proxmoxTrouble, values };
 }
 
-async function ofHostParts(stack: ReadableStack, { config, state }: Known, sides: Promise<Sides[]>): Promise<Drift[]> {
+async function ofHostParts(
+  stack: ReadableStack,
+  { config, state }: Known,
+  reading: Promise<Reading>,
+): Promise<Drift[]> {
   const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  return hostPartsByHand(proxmox, state, sides);
+  return hostPartsByHand(proxmox, state, reading);
 }
 
 function joinedNodes({ config, state, cluster }: Known): Omit<Sides, 'live'>[] {
@@ -121,25 +126,27 @@ async function readSides(
   { config, state, cluster }: Known,
   joined: Omit<Sides, 'live'>[],
   onlyReady: boolean,
-): Promise<Sides[]> {
+): Promise<Reading> {
   const ports = clusterPorts(stack);
   const proxmox = ports.proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
   const listed = hasProxmox(config)
     ? await proxmox.list().catch(onError([ProxmoxError], ({ message }) => message))
     : [];
-  const [rows, listTrouble] = typeof listed === 'string' ? [undefined, listed] : [listed, undefined];
+  const [rows, proxmoxTrouble] = typeof listed === 'string' ? [undefined, listed] : [listed, undefined];
   const readers = {
     talos: ports.talos(String(state.outputs()['talosconfig'])),
     proxmox,
     rows,
+    ownIds: [...state.builtNodes(), ...planCluster(config).nodes].map(({ vmId }) => vmId),
     onlyReady,
     cluster: config.cluster.name,
   };
   const nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
-  return fewAtOnce(joined, async (one) => ({
+  const all = await fewAtOnce(joined, async (one) => ({
     ...one,
-    live: { ...(await readLive(readers, one.recorded, nodes.get(one.wanted.name))), listTrouble },
+    live: await readLive(readers, one.recorded, nodes.get(one.wanted.name)),
   }));
+  return { all, proxmoxTrouble };
 }
 
 function isRead({ recorded, live }: Sides): boolean {

@@ -24,12 +24,12 @@ type Proxmox = Pick<ProxmoxClient, 'site' | 'writer'>;
 export async function hostPartsByHand(
   proxmox: Proxmox,
   state: Pick<StackState, 'resources'>,
-  all: Promise<Sides[]>,
+  sides: Promise<{ all: Sides[] }>,
 ): Promise<Drift[]> {
   const read = await Promise.all([proxmox.site(), readStorageEntries(proxmox.writer)]).catch(unreadable);
   if (!read) return [];
   const [site, storages] = read;
-  const nodes = (await all).filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
+  const nodes = (await sides).all.filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
   const templates = state.resources().filter(({ type, inputs }) => type === VM_TYPE && inputs['template'] === true);
   const ofTemplates = templates.map(async ({ inputs }) => {
     const template = { vmId: Number(inputs['vmId']), name: String(inputs['name']), host: String(inputs['nodeName']) };

@@ -73,6 +73,8 @@ export function findingsOfPlan(
 
 /** The row of the action decides. A node that leaves its data disk behind needs nothing of that disk. */
 function blocksDeletion(changes: PlannedNode[], { action, of }: Drift): boolean {
+  // Either machine may get the requests for the node.
+  if (action === 'clone-start') return changes.length > 0;
   const [replacement] = changes.filter(replacesVm);
   // The machine would not return with its disks.
   const stops = changes.some((one) => keepsVm(one) && isDrained(one) && one.action !== 'drain');

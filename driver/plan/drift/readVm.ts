@@ -6,11 +6,23 @@ import { TalosError } from '@prox-ops/operations/clients/talos';
 import { findSpareVm, freeUnusedKey, spareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { readClones } from './clones';
 import { readDisks } from './liveDisks';
 import type { Live, Readers, Recorded } from './sides';
 
-/** What Proxmox shows about the VM of a node and its disks. @throws ProxmoxError. */
+/** What Proxmox shows about the VM of a node, its disks and its clones. @throws ProxmoxError. */
 export async function readVm(readers: Readers, recorded: Recorded): Promise<Live> {
+  const [own, ofClones] = await Promise.all([
+    readOwnVm(readers, recorded),
+    readClones(readers, recorded).then(
+      (clones) => ({ clones }),
+      onError([ProxmoxError], ({ message }) => ({ vmTrouble: message })),
+    ),
+  ]);
+  return { ...ofClones, ...own };
+}
+
+async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
   const { proxmox, rows, cluster } = readers;
   const { node } = recorded;
   if (!rows) return { vmTrouble: 'Proxmox did not list its VMs' };

@@ -54,6 +54,8 @@ export interface Live {
   otherUuid?: string;
   /** The name of another VM that has its id. */
   stranger?: string;
+  /** See `readClones`. */
+  clones?: ProxmoxRow[];
   /** What QEMU says about a VM that Proxmox lists as running. */
   guestState?: string | undefined;
   /** It has got older disks, and is still off. Or it is a control plane whose etcd does not run on them. */
@@ -65,8 +67,6 @@ export interface Live {
   spare?: { vmId: number; exists: boolean; freeKey: string };
   /** Why Proxmox did not report the VM. */
   vmTrouble?: string;
-  /** Why it did not report any VM. */
-  listTrouble?: string | undefined;
 }
 
 /** The three descriptions of a node that has joined the cluster. */
@@ -85,6 +85,8 @@ export interface Readers {
   cluster: string;
   /** Undefined if Proxmox does not answer. */
   rows: ProxmoxRow[] | undefined;
+  /** The VM ids of all nodes. */
+  ownIds: number[];
   /** Do not ask the machine of a node that is not Ready: the request may take until its time limit. */
   onlyReady: boolean;
 }

@@ -40,7 +40,7 @@ const TEMPLATE = { template: true, vmId: templateVmId, name: 'talos-old', nodeNa
 const APPLIED = {
   name: node,
   smbios: { uuid },
-  tags: [cluster, 'prox-ops'],
+  tags: [cluster, 'prox-ops', 'worker'],
   networkDevices: [{ bridge: 'vmbr0', macAddress: wanted.nics[0]!.mac }],
   disks: [
     { interface: 'scsi0', datastoreId: 'vms-ceph', size: 8 },
@@ -76,8 +76,9 @@ describe('what an owner does in Proxmox', () => {
     lab = await Lab.start();
     await provideDataDisk(writer, { ...user, storage: 'local-lvm', size: SIZE, description: '' });
     const options = {
-      ...{ onboot: '1', scsihw: 'virtio-scsi-pci', smbios1: `uuid=${uuid}`, tags: `${cluster};prox-ops` },
+      ...{ onboot: '1', scsihw: 'virtio-scsi-pci', smbios1: `uuid=${uuid}`, tags: `${cluster};prox-ops;worker` },
       ...{ scsi0: 'vms-ceph:8', scsi1: `${VOLUME},serial=data,cache=writeback` },
+      ipconfig0: `ip=${wanted.address}/24`,
       net0: `virtio=${wanted.nics[0]!.mac},bridge=vmbr0`,
     };
     const { byHand } = lab.cluster;
@@ -98,12 +99,12 @@ describe('what an owner does in Proxmox', () => {
       configuration: undefined,
       volumes: { 1: VOLUME },
     };
-    const readers = { proxmox, rows: await proxmox.list(), cluster } as unknown as Readers;
+    const readers = { proxmox, rows: await proxmox.list(), ownIds: [vmId], cluster } as unknown as Readers;
     const sides = { wanted, recorded, live: await readVm(readers, recorded), isOut: false };
     const state = { resources: () => [{ urn: 'template', type: VM_TYPE, inputs: TEMPLATE }] };
     const drifts = inOrderOfAdvice([
       ...changesByHand({ config, encrypted: [], others: [], ofImage: undefined, next: undefined }, sides),
-      ...(await hostPartsByHand(proxmox, state, Promise.resolve([sides]))),
+      ...(await hostPartsByHand(proxmox, state, Promise.resolve({ all: [sides] }))),
     ]);
     return { drifts, sides: new Map([[node, sides]]), unread: [] };
   }
@@ -132,6 +133,8 @@ describe('what an owner does in Proxmox', () => {
     ['rename', 'vm-renamed', `qm set ${vmId} --name photos`],
     ['uuid', 'vm-uuid-changed', `qm set ${vmId} --smbios1 uuid=11111111-2222-3333-4444-555555555555`],
     ['uuid', 'vm-uuid-changed', `qm set ${vmId} --name photos --smbios1 uuid=11111111-2222-3333-4444-555555555555`],
+    ['clone', 'vm-cloned', `qm clone ${vmId} 301 --full`],
+    ['clone-start', 'vm-cloned', `qm clone ${vmId} 301 --full`, 'qm set 301 --onboot 0', 'qm start 301'],
     ['protect', 'vm-protected', `qm set ${vmId} --protection 1`],
     ['lock', 'vm-locked', `qm set ${vmId} --lock snapshot`],
     ['snapshot', 'vm-has-snapshots', `qm snapshot ${vmId} monday`],
@@ -193,7 +196,8 @@ describe('what an owner does in Proxmox', () => {
 
   it('is no difference if it does not matter, or if Proxmox has written it', async () => {
     await run(`qm start ${HOLDER}`, `qm set ${HOLDER} --name disk`, `qm clone ${HOLDER} 300 --full`);
-    await run(`qm set ${vmId} --description mine`, `qm clone ${vmId} 301 --full`, `qm reset ${vmId}`);
+    await run(`qm set ${vmId} --description mine`, `qm reset ${vmId}`);
+    await run(`qm clone ${vmId} 301 --full`, 'qm set 301 --net0 virtio,bridge=vmbr0,link_down=1', 'qm start 301');
     const written = {
       meta: 'creation-qemu=9.2.0',
       vmgenid: uuid,
@@ -203,6 +207,13 @@ describe('what an owner does in Proxmox', () => {
     };
     Object.assign(lab.cluster.site.vms.find(vmId)!.config, written);
     assert.deepEqual((await compare()).drifts, []);
+  });
+
+  it('names a backup that was restored with another id, also if the VM of its node is gone', async () => {
+    const { byHand } = lab.cluster;
+    byHand.restore(byHand.backup(vmId), { vmid: 301, host });
+    await run(`qm stop ${vmId}`, `qm destroy ${vmId}`, 'qm start 301');
+    assert.deepEqual(adviceOf((await compare()).drifts[0]!).command, ['qm', 'stop', '301']);
   });
 
   it('keeps a moved data disk when its node is removed or the cluster is destroyed', async () => {
@@ -241,7 +252,13 @@ describe('what an owner does in Proxmox', () => {
     const advised = async (etcdStatus: () => Promise<unknown>): Promise<unknown[]> => {
       const { recorded } = (await compare()).sides.get(node)!;
       const member = { ...recorded, node: { ...target, role: 'controlplane' as const } };
-      const readers = { proxmox, talos: { etcdStatus }, rows: await proxmox.list(), cluster } as unknown as Readers;
+      const readers = {
+        proxmox,
+        talos: { etcdStatus },
+        rows: await proxmox.list(),
+        ownIds: [vmId],
+        cluster,
+      } as unknown as Readers;
       const sides = {
         wanted: { ...wanted, role: member.node.role },
         recorded: member,

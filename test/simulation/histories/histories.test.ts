@@ -5,11 +5,12 @@ import { product, ROOT } from '../product';
 import { shrunk, type Step } from './draw';
 import { EDITS } from './edits';
 import { IN_PROXMOX } from './inProxmox';
+import { NAMED } from './named';
 import { ProxmoxHistory } from './proxmoxHistory';
 import { historyWith, liveThrough } from './simulate';
 
 /** `npm run simulate -- --histories` and the nightly workflow run new ones. */
-const SEEDS = [2, 3, 10, 18, 20, 26, 30, 40, 11_431, 11_647, 11_749, 30_010, 30_127, 30_273, 30_291, 30_310];
+const SEEDS = [2, 3, 10, 18, 20, 26, 30, 40];
 
 describe('simulated histories', () => {
   for (const seed of SEEDS)
@@ -17,6 +18,9 @@ describe('simulated histories', () => {
       const failure = await liveThrough(...historyWith(seed));
       assert.equal(failure, undefined, `${failure}\nReplay it: npm run simulate -- --histories --seed ${seed}`);
     });
+
+  for (const [name, history] of Object.entries(NAMED))
+    it(`reach no dead end after ${name}`, async () => assert.equal(await liveThrough(...history), undefined));
 
   it('can do each action that the product lists for Proxmox', () => {
     const { ACTIONS } = product('build/driver/plan/drift/actions');

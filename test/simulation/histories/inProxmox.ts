@@ -38,6 +38,10 @@ export const IN_PROXMOX: Record<ActionId, Act> = {
   reboot: onNode('reboot ID', 'reset ID'),
   backup: (scene) => scene.dump(scene.nodeVm()),
   clone: (scene) => scene.qm(scene.nodeVm(), `clone ID ${scene.freeId()} --full 1`),
+  'clone-start': (scene) => {
+    const id = scene.freeId();
+    return scene.qm(scene.nodeVm(), `clone ID ${id} --full 1`, `start ${id}`);
+  },
   notes: async (scene) => {
     const vm = scene.nodeVm();
     const description = `${vm.config['description']}\n\nIn the cellar.`;

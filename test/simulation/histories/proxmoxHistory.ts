@@ -128,7 +128,7 @@ export class ProxmoxHistory extends SimulatedHistory {
   /** What a cluster that matches its stack file must have besides: all members of etcd, and its data. */
   flaws(): string[] {
     const { machines, linstor, api } = this.site.world;
-    const nodes = [...machines.vms.values()].flatMap(({ node }) => node ?? []);
+    const nodes = [...machines.vms.values()].flatMap(({ node, isClone }) => (node && !isClone ? node : []));
     const members = machines.etcd.members.map(({ hostname }) => hostname).sort();
     const wanted = nodes.flatMap(({ name, role }) => (role === 'controlplane' ? name : [])).sort();
     const isServing = (name: string): boolean =>
@@ -140,6 +140,7 @@ export class ProxmoxHistory extends SimulatedHistory {
       ...(members.join() === wanted.join() && machines.etcd.live().length === wanted.length
         ? []
         : [`etcd has the members ${members.join()}, of which ${machines.etcd.live().length} run`]),
+      ...[...machines.vms.values()].flatMap((vm) => (vm.isClone && vm.running ? `a clone of ${vm.name} runs` : [])),
       ...volumes.flatMap((one) => (good.some(({ definition }) => definition === one) ? [] : `${one.name} has no copy`)),
       ...(machines.of(WITH_PHOTOS)?.data?.id === this.photos?.id ? [] : [`${WITH_PHOTOS} lacks its photos`]),
     ];

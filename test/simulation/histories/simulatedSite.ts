@@ -166,7 +166,7 @@ export class SimulatedHistory implements HistorySite {
 
   async nodes(): Promise<Record<string, TrueNode>> {
     const { machines, settings } = this.site.world;
-    const vms = [...machines.vms.values()].filter(({ node }) => node);
+    const vms = [...machines.vms.values()].filter(({ node, isClone }) => node && !isClone);
     return Object.fromEntries(
       vms.map((vm) => {
         const { name, release, host, running: runs, bootId: boot } = vm;

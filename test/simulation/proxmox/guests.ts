@@ -101,7 +101,7 @@ export class Guests {
     const known = machines.vms.get(hardware.vmid);
     const vm = known && this.disks.get(known) === disk ? known : this.load(hardware, disk);
     vm.uuid = hardware.uuid;
-    this.useDataDisk(vm, hardware, ++this.count);
+    if (!vm.isClone) this.useDataDisk(vm, hardware, ++this.count);
     this.follow();
     machines.start(vm);
   }
@@ -117,6 +117,7 @@ export class Guests {
       installed,
     );
     this.disks.set(vm, disk);
+    if (name.startsWith('Copy-of-VM-')) vm.isClone = true;
     if (!disk?.image) vm.broken = 'boot';
     if (installed.node?.role === 'controlplane') vm.hasOldEtcd = true;
     if (configuration !== undefined) settings.add(vm, configuration, memory / 2 ** 20);

@@ -53,11 +53,11 @@ export class Machines {
 
   /** The running machine with this address. */
   at(address: string): Vm | undefined {
-    return this.find((vm) => vm.running && vm.address === address && vm.template !== true);
+    return this.find((vm) => vm.running && vm.address === address && vm.template !== true && !vm.isClone);
   }
 
   of(node: string): Vm | undefined {
-    return this.find((vm) => vm.node?.name === node);
+    return this.find((vm) => vm.node?.name === node && !vm.isClone);
   }
 
   /** Whether the node's kubelet works. */
@@ -163,6 +163,9 @@ export class Machines {
     vm.running = false;
     vm.stage = 'off';
     this.leave(vm);
+    // The kubelet and the services of the machine that shared its address report again.
+    const twin = this.at(vm.address);
+    if (twin?.stage === 'running') this.run(twin);
     this.onStop(vm);
   }
 

@@ -19,6 +19,8 @@ export interface Vm {
   address: string;
   /** Differs for each VM: a new one has new disks. */
   generation: number;
+  /** It registers as its node, too. Requests to their address reach the node's own VM. */
+  isClone?: true;
   running: boolean;
   template?: boolean;
   /** How Proxmox finds the holder of a data disk. */

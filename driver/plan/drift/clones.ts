@@ -1,0 +1,53 @@
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
+import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
+import { liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { type Drift, driftBy } from './drift';
+import type { Readers, Recorded, Sides } from './sides';
+import { onHost } from './ways';
+
+/*
+ * A clone of a node's VM, and a backup that was restored with another id, have the node's address and certificates. They
+ * also keep "Start at boot".
+ */
+
+/** The copies of a node's VM that run in its network, or will with their host. @throws ProxmoxError. */
+export async function readClones(readers: Readers, { node, vm = {} }: Recorded): Promise<ProxmoxRow[]> {
+  const { proxmox, rows = [], cluster, ownIds } = readers;
+  const own = plannedOptions(vm);
+  const tagged = rows
+    .filter(({ vmid, template }) => template !== 1 && !ownIds.includes(vmid))
+    .filter(({ tags }) => ['prox-ops', cluster, node.role].every((tag) => tagsIn(tags).includes(tag)));
+  const clones = tagged.map(async (row) => {
+    const options = liveOptions(await readConfig(proxmox.writer, row), row.vmid);
+    const starts = row.status === 'running' || options['onboot']?.[''] === '1';
+    return starts && hasAddress(options, node.address) && isInNetworkOf(own, options) ? [row] : [];
+  });
+  return (await Promise.all(clones)).flat();
+}
+
+function hasAddress({ ipconfig0 = {} }: VmOptions, address: string): boolean {
+  return [ipconfig0['ip'], ipconfig0['ip6']].some((cidr) => cidr?.startsWith(`${address}/`));
+}
+
+/** People test a backup on another bridge, or with its link down. */
+function isInNetworkOf({ net0: own }: VmOptions, { net0: other }: VmOptions): boolean {
+  return other !== undefined && ['bridge', 'tag', 'link_down'].every((part) => other[part] === own?.[part]);
+}
+
+export function clonesByHand({ recorded, live: { clones = [] } }: Sides): Drift[] {
+  const { name: node, address } = recorded.node;
+  return clones.map(({ vmid, name = 'no name', node: host, status }) => {
+    const about = { node, of: 'vm', setting: `clone ${vmid}` } as const;
+    const clone = `VM ${vmid} (${name}) is a copy of ${node}`;
+    const stayOff = ['qm', 'set', vmid, '--onboot', 0];
+    if (status !== 'running')
+      return driftBy('clone', about, `${clone}, and would take its address ${address} when ${host} boots.`, {
+        undo: onHost('keep the copy off', host, stayOff),
+      });
+    // At a shutdown, Talos would drain the real node, which has the same name.
+    return driftBy('clone-start', about, `${clone}, and runs with its address ${address}, so ${node} is not changed.`, {
+      undo: onHost('stop the copy and keep its disks', host, stayOff, ['qm', 'stop', vmid]),
+    });
+  });
+}

@@ -1,0 +1,105 @@
+import type { Step } from './draw';
+import type { Cluster } from './simulate';
+
+/** Histories that have found a fault. A seed would draw another one as soon as a list of edits or actions grows. */
+export const NAMED: Record<string, [Step[], Cluster]> = {
+  'an unknown option and a removed mapping': [
+    [
+      { does: 'in Proxmox', what: 'unknown', seed: 2019413292 },
+      { does: 'in Proxmox', what: 'mapping-remove', seed: 541640995 },
+      { does: 'whole run', seed: 1582151879 },
+      { does: 'settle', seed: 1744888909 },
+      { does: 'replace', seed: 1323418541 },
+      { does: 'settle', seed: 1593868256 },
+    ],
+    { system: 'local-lvm', data: 'local-lvm' },
+  ],
+  'a protected VM and an unused disk': [
+    [
+      { does: 'in Proxmox', what: 'protect', seed: 1140244532 },
+      { does: 'in Proxmox', what: 'unused-disk', seed: 1397239355 },
+      { does: 'settle', seed: 2105904303 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a cloned and a deleted holder': [
+    [
+      { does: 'in Proxmox', what: 'holder-start', seed: 543493405 },
+      { does: 'in Proxmox', what: 'holder-delete', seed: 1281788511 },
+      { does: 'killed run', seed: 860563901 },
+      { does: 'settle', seed: 474478060 },
+      { does: 'replace', seed: 567768957 },
+      { does: 'settle', seed: 1250430475 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a killed change of an address, and a partial run': [
+    [
+      { does: 'edit', kinds: ['Kubernetes patch', 'label', 'timeout'], seed: 29188275 },
+      { does: 'settle', seed: 1294348460 },
+      { does: 'edit', kinds: ['worker removed', 'address', 'address'], seed: 237144906 },
+      { does: 'killed run', seed: 1164605868 },
+      { does: 'edit', kinds: ['add-on', 'Talos patch'], seed: 1731756948 },
+      { does: 'partial run', seed: 1792468626 },
+      { does: 'killed run', seed: 796376513 },
+      { does: 'settle', seed: 1948709154 },
+    ],
+    false,
+  ],
+  'a deleted image and a new template': [
+    [
+      { does: 'in Proxmox', what: 'image-delete', seed: 2105701360 },
+      { does: 'edit', kinds: ['Kubernetes patch'], seed: 879257396 },
+      { does: 'replace', seed: 782524887 },
+      { does: 'settle', seed: 47395641 },
+    ],
+    { system: 'local-lvm', data: 'local-lvm' },
+  ],
+  'a disabled storage and a VM that became a template': [
+    [
+      { does: 'in Proxmox', what: 'storage-disable', seed: 540693319 },
+      { does: 'in Proxmox', what: 'convert', seed: 1194924692 },
+      { does: 'settle', seed: 1985594900 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a deleted holder and a detached data disk': [
+    [
+      { does: 'in Proxmox', what: 'holder-delete', seed: 975860506 },
+      { does: 'in Proxmox', what: 'detach-data-disk', seed: 1316164601 },
+      { does: 'settle', seed: 1252679416 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a killed update of Kubernetes that is taken back': [
+    [
+      { does: 'edit', kinds: ['cores', 'control plane exchanged', 'Talos patch'], seed: 2002786187 },
+      { does: 'partial run', seed: 32345475 },
+      { does: 'whole run', seed: 2073667682 },
+      { does: 'edit', kinds: ['Kubernetes patch'], seed: 430250758 },
+      { does: 'killed run', seed: 687552659 },
+      { does: 'take back', seed: 900112061 },
+      { does: 'edit', kinds: ['host'], seed: 123377276 },
+      { does: 'settle', seed: 853920637 },
+    ],
+    false,
+  ],
+  'a VM that was deleted while its storage was removed': [
+    [
+      { does: 'in Proxmox', what: 'storage-remove', seed: 1104219367 },
+      { does: 'in Proxmox', what: 'delete', seed: 1025624294 },
+      { does: 'settle', seed: 1251862767 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a clone that has started with its host': [
+    [
+      { does: 'in Proxmox', what: 'clone', seed: 691346594 },
+      { does: 'in Proxmox', what: 'host-reboot', seed: 787134545 },
+      { does: 'replace', seed: 2029553458 },
+      { does: 'settle', seed: 1 },
+      { does: 'replace', seed: 2029553458 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+};

@@ -37,6 +37,16 @@ describe('an interrupted roll --replace', () => {
     );
   });
 
+  it('is offered no abort once its VM may be deleted', async () => {
+    const { site } = await interrupted('create VM');
+    await site.expect(0, site.roll());
+    const warnings = site.events.flatMap((event) => (event.type === 'preflight' ? event.warnings : []));
+    assert.equal(
+      warnings.find(({ code }) => code === 'node-unfinished')?.advice,
+      'The next rollout finishes or restores it first.',
+    );
+  });
+
   it('is forgotten after an abort', async () => {
     const { site, newVms } = await interrupted('evacuate');
     await site.expect(0, site.abort());

@@ -48,9 +48,10 @@ export function findingsOfPlan(
           wouldUndo(own, drift) ||
           (!isAcceptedLoss(config, drift) && overwrites(updated, drift)),
       );
-    // Its new VM is the way out.
-    if (own.some((one) => one.action === 'replace' || (one.isVmGone && !keepsVm(one)))) return [];
     const isUnregistered = drift.setting === REGISTRATION;
+    // Its new VM is the way out. A machine that only lacks its Node has a gentler one.
+    if (own.some((one) => one.action === 'replace' || (one.isVmGone && !keepsVm(one))))
+      return isUnregistered ? handFinding(drift) : [];
     // New settings may be what its kubelet needs to register.
     if (own.some(needsTalos) && !isUnregistered) return handFinding(drift, true);
     // Once Kubernetes has noticed it, the preflight has its own blocker.

@@ -2,6 +2,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import type { Extension } from '../clients/talosOutput.js';
 import type { ClusterAccess, NodeTarget, ReleaseTarget } from '../runtime/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
+import { proxOps } from '../runtime/remedy.js';
 import { realPorts } from '../step/step.js';
 
 /**
@@ -24,7 +25,10 @@ export async function runningRelease(
   ]);
   const schematic = ownInstallers[version] ?? schematicOf(extensions);
   const kubelet = node?.status?.nodeInfo?.kubeletVersion;
-  if (kubelet === undefined) throw new PreconditionFailed({ message: `Kubernetes has no node ${name}.` });
+  if (kubelet === undefined)
+    throw new PreconditionFailed({
+      message: `Kubernetes has no node ${name}. To register it again: ${proxOps('start')}`,
+    });
   if (schematic === undefined)
     throw new PreconditionFailed({ message: `Talos does not report the schematic of ${name}.` });
   return { talos: version, kubernetes: kubelet, schematic };

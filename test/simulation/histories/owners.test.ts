@@ -264,6 +264,13 @@ describe("an owner's cluster", () => {
       assert.ok(blockers.some(({ node, ways }) => node === 'w1' && ways));
     });
 
+  it('advises start for a Node that was deleted from Kubernetes, also beside its replacement', async () => {
+    site.site.world.api.remove('/api/v1/nodes/w1');
+    assert.match((await site.run(['reboot', 'w1'])).output, /Kubernetes has no node w1.*prox-ops start/s);
+    await ops('roll', '--replace', 'w1');
+    assert.match(JSON.stringify(site.site.events.filter(({ type }) => type === 'preflight')), /prox-ops start/);
+  });
+
   it('blocks a resize of a VM whose size was changed by hand', async () => {
     await site.byHand('w1', { what: 'memory', memory: 16384 });
     for (const hardware of [{ memory: 9216 }, { cores: 6 }]) {

@@ -15,7 +15,9 @@ export function whyOf(node: NodeChange, wordsFor: (one: Difference) => string | 
   const shown = all.filter(({ kind }) => kind !== 'adoption' || all.length === 1);
   const why = [...new Set(shown.flatMap(wordsFor))].map((text) => (part ? `${text}: ${PARTS[part]}` : text));
   if (node.isVmGone && !keepsVm(node)) return ['its VM no longer exists', ...why];
-  const none = keepsVm(node) ? 'only its record in the state changes' : 'continues an interrupted replacement';
+  const none = keepsVm(node)
+    ? 'it already has what was edited, so nothing restarts'
+    : 'continues an interrupted replacement';
   return [why.length > 0 ? why : none, choice].flat();
 }
 

@@ -21,6 +21,7 @@ import { findingsOfPlan } from '../../../driver/plan/drift/inTheWay';
 import { readVm } from '../../../driver/plan/drift/readVm';
 import type { Readers, Sides } from '../../../driver/plan/drift/sides';
 import { powerOf } from '../../../driver/plan/drift/vmState';
+import { compareVm } from '../../../driver/plan/machines/vm';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { Lab } from '../../lab/proxmox/harness';
 import { generatedPart, markdownTable, withGeneratedPart } from '../../support/generated-part';
@@ -214,6 +215,12 @@ describe('what an owner does in Proxmox', () => {
     byHand.restore(byHand.backup(vmId), { vmid: 301, host });
     await run(`qm stop ${vmId}`, `qm destroy ${vmId}`, 'qm start 301');
     assert.deepEqual(adviceOf((await compare()).drifts[0]!).command, ['qm', 'stop', '301']);
+  });
+
+  it('calls a snapshot a snapshot among the settings that a new VM lacks', async () => {
+    await run(`qm snapshot ${vmId} monday`);
+    const { options = {} } = (await compare()).sides.get(node)!.live;
+    assert.equal(compareVm(config, wanted, options).find(({ live }) => live === 'monday')?.setting, 'snapshot');
   });
 
   it('keeps a moved data disk when its node is removed or the cluster is destroyed', async () => {

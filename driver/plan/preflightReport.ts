@@ -15,6 +15,7 @@ import { connectKubernetes } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import { actionFindings } from './actionNeeds';
 import type { PlannedBatch } from './batches';
+import { withAdviceOfProxmox, withoutNeedlessWaivers, withWaysOut } from './causes';
 import { etcdPathFindings } from './etcdPath';
 import { failureFindings } from './failures';
 import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
@@ -105,7 +106,7 @@ export async function preflightReport(
     ...(await actionFindings(stack, request, { ...context, site, inProgress })),
     ...(site ? await templateDisks(await proxmoxOf(stack, config), site, request) : []),
   ]);
-  const shown = withoutNeedlessWaivers(all);
+  const shown = withoutNeedlessWaivers(withAdviceOfProxmox(plan.byHand ?? [], all));
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {
     return [name, expectedDuration(role, replicas[name], history, SUCCESS[action], watch)] as const;
@@ -119,40 +120,6 @@ export async function preflightReport(
     expected: Object.fromEntries(expected),
     window: nextWindow(config.rollout.windows, clock.now()),
   };
-}
-
-/** Leaves out the checks without an answer whose cause has its own blocker. Their waiver would not get past that. */
-export function withoutNeedlessWaivers(all: Finding[]): Finding[] {
-  const causes = all.filter(({ severity }) => severity === 'blocker');
-  const isExplained = ({ node, severity }: Finding): boolean =>
-    causes.some((cause) =>
-      cause.code === 'unreachable' ? severity === 'warning' : cause.code === 'host-unavailable' && cause.node === node,
-    );
-  return all.filter((one) => one.code !== 'check-unanswered' || !isExplained(one));
-}
-
-/** Blockers of the preflight, with the findings of the comparison that know their cause. */
-const EXPLAINED_BY: Record<string, RegExp> = {
-  'vm-id-reused': /^vm-(renamed|converted|uuid-changed)$/,
-  'vm-locked': /^vm-locked$/,
-  'data-disk-not-transferable': /^(data-disk-(holder-changed|missing|detached)|vm-has-snapshots|unused-disk)$/,
-};
-
-/** One finding for each cause. It keeps the code of the blocker, which scripts may know. */
-function withWaysOut(byHand: Finding[], all: Finding[]): Finding[] {
-  const causeOf = ({ code = '', node, ways }: Finding): Finding | undefined =>
-    ways ? undefined : byHand.find((one) => one.node === node && EXPLAINED_BY[code]?.test(one.code ?? ''));
-  const merged = all.flatMap((one) => causeOf(one) ?? []);
-  return all.flatMap((one): Finding | [] => {
-    if (
-      merged.some(
-        ({ code, node, object }) => one.ways && one.code === code && one.node === node && one.object === object,
-      )
-    )
-      return [];
-    const cause = causeOf(one);
-    return cause ? { ...cause, code: one.code ?? '', severity: one.severity } : one;
-  });
 }
 
 /** A template that is missing, or that the run creates, has its own rules. */

@@ -21,7 +21,9 @@ export async function withDiskCopies<T>(
   change: (options: ChangeOptions) => Promise<T>,
 ): Promise<T> {
   const { stack, log, copyable = [] } = options;
-  const candidates = nodes.filter(({ name, action }) => action === 'replace' && copyable.includes(name));
+  const candidates = nodes.filter(
+    ({ name, action, isVmGone }) => action === 'replace' && !isVmGone && copyable.includes(name),
+  );
   const begun: string[] = [];
   const copied: string[] = [];
   for (const { name } of candidates)

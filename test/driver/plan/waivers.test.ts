@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { withoutNeedlessWaivers } from '../../../driver/plan/preflightReport';
+import { withoutNeedlessWaivers } from '../../../driver/plan/causes';
 
 const { blocker, warning } = findingsAbout('node');
 const about = (node: string) => ({ node, object: 'machine', message: '' });

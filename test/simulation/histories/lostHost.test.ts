@@ -28,3 +28,30 @@ describe('a host that is lost with two of five control planes', () => {
     assert.deepEqual([site.violations(), site.flaws(), (await site.status()).differences], [[], [], []]);
   });
 });
+
+describe('a node that is down for a reason that Proxmox shows', () => {
+  const CAUSES: Record<string, (site: ProxmoxHistory) => unknown> = {
+    'its host is offline': ({ proxmox }) => proxmox.byHand.killHost('thor'),
+    'its VM is paused': ({ proxmox, site }) => {
+      const vm = site.world.machines.of('w2')!;
+      site.world.machines.restartKubelet(Object.assign(vm, { broken: 'kubelet' }));
+      return proxmox.console.run(['qm', 'suspend', String(vm.vmId)]);
+    },
+  };
+  for (const [cause, act] of Object.entries(CAUSES))
+    it(`gets no advice to replace it if ${cause}`, async () => {
+      const site = await ProxmoxHistory.start({ system: 'local-lvm', data: 'local-lvm' });
+      await site.inProxmox(() => act(site));
+      const { blockers = [] } = await site.run(['roll', '--replace', 'w1']);
+      assert.ok(blockers.some(({ code }) => code === 'node-unhealthy'));
+      assert.doesNotMatch(JSON.stringify(blockers), /--replace/);
+    });
+
+  it('gets no copy of a system disk if its VM is gone, because it is away already', async () => {
+    const story: string[] = [];
+    const site = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' }, story);
+    for (const command of ['stop', 'destroy']) await site.shell(['qm', command, '102'], undefined);
+    assert.equal((await site.run(['roll', '--replace', 'c2'])).exitCode, 0);
+    assert.doesNotMatch(story.join('\n'), /while it still serves/);
+  });
+});

@@ -23,6 +23,21 @@ export function inOrder<T extends NodeChange>(changes: T[]): T[] {
   ];
 }
 
+/**
+ * Lets removed and added control planes take turns, so that etcd never lacks more than one member. A removal may come first,
+ * because a small host has no room for both VMs.
+ */
+export function exchangedInTurn<T extends NodeChange>(changes: T[]): T[] {
+  const left = [...changes];
+  const due = (wanted: T['action']): T[] =>
+    left.filter(({ role, action }) => role === 'controlplane' && action === wanted);
+  if (due('remove').length === 0) return changes;
+  return changes.flatMap(() => {
+    const [added] = due('add').length > due('remove').length ? due('add') : [];
+    return left.splice(added ? left.indexOf(added) : 0, 1);
+  });
+}
+
 /** A mistake costs less on a worker. But workers follow the control planes to another endpoint. */
 function settingsOrder<T extends NodeChange>(changes: T[]): T[] {
   const workers = changes.filter(({ role }) => role === 'worker');

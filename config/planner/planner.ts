@@ -6,7 +6,7 @@ import { noDiskFor, noNewVm } from '../nodes/images';
 import type { StackConfig } from '../schema';
 import { keepsVm, OF_SETTINGS, settingsAction, type NodeChange } from './change';
 import { methodOf, needing, ofKind, stepOf, type Difference } from './differences';
-import { firstOfEachKind, inOrder, ownNodeLast } from './order';
+import { exchangedInTurn, firstOfEachKind, inOrder, ownNodeLast } from './order';
 import { reasonsOf } from './reasons';
 
 /** The options of `roll` and `plan` that change the plan. */
@@ -39,7 +39,7 @@ export function planChanges<T extends NodeChange>(pending: T[], config: StackCon
   const refused = pending.flatMap(({ name, differences, metal }) =>
     refusals(name, ofKind(differences, 'setting'), metal ? 'never' : 'now'),
   );
-  const possible = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
+  const possible = exchangedInTurn(pending.filter(({ name }) => !refused.some(({ node }) => node === name)));
   const chosen = possible
     .filter(({ name, role }) => (options.nodes?.includes(name) ?? true) && role === (options.role ?? role))
     .slice(0, options.maxNodes);

@@ -21,17 +21,22 @@ const { blocker, warning } = findingsAbout('etcd');
 
 /** A control plane that leaves must not be needed for the quorum. */
 export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner): Finding[] {
-  return changes
-    .filter((change) => change.role === 'controlplane' && leaves(change))
-    .flatMap((change) => withoutMember(view, change, runner));
+  return changes.flatMap((change, index) => {
+    if (change.role !== 'controlplane' || !leaves(change)) return [];
+    const isLeftAlone = voters(view).length > 1 && votersAfter(view, changes.slice(0, index)) === 1;
+    return [withoutMember(view, change, runner), isLeftAlone ? interruption(change) : []].flat();
+  });
+}
+
+function votersAfter(view: EtcdView, changes: Change[]): number {
+  const count = (action: Change['action']): number =>
+    changes.filter((change) => change.role === 'controlplane' && change.action === action).length;
+  return voters(view).length + count('add') - count('remove');
 }
 
 /** A rollout that removes control planes may leave an etcd that survives fewer failures. */
 export function toleranceFindings(view: EtcdView, changes: Change[]): Finding[] {
-  const count = (action: Change['action']): number =>
-    changes.filter((change) => change.role === 'controlplane' && change.action === action).length;
-  const before = voters(view).length;
-  const after = before + count('add') - count('remove');
+  const [before, after] = [voters(view).length, votersAfter(view, changes)];
   const [had, has] = [before, after].map((members) => Math.floor((members - 1) / 2)) as [number, number];
   if (after < 1 || has >= had) return [];
   const left = after === 1 ? 'only one control plane' : `${after} control planes`;

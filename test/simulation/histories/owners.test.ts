@@ -74,6 +74,27 @@ describe("an owner's cluster", () => {
       await assertSettles();
     });
 
+    for (const flags of [[], ['--max-nodes', '1']])
+      it(`exchanges two control planes in turn with ${['roll', ...flags].join(' ')}`, async () => {
+        for (const n of [4, 5]) {
+          set(`nodes.c${n}`, { role: 'controlplane', vmId: 100 + n, host: 'odin', address: `127.251.0.${n}` });
+          set(`nodes.c${n - 3}`);
+        }
+        const order: string[] = [];
+        for (let run = 0; run < 4; run++) order.push(...(await ops('roll', ...flags)).begun);
+        assert.deepEqual(order, ['c1', 'c4', 'c2', 'c5']);
+      });
+
+    it('says that the API stops, if a control plane gets a release after the others were removed', async () => {
+      for (const node of ['c1', 'c2']) set(`nodes.${node}`);
+      merge('v1.13.1');
+      const outages = (await site.plan())?.warnings.filter(({ code }) => code === 'only-control-plane');
+      assert.deepEqual(
+        outages?.map(({ node }) => node),
+        ['c3'],
+      );
+    });
+
     it('reboots a node whose next VM has another host and address', async () => {
       set('nodes.w2.host', 'odin');
       set('nodes.w2.address', '127.251.0.42');

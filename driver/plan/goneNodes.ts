@@ -9,19 +9,23 @@ import type { StackState } from '../engine/state';
 import type { PlannedNode } from './rollPlan';
 import { proxmoxOf, type RolloutContext } from './rolloutContext';
 
-/**
- * The nodes whose VM no longer exists, although no run has deleted it. A host that is only silent keeps its VMs, and so
- * does a part of a Proxmox cluster without quorum.
- */
+/** The nodes whose VM no longer exists, although no run has deleted it. */
 export function goneNodes(state: StackState, site: ProxmoxSite | undefined): string[] {
-  if (!site?.quorate) return [];
+  if (!site) return [];
   const replaced = state.halfReplacedNodes();
   return state
     .joinedNodes()
-    .filter(({ name, metal }) => !metal && !replaced.includes(name))
-    .filter(({ vmId }) => !site.guests.some(({ vmid }) => vmid === vmId))
-    .filter(({ host }) => !site.hosts.some(({ name, online }) => name === host && !online))
+    .filter((node) => !node.metal && !replaced.includes(node.name) && lacksVm(site, node))
     .map(({ name }) => name);
+}
+
+/** A host that is only silent keeps its VMs, and so does a part of a Proxmox cluster without quorum. */
+export function lacksVm(site: ProxmoxSite | undefined, { vmId, host }: { vmId: number; host: string }): boolean {
+  return (
+    site?.quorate === true &&
+    !site.guests.some(({ vmid }) => vmid === vmId) &&
+    !site.hosts.some(({ name, online }) => name === host && !online)
+  );
 }
 
 /** Marks a node whose VM is gone. If its host is gone, too, only Proxmox knows whether its next VM finds its data. */

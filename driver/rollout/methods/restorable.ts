@@ -3,6 +3,7 @@ import { startStoppedVm } from '@prox-ops/operations/lifecycle/stoppedVm';
 import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { lacksNewParts } from '@prox-ops/operations/methods/inPlace/otherForm';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
@@ -18,6 +19,8 @@ import { ChangeSet } from '../../engine/changes';
 import { preview, type UpdateOptions } from '../../engine/engine';
 import { currentSchematicId } from '../../engine/schematics';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
+import { lacksVm } from '../../plan/goneNodes';
+import { proxmoxOf } from '../../plan/rolloutContext';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { readLease, tryReadLease } from '../common/lease';
@@ -77,7 +80,8 @@ export class Restorable implements Method {
     const progress = await readProgress(this.options.stack, this.name);
     if (!progress.isHalfReplaced) return { machine: 'old' };
     // `restore` looks for the machine where the node last joined.
-    return progress.hasVm && !progress.hasMoved ? this.withOldVm(progress) : { machine: 'changed' };
+    const isThere = progress.hasVm && !progress.hasMoved && !(await this.isVmGone(progress));
+    return isThere ? this.withOldVm(progress) : { machine: 'changed' };
   }
 
   /** Whether `restore` would change the machine configuration, because the stack file was corrected meanwhile. */
@@ -103,6 +107,15 @@ export class Restorable implements Method {
   protected async steps(): Promise<NodeSteps> {
     const { options, name, tracker } = this;
     return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
+  }
+
+  /** Until the last check, the state keeps a VM that was deleted in Proxmox. Without an answer, the VM counts as present. */
+  private async isVmGone({ ready }: NodeProgress): Promise<boolean> {
+    const { stack } = this.options;
+    const node = ready?.inputs.node as NodeTarget | undefined;
+    if (!node || node.metal) return false;
+    const site = await (await proxmoxOf(stack, await stackConfig(stack))).site().catch(unreadable);
+    return lacksVm(site, node);
   }
 
   /** The engine deletes the machine configuration right before the VM, which may be off by then. */

@@ -1,5 +1,7 @@
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { storageOf } from '@prox-ops/operations/clients/proxmox/volumes';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -22,8 +24,8 @@ export function leftDiskFindings(
   const owners = recordedNodes(state).filter(({ keepsDataDisk, metal }) => keepsDataDisk && !metal);
   const planned = planCluster(config).nodes;
   return owners.flatMap(({ name, host }): Finding[] => {
-    const left = (message: string): Finding[] => {
-      const advice = `When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`;
+    const left = (message: string, instead = ''): Finding[] => {
+      const advice = `${instead}When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`;
       return [warning('data-disk-left', { node: name, object: 'data disk', message, advice })];
     };
     const own = nodes.find((node) => node.name === name);
@@ -33,13 +35,16 @@ export function leftDiskFindings(
     if (actions.includes('remove'))
       return left(`The data disk of ${name} is not deleted with the node. It stays on ${host}, and no VM uses it.`);
     const next = actions.includes('replace') && planned.find((node) => node.name === name);
-    if (!next || next.host === host) return [];
+    if (!next || next.host === host || next.dataDisks.length === 0) return [];
+    // A disk that was moved is not on the storage that the stack file names.
+    const used = state.dataVolumes(name).map(storageOf);
     // Proxmox does not list a disabled storage. That has its own blocker.
-    const local = next.dataDisks.find(({ storage }) => storages.some((one) => one.name === storage && !one.shared));
+    const local = used.find((storage) => storages.some((one) => one.name === storage && !one.shared));
     if (!local) return [];
     return left(
-      `${name} gets an empty data disk on ${next.host}, because the hosts do not share the storage ${local.storage}. ` +
+      `${name} gets an empty data disk on ${next.host}, because the hosts do not share the storage ${local}. ` +
         `Its current one stays on ${host}.`,
+      `To take the data along instead: ${packagePath('docs/storage.md#take-a-data-disk-to-another-host')}\n`,
     );
   });
 }

@@ -1,5 +1,5 @@
 import { settingSubject } from '@prox-ops/operations/preflight/lostSettings';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import type { Finding, Ways } from '@prox-ops/operations/runtime/finding';
 import { nodeSubject, subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { changesSettings, isDrained, keepsVm } from '../../../config/planner/change';
 import { type Difference, ofKind } from '../../../config/planner/differences';
@@ -12,6 +12,7 @@ import type { Comparison } from './compare';
 import { type Drift, isByHand } from './drift';
 import { handFinding } from './findings';
 import { REGISTRATION } from './vmState';
+import { command } from './ways';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { type Change, isTouched } from '../../engine/changes';
@@ -40,6 +41,9 @@ export function findingsOfPlan(
     const { node, of } = drift;
     const own = changes.filter(({ name }) => name === node);
     if (isAcceptedLoss(config, drift) && own.length > 0) return [];
+    const host = own.find(replacesVm)?.vmHost;
+    const isLeft = host !== undefined && host !== sides.get(node)?.wanted.host;
+    if (drift.action === 'move-data-disk' && isLeft) return beforeOtherHost(drift, host);
     if (isProtectedBy(own, drift)) return [];
     if (of !== 'power')
       return handFinding(
@@ -89,6 +93,14 @@ function blocksDeletion(changes: PlannedNode[], { action, of }: Drift): boolean 
 function isProtectedBy(changes: PlannedNode[], { action, ways }: Drift): boolean {
   const stops = changes.some((one) => one.action === 'restart' || replacesVm(one));
   return action === 'move-data-disk' && stops && ways?.keep?.command !== undefined;
+}
+
+/** A VM on another host finds a data disk only through its holder. */
+function beforeOtherHost(drift: Drift & { ways: Ways }, host: string): Finding {
+  const key = `nodes.${drift.node}.host`;
+  const roll = command(`protect the disk first, set ${key}: ${host}, and run`, 'roll');
+  const message = `${drift.node} cannot get a VM on another host yet, which would have an empty data disk. ${drift.message}`;
+  return handFinding({ ...drift, message, ways: { undo: { ...roll, edits: [{ key, value: host }] } } }, true);
 }
 
 /** Whether the change sends a request to the machine. Other hardware does not, and may be what lets its VM start. */

@@ -1,9 +1,18 @@
 import assert from 'node:assert/strict';
 import type { ProxmoxSite } from '@prox-ops/operations';
-import { IDENTITY_TYPE, StackState } from '../../../driver/engine/state';
+import { DATA_DISK_TYPE, IDENTITY_TYPE, StackState } from '../../../driver/engine/state';
 import { leftDiskFindings } from '../../../driver/plan/leftDisks';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { StackFile } from '../../simulation/stackFile';
+
+const NODE = 'urn:pulumi:s::p::prox-ops:node:TalosNode';
+const DISK = {
+  urn: `${NODE}$${DATA_DISK_TYPE}::w1-data`,
+  parent: `${NODE}::w1`,
+  type: DATA_DISK_TYPE,
+  inputs: {},
+  outputs: { volume: 'local:vm-1000111-disk-0' },
+};
 
 describe('the data disk of a node that leaves its host', () => {
   /** The stack file has w1 on odin, with its data disk on the storage `local`. */
@@ -14,7 +23,7 @@ describe('the data disk of a node that leaves its host', () => {
     host: string,
     { shared = false, keepsDataDisk = true, name = 'local' } = {},
   ) {
-    const resources = [{ urn: '', type: IDENTITY_TYPE, inputs: { node: { name: 'w1', host, keepsDataDisk } } }];
+    const resources = [{ urn: '', type: IDENTITY_TYPE, inputs: { node: { name: 'w1', host, keepsDataDisk } } }, DISK];
     const state = new StackState({ version: 3, deployment: { resources } });
     const storages = [{ name, shared }] as ProxmoxSite['storages'];
     return leftDiskFindings([{ name: 'w1', action }], { config, state }, storages).map(({ message }) => message);

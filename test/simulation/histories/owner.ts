@@ -290,9 +290,17 @@ export class Owner {
     const ended = await this.run(['roll', ...flags], killedAt, meanwhile);
     // A release that was set by hand and is undone has never been one of the stack file, so it is no way back.
     const isUndone = (name: string): boolean => flags.some((flag) => flag.includes(`acceptMissing=${name}:`));
+    // Nor is the release of a new VM that a killed run has left before it joined.
+    const interrupted = this.wasKilled ? ended.begun[0] : undefined;
     this.wasKilled = ended.exitCode === 'killed' || (this.wasKilled && ended.exitCode !== 0);
     for (const [name, now] of Object.entries(await this.site.nodes()))
-      if (before[name]?.runs && now.runs && !isUndone(name) && releaseOf(before[name]) !== releaseOf(now))
+      if (
+        before[name]?.runs &&
+        now.runs &&
+        !isUndone(name) &&
+        name !== interrupted &&
+        releaseOf(before[name]) !== releaseOf(now)
+      )
         this.ranBefore.set(name, releaseOf(before[name]));
     if (ended.blockers?.length === 0 && ended.exitCode !== 0 && ended.exitCode !== 'killed')
       throw new Broken(`the plan had no blocker, but roll ended with ${ended.exitCode}\n${ended.output}`);

@@ -36,7 +36,9 @@ export async function actionFindings(stack: Stack, request: PreflightRequest, kn
   const { config, halfMade } = known;
   const ofVms = request.changes.filter(({ metal }) => !metal);
   // A half-made VM has its own finding. Another one, that its address is in use, would only confuse.
-  const others = request.changes.filter(({ vmId }) => !halfMade.some(({ vm }) => vm.vmId === vmId));
+  const others = request.changes.filter(
+    ({ vmId, nextVmId = vmId }) => !halfMade.some(({ vm }) => vm.vmId === nextVmId),
+  );
   const { nodes } = planCluster(config);
   const added = others.filter((change) => isUnbuilt(change) && !change.metal);
   const { isVipFree = added.length === nodes.length } = known;

@@ -39,6 +39,7 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
   const template = cluster.templates.find(({ key }) => key === planned.template && host === planned.host);
   return {
     ...node,
+    ...(node.oldVmId !== undefined && { vmId: node.oldVmId, nextVmId: node.vmId }),
     address: planned.address,
     ...(planned.etcdAddresses && { etcdAddresses: planned.etcdAddresses }),
     host,

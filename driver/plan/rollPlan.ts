@@ -35,6 +35,8 @@ import { vmAddress } from '../engine/halfMade';
 export interface PlannedNode extends NodeChange {
   /** 0 without a VM. */
   vmId: number;
+  /** Id of the current VM, if the next one gets another. */
+  oldVmId?: number;
   /** Name of the current VM in the state. */
   vmName?: string;
   /** Proxmox host of the current VM when the node last joined. */
@@ -225,6 +227,7 @@ function isProvider(change: Change): boolean {
 export function plannedNode(name: string, resources: Change[]): PlannedNode {
   const vm = vmOf(resources);
   const inputs = vm?.after ?? vm?.before ?? {};
+  const oldVmId = vm?.before?.vmId ?? inputs.vmId;
   const to = talosOf(vm?.after) ?? releaseOf(resources, 'after')?.talos ?? '';
   const from = talosOf(vm?.before) ?? (vm?.before && releaseOf(resources, 'before')?.talos);
   const differences = vm ? differencesOf(vm, resources) : [];
@@ -236,6 +239,7 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
     role: isControlPlane(inputs, vm?.role) ? 'controlplane' : 'worker',
     ...(vm?.type === IDENTITY_TYPE && { metal: true }),
     vmId: Number(inputs.vmId),
+    ...(action === 'replace' && oldVmId !== inputs.vmId && { oldVmId: Number(oldVmId) }),
     ...(typeof vm?.before?.name === 'string' && { vmName: vm.before.name }),
     ...(action === 'add' && halfBuiltVm(vm)),
     ...joinedOn(resources),

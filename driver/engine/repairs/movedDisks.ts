@@ -33,8 +33,10 @@ export async function followMovedDisks(
     if (known === '') continue;
     const own = resources.filter(({ urn, parent }) => nodeOf(urn, parent) === order.node);
     const [vm, ready] = [VM_TYPE, NODE_READY_TYPE].map((wanted) => own.find(({ type }) => type === wanted));
+    // The disk's resource is not updated when its node gets another VM id.
+    const user = { ...order, vmId: Number(vm?.inputs?.['vmId'] ?? order.vmId) };
     // The check before the deletion of a VM asks again.
-    const volume = await volumeOf(proxmox.writer, vms, order, valueAt(vm?.inputs, ['name'])).catch(
+    const volume = await volumeOf(proxmox.writer, vms, user, valueAt(vm?.inputs, ['name'])).catch(
       onError([ProxmoxError, PreconditionFailed], () => undefined),
     );
     if (volume === undefined) continue;

@@ -20,7 +20,7 @@ export async function refuseImpossibleVm(step: Step): Promise<void> {
   const { session, ctx } = step;
   await refuseAbsentDevices(step);
   if (!ctx.needs || ctx.successor === null) return;
-  const { name, host } = ctx.successor ?? step.node;
+  const { name, host, vmId } = ctx.successor ?? step.node;
   const { templateVmId, storages, bridges, pool, volumes = {} } = ctx.needs;
   const site = await session.proxmox.site();
   const hardware = { cores: 0, bridges, disks: storages.map((storage) => ({ storage, size: 0 })) };
@@ -29,6 +29,11 @@ export async function refuseImpossibleVm(step: Step): Promise<void> {
     hostProblems(site, { name, host, hardware, pci: [], ...(pool !== undefined && { pool }) }),
   ];
   refuseBlockers(ofHost.flat(), { next: 'retry' });
+  if (vmId !== step.node.vmId && site.guests.some(({ vmid }) => vmid === vmId))
+    throw new PreconditionFailed({
+      message: `${name} cannot get a new VM, because another guest has the id ${vmId}.`,
+      remedy: `give ${name} another vmId in the stack file`,
+    });
   const template = { vmId: templateVmId, host };
   if (!hasTemplate(site, template))
     throw new PreconditionFailed({

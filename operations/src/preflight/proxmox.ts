@@ -142,13 +142,25 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
 function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): Finding[] {
   // Proxmox does not report what a host has while it is offline, and that is a blocker already.
   if (site.hosts.some(({ name, online }) => name === change.host && !online)) return [];
+  const next = { ...change, vmId: change.nextVmId ?? change.vmId };
   return [
     template(site, change, prepare),
     memory(site, change),
     diskSpace(site, change),
     hostProblems(site, change),
-    keepsVm(change) ? [] : [...creationProblems(site, change), ...holderProblems(site, change)],
+    keepsVm(change) ? [] : [...creationProblems(site, next), ...holderProblems(site, next)],
+    otherId(change),
   ].flat();
+}
+
+function otherId({ name: node, vmId, nextVmId }: NodeChange): Found {
+  if (nextVmId === undefined) return [];
+  return warning('vm-id-changes', {
+    node,
+    object: `VM id ${nextVmId}`,
+    message: `A Proxmox backup job that names VM ${vmId} will no longer cover ${node}, because VM ${nextVmId} replaces that VM.`,
+    advice: 'Correct such a job after the rollout (Datacenter, Backup).',
+  });
 }
 
 type NewVm = VmDevices & { hardware: Omit<NodeChange['hardware'], 'memory'> };

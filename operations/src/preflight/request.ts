@@ -9,6 +9,8 @@ export interface NodeChange extends WithAction {
   /** It has no VM. */
   metal?: true;
   vmId: number;
+  /** Only if its next VM gets another id than the current one. */
+  nextVmId?: number;
   /** Name of the current VM if it differs from the node's name. An adopted VM keeps its name until it is replaced. */
   vmName?: string;
   /** The Proxmox host of the current VM. A VM on another host is not deleted. */

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { edited } from './edits';
+import { ProxmoxHistory, WITH_PHOTOS } from './proxmoxHistory';
+
+describe('a worker with a data disk that gets another place', () => {
+  let site: ProxmoxHistory;
+  let story: string[];
+
+  beforeEach(async () => (site = await ProxmoxHistory.start({ system: 'ceph', data: 'local-lvm' }, (story = []))));
+
+  const set = (key: string, value: unknown) => void (site.text = edited(site.text, [{ key: `nodes.${key}`, value }]));
+  const qm = async (words: string) =>
+    assert.equal((await site.shell(['qm', ...words.split(' ')], undefined)).output, '');
+  const ops = async (...args: string[]) =>
+    assert.equal((await site.run(args)).exitCode, 0, story.slice(-20).join('\n'));
+  const codes = async (of: 'blockers' | 'warnings') => (await site.plan())![of].map(({ code }) => code);
+  const assertWhole = async () =>
+    assert.deepEqual([site.violations(), site.flaws(), (await site.status()).differences], [[], [], []]);
+
+  it('takes its data to another host as the plan advises', async () => {
+    await qm('disk move 111 scsi1 ceph');
+    await ops('roll');
+    await qm('migrate 111 thor --online');
+    set(`${WITH_PHOTOS}.host`, 'thor');
+    await ops('roll');
+    await ops('roll', '--replace', WITH_PHOTOS);
+    await assertWhole();
+  });
+
+  it('stays on its host until a moved disk is protected, and then keeps that disk', async () => {
+    const { text } = site;
+    await qm('disk move 113 scsi1 ceph');
+    set('w3.host', 'thor');
+    assert.deepEqual(await codes('blockers'), ['data-disk-unprotected']);
+    site.text = text;
+    await ops('roll');
+    set('w3.host', 'thor');
+    assert.deepEqual(await codes('warnings'), []);
+    await ops('roll');
+    await assertWhole();
+  });
+
+  it('has a plan that checks its present VM, and not the one with its next id', async () => {
+    set('w3.vmId', 150);
+    assert.deepEqual(await codes('warnings'), ['vm-id-changes']);
+  });
+
+  it('keeps its VM if another guest takes its next id during the drain', async () => {
+    set('w3.vmId', 150);
+    const act = () => void site.proxmox.byHand.create({ name: 'mine', vmid: 150, host: 'thor', options: {} });
+    assert.equal((await site.run(['roll'], undefined, { phases: 2, act })).exitCode, 3);
+    assert.equal(site.proxmox.running(113), true);
+  });
+
+  it('is replaced after a move of its disk that follows a new id', async () => {
+    set('w3.vmId', 150);
+    await ops('roll');
+    await qm('disk move 150 scsi1 ceph');
+    await ops('roll', '--replace', 'w3');
+    await assertWhole();
+  });
+
+  for (const other of ['w3', 'w2'])
+    it(`gets its VM after a killed run and an edit of ${other}, if the old VM was deleted in Proxmox`, async () => {
+      for (const command of ['stop', 'destroy']) await qm(`${command} 113`);
+      assert.equal((await site.run(['roll', '--replace', 'w3'], 3)).exitCode, 'killed');
+      set(`${other}.address`, '127.251.0.77');
+      await ops('roll');
+      await assertWhole();
+    });
+});

@@ -72,9 +72,10 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
   const access = await clusterAccess(stack, config);
   const { deps, clock } = clusterPorts(stack);
   const session = await deps.connect(access, clock);
-  const joined = (await readState(stack)).joinedNodes().map(({ name }) => name);
+  const joined = (await readState(stack)).joinedNodes().filter(({ name }) => name in config.nodes);
   const context = {
-    members: joined.filter((name) => name in config.nodes),
+    members: joined.map(({ name }) => name),
+    withDataDisks: joined.filter(({ keepsDataDisk, metal }) => keepsDataDisk && !metal),
     session,
     access,
     settings: settingsOfSteps(stack, config),

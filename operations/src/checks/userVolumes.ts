@@ -4,13 +4,17 @@ import { askNodes } from '../clients/askNodes.js';
 import { isChecked, verdict, type Check, type CheckContext, type Symptom, symptom } from '../cluster/check.js';
 import { nextBootFindings } from '../node/bootGuard.js';
 import { problemsOfVolumes } from '../node/nextBoot.js';
-import { mismatchText } from '../runtime/errors.js';
+import { mismatchText, onError } from '../runtime/errors.js';
+import { keyOf } from '../clients/diskSlots.js';
+import { ProxmoxError } from '../clients/proxmox/request.js';
+import type { NodeTarget } from '../runtime/contract.js';
+import { proxOps } from '../runtime/remedy.js';
 
 /** Talos reports a machine as ready without its user volumes. A rollout asks only the node that it has changed. */
 export const userVolumesCheck: Check = {
   id: 'volumes',
   describe: 'Talos has mounted every user volume, and can open all volumes at the next boot',
-  how: 'Talos: volumestatuses, mountstatuses and machineconfig of every node that is Ready',
+  how: 'Talos: volumestatuses, mountstatuses and machineconfig of every node that is Ready. Proxmox: the disks of its VM',
   run: async (ctx) => {
     const { kubernetes } = ctx.session;
     const nodes = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).flatMap((node) => {
@@ -19,12 +23,37 @@ export const userVolumesCheck: Check = {
       return address !== undefined && holds(node, 'Ready') && isChecked(ctx, name) ? [{ name, address }] : [];
     });
     const answers = [...(await askNodes(nodes, ({ name, address }) => symptomsOf(ctx, name, address)))];
-    const problems = answers.flatMap(([, answer]) => ('found' in answer ? answer.found : []));
+    const withDisks = (ctx.withDataDisks ?? []).filter(({ name }) => nodes.some((node) => node.name === name));
+    const detached = await Promise.all(
+      withDisks.map((node) => detachedDisks(ctx, node).catch(onError([ProxmoxError], () => undefined))),
+    );
+    const problems = [
+      ...answers.flatMap(([, answer]) => ('found' in answer ? answer.found : [])),
+      ...detached.flatMap((found) => found ?? []),
+    ];
     const silent = answers.filter(([, answer]) => 'trouble' in answer).map(([name]) => name);
+    if (detached.includes(undefined)) silent.push('Proxmox');
     const unknown = silent.length > 0 ? `; no answer from ${silent.join(', ')}` : '';
     return verdict(problems, 'mounted user volumes', `none is missing${unknown}`);
   },
 };
+
+/** Linux keeps a file system mounted when its disk is unplugged. */
+async function detachedDisks(
+  { session }: CheckContext,
+  { name, vmId, dataSlots = [1] }: NodeTarget,
+): Promise<Symptom[]> {
+  const { config } = (await session.proxmox.vm(vmId)) ?? {};
+  return dataSlots
+    .map((slot) => keyOf({ slot }))
+    .filter((key) => config && config[key] === undefined)
+    .map((key) =>
+      symptom(
+        `${name}: its data disk ${key} is detached`,
+        `VM ${vmId} of ${name} lacks its data disk ${key}. To see what to do: ${proxOps('status')}`,
+      ),
+    );
+}
 
 async function symptomsOf(
   { session: { talos }, settings }: CheckContext,

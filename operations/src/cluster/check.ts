@@ -1,5 +1,5 @@
 import type { Session } from '../clients/session.js';
-import type { Clock, ClusterAccess, Settings } from '../runtime/contract.js';
+import type { Clock, ClusterAccess, NodeTarget, Settings } from '../runtime/contract.js';
 import type { Left } from '../runtime/waiting.js';
 import { listed, type Mismatch } from '../runtime/errors.js';
 import { firstMessages } from '../runtime/finding.js';
@@ -21,6 +21,8 @@ export interface CheckContext {
   only?: string;
   /** Names of nodes that Kubernetes must know. */
   members?: readonly string[];
+  /** Those of them whose VM must have data disks. */
+  withDataDisks?: NodeTarget[];
 }
 
 /** Whether problems of this node count. */

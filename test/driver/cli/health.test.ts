@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { ProxmoxHistory } from '../../simulation/histories/proxmoxHistory';
 import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
 
@@ -24,6 +25,13 @@ describe('prox-ops health NODE', () => {
 
   it('fails without a name if Kubernetes has lost a node of the cluster', async () => {
     assert.match(await health(undefined, 'w1'), /^false .*Kubernetes has no node w1/);
+  });
+
+  it('fails if a data disk was detached from a running VM', async () => {
+    const site = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
+    await site.shell(['qm', 'set', '111', '--delete', 'scsi1'], undefined);
+    const { summary } = await site['read']('health', ({ stack }) => healthOf(stack));
+    assert.match(summary, /volumes: w1: its data disk scsi1 is detached$/);
   });
 
   it('reports on that node alone', async () => {

@@ -40,14 +40,15 @@ export async function surveyProxmox(proxmox: Api, cluster: string, resources: St
     if (machine.found === 'ours')
       survey.changed.push(...changeOf(node, entry?.inputs, await readConfig(proxmox, machine)));
   }
-  for (const { vmid: vmId, node: host, name = '', template, tags } of rows) {
+  for (const { vmid: vmId, node: host, name = '', template, tags, status } of rows) {
     const has = (tag: string): boolean => tagsIn(tags).includes(tag);
     if (!has('prox-ops')) continue;
+    // A node may have got another id since. A backup that was restored with another id is off.
+    const isKnown = survey.nodes.some((vm) => vm.name === name && (vm.found !== 'gone' || status !== 'running'));
     if (template === 1) {
       const { description = '' } = await readConfig(proxmox, { host, vmId });
       survey.templates.push({ vmId, host, name, description: description.trimEnd() });
-    } else if (has(cluster) && (has('controlplane') || has('worker')) && !survey.nodes.some((vm) => vm.name === name))
-      survey.added.push(name);
+    } else if (has(cluster) && (has('controlplane') || has('worker')) && !isKnown) survey.added.push(name);
   }
   const online = site.hosts.filter((host) => host.online).map(({ name }) => name);
   survey.missing.push(...(await missingImages(proxmox, resources, online)));
@@ -117,7 +118,7 @@ async function missingImages(proxmox: Api, resources: StateEntry[], hosts: strin
 export function openPoints({ nodes, added }: Survey): string[] {
   const newer = `Restore a newer archive in an empty folder, or read the cluster again: ${proxOps('adopt --overwrite')}`;
   const ofNodes = nodes.flatMap(({ node, vmId, found, evidence }) => {
-    if (found === 'ours') return [];
+    if (found === 'ours' || (found === 'gone' && added.includes(node))) return [];
     if (found === 'unknown')
       return [`${node} could not be compared, because ${evidence}. When it answers, run this command again.`];
     if (found !== 'gone') return [`${node}: VM ${vmId}: ${evidence}. ${newer}`];

@@ -1,6 +1,8 @@
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { type Drift, driftBy } from './drift';
 import type { Readers, Recorded, Sides } from './sides';
@@ -35,7 +37,7 @@ function isInNetworkOf({ net0: own }: VmOptions, { net0: other }: VmOptions): bo
   return other !== undefined && ['bridge', 'tag', 'link_down'].every((part) => other[part] === own?.[part]);
 }
 
-export function clonesByHand({ recorded, live: { clones = [] } }: Sides): Drift[] {
+export function clonesByHand({ recorded, live: { row, clones = [] } }: Sides): Drift[] {
   const { name: node, address } = recorded.node;
   return clones.map(({ vmid, name = 'no name', node: host, status }) => {
     const about = { node, of: 'vm', setting: `clone ${vmid}` } as const;
@@ -45,6 +47,11 @@ export function clonesByHand({ recorded, live: { clones = [] } }: Sides): Drift[
       return driftBy('clone', about, `${clone}, and would take its address ${address} when ${host} boots.`, {
         undo: onHost('keep the copy off', host, stayOff),
       });
+    if (row === null && name === node) {
+      const message = `VM ${vmid} runs as ${node}, but the state has VM ${recorded.node.vmId}, which does not exist.`;
+      const text = `If prox-ops has created VM ${vmid}, this state is too old: see ${LOST_STATE}\nIf you have restored that VM from a backup, shut it down, and run: ${proxOps('status')}`;
+      return driftBy('clone-start', about, message, { undo: { text } });
+    }
     // At a shutdown, Talos would drain the real node, which has the same name.
     return driftBy('clone-start', about, `${clone}, and runs with its address ${address}, so ${node} is not changed.`, {
       undo: onHost('stop the copy and keep its disks', host, stayOff, ['qm', 'stop', vmid]),

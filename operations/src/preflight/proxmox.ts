@@ -74,15 +74,7 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
   const about = { node: change.name, object: `VM ${change.vmId}` } as const;
   // The state has the VM of a node whose first join was interrupted.
   if (change.action === 'add' && guest && guest.name === change.vmName) return wrongMachine(change, guest, about);
-  if (change.action === 'add' && guest)
-    return blocker('vm-id-in-use', {
-      ...about,
-      message: `${change.name} cannot be created, because its VM id ${change.vmId} belongs to ${guest.name === change.name ? 'a VM of that name' : guest.name || 'another guest'} on ${guest.host}.`,
-      remedy:
-        guest.name === change.name
-          ? `the Pulumi state does not know this VM. Never delete it: restore a newer state, see ${LOST_STATE}`
-          : `give ${change.name} another vmId in the stack file, or adopt the VM`,
-    });
+  if (change.action === 'add' && guest) return idInUse(change.name, guest);
   if (change.action === 'add' || change.action === 'finish') return [];
   if (!guest) return deletedMachine(change, about);
   const place = hosts.find(({ name }) => name === guest.host);
@@ -100,6 +92,18 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
     ...ofHost,
     message: `${change.name} cannot be changed, because its VM is on ${guest.host}, which is offline and may return.`,
     advice: `Start that host. If it never returns: ${DEAD_HOST}`,
+  });
+}
+
+function idInUse(node: string, guest: SiteGuest): Finding {
+  return blocker('vm-id-in-use', {
+    node,
+    object: `VM ${guest.vmid}`,
+    message: `${node} cannot be created, because its VM id ${guest.vmid} belongs to ${guest.name === node ? 'a VM of that name' : guest.name || 'another guest'} on ${guest.host}.`,
+    remedy:
+      guest.name === node
+        ? `the Pulumi state does not know this VM. Never delete it: restore a newer state, see ${LOST_STATE}`
+        : `give ${node} another vmId in the stack file, or adopt the VM`,
   });
 }
 
@@ -149,12 +153,14 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
     diskSpace(site, change),
     hostProblems(site, change),
     keepsVm(change) ? [] : [...creationProblems(site, next), ...holderProblems(site, next)],
-    otherId(change),
+    otherId(site, change),
   ].flat();
 }
 
-function otherId({ name: node, vmId, nextVmId }: NodeChange): Found {
+function otherId({ guests }: ProxmoxSite, { name: node, vmId, nextVmId }: NodeChange): Found {
   if (nextVmId === undefined) return [];
+  const guest = guests.find(({ vmid }) => vmid === nextVmId);
+  if (guest) return idInUse(node, guest);
   return warning('vm-id-changes', {
     node,
     object: `VM id ${nextVmId}`,

@@ -210,11 +210,14 @@ describe('what an owner does in Proxmox', () => {
     assert.deepEqual((await compare()).drifts, []);
   });
 
-  it('names a backup that was restored with another id, also if the VM of its node is gone', async () => {
+  it('advises to stop a restored copy, unless it may be the VM that a newer state has', async () => {
     const { byHand } = lab.cluster;
     byHand.restore(byHand.backup(vmId), { vmid: 301, host });
-    await run(`qm stop ${vmId}`, `qm destroy ${vmId}`, 'qm start 301');
+    await run('qm start 301');
     assert.deepEqual(adviceOf((await compare()).drifts[0]!).command, ['qm', 'stop', '301']);
+    await run(`qm stop ${vmId}`, `qm destroy ${vmId}`);
+    const { command, text } = adviceOf((await compare()).drifts[0]!);
+    assert.deepEqual([command, /state is too old/.test(text)], [undefined, true]);
   });
 
   it('calls a snapshot a snapshot among the settings that a new VM lacks', async () => {

@@ -85,6 +85,11 @@ describe('the state of an archive', () => {
     assert.match(openPoints(await survey([], false)).join(), /w1 could not be compared/);
   });
 
+  it('advises no new VM for a node that runs with another id', async () => {
+    const [first = '', ...others] = openPoints(await survey([{ ...W1, vmid: 102, status: 'running' }]));
+    assert.deepEqual([/w1.*adopt --overwrite/.test(first), others], [true, []]);
+  });
+
   it("forgets a lost cluster, but not its secrets or the user's resources in other systems", () => {
     const state = byName(withoutCluster(STATE));
     assert.deepEqual(Object.keys(state), ['stack', 'home', 'shared', 'secrets', 'template-a', 'dns']);

@@ -1,6 +1,7 @@
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { storageOf } from '@prox-ops/operations/clients/proxmox/volumes';
-import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import type { NodeChange } from '@prox-ops/operations/preflight/request';
+import { adviceOf, type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../config/plan';
@@ -44,9 +45,26 @@ export function leftDiskFindings(
     return left(
       `${name} gets an empty data disk on ${next.host}, because the hosts do not share the storage ${local}. ` +
         `Its current one stays on ${host}.`,
-      `To take the data along instead: ${packagePath('docs/storage.md#take-a-data-disk-to-another-host')}\n`,
+      takingAlong(),
     );
   });
+}
+
+/** A replacement on another host counts on no data disk, so a last copy blocks it even on shared storage. */
+export function withWayToOtherHost(findings: Finding[], changes: NodeChange[], state: StackState): Finding[] {
+  const moved = changes.filter(
+    ({ name, action, host, vmHost = host, isVmGone }) =>
+      action === 'replace' && host !== vmHost && !isVmGone && state.keepsDataDisk(name),
+  );
+  return findings.map((one) =>
+    one.code === 'last-copy' && moved.some(({ name }) => name === one.node)
+      ? { ...one, advice: takingAlong() + adviceOf(one) }
+      : one,
+  );
+}
+
+function takingAlong(): string {
+  return `To take the data disk along, migrate the VM instead: ${packagePath('docs/storage.md#take-a-data-disk-to-another-host')}\n`;
 }
 
 function emptyDisk(node: string, host: string): Finding {

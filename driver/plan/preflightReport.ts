@@ -19,7 +19,7 @@ import { withAdviceOfProxmox, withoutNeedlessWaivers, withWaysOut } from './caus
 import { etcdPathFindings } from './etcdPath';
 import { failureFindings } from './failures';
 import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
-import { leftDiskFindings } from './leftDisks';
+import { leftDiskFindings, withWayToOtherHost } from './leftDisks';
 import { machineReport, type ComparedPlan } from './machines/report';
 import { kubeletRestarts } from './kubeletRestarts';
 import { nextBoots } from './nextBoots';
@@ -99,7 +99,9 @@ export async function preflightReport(
     ...(plan.refused ?? []),
     ...halfMadeFindings(halfMade),
     // A half-made VM has its own finding. Another one, that its id is in use, would only confuse.
-    ...findings.filter(({ object }) => !halfMade.some(({ vm }) => object === `VM ${vm.vmId}`)),
+    ...withWayToOtherHost(findings, request.changes, context.state).filter(
+      ({ object }) => !halfMade.some(({ vm }) => object === `VM ${vm.vmId}`),
+    ),
     ...(live && nodes.length > 0 ? await admissionFindings(await connectKubernetes(stack, config), live, request) : []),
     ...machines.findings,
     ...(site ? leftDiskFindings(plan.nodes, context, site.storages) : []),

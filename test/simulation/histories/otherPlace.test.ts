@@ -20,8 +20,9 @@ describe('a worker with a data disk that gets another place', () => {
   it('takes its data to another host as the plan advises', async () => {
     await qm('disk move 111 scsi1 ceph');
     await ops('roll');
-    await qm('migrate 111 thor --online');
     set(`${WITH_PHOTOS}.host`, 'thor');
+    assert.match((await site.run(['roll'])).output, /migrate the VM instead/);
+    await qm('migrate 111 thor --online');
     await ops('roll');
     await ops('roll', '--replace', WITH_PHOTOS);
     await assertWhole();
@@ -43,6 +44,8 @@ describe('a worker with a data disk that gets another place', () => {
   it('has a plan that checks its present VM, and not the one with its next id', async () => {
     set('w3.vmId', 150);
     assert.deepEqual(await codes('warnings'), ['vm-id-changes']);
+    await qm('clone 113 150 --full 1 --name w3');
+    assert.deepEqual(await codes('blockers'), ['vm-id-in-use']);
   });
 
   it('keeps its VM if another guest takes its next id during the drain', async () => {

@@ -65,9 +65,11 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
   }
 }
 
-function nodeEndText({ outcome, ms }: Extract<Recorded, { type: 'node.finished' }>): string {
+function nodeEndText({ outcome, ms, message }: Extract<Recorded, { type: 'node.finished' }>): string {
   if (outcome === 'refused' || outcome === 'locked') return 'not changed';
-  return outcome === 'unfinished' ? `the change has failed after ${duration(ms)}` : `${outcome} in ${duration(ms)}`;
+  if (outcome !== 'unfinished') return `${outcome} in ${duration(ms)}`;
+  // Without a message, the reason is that of the whole run, and may be no failure of this node.
+  return `${message === undefined ? 'not finished' : 'the change has failed'} after ${duration(ms)}`;
 }
 
 export function outcomeText({ outcome, ms, exitCode }: { outcome: string; ms: number; exitCode?: number }): string {

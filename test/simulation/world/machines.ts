@@ -220,7 +220,7 @@ export class Machines {
       this.etcd.start({ name: node.name, address: vm.address, disk: vm.generation });
     if (vm.broken === 'kubelet') return;
     this.later(vm, KUBELET, () => this.register(vm, node));
-    if (node.satellite) this.startSatellite(vm, KUBELET);
+    if (node.satellite && !vm.isClone) this.startSatellite(vm, KUBELET);
   }
 
   private startSatellite(vm: Vm, wait: number): void {

@@ -34,6 +34,7 @@ import { endpointFindings } from './endpoint';
 import { clusterPorts } from '../engine/ports';
 import type { MachineDifference } from './rollPlan';
 import { planPorts } from './ports';
+import { updatedVmFindings } from './updatedVms';
 import { unanswered } from './unanswered';
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { FullPlan } from './readPlan';
@@ -62,7 +63,7 @@ export interface ParallelPlan {
 
 export async function preflightReport(
   stack: Stack,
-  plan: ComparedPlan & Partial<Pick<FullPlan, 'pending'>>,
+  plan: ComparedPlan & Partial<Pick<FullPlan, 'pending' | 'changes'>>,
   context: RolloutContext,
 ): Promise<PreflightReport> {
   const { config, snapshot, halfMade } = context;
@@ -75,6 +76,9 @@ export async function preflightReport(
   const [live, site] = [kubernetesIn(context), siteIn(context)];
   // Nothing in the cluster blocks settings that need no drain: they may be the cure.
   const nodes = plan.nodes.filter(({ action }) => action !== 'apply');
+  const applied = (plan.changes ?? []).filter(({ node }) =>
+    plan.nodes.some(({ name, action }) => name === node && action === 'apply'),
+  );
   const request = preflightRequest({ ...plan, nodes }, config);
   const { findings, replicas, storage }: Preflight =
     'unbuilt' in snapshot
@@ -105,6 +109,7 @@ export async function preflightReport(
     ...(live && nodes.length > 0 ? await admissionFindings(await connectKubernetes(stack, config), live, request) : []),
     ...machines.findings,
     ...(site ? leftDiskFindings(plan.nodes, context, site.storages) : []),
+    ...(site ? updatedVmFindings([...applied, ...(plan.remaining ?? [])], site) : []),
     ...(await actionFindings(stack, request, { ...context, site, inProgress })),
     ...(site ? await templateDisks(await proxmoxOf(stack, config), site, request) : []),
   ]);

@@ -153,10 +153,11 @@ export class StackState {
     );
   }
 
-  /** The volumes of the node's data disks. */
-  dataVolumes(node: string): string[] {
+  /** The volumes of the node's data disks, by slot. */
+  dataVolumes(node: string): Record<number, string> {
     const disks = this.ofNode(node).filter(({ type }) => type === DATA_DISK_TYPE) as RawResource[];
-    return disks.flatMap(({ outputs }) => (plain(outputs) as { volume?: string } | undefined)?.volume || []);
+    const known = disks.map(({ outputs = {} }) => plain(outputs) as { order?: { slot?: number }; volume?: string });
+    return Object.fromEntries(known.flatMap(({ order, volume }) => (volume ? [[order?.slot ?? 1, volume]] : [])));
   }
 
   /** Outputs of the program. Never print them. */

@@ -43,6 +43,7 @@ export async function withGoneVm(
   if (dataDisks.length === 0 || !site.hosts.some((one) => one.name === host && one.online)) return gone;
   const { writer } = await proxmoxOf(stack, config);
   const disks = eachDisk({ cluster: config.cluster.name, node: name, vmId, host, slots: dataDiskSlots(dataDisks) });
-  const kept = await Promise.all(disks.map((disk) => outlivesHost(writer, disk, state.dataVolumes(name))));
+  const volumes = state.dataVolumes(name);
+  const kept = await Promise.all(disks.map((disk) => outlivesHost(writer, disk, volumes[disk.slot ?? 1])));
   return kept.every(Boolean) ? { ...gone, keepsDataDisk: true } : gone;
 }

@@ -38,7 +38,7 @@ export function leftDiskFindings(
     const next = actions.includes('replace') && planned.find((node) => node.name === name);
     if (!next || next.host === host || next.dataDisks.length === 0) return [];
     // A disk that was moved is not on the storage that the stack file names.
-    const used = state.dataVolumes(name).map(storageOf);
+    const used = Object.values(state.dataVolumes(name)).map(storageOf);
     // Proxmox does not list a disabled storage. That has its own blocker.
     const local = used.find((storage) => storages.some((one) => one.name === storage && !one.shared));
     if (!local) return [];

@@ -6,11 +6,9 @@ import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/con
 import { plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
-import { plain } from '../../engine/deployment';
 import type { LiveDisk } from './liveDisks';
 import type { GuestConfig } from '@prox-ops/operations/clients/proxmox/reads';
-import type { DiskUser } from '@prox-ops/operations/dataDisk/holder';
-import { DATA_DISK_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
+import { NODE_READY_TYPE, type StackState } from '../../engine/state';
 import { appliedConfiguration, inputsOf } from '../machines/compare';
 import { appliedVm, isRefreshed } from '../../engine/appliedVm';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
@@ -92,7 +90,7 @@ export interface Readers {
 }
 
 /** Undefined for a node that has never joined. */
-export function recordedOf(state: Pick<StackState, 'ofNode'>, name: string): Recorded | undefined {
+export function recordedOf(state: Pick<StackState, 'ofNode' | 'dataVolumes'>, name: string): Recorded | undefined {
   const joined = inputsOf(state, name, NODE_READY_TYPE);
   if (!joined) return undefined;
   const { node, release, taints } = joined as Pick<Recorded, 'node' | 'release' | 'taints'>;
@@ -104,14 +102,8 @@ export function recordedOf(state: Pick<StackState, 'ofNode'>, name: string): Rec
     vm,
     isVmUnsure: vm !== undefined && !joined['hardware'] && isRefreshed(vm),
     configuration: appliedConfiguration(state, name),
-    volumes: Object.fromEntries(state.ofNode(name).flatMap(volumeOf)),
+    volumes: state.dataVolumes(name),
   };
-}
-
-function volumeOf({ type, outputs }: { type: string; outputs?: unknown }): [slot: number, volume: string][] {
-  const { order, volume } =
-    type === DATA_DISK_TYPE ? (plain(outputs ?? {}) as { order?: DiskUser; volume?: string }) : {};
-  return volume ? [[order?.slot ?? 1, volume]] : [];
 }
 
 /** The id of the schematic that the machine runs, `none` for an image without one. Undefined if it did not answer. */

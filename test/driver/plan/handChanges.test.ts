@@ -90,6 +90,7 @@ describe('a change by hand', () => {
 
   describe('that a refresh has read', () => {
     const stateOf = (inputs: Record<string, unknown>, hardware?: object) => ({
+      dataVolumes: () => ({}),
       ofNode: () => [
         { urn: 'vm', type: VM_TYPE, inputs, outputs: inputs },
         { urn: 'gate', type: NODE_READY_TYPE, inputs: { node: targetOf(wanted), hardware } },

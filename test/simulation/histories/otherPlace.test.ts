@@ -63,6 +63,24 @@ describe('a worker with a data disk that gets another place', () => {
     await assertWhole();
   });
 
+  it('finds its data on shared storage after a new id, a moved disk and a lost host', async () => {
+    set(`${WITH_PHOTOS}.vmId`, 150);
+    await ops('roll');
+    await qm('disk move 150 scsi1 ceph');
+    await ops('roll');
+    const { byHand } = site.proxmox;
+    await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
+    for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+    await ops('roll');
+    await assertWhole();
+  });
+
+  it('gets no new tag while its storage is disabled', async () => {
+    await site.shell(['pvesm', 'set', 'ceph', '--disable', '1'], undefined);
+    set('w3.tags', ['cellar']);
+    assert.deepEqual(await codes('blockers'), ['vm-storage-unavailable']);
+  });
+
   for (const other of ['w3', 'w2'])
     it(`gets its VM after a killed run and an edit of ${other}, if the old VM was deleted in Proxmox`, async () => {
       for (const command of ['stop', 'destroy']) await qm(`${command} 113`);

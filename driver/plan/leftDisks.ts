@@ -7,6 +7,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import type { StackState } from '../engine/state';
+import { firstOn } from './drift/ways';
 import type { PlannedNode } from './rollPlan';
 import { recordedNodes } from './renamedNodes';
 import { howToRestoreDisk } from '@prox-ops/operations/storage/acceptance';
@@ -51,16 +52,23 @@ export function leftDiskFindings(
 }
 
 /** A replacement on another host counts on no data disk, so a last copy blocks it even on shared storage. */
-export function withWayToOtherHost(findings: Finding[], changes: NodeChange[], state: StackState): Finding[] {
-  const moved = changes.filter(
-    ({ name, action, host, vmHost = host, isVmGone }) =>
-      action === 'replace' && host !== vmHost && !isVmGone && state.keepsDataDisk(name),
-  );
-  return findings.map((one) =>
-    one.code === 'last-copy' && moved.some(({ name }) => name === one.node)
-      ? { ...one, advice: takingAlong() + adviceOf(one) }
-      : one,
-  );
+export function withWayToOtherHost(
+  findings: Finding[],
+  changes: NodeChange[],
+  state: StackState,
+  site: ProxmoxSite | undefined,
+): Finding[] {
+  const owners = recordedNodes(state).filter(({ keepsDataDisk }) => keepsDataDisk);
+  return findings.map((one) => {
+    const { host, vmHost, isVmGone } = changes.find(({ name }) => name === one.node) ?? {};
+    const from = site?.hosts.find(({ name }) => name === vmHost)?.name;
+    const owner = owners.find(({ name }) => name === one.node);
+    if (one.code !== 'last-copy' || !owner || from === undefined || (host ?? from) === from) return one;
+    if (!isVmGone) return { ...one, advice: takingAlong() + adviceOf(one) };
+    const undo = firstOn(owner.name, from, 'give the node a VM with that disk', '--replace', owner.name);
+    const message = `${owner.name} cannot get its new VM on ${host}, because its data disk on ${from} has the last copy of a volume.`;
+    return { ...one, message, advice: undo.text, remedy: undo.text, ways: { undo } };
+  });
 }
 
 function takingAlong(): string {

@@ -103,7 +103,7 @@ export async function preflightReport(
     ...(plan.refused ?? []),
     ...halfMadeFindings(halfMade),
     // A half-made VM has its own finding. Another one, that its id is in use, would only confuse.
-    ...withWayToOtherHost(findings, request.changes, context.state).filter(
+    ...withWayToOtherHost(findings, request.changes, context.state, site).filter(
       ({ object }) => !halfMade.some(({ vm }) => object === `VM ${vm.vmId}`),
     ),
     ...(live && nodes.length > 0 ? await admissionFindings(await connectKubernetes(stack, config), live, request) : []),

@@ -12,7 +12,7 @@ import type { Comparison } from './compare';
 import { type Drift, isByHand } from './drift';
 import { handFinding } from './findings';
 import { REGISTRATION } from './vmState';
-import { command } from './ways';
+import { firstOn } from './ways';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { type Change, isTouched } from '../../engine/changes';
@@ -97,10 +97,8 @@ function isProtectedBy(changes: PlannedNode[], { action, ways }: Drift): boolean
 
 /** A VM on another host finds a data disk only through its holder. */
 function beforeOtherHost(drift: Drift & { ways: Ways }, host: string): Finding {
-  const key = `nodes.${drift.node}.host`;
-  const roll = command(`protect the disk first, set ${key}: ${host}, and run`, 'roll');
   const message = `${drift.node} cannot get a VM on another host yet, which would have an empty data disk. ${drift.message}`;
-  return handFinding({ ...drift, message, ways: { undo: { ...roll, edits: [{ key, value: host }] } } }, true);
+  return handFinding({ ...drift, message, ways: { undo: firstOn(drift.node, host, 'protect the disk') } }, true);
 }
 
 /** Whether the change sends a request to the machine. Other hardware does not, and may be what lets its VM start. */

@@ -6,6 +6,15 @@ export function command(purpose: string, ...words: string[]): WayOut {
   return { text: `To ${purpose}: ${proxOps(words.join(' '))}`, command: ['prox-ops', ...words] };
 }
 
+/** A rollout with the node on its present host, before it gets another one. @param purpose follows "To". */
+export function firstOn(node: string, host: string, purpose: string, ...flags: string[]): WayOut {
+  const key = `nodes.${node}.host`;
+  return {
+    ...command(`${purpose} first, set ${key}: ${host}, and run`, 'roll', ...flags),
+    edits: [{ key, value: host }],
+  };
+}
+
 /** The next rollout records the edit, and restarts the node if the change waits for that. */
 export function keeping(how: string, edits?: StackEdit[]): WayOut {
   return { text: `To keep it, ${how}`, ...(edits && { edits, command: ['prox-ops', 'roll'] }) };

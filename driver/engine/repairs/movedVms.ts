@@ -1,8 +1,11 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { onError } from '@prox-ops/operations/runtime/errors';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
 import { valueAt, withValueAt } from '../../../config/reading/values';
 import { nodeOf } from '../../run/urn';
+import { stackConfig } from '../../stack/stackFile';
 import { editedOutputs, plain, type StateEntry } from '../deployment';
 import { DATA_DISK_SIZE_TYPE, DATA_DISK_TYPE, VM_TYPE } from '../state';
 import type { ProxmoxVms } from './otherProxmox';
@@ -35,6 +38,31 @@ export async function followMovedVms(
     for (const one of own) moveTo(one, String(nodeName), vm.host);
     if (entry.outputs) entry.outputs = editedOutputs({ ...entry.outputs, nodeName: vm.host });
     report(`VM ${row.vmid} (${node}) was migrated from ${from} to ${vm.host}: recorded in the state`);
+    hasChanged = true;
+  }
+  return hasChanged;
+}
+
+/**
+ * The same for a template that the stack file no longer needs, so that the provider can delete it. One that is still needed
+ * must be migrated back.
+ */
+export async function followOldTemplates(
+  stack: Stack,
+  resources: StateEntry[],
+  { vms }: Pick<ProxmoxVms, 'vms'>,
+  report: (what: string) => void,
+): Promise<boolean> {
+  let hasChanged = false;
+  for (const entry of resources.filter(({ type, inputs }) => type === VM_TYPE && inputs?.['template'] === true)) {
+    const { vmId, name, nodeName: from } = plain(entry.inputs) as Properties;
+    const row = vms.find((one) => one.vmid === vmId && one.name === name && one.template === 1);
+    if (!row || row.node === from) continue;
+    const { templates } = planCluster(await stackConfig(stack));
+    if (templates.some((one) => one.vmId === vmId && one.name === name)) continue;
+    entry.inputs = { ...entry.inputs, nodeName: row.node };
+    entry.outputs = editedOutputs({ ...entry.outputs, nodeName: row.node });
+    report(`the template ${row.vmid} was migrated to ${row.node}: recorded in the state`);
     hasChanged = true;
   }
   return hasChanged;

@@ -17,7 +17,7 @@ import { settleDiskCopies } from './diskCopies';
 import { forgetLostHosts, noteDeletedVms } from './goneVms';
 import { followMovedChart } from './movedChart';
 import { followMovedDisks } from './movedDisks';
-import { followMovedVms } from './movedVms';
+import { followMovedVms, followOldTemplates } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { clusterPorts } from '../ports';
 import { restoreRefreshedVms } from './refreshedVms';
@@ -72,6 +72,10 @@ const OF_PLACES: Correction[] = [
   { make: ({ exported, report }) => restoreRefreshedVms(exported, report) },
   {
     make: ({ exported, found, report }) => found && followMovedVms(exported.deployment.resources ?? [], found, report),
+  },
+  {
+    make: ({ stack, exported, found, report }) =>
+      found && followOldTemplates(stack, exported.deployment.resources ?? [], found, report),
   },
   {
     make: ({ exported, found, report }) =>

@@ -102,4 +102,20 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'local-lvm' },
   ],
+  'a VM that became a template, and another host': [
+    [
+      { does: 'in Proxmox', what: 'convert', seed: 2052876131 },
+      { does: 'edit', kinds: ['host'], seed: 1640206849 },
+      { does: 'settle', seed: 1690795802 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a migrated template whose host is removed': [
+    [
+      { does: 'in Proxmox', what: 'template-migrate', seed: 1849474625 },
+      { does: 'in Proxmox', what: 'host-remove', seed: 1177349738 },
+      { does: 'settle', seed: 560897373 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
 };

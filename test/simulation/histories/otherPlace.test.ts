@@ -75,6 +75,14 @@ describe('a worker with a data disk that gets another place', () => {
     await assertWhole();
   });
 
+  it('leaves a host whose template was migrated, and deletes that template where it is', async () => {
+    const { vmid } = site.proxmox.site.vms.all().find(({ host, config }) => host === 'loki' && config['template'])!;
+    await qm(`migrate ${vmid} thor`);
+    for (const node of ['c3', 'w3']) set(`${node}.host`, 'frey');
+    await ops('roll');
+    assert.equal(site.proxmox.site.vms.find(vmid), undefined);
+  });
+
   it('gets no new tag while its storage is disabled', async () => {
     await site.shell(['pvesm', 'set', 'ceph', '--disable', '1'], undefined);
     set('w3.tags', ['cellar']);

@@ -11,7 +11,7 @@ import { Tokens } from './http/tokens.js';
 import { Pools } from './pools.js';
 import { Tasks } from './tasks.js';
 import { Volumes, type Volume } from './volumes.js';
-import { isCloudInitDrive, ownDrives } from './vm/drives.js';
+import { isCloudInitDrive, awaitsDetach, detachDrive, ownDrives } from './vm/drives.js';
 import { nameOf, type Vm } from './vm/model.js';
 import { Vms } from './vm/registry.js';
 import { uuidOf } from './vm/smbios.js';
@@ -134,6 +134,9 @@ export class Site {
   powerOff(vm: Vm, by: string): void {
     if (!vm.power) return;
     const { isPaused } = vm.power;
+    // Proxmox finishes a pending detach.
+    for (const [key, drive] of Object.entries(vm.power.config))
+      if (awaitsDetach(vm, key)) detachDrive({ ...vm, volumes: this.volumes }, vm.config, drive);
     delete vm.power;
     if (!isPaused) this.announce('vm.stopped', vm, by);
     const watchers = this.powerWatchers.get(vm);

@@ -3,7 +3,17 @@ import { badParameters, refusal } from '../errors.js';
 import { noteOptions } from '../parts.js';
 import { parseProperties, splitList } from '../property-string.js';
 import type { Site } from '../site.js';
-import { attachDrive, checkDevices, checkDrives, detachDrive, isCdrom, isDrive, parseDrive } from './drives.js';
+import {
+  attachDrive,
+  awaitsDetach,
+  hasDiskHotplug,
+  checkDevices,
+  checkDrives,
+  detachDrive,
+  isCdrom,
+  isDrive,
+  parseDrive,
+} from './drives.js';
 import { watchHardware } from './hardware-changes.js';
 import { isCloudInit, isOption, normalise } from './schema.js';
 import { isInSnapshot, memoryOf, nameOf, type Config, type Vm } from './model.js';
@@ -92,7 +102,8 @@ export function pendingKeys(vm: Vm): string[] {
   if (!vm.power) return [];
   const running = vm.power.config;
   return [...new Set([...Object.keys(vm.config), ...Object.keys(running)])]
-    .filter((key) => vm.config[key] !== running[key] && !HOT.test(key) && !isCloudInit(key))
+    .filter((key) => vm.config[key] !== running[key] && !isCloudInit(key))
+    .filter((key) => !HOT.test(key) || awaitsDetach(vm, key))
     .sort();
 }
 
@@ -119,6 +130,8 @@ function removeKey(site: Site, vm: Vm, key: string, force: boolean): void {
     // Of a volume that belongs to another id, only the entry is removed.
     if (volume?.owner === vm.vmid) site.removeVolume(volume);
   } else if (isDrive(key)) assertUnprotected(vm.config, `can't remove drive '${key}'`);
+  // Without hotplug, the guest keeps the disk until the VM stops.
+  if (isDrive(key) && !hasDiskHotplug(vm.power?.config)) return void delete vm.config[key];
   write(vm, key, undefined);
   dropFromBoot(vm, key);
   if (isDrive(key)) discardDrive(site, vm, value, force);

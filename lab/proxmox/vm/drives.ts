@@ -1,7 +1,7 @@
 import { badParameters, refusal } from '../errors.js';
-import { parseProperties, printProperties, printSize, type Properties } from '../property-string.js';
+import { parseProperties, printProperties, printSize, splitList, type Properties } from '../property-string.js';
 import type { Volume, Volumes } from '../volumes.js';
-import type { Config } from './model.js';
+import type { Config, Vm } from './model.js';
 
 const DRIVE = /^(ide[0-3]|sata[0-5]|scsi([0-9]|[12][0-9]|30)|virtio([0-9]|1[0-5])|efidisk0|tpmstate0)$/;
 const NEW_DISK = /^([^/:\s]+):(\d+(?:\.\d+)?)$/;
@@ -157,4 +157,12 @@ export function addUnused(config: Config, volid: string): void {
   let number = 0;
   while (config[`unused${number}`] !== undefined) number += 1;
   config[`unused${number}`] = volid;
+}
+
+export function awaitsDetach({ config, power }: Vm, key: string): boolean {
+  return isDrive(key) && config[key] === undefined && !hasDiskHotplug(power?.config);
+}
+
+export function hasDiskHotplug({ hotplug = '1' }: Config = {}): boolean {
+  return hotplug === '1' || splitList(hotplug).includes('disk');
 }

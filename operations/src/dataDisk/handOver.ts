@@ -22,7 +22,14 @@ import {
 } from './holder.js';
 import { tagsIn } from '../clients/proxmox/options.js';
 import { eachDisk, holderName, keyOf, serialOf } from '../clients/diskSlots.js';
-import { type GuestConfig, guestPath, readConfig, readSnapshotNames, readStatus } from '../clients/proxmox/reads.js';
+import {
+  type GuestConfig,
+  guestPath,
+  readConfig,
+  readPending,
+  readSnapshotNames,
+  readStatus,
+} from '../clients/proxmox/reads.js';
 import { storageOf, volumeExists } from '../clients/proxmox/volumes.js';
 import { earlierDisk, vacateHolder } from './earlierDisk.js';
 import { proxOps } from '../runtime/remedy.js';
@@ -96,6 +103,7 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
   await refuseSharedDisk(api, rows, user, attached ?? way.volume);
   await refuseSnapshots(api, user, attached ?? way.volume);
   refuseOtherDisks(config, user);
+  await refusePendingDetach(api, user);
   refuseDroppedDisks(present, user);
   return way;
 }
@@ -271,6 +279,7 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
  * shows the data of a detached disk. @throws PreconditionFailed.
  */
 export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): Promise<void> {
+  await refusePendingDetach(api, { host, vmId });
   const config = await readConfig(api, { host, vmId });
   const found = Object.keys(config).filter((key) => key.startsWith('unused') && ownerOf(fileIn(config[key])) === vmId);
   if (found.length === 0) return;
@@ -280,6 +289,19 @@ export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): P
     remedy: {
       fix: 'check whether you need its data. Give it to another VM (Disk Action, Reassign Owner), or remove it',
     },
+  });
+}
+
+/** A disk that could not be unplugged is missing from the configuration, until a stop of the VM makes it an unused disk. */
+async function refusePendingDetach(api: Api, { vmId, host }: Pick<DiskUser, 'vmId' | 'host'>): Promise<void> {
+  const disks = (await readPending(api, { host, vmId }))
+    .filter(({ key, value }) => ATTACHED.test(key) && !String(value).includes('media=cdrom'))
+    .filter(({ value, pending }) => ownerOf(fileIn(value)) === vmId && fileIn(pending) !== fileIn(value))
+    .map(({ key, value }) => `${key} (${fileIn(value)})`);
+  if (disks.length === 0) return;
+  throw new PreconditionFailed({
+    message: `Proxmox would delete ${named(disks)} with VM ${vmId}, because the detach waits for a restart of that VM.`,
+    remedy: { fix: `restart the VM, which takes its pods down. On ${host}: qm reboot ${vmId}` },
   });
 }
 

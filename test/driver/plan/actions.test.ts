@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError } from '@prox-ops/operations/clients/talos';
-import { handOver, protectDisk } from '@prox-ops/operations/dataDisk/handOver';
+import { handOver, protectDisk, refuseDetachedDisks } from '@prox-ops/operations/dataDisk/handOver';
 import { type Api, provideDataDisk } from '@prox-ops/operations/dataDisk/holder';
 import { refuseImpossibleVm } from '@prox-ops/operations/lifecycle/possibleVm';
 import type { WayOut } from '@prox-ops/operations/runtime/finding';
@@ -224,6 +224,19 @@ describe('what an owner does in Proxmox', () => {
     await run(`qm snapshot ${vmId} monday`);
     const { options = {} } = (await compare()).sides.get(node)!.live;
     assert.equal(compareVm(config, wanted, options).find(({ live }) => live === 'monday')?.setting, 'snapshot');
+  });
+
+  it('deletes no VM with a disk whose detach is pending, and names that disk after the advised restart', async () => {
+    await run(
+      `qm set ${vmId} --hotplug 0 --virtio1 vms-ceph:1`,
+      `qm stop ${vmId}`,
+      `qm start ${vmId}`,
+      `qm set ${vmId} --delete virtio1`,
+    );
+    for (const guard of [handOver, refuseDetachedDisks])
+      await assert.rejects(guard(writer, user), { message: /virtio1/, next: /qm reboot/ });
+    await run(`qm reboot ${vmId}`);
+    assert.ok((await compare()).drifts.some(({ action }) => action === 'unused-disk'));
   });
 
   it('keeps a moved data disk when its node is removed or the cluster is destroyed', async () => {

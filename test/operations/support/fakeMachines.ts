@@ -364,6 +364,7 @@ export class FakeProxmox implements Proxmox {
   readonly answers = new Map<string, unknown>([
     ['/cluster/resources?type=vm', [{ vmid: 9001, node: 'pve1', type: 'qemu', tags: 'prox-ops;test;data-of-w1' }]],
     ['/storage', []],
+    ['/pending', []],
     ['/config', { scsi1: 'local-lvm:vm-9001-disk-0' }],
     ['/qemu/9001/config', { unused0: 'local-lvm:vm-9001-disk-0' }],
     ['/status/current', { status: 'running' }],

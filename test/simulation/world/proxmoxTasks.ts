@@ -84,6 +84,7 @@ export class ProxmoxTasks {
     if (path.includes('/content?')) return path.includes('/ceph/') ? vms.flatMap(volumesOf) : [];
     const vm = this.guestAt(path);
     if (!vm) throw new ProxmoxError(`GET ${path}: 500`, 500);
+    if (path.endsWith('/pending')) return [];
     if (path.endsWith('/snapshot')) return [{ name: 'current' }];
     const lock = vm.lock !== undefined && { lock: vm.lock };
     if (path.endsWith('/config')) return { ...lock, ...(!lock && { name: vm.name }), ...disksOf(vm) };

@@ -7,7 +7,7 @@ import { uuidIn } from './options.js';
 import { type ProxmoxSite, readSite } from './inventory.js';
 import { ProxmoxWriter } from './writer.js';
 import { isIdFree } from './ids.js';
-import { guestPath, readConfig, readStatus } from './reads.js';
+import { readConfig, readPending, readStatus } from './reads.js';
 
 export { ProxmoxError } from './request.js';
 
@@ -86,10 +86,8 @@ export class ProxmoxClient {
 
   /** The options with which a VM runs. Its configuration also has those that wait for its next start. */
   async runningConfig({ host, vmid: vmId, config }: ProxmoxVm): Promise<Record<string, unknown>> {
-    type Row = { key: string; value?: unknown; pending?: unknown; delete?: number };
-    const rows = await this.get<Row[]>(`${guestPath({ host, vmId })}/pending`);
     const running = { ...config };
-    for (const { key, value } of rows.filter((row) => row.pending !== undefined || row.delete))
+    for (const { key, value } of await readPending(this, { host, vmId }))
       if (value === undefined) delete running[key];
       else running[key] = value;
     return running;

@@ -39,6 +39,20 @@ export function readConfig(api: Reader, guest: GuestPlace, snapshot?: string): P
   return read(api, `${guestPath(guest)}${snapshot === undefined ? '' : `/snapshot/${snapshot}`}/config`);
 }
 
+/** An option with which a VM runs (`value`), and which it has from its next start on (`pending`). */
+interface PendingOption {
+  key: string;
+  value?: unknown;
+  pending?: unknown;
+  delete?: number;
+}
+
+/** The options whose change waits for the next start. `readConfig` already shows them as changed. */
+export async function readPending(api: Reader, guest: GuestPlace): Promise<PendingOption[]> {
+  const rows = await read<PendingOption[]>(api, `${guestPath(guest)}/pending`);
+  return rows.filter((row) => row.pending !== undefined || row.delete);
+}
+
 /** `running` or `stopped`. */
 export async function readStatus(api: Reader, guest: GuestPlace): Promise<string> {
   return (await read<{ status: string }>(api, `${guestPath(guest)}/status/current`)).status;

@@ -54,7 +54,7 @@ export const ACTIONS = {
   stop: open('VM', 'Shutdown, Stop', DOWN, '`start` starts it.'),
   pause: open('VM', 'Pause', DOWN, 'Resume it.'),
   hibernate: open('VM', 'Hibernate', DOWN, 'Start it in Proxmox.'),
-  delete: open('VM', 'Remove', DOWN, 'A rollout creates it again, with its data disks.'),
+  delete: open('VM', 'Remove', DOWN, '`roll --replace NODE` creates it again, with its data disks.'),
   migrate: open(
     'VM',
     'Migrate',

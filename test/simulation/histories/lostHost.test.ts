@@ -47,6 +47,18 @@ describe('a node that is down for a reason that Proxmox shows', () => {
       assert.doesNotMatch(JSON.stringify(blockers), /--replace/);
     });
 
+  it('is named at the end of a run that has left it down', async () => {
+    const site = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
+    for (const words of ['migrate 111 thor --online', 'stop 113', 'destroy 113'])
+      await site.shell(['qm', ...words.split(' ')], undefined);
+    site.text = edited(site.text, [{ key: 'nodes.w1.host', value: 'thor' }]);
+    assert.equal((await site.run(['roll'])).exitCode, 0);
+    assert.match(
+      JSON.stringify(site.site.events.filter(({ type }) => type === 'notice')),
+      /still down.*roll --replace w3/,
+    );
+  });
+
   it('gets no copy of a system disk if its VM is gone, because it is away already', async () => {
     const story: string[] = [];
     const site = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' }, story);

@@ -58,6 +58,8 @@ export function findingsOfPlan(
       return isUnregistered ? handFinding(drift) : [];
     // New settings may be what its kubelet needs to register.
     if (own.some(needsTalos) && !isUnregistered) return handFinding(drift, true);
+    // Such an update comes last, so it must not keep another node from its new VM.
+    if (own.length === 0 && changes.every(keepsVm) && failsWhileDown(updated, drift)) return handFinding(drift, true);
     // Once Kubernetes has noticed it, the preflight has its own blocker.
     const isUnnoticed =
       (isUnregistered || sides.get(node)?.live.isReady === true) &&
@@ -104,6 +106,13 @@ function beforeOtherHost(drift: Drift & { ways: Ways }, host: string): Finding {
 /** Whether the change sends a request to the machine. Other hardware does not, and may be what lets its VM start. */
 function needsTalos({ action, differences }: PlannedNode): boolean {
   return keepsVm({ action }) && differences.some(({ kind }) => kind !== 'vm' && kind !== 'larger disk');
+}
+
+/** Even a tag needs the VM, and a label the running machine. */
+function failsWhileDown(updated: Change[], { node, setting, found = '' }: Drift): boolean {
+  const types = updated.filter((one) => one.node === node && isTouched(one)).map(({ type }) => type);
+  if (setting === REGISTRATION || found === 'running') return false;
+  return types.includes(CONFIGURATION_TYPE) || (types.includes(VM_TYPE) && ['unknown', 'deleted'].includes(found));
 }
 
 function isTouchedMachine(change: Change): boolean {

@@ -59,6 +59,17 @@ describe('a node that is down for a reason that Proxmox shows', () => {
     );
   });
 
+  for (const [key, value] of Object.entries({ tags: ['cellar'], labels: { room: 'cellar' } }))
+    it(`gets no new ${key} while its host is offline`, async () => {
+      const site = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
+      await site.inProxmox(() => site.proxmox.byHand.killHost('thor'));
+      site.text = edited(site.text, [{ key: `nodes.w2.${key}`, value }]);
+      assert.deepEqual(
+        (await site.run(['roll'])).blockers?.map(({ code }) => code),
+        ['vm-down'],
+      );
+    });
+
   it('gets no copy of a system disk if its VM is gone, because it is away already', async () => {
     const story: string[] = [];
     const site = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' }, story);

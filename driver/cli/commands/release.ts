@@ -43,11 +43,14 @@ export async function releaseCommand(talos: string | undefined, options: Release
   };
   if (talos === undefined && kubernetes !== undefined) release.talos = await talosToSet(project, release.talos);
   const running = await releasesInUse(project, release);
+  const before = await readStackFile(project.stackFile);
   const slot = await setRelease(project.stackFile, release, undefined, running);
-  const { releases } = await readStackFile(project.stackFile);
+  const { releases, nodes } = await readStackFile(project.stackFile);
+  const freed = Object.keys(nodes).filter((name) => nodes[name]?.release !== before.nodes[name]?.release);
   const lines = [
     `${project.stackFile}: slot ${slot} is now active, with ${releaseText(releases[releases.active] as Release)}. No node was changed yet.`,
     ...(pinned && kubernetes === undefined ? olderPinsText(pinned) : []),
+    ...freed.map((name) => `${name} follows the active release again: nodes.${name}.release was removed.`),
     `To see what changes: ${proxOps('plan')}`,
     `To change the nodes: ${proxOps('roll')}`,
     `To take a release back: ${proxOps('release --undo')}`,

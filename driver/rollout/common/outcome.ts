@@ -57,6 +57,6 @@ export function keptLines(names: string[] = []): string[] {
   if (names.length === 0) return [];
   const [node, command] = names.length === 1 ? ['it', names[0]] : ['one of them', 'NODE'];
   return [
-    `The stack file keeps ${named(names)} on the previous release. To let ${node} follow the active release: ${proxOps(`rollback ${command} --clear`)}`,
+    `The stack file keeps ${named(names)} on the inactive release. To let ${node} follow the active release: ${proxOps(`rollback ${command} --clear`)}`,
   ];
 }

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { appendFileSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { knownPins } from '../../../driver/stack/pins';
-import { readStackFile, setRelease } from '../../../driver/stack/stackFile';
+import { readStackFile, setNodeSlot, setRelease } from '../../../driver/stack/stackFile';
 import { REPOSITORY } from '../../support/stack-files';
 import { atTerminal } from '../../support/terminal';
 import { temporaryFolder } from '../../tools/fakes';
@@ -46,6 +46,13 @@ describe('release with only --kubernetes', function () {
     assert.deepEqual(await active(), newer);
     bare(...advised.split(/\s+/));
     assert.deepEqual(await active(), pinned);
+  });
+
+  it('names a node that it no longer keeps on the other slot', async () => {
+    const file = join(cwd, 'Pulumi.lab.yaml');
+    for (const kubernetes of ['v1.36.4', 'v1.36.3']) await setRelease(file, { ...knownPins().release, kubernetes });
+    await setNodeSlot(file, 'k8s-work-1', 'b');
+    assert.match(execFileSync(process.execPath, COMMAND, { cwd, encoding: 'utf8' }), /k8s-work-1 follows the active/);
   });
 
   it('overwrites no slot while the state cannot be read', async () => {

@@ -79,8 +79,7 @@ export class Restorable implements Method {
   async inspect(): Promise<Progress> {
     const progress = await readProgress(this.options.stack, this.name);
     if (!progress.isHalfReplaced) return { machine: 'old' };
-    // `restore` looks for the machine where the node last joined.
-    const isThere = progress.hasVm && !progress.hasMoved && !(await this.isVmGone(progress));
+    const isThere = progress.hasVm && !progress.mustBeFinished && !(await this.isVmGone(progress));
     return isThere ? this.withOldVm(progress) : { machine: 'changed' };
   }
 

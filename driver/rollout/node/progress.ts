@@ -1,5 +1,6 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { LIFECYCLE, lifecycleType, type LifecycleStep } from '@prox-ops/operations/runtime/table';
+import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { vmAddress } from '../../engine/halfMade';
 import { HEALTH_GATE_TYPE, IDENTITY_TYPE, NODE_READY_TYPE, readState, VM_TYPE } from '../../engine/state';
@@ -26,8 +27,8 @@ export interface NodeProgress {
   isPastLastCheck: boolean;
   /** Its VM was created after its last join. Apart from that, it looks like a VM that is about to be deleted. */
   hasUnjoinedVm: boolean;
-  /** That VM has another id, host or address than the node had at its last join. */
-  hasMoved: boolean;
+  /** Only its replacement can let that VM join: it is not where the node last joined, or still lacks its own system disk. */
+  mustBeFinished: boolean;
 }
 
 export async function readProgress(stack: Stack, name: string): Promise<NodeProgress> {
@@ -43,13 +44,15 @@ export function progressIn(state: StackState, name: string): NodeProgress {
   const isPastLastCheck = deleted.includes(NODE_READY_TYPE);
   const createdAt = (resource?: StateResource): number => Date.parse(resource?.created ?? '') || 0;
   const hasUnjoinedVm = hasVm && isPastLastCheck && createdAt(vm) > createdAt(ready);
+  const awaitsDisk = [vm?.inputs.tags].flat().includes(AWAITS_DISK);
   return {
     ...{ name, state, resources, vm, ready, hasVm, isPastLastCheck, hasUnjoinedVm },
     identity: identity?.inputs.node as NodeTarget | undefined,
     isHalfReplaced: deleted.length > 0,
     leftSteps: LIFECYCLE.map(({ step }) => step).filter((step) => deleted.includes(lifecycleType(step))),
     isLeaving: hasVm && (gate === undefined || gate.pendingReplacement === true),
-    hasMoved: hasUnjoinedVm && isElsewhere(vm?.inputs, ready?.inputs.node as NodeTarget | undefined),
+    mustBeFinished:
+      hasUnjoinedVm && (awaitsDisk || isElsewhere(vm?.inputs, ready?.inputs.node as NodeTarget | undefined)),
   };
 }
 

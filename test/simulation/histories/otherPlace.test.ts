@@ -89,6 +89,14 @@ describe('a worker with a data disk that gets another place', () => {
     assert.deepEqual(await codes('blockers'), ['vm-storage-unavailable']);
   });
 
+  it('can only be finished if a killed run has left its new VM without its own system disk', async () => {
+    assert.equal((await site.run(['roll', '--replace', 'w3'], 7)).exitCode, 'killed');
+    assert.match(site.proxmox.site.vms.find(113)?.config['tags'] ?? '', /awaits-disk/);
+    assert.match((await site.run(['abort'])).output, /To finish its replacement/);
+    await ops('roll');
+    await assertWhole();
+  });
+
   for (const other of ['w3', 'w2'])
     it(`gets its VM after a killed run and an edit of ${other}, if the old VM was deleted in Proxmox`, async () => {
       for (const command of ['stop', 'destroy']) await qm(`${command} 113`);

@@ -104,12 +104,10 @@ export class EarlierCluster {
     return this.run(process.execPath, join(this.installed, 'driver/bin/prox-ops.js'), ...args);
   }
 
-  /** Starts `prox-ops` of the current release, and does not wait for it. */
+  /** Starts `prox-ops` of the installed release, and does not wait for it. */
   begin(...args: string[]): ChildProcess {
-    return this.engine.beginWith(
-      Object.fromEntries(SAVED_VARIABLES.map((name) => [name, undefined as never])),
-      ...args,
-    );
+    const unset = Object.fromEntries(SAVED_VARIABLES.map((name) => [name, undefined as never]));
+    return this.engine.start(process.execPath, [join(this.installed, 'driver/bin/prox-ops.js'), ...args], unset);
   }
 
   async succeeds(...args: string[]): Promise<string> {

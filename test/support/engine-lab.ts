@@ -171,7 +171,7 @@ export class EngineLab {
     rmSync(this.root, { recursive: true, force: true });
   }
 
-  private start(
+  start(
     command: string,
     args: string[],
     environment: Record<string, string> = {},

@@ -67,7 +67,8 @@ export function withWayToOtherHost(
     if (!isVmGone) return { ...one, advice: takingAlong() + adviceOf(one) };
     const undo = firstOn(owner.name, from, 'give the node a VM with that disk', '--replace', owner.name);
     const message = `${owner.name} cannot get its new VM on ${host}, because its data disk on ${from} has the last copy of a volume.`;
-    return { ...one, message, advice: undo.text, remedy: undo.text, ways: { undo } };
+    const advice = `${undo.text}\nThe rest applies only if that disk is lost.\n${adviceOf(one)}`;
+    return { ...one, message, advice, remedy: advice, ways: { undo } };
   });
 }
 

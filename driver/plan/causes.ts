@@ -36,15 +36,11 @@ export function withWaysOut(byHand: Finding[], all: Finding[]): Finding[] {
   });
 }
 
-/** These rules see only that a node does not work, and advise a new VM. */
-const OF_BROKEN_NODE = ['node-unhealthy', 'api-server-down', 'etcd-member-unhealthy'];
-
 /** A node whose host is offline, or whose VM is paused, must be put right in Proxmox. */
 export function withAdviceOfProxmox(byHand: Finding[], all: Finding[]): Finding[] {
   const causes = byHand.filter(({ code, ways }) => code === 'vm-down' && ways?.undo.command?.[0] !== 'prox-ops');
   return all.map((one) => {
-    const cause = causes.find(({ node }) => one.node === node || one.object === `node ${node}`);
-    const advice = OF_BROKEN_NODE.includes(one.code ?? '') ? cause?.ways?.undo.text : undefined;
+    const advice = causes.find(({ node }) => node === one.brokenNode)?.ways?.undo.text;
     return advice === undefined ? one : { ...one, advice, remedy: advice };
   });
 }

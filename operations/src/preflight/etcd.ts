@@ -143,7 +143,7 @@ export function memberFindings(
     .map(({ trouble }) => ({ name: '', why: `etcd does not answer at ${trouble}` }));
   return [...unhealthy, ...unanswered].map(({ name, why }) =>
     blocker('etcd-member-unhealthy', {
-      ...(name && { node: name }),
+      ...(name && { brokenNode: name }),
       object: 'etcd',
       message: `No node is drained while ${ended(why)}`,
       advice: `Fix that control plane, or replace it first: ${proxOps(`roll --replace ${name || 'NODE'}`)}`,

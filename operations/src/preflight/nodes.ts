@@ -86,6 +86,7 @@ function notReady(
   const planned = changes.find((change) => change.name === name);
   const found = `${type === 'Ready' ? 'not Ready' : pressures.join(', ')}${message ? `: ${message}` : ''}`;
   return finding('node-unhealthy', {
+    brokenNode: name,
     object: `node ${name}`,
     message: `No healthy node is drained while ${name} ${type === 'Ready' ? 'is' : 'has'} ${ended(found)}`,
     // prox-ops itself stops the VM of a node that it replaces.
@@ -121,6 +122,7 @@ export function apiServerFindings(problems: Symptom[], changes: Change[]): Findi
   return problems.map(({ node = '', text, message = ended(text) }) => {
     const option = changes.some(({ name }) => name === node) ? '--nodes' : '--replace';
     return (blocksRollout(node, changes) ? blocker : warning)('api-server-down', {
+      brokenNode: node,
       object: `node ${node}`,
       message: `No other node is drained until ${node} serves the Kubernetes API. ${message}`,
       advice: `If a patch is the cause, correct it and run: ${proxOps('roll')}\nOtherwise, replace ${node} first: ${proxOps(`roll ${option} ${node}`)}`,

@@ -39,6 +39,8 @@ export interface Finding extends Mismatch {
   effect?: (typeof EFFECTS)[number];
   /** The application that is down, if `object` is only its pod. */
   workload?: string;
+  /** The node that does not work, if the advice is to fix or replace it. */
+  brokenNode?: string;
   /** Only for a change that was made outside of prox-ops. */
   ways?: Ways;
 }

@@ -285,7 +285,7 @@ describe("an owner's cluster", () => {
       assert.ok(blockers.some(({ node, ways }) => node === 'w1' && ways));
     });
 
-  it('advises start for a Node that was deleted from Kubernetes, also beside its replacement', async () => {
+  it('advises start for a Node that was deleted from Kubernetes, also if it is replaced', async () => {
     site.site.world.api.remove('/api/v1/nodes/w1');
     assert.match((await site.run(['reboot', 'w1'])).output, /Kubernetes has no node w1.*prox-ops start/s);
     await ops('roll', '--replace', 'w1');

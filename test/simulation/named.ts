@@ -347,6 +347,11 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
     longhorn: 'always-allow',
     events: [at('roll', 11, { kind: 'old state', node: 'w2' })],
   },
+  'a shutdown also stops a worker whose power returns meanwhile': {
+    nodes: ['w3'],
+    method: 'shutdown',
+    events: [at('shutdown', 1, { kind: 'power cut', node: 'w2', seconds: 3 })],
+  },
   'a second run does not record settings that the first one is trying': {
     nodes: ['c2'],
     method: 'apply',

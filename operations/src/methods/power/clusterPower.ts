@@ -20,6 +20,8 @@ import { proxOps } from '../../runtime/remedy.js';
 
 /** The part of the time that workers get. A control plane may need a minute to stop. */
 const WORKERS_SHARE = 1 / 2;
+/** Milliseconds. A silent Proxmox must not use up the battery. */
+const ASKED_AGAIN_WITHIN = 3_000;
 /** The part of the time in which the machines must say whether they can boot again. */
 const CHECK_SHARE = 1 / 10;
 
@@ -68,11 +70,12 @@ export class ClusterPower implements Method {
     // A request that hangs must not use up the time of the control planes.
     const share = new AbortController();
     const late = clock.delay(Math.max(0, deadline - now) * WORKERS_SHARE, share.signal).catch(() => undefined);
-    const stopping = this.forAll(workers, (power) => powerOff(power, deadline));
+    const stopping = this.stop(workers).then((problems) => (problems.length > 0 ? problems : this.stopAgain(workers)));
     await Promise.race([stopping, late]);
     share.abort();
-    const problems = await Promise.all([stopping, this.forAll(controlPlanes, (power) => powerOff(power, deadline))]);
+    const problems = await Promise.all([stopping, this.stop(controlPlanes)]);
     refuse(problems.flat());
+    refuse(await this.stopAgain(this.options.nodes));
   }
 
   async join(): Promise<void> {
@@ -107,6 +110,24 @@ export class ClusterPower implements Method {
 
   private of(role: NodeTarget['role']): NodeTarget[] {
     return this.options.nodes.filter((node) => node.role === role);
+  }
+
+  private stop(nodes: NodeTarget[]): Promise<string[]> {
+    return this.forAll(nodes, (power) => powerOff(power, this.options.deadline));
+  }
+
+  /** A VM that was off starts with its host when the power returns. Each was seen off, so only an answer counts. */
+  private async stopAgain(nodes: NodeTarget[]): Promise<string[]> {
+    const { proxmox, clock } = this.options;
+    if (!proxmox) return [];
+    const asked = new AbortController();
+    const late = clock.delay(ASKED_AGAIN_WITHIN, asked.signal).catch(() => undefined);
+    const vms = nodes.filter(({ metal }) => !metal);
+    const areOff = await Promise.all(
+      vms.map(({ vmId }) => Promise.race([proxmox.isOff(vmId).catch(() => undefined), late])),
+    );
+    asked.abort();
+    return this.stop(vms.filter((_, index) => areOff[index] === false));
   }
 
   /** At the same time. @returns what has failed. */

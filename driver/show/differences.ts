@@ -9,8 +9,13 @@ const TITLES = { vm: 'VM', image: 'Image', configuration: 'Machine configuration
 function shared(differences: MachineDifference[]): MachineDifference[] {
   const groups = groupedBy(differences, ({ of, setting, live, next }) => JSON.stringify([of, setting, live, next]));
   return [...groups.values()].flatMap((same) =>
-    same.slice(0, 1).map((one) => ({ ...one, node: same.map(({ node }) => node).join(', ') })),
+    same.slice(0, 1).map((one) => ({ ...one, setting: shownName(one), node: same.map(({ node }) => node).join(', ') })),
   );
+}
+
+/** Proxmox calls the latest snapshot of a VM its `parent`. JSON keeps that name. */
+function shownName({ of, setting }: MachineDifference): string {
+  return of === 'vm' && setting === 'parent' ? 'snapshot' : setting;
 }
 
 /** Shortens the id of a schematic. */

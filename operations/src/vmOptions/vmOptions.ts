@@ -20,8 +20,7 @@ export function liveOptions(config: Mapping, vmId: number): VmOptions {
     const text = String(value).trim();
     const isDrive = kindOf(option) === 'diskN';
     if (NO_SETTING.test(option) || USUAL.test(`${option}=${text}`)) continue;
-    if (option === 'parent') options['snapshot'] = { '': text };
-    else if (isDrive && /cloudinit|media=cdrom|^none/.test(text)) {
+    if (isDrive && /cloudinit|media=cdrom|^none/.test(text)) {
       if (!/cloudinit|^(file=)?none/.test(text)) options['cdrom'] = { '': text.replace(/,.*/, '') };
     } else if (!isDrive || !isCsiVolume(text, vmId)) options[option] = normal(option, partsOf(option, text));
   }

@@ -23,6 +23,7 @@ import type { Readers, Sides } from '../../../driver/plan/drift/sides';
 import { powerOf } from '../../../driver/plan/drift/vmState';
 import { compareVm } from '../../../driver/plan/machines/vm';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
+import { differenceLines } from '../../../driver/show/differences';
 import { Lab } from '../../lab/proxmox/harness';
 import { generatedPart, markdownTable, withGeneratedPart } from '../../support/generated-part';
 import { readPage } from '../../support/manual';
@@ -220,10 +221,12 @@ describe('what an owner does in Proxmox', () => {
     assert.deepEqual([command, /state is too old/.test(text)], [undefined, true]);
   });
 
-  it('calls a snapshot a snapshot among the settings that a new VM lacks', async () => {
+  it('shows a snapshot as one, and keeps its released name in JSON', async () => {
     await run(`qm snapshot ${vmId} monday`);
     const { options = {} } = (await compare()).sides.get(node)!.live;
-    assert.equal(compareVm(config, wanted, options).find(({ live }) => live === 'monday')?.setting, 'snapshot');
+    const difference = compareVm(config, wanted, options).find(({ live }) => live === 'monday')!;
+    assert.equal(difference.setting, 'parent');
+    assert.equal(differenceLines([{ ...difference, node, of: 'vm' }]).at(-1), '  snapshot: monday -> (none)');
   });
 
   it('deletes no VM with a disk whose detach is pending, and names that disk after the advised restart', async () => {

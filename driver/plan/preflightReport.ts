@@ -26,6 +26,7 @@ import { nextBoots } from './nextBoots';
 import { preflightRequest } from './preflightRequest';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
 import { removedVolumes } from './removedVolumes';
+import { strandedDiskFindings } from './strandedDisks';
 import { unknownReleases } from './unknownReleases';
 import { staleFindings } from '../engine/repairs/staleState';
 import { planCluster } from '../../config/plan';
@@ -108,6 +109,7 @@ export async function preflightReport(
     ),
     ...(live && nodes.length > 0 ? await admissionFindings(await connectKubernetes(stack, config), live, request) : []),
     ...machines.findings,
+    ...(site ? await strandedDiskFindings((await proxmoxOf(stack, config)).writer, site, plan.nodes, context) : []),
     ...(site ? leftDiskFindings(plan.nodes, context, site.storages) : []),
     ...(site ? updatedVmFindings([...applied, ...(plan.remaining ?? [])], site) : []),
     ...(await actionFindings(stack, request, { ...context, site, inProgress })),

@@ -71,9 +71,28 @@ describe('a worker with a data disk that gets another place', () => {
     const { byHand } = site.proxmox;
     await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
     for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+    assert.equal((await codes('warnings')).includes('data-disk-stranded'), false);
     await ops('roll');
     await assertWhole();
   });
+
+  for (const storages of [['ceph'], ['ceph', 'nas']])
+    it(`gets a disk back that was moved to ${storages.join(' and ')} just before its host was lost`, async () => {
+      for (const storage of storages) {
+        await ops('roll');
+        await qm(`disk move 111 scsi1 ${storage}`);
+      }
+      const { byHand } = site.proxmox;
+      await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
+      for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+      const stranded = (await site.plan())!.warnings.filter(({ code }) => code === 'data-disk-stranded');
+      assert.equal(stranded.length, 1);
+      const { first = [], command = [], host } = stranded[0]!.ways!.keep!;
+      for (const words of first) assert.equal((await site.shell(words, host)).output, '');
+      await ops(...command.slice(1));
+      await ops('roll');
+      await assertWhole();
+    });
 
   it('leaves a host whose template was migrated, and deletes that template where it is', async () => {
     const { vmid } = site.proxmox.site.vms.all().find(({ host, config }) => host === 'loki' && config['template'])!;

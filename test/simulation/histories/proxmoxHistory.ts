@@ -178,13 +178,18 @@ export class ProxmoxHistory extends SimulatedHistory {
   }
 
   private async restoreDisk(args: string[]): Promise<Ended> {
-    const { values, positionals } = parseArgs({ args, options: { from: { type: 'string' } }, allowPositionals: true });
+    const { values, positionals } = parseArgs({
+      args,
+      options: { from: { type: 'string' }, disk: { type: 'string' } },
+      allowPositionals: true,
+    });
     const { site } = this;
     const restore = async (): Promise<string> => {
       // It looks for the state on this machine first, which takes no virtual time.
       const reader = new Process(site.world, 'laptop', 'restore-disk');
       const stack = new SimulatedStack(site, reader, []).asStack();
       const disks = await disksOf(stack, site.file.read().config, positionals[1] ?? '', {
+        ...values,
         from: Number(values.from),
       }).finally(() => reader.kill());
       return this.outside('restore-disk', async (process) => {

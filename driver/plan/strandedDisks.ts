@@ -1,0 +1,91 @@
+import { keyOf } from '@prox-ops/operations/clients/diskSlots';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { readVolumes, type VolumeRow } from '@prox-ops/operations/clients/proxmox/reads';
+import type { Api } from '@prox-ops/operations/dataDisk/holder';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { type NodePlan, planCluster } from '../../config/plan';
+import { valueAt } from '../../config/reading/values';
+import { appliedVm } from '../engine/appliedVm';
+import { command, inTurn, onHost } from './drift/ways';
+import type { PlannedNode } from './rollPlan';
+import type { RolloutContext } from './rolloutContext';
+
+const { warning } = findingsAbout('storage');
+
+const GIB = 2 ** 30;
+
+/**
+ * A VM owns its data disk after Move Storage, a restore or an adoption. If it is lost with its host, such a disk stays on shared
+ * storage, but the state does not have it. Only the VM's configuration says which disk it was, and the API no longer shows that.
+ */
+export async function strandedDiskFindings(
+  api: Api,
+  site: ProxmoxSite,
+  nodes: PlannedNode[],
+  { config, state }: Pick<RolloutContext, 'config' | 'state'>,
+): Promise<Finding[]> {
+  const lost = nodes.filter(({ isVmGone, vmHost }) => isVmGone && !site.hosts.some(({ name }) => name === vmHost));
+  const findings: Finding[] = [];
+  let spareId = 100;
+  for (const { name, vmHost = '', vmId, oldVmId = vmId } of lost) {
+    const next = planCluster(config).nodes.find((one) => one.name === name);
+    if (!next?.dataDisks.length) continue;
+    const shared = await sharedVolumes(api, site, next.host);
+    const taken = [...site.guests, ...shared].map(({ vmid }) => vmid);
+    const [system] = [appliedVm(state, name)?.['disks']].flat();
+    const owned = shared.filter(({ vmid, size = 0 }) => vmid === oldVmId && size >= GIB);
+    for (const { volid: volume, size } of withoutSystemDisk(owned, system)) {
+      while (taken.includes(spareId)) spareId++;
+      findings.push(stranded(next, { volume, size, owner: oldVmId, lostHost: vmHost }, spareId++));
+    }
+  }
+  return findings;
+}
+
+async function sharedVolumes(api: Api, { storages }: ProxmoxSite, host: string): Promise<VolumeRow[]> {
+  const lists = storages
+    .filter((one) => one.host === host && one.shared && one.available && one.content.includes('images'))
+    .map(async ({ name }) => (await readVolumes(api, host, name, 'images').catch(unreadable)) ?? []);
+  return (await Promise.all(lists)).flat();
+}
+
+/** Leaves out nothing if two volumes look like the system disk. */
+function withoutSystemDisk(volumes: VolumeRow[], system: unknown): VolumeRow[] {
+  const [storage, gib] = ['datastoreId', 'size'].map((key) => valueAt(system, [key]));
+  const alike = volumes.filter(
+    ({ volid, size }) => volid.startsWith(`${String(storage)}:`) && size === Number(gib) * GIB,
+  );
+  return alike.length === 1 ? volumes.filter((one) => one !== alike[0]) : volumes;
+}
+
+interface Stranded {
+  volume: string;
+  size: number | undefined;
+  owner: number;
+  lostHost: string;
+}
+
+/** Proxmox renames a volume only between two VMs, and the node's next VM needs the id of the owner. */
+function stranded(node: NodePlan, { volume, size, owner, lostHost }: Stranded, spareId: number): Finding {
+  const { name, host, dataDisks, found } = node;
+  const key = keyOf(dataDisks.find((disk) => disk.size * GIB === size) ?? dataDisks[0]!);
+  const keep = inTurn(
+    onHost(
+      'keep its data',
+      host,
+      ['qm', 'create', spareId, '--name', found?.vmName ?? name],
+      ['qm', 'create', owner, `--${key}`, volume],
+      ['qm', 'disk', 'move', owner, key, '--target-vmid', spareId],
+      ['qm', 'destroy', owner],
+    ),
+    command('give it to the node', 'restore-disk', name, '--from', String(spareId), '--disk', key),
+  );
+  return warning('data-disk-stranded', {
+    node: name,
+    object: volume,
+    message: `${volume} has outlived the host ${lostHost}, and may have the newest data of ${name}. Its next VM does not get that disk.`,
+    advice: `This matters if it is ${key} in /root/${lostHost}/qemu-server/${owner}.conf, in the folder that you have moved.\n${keep.text}`,
+    ways: { keep, undo: { text: 'If you do not need its data, delete it in Proxmox.' } },
+  });
+}

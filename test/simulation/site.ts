@@ -274,7 +274,9 @@ export class SimulatedSite implements Site {
   reboot(host: string, node: string): Run {
     return this.run(host, 'reboot', async (options) => {
       await reconcile(options);
-      const exitCode = await rebootNode(options, await runningNode(options.stack, node), { mode: 'default' });
+      const exitCode = await rebootNode(options, await runningNode(options.stack, node), { mode: 'default' }, () =>
+        Promise.resolve(true),
+      );
       return `exit code ${exitCode}`;
     });
   }

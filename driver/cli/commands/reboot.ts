@@ -1,5 +1,5 @@
-import { confirmed } from '../ask';
-import { ExitCode } from '../../run/exit';
+import { confirmed, requireTerminal } from '../ask';
+import type { ExitCode } from '../../run/exit';
 import { runningNode } from '../../rollout/node/runningNode';
 import { refuseOwnNode } from '../../rollout/guards/ownNode';
 import { openToChange } from '../../engine/project';
@@ -18,12 +18,14 @@ export async function rebootCommand(name: string, options: RebootCommandOptions)
   const project = projectFrom(options);
   const stack = await openToChange(project);
   if (options.set) overrideSettings(stack, settingsFrom(options.set));
-  // Refuses a node that cannot be rebooted, before the question.
+  // Refuses a node that cannot be rebooted, before the state is corrected.
   await runningNode(stack, name);
-  if (!(await confirmed(`Drain ${name}, reboot it and uncordon it?`, 'yes', options.yes))) return ExitCode.interrupted;
+  requireTerminal(options.yes);
   return inSession({ project, stack, command: 'reboot', arguments: [name], options }, async (session) => {
     await reconcileFirst(stack, session, options.yes);
     // The state now has the host to which the VM may have been migrated.
-    return rebootNode({ stack, ...session }, await runningNode(stack, name), options);
+    return rebootNode({ stack, ...session }, await runningNode(stack, name), options, (question) =>
+      session.aside(() => confirmed(question, 'yes', options.yes)),
+    );
   });
 }

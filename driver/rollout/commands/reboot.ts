@@ -1,9 +1,10 @@
 import type { RebootMode } from '@prox-ops/operations/clients/talos';
 import { Reboot } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { changeNodes } from '@prox-ops/operations/procedure/changeNodes';
-import type { ExitCode } from '../../run/exit';
+import { ExitCode } from '../../run/exit';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { exitCodeOf } from '../common/outcome';
+import { announceDrain } from '../guards/announceDrain';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';
@@ -20,9 +21,12 @@ export async function rebootNode(
   run: ChangeOptions,
   { config, planned, inputs }: RunningNode,
   { mode, timeout }: RebootOptions,
+  confirm: (question: string) => Promise<boolean>,
 ): Promise<ExitCode> {
   const { log, runId, holder, stack, signal } = run;
   const { name, role } = planned;
+  await announceDrain(run, name, 'reboot');
+  if (signal.aborted || !(await confirm(`Drain ${name}, reboot it and uncordon it?`))) return ExitCode.interrupted;
   const { talos } = inputs.release;
   const nodes = [{ name, role, from: talos, to: talos }];
   log.emit({ type: 'run.started', runId, command: 'reboot', stack: stack.name, holder, nodes });

@@ -20,6 +20,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { actionBlockers } from '../../plan/actionNeeds';
 import { namesInProgress } from '../methods/nodesInProgress';
 import { planPorts } from '../../plan/ports';
+import { announceDrain } from '../guards/announceDrain';
 import { refuse } from '../guards/blockers';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { tryReadLease } from '../common/lease';
@@ -75,6 +76,7 @@ export async function rollBackOnRequest(
         `take that edit back. If they are the cause, revert them in the stack file, and run ${proxOps('roll')}`,
       name,
     );
+  await announceDrain(run, name, replaces ? 'roll back' : 'upgrade');
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;

@@ -95,6 +95,32 @@ describe("an owner's cluster", () => {
       );
     });
 
+    async function firstWords(...args: string[]) {
+      const before = site.site.events.length;
+      await ops(...args);
+      const events = site.site.events.slice(before);
+      return JSON.stringify(events.find(({ type }) => ['preflight', 'node.started'].includes(type)));
+    }
+
+    it('says that the API stops before a reboot of the only control plane', async () => {
+      for (const node of ['c1', 'c2']) set(`nodes.${node}`);
+      await ops('roll');
+      assert.match(await firstWords('reboot', 'c3'), /only-control-plane/);
+    });
+
+    for (const command of ['reboot', 'rollback'])
+      it(`names the data that is lost before a ${command}`, async () => {
+        merge('v1.12.5');
+        await ops('roll');
+        const { api } = site.site.world;
+        const { metadata, spec } = api
+          .all('/api/v1/pods')
+          .find((pod) => pod.metadata.ownerReferences[0].kind === 'ReplicaSet');
+        const volumes = [{ name: 'uploads', emptyDir: {} }];
+        api.change(`/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, { spec: { volumes } });
+        assert.match(await firstWords(command, spec.nodeName), /empty-dir-data-lost/);
+      });
+
     it('reboots a node whose next VM has another host and address', async () => {
       set('nodes.w2.host', 'odin');
       set('nodes.w2.address', '127.251.0.42');

@@ -1,0 +1,35 @@
+import { announcedAddressFindings } from '@prox-ops/operations/preflight/announcedAddresses';
+import { quorumFindings } from '@prox-ops/operations/preflight/etcd';
+import { drainOf } from '@prox-ops/operations/preflight/pods';
+import { podWarnings } from '@prox-ops/operations/preflight/podWarnings';
+import type { Change } from '@prox-ops/operations/preflight/request';
+import { takeSnapshot, valueOf } from '@prox-ops/operations/preflight/snapshot';
+import { volumeServerFindings } from '@prox-ops/operations/preflight/volumeServers';
+import { Scene } from '@prox-ops/operations/scheduler/scene';
+import { clusterPorts } from '../../engine/ports';
+import type { ChangeOptions } from '../common/update';
+import { nodeInputs } from '../node/runningNode';
+
+/**
+ * Says what is down or lost while a node is away, for a command that shows no plan. Call it before the question. It refuses
+ * nothing: the node's first step does that, also if the cluster cannot be read.
+ */
+export async function announceDrain(
+  { stack, log }: ChangeOptions,
+  name: string,
+  action: Change['action'],
+): Promise<void> {
+  const { node, access, settings } = (await nodeInputs(stack, name)).inputs;
+  const { deps, clock } = clusterPorts(stack);
+  const snapshot = await takeSnapshot(await deps.connect(access, clock), settings, access.controlPlanes, clock.now());
+  const [state, etcd] = [valueOf(snapshot.kubernetes), valueOf(snapshot.etcd)];
+  if (!state) return;
+  const drains = [drainOf(name, new Scene(state), settings, state.controllers)];
+  const warnings = [
+    ...podWarnings(drains),
+    ...announcedAddressFindings(drains, state),
+    ...volumeServerFindings(drains, state),
+    ...(etcd ? quorumFindings(etcd, [{ ...node, action }], { isDirect: false, temporaryHost: undefined }) : []),
+  ].filter(({ severity }) => severity === 'warning');
+  if (warnings.length > 0) log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+}

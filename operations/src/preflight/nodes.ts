@@ -111,11 +111,14 @@ function cordons(node: Node, changes: Change[]): Found {
     });
   if (!isCordoned) return [];
   // A node that a person cordoned may be unreliable. It stays cordoned after its replacement, and blocks the others.
-  return (changes.some((change) => change.name !== name) ? blocker : warning)('cordoned-by-others', {
-    ...about,
-    message: `No other node is drained while ${name} is cordoned. prox-ops did not cordon it, and does not uncordon it.`,
-    advice: `When it may run pods again: kubectl uncordon ${name}`,
-  });
+  return (changes.some((change) => change.name !== name && change.action !== 'add') ? blocker : warning)(
+    'cordoned-by-others',
+    {
+      ...about,
+      message: `No other node is drained while ${name} is cordoned. prox-ops did not cordon it, and does not uncordon it.`,
+      advice: `When it may run pods again: kubectl uncordon ${name}`,
+    },
+  );
 }
 
 export function apiServerFindings(problems: Symptom[], changes: Change[]): Finding[] {

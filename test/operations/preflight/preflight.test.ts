@@ -220,6 +220,8 @@ describe('preflight of a rollout', () => {
     for (const names of [['w1'], ['w2', 'w1']])
       assertBlocks(await plan(...names), 'cordoned-by-others', 'kubectl uncordon w2');
     assert.deepEqual(blockers(await plan('w2')), []);
+    const added = await preflight(world, [change(world, 'w1', { action: 'add' })]);
+    assert.ok(blockers(added).every(({ code }) => code !== 'cordoned-by-others'));
   });
 
   it('blocks if the LINSTOR guard would not work: wrong pool, wrong controller or no linstor section', async () => {

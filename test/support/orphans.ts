@@ -11,6 +11,7 @@ export const OWN: Own = {
   planned: new Set([8001, 8002]),
   inState: new Set(),
   nodesInState: new Set(),
+  volumesInState: new Set(),
   filesInState: new Set(),
   releases: new Set(['v1.11.3']),
   templates: new Map([

@@ -17,7 +17,8 @@ export function judgeImages(found: Evidence, own: Own): Leftover[] {
 }
 
 function hasOwner({ volid, vmId }: Image, { guests, bases, attached, jobs }: Evidence, own: Own): boolean {
-  return guests.has(vmId) || own.inState.has(vmId) || bases.has(volid) || attached.has(volid) || jobs.has(vmId);
+  const isInState = own.inState.has(vmId) || own.volumesInState.has(volid);
+  return guests.has(vmId) || isInState || bases.has(volid) || attached.has(volid) || jobs.has(vmId);
 }
 
 /**

@@ -18,6 +18,8 @@ export interface Own {
   inState: Set<number>;
   /** Nodes in the state. They may no longer be in the stack file. */
   nodesInState: Set<string>;
+  /** Data disks in the state. One on shared storage outlives a host that is lost with its holder. */
+  volumesInState: Set<string>;
   /** Downloaded images in the state, as `host storage:content/name`. */
   filesInState: Set<string>;
   /** Talos releases in the stack file. */
@@ -36,15 +38,18 @@ export interface Own {
 
 export async function ownOf(stack: Stack, config: StackConfig, exclusive: readonly string[]): Promise<Own> {
   const { nodes, templates } = planCluster(config);
-  const resources = (await readState(stack)).resources();
+  const state = await readState(stack);
+  const resources = state.resources();
   const ofType = (wanted: string) => resources.filter(({ type }) => type === wanted).map(({ inputs }) => inputs);
   const names = resources.map(({ urn, parent }) => nodeOf(urn, parent));
+  const nodesInState = new Set(names.filter((name) => name !== undefined));
   return {
     cluster: config.cluster.name,
     nodes: new Set(nodes.map(({ name }) => name)),
     planned: new Set([...nodes, ...templates].map(({ vmId }) => vmId)),
     inState: new Set(ofType(VM_TYPE).map(({ vmId }) => Number(vmId))),
-    nodesInState: new Set(names.filter((name) => name !== undefined)),
+    nodesInState,
+    volumesInState: new Set([...nodesInState].flatMap((name) => Object.values(state.dataVolumes(name)))),
     filesInState: new Set(ofType(IMAGE_TYPE).map(fileKey)),
     releases: new Set(Object.values(config.releases).flatMap((slot) => (typeof slot === 'object' ? [slot.talos] : []))),
     templates: templateIds(config),

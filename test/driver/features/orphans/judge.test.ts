@@ -23,6 +23,7 @@ describe('orphans: a disk image without an owner', () => {
     ['a linked clone', { bases: new Set(['ceph:vm-8001-disk-0']) }],
     ['a replication or backup job', { jobs: new Set([8001]) }],
     ["the stack's state", {}, { ...OWN, inState: new Set([8001]) }],
+    ['a node whose holder is lost', {}, { ...OWN, volumesInState: new Set(['ceph:vm-8001-disk-0']) }],
   ];
   for (const [what, more, own] of owners)
     it(`is not listed if it has an owner: ${what}`, () => {

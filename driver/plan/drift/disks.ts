@@ -78,10 +78,10 @@ function ofDataDisk(sides: Sides, disk: LiveDisk): Drift | undefined {
 function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: LiveDisk): Drift {
   const { node, vmId, host } = user;
   const about = { node, of: 'disk', setting: keyOf(user), found: volume } as const;
-  // Move Storage cannot put a copy next to its original.
+  // One Move Storage cannot put a copy next to its original.
   const isRestored = earlier !== undefined && isAlike(earlier, volume);
   const message =
-    `The data disk of ${node} ${isRestored ? 'was restored as' : 'is now'} ${volume}. VM ${vmId} owns that, so Proxmox would delete it with the VM.` +
+    `The data disk of ${node} is now ${volume}${isRestored ? ', after a restore or a move back to that storage' : ''}. VM ${vmId} owns that, so Proxmox would delete it with the VM.` +
     (earlier === undefined ? '' : ` The disk from before, ${earlier}, still exists.`);
   if (isRestored && live.row?.status === 'stopped') {
     const keep = command('keep the restored data', 'restore-disk', node, '--from', String(vmId));

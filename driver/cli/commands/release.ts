@@ -50,12 +50,26 @@ export async function releaseCommand(talos: string | undefined, options: Release
   const lines = [
     `${project.stackFile}: slot ${slot} is now active, with ${releaseText(releases[releases.active] as Release)}. No node was changed yet.`,
     ...(pinned && kubernetes === undefined ? olderPinsText(pinned) : []),
+    ...skippedMinors(
+      running.length > 0 ? running : [before.releases[before.releases.active]!],
+      releases[releases.active]!,
+    ),
     ...freed.map((name) => `${name} follows the active release again: nodes.${name}.release was removed.`),
     `To see what changes: ${proxOps('plan')}`,
     `To change the nodes: ${proxOps('roll')}`,
     `To take a release back: ${proxOps('release --undo')}`,
   ];
   say(lines.join('\n'));
+}
+
+/** Only a warning: the nodes may not be built yet, or may have been upgraded by hand. */
+function skippedMinors(present: Release[], next: Release): string[] {
+  return (['talos', 'kubernetes'] as const).flatMap((part) => {
+    const old = present.find((one) => semver.minor(next[part]) > semver.minor(one[part]) + 1)?.[part];
+    if (old === undefined) return [];
+    const between = `v${semver.major(old)}.${semver.minor(old) + 1}`;
+    return `Nodes that run ${old} cannot get ${next[part]}, because that skips a minor release. Roll out ${between} first.`;
+  });
 }
 
 /** A downgrade must be asked for by its version. */

@@ -48,6 +48,15 @@ describe('release with only --kubernetes', function () {
     assert.deepEqual(await active(), pinned);
   });
 
+  for (const [talos, isSkipped] of [
+    ['v1.14.1', false],
+    ['v1.15.0', true],
+  ] as const)
+    it(`says whether ${talos} skips a minor release`, () => {
+      const output = execFileSync(process.execPath, [...COMMAND, talos], { cwd, encoding: 'utf8' });
+      assert.equal(/v1\.14\s+first/.test(output), isSkipped, output);
+    });
+
   it('names a node that it no longer keeps on the other slot', async () => {
     const file = join(cwd, 'Pulumi.lab.yaml');
     for (const kubernetes of ['v1.36.4', 'v1.36.3']) await setRelease(file, { ...knownPins().release, kubernetes });

@@ -29,8 +29,9 @@ export async function withFinishedEvent(
   act: () => Promise<ExitCode | { done: string }>,
 ): Promise<ExitCode> {
   const started = Date.now();
+  const hasLogged = (type: string): boolean => log.events.some((event) => event.type === type);
   const finish = (outcome: 'done' | 'stopped' | 'failed', exitCode: ExitCode, message?: string): void => {
-    if (log.events.some((event) => event.type === 'run.finished')) return;
+    if (hasLogged('run.finished')) return;
     log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
   };
   try {
@@ -39,6 +40,12 @@ export async function withFinishedEvent(
     finish(exitCode === ExitCode.ok ? 'done' : 'stopped', exitCode, message);
     return exitCode;
   } catch (error) {
+    // Ctrl-C also ends the programs that the run waits for, and they report that as an error.
+    if (exitCodeOfError(error) === ExitCode.error && hasLogged('run.interrupted') && !hasLogged('run.finished')) {
+      const message = `The run stopped before its end. To continue, run the same command again.\nIts last step reported: ${log.afterChanges(messageOf(error))}`;
+      finish('stopped', ExitCode.interrupted, message);
+      return ExitCode.interrupted;
+    }
     if (error instanceof CommandError) error.message = log.afterChanges(error.message);
     finish('failed', exitCodeOfError(error), messageOf(error));
     throw error;

@@ -58,9 +58,10 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
     if (!(error instanceof Blocked)) throw error;
     return (result = stoppedBy(error));
   } finally {
+    const cause = options.signal.aborted ? 'on request' : 'by an unexpected error';
     // Flux and the labels of nodes belong to the run that holds the lease.
     if (!(await isLeaseHeldByAnotherRun(options)))
-      await status.end(result ?? stopped(ExitCode.error, 'stopped by an unexpected error'));
+      await status.end(result ?? stopped(ExitCode.error, `stopped ${cause}`));
   }
 }
 
@@ -71,7 +72,7 @@ async function prepare({ options, plan, nodes }: Rollout): Promise<Result | unde
     await pullKubernetesImages(options, nodes);
     return undefined;
   } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
+    if (!(error instanceof CommandError) || options.signal.aborted) throw error;
     const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
     return stopped(
       ExitCode.blocked,

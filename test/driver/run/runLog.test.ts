@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { RunLog } from '../../../driver/run/runLog';
-import { Blocked } from '../../../driver/run/exit';
+import { Blocked, CommandError } from '../../../driver/run/exit';
 import { withFinishedEvent } from '../../../driver/run/session';
 import { temporaryFolder } from '../../tools/fakes';
 
@@ -17,6 +17,17 @@ describe('the event log of a run', () => {
     await assert.rejects(refuse(), { message: 'Nothing more was changed. No node was changed.' });
     log.emit({ type: 'node.finished', node: 'w1', outcome: 'replaced', ms: 1 });
     await assert.rejects(refuse(), { message: 'Nothing more was changed. No further node was changed.' });
+  });
+
+  it('counts a program that Ctrl-C has ended as a stop, but keeps an error that has its own exit code', async () => {
+    const end = (error: Error, log = new RunLog(folder.path, 'run-2')) => {
+      log.emit({ type: 'run.interrupted', message: 'Stopping.' });
+      return withFinishedEvent(log, () => Promise.reject(error));
+    };
+    const log = new RunLog(folder.path, 'run-1');
+    assert.equal(await end(new Error('context canceled'), log), 130);
+    assert.match(JSON.stringify(log.events.at(-1)), /"stopped".*same command.*context canceled/);
+    await assert.rejects(end(new CommandError('w1 is down', 4)), { exitCode: 4 });
   });
 
   it('repeats at its end, once, what a step has left to the operator', () => {

@@ -148,7 +148,7 @@ function assertOnlyCredentials(before: Deployment, after: Deployment): void {
 
 function notInPlace({ nodes, prepare, remaining }: RollPlan): string[] {
   const more = [...prepare, ...remaining].filter(({ ops }) => ops.some((op) => op !== 'update' && op !== 'same'));
-  return [...nodes.map(({ name, action }) => `${action} ${name}`), ...more.map(named)];
+  return [...nodes.map(({ name }) => `the node ${name}`), ...more.map(named)];
 }
 
 function named({ urn, ops }: Change): string {

@@ -54,7 +54,7 @@ const runNode = z.object({
   from: z.string().optional().describe('current Talos release; absent for a new node'),
   to: z.string(),
   kubernetes: z.object({ from: z.string(), to: z.string() }).optional().describe('absent: its version stays'),
-  actions: z.array(z.string()).optional().describe('what the plan of roll or up does to it, in order'),
+  actions: z.array(z.string()).optional().describe('what roll, up or rollback does to it, in order'),
   expectedMs: ms.optional().describe('expected duration, estimated from earlier runs'),
   watch: z.number().optional().describe('seconds that the health checks keep running after its change'),
 });

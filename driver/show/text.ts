@@ -1,5 +1,5 @@
-import { counted } from '@prox-ops/operations/runtime/words';
-import type { Recorded } from '../run/events';
+import { counted, named } from '@prox-ops/operations/runtime/words';
+import type { Recorded, RunNode } from '../run/events';
 import { byCause, findingLines, preflightLine, type ShownFinding } from './findings';
 import { fluxLine } from './flux';
 import { duration, fromTo } from '../run/format';
@@ -23,7 +23,7 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
     case 'run.started':
       // It checks them all, and starts only those that are off.
       if (event.command === 'start') return `checking ${counted(event.nodes.length, 'node')}`;
-      return `${counted(event.nodes.length, 'node')} to change${parallelText(event.parallel)}`;
+      return `${counted(event.nodes.length, 'node')} to change${parallelText(event.parallel)}${replacedText(event.nodes)}`;
     case 'run.reconciled':
       return event.what;
     case 'run.interrupted':
@@ -77,6 +77,12 @@ export function outcomeText({ outcome, ms, exitCode }: { outcome: string; ms: nu
   if (outcome === 'failed' && (exitCode === ExitCode.blocked || exitCode === ExitCode.held)) return 'refused';
   if (outcome === 'done') return `done in ${duration(ms)}`;
   return ms < 1000 ? outcome : `${outcome} after ${duration(ms)}`;
+}
+
+/** With --yes, no question has said so. */
+function replacedText(nodes: RunNode[]): string {
+  const replaced = nodes.filter(({ actions = [] }) => actions.includes('replace') || actions.includes('roll back'));
+  return replaced.length === 0 ? '' : `, with a new VM for ${named(replaced.map(({ name }) => name))}`;
 }
 
 /** Shown with every run that may replace several workers at once. */

@@ -25,7 +25,7 @@ import { refuse } from '../guards/blockers';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { tryReadLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
-import { exitCodeOf } from '../common/outcome';
+import { exitCodeOf, keptLines } from '../common/outcome';
 import { readProgress } from '../node/progress';
 import { forRollback, rollBack } from '../methods/rollback';
 import { runningNode, runningUnlessDown } from '../node/runningNode';
@@ -76,13 +76,21 @@ export async function rollBackOnRequest(
         `take that edit back. If they are the cause, revert them in the stack file, and run ${proxOps('roll')}`,
       name,
     );
-  await announceDrain(run, name, replaces ? 'roll back' : 'upgrade');
+  const planned = replaces ? 'roll back' : 'upgrade';
+  await announceDrain(run, name, planned);
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;
   refuseOtherProgram(options, name, `rollback ${name}`);
   const why = 'The command rollback has asked for it.';
-  return exitCodeOf(await rollBack(options, method, { way: { ...way, needsTemplates }, from, to, why }));
+  const { log, runId, holder } = run;
+  const nodes = [{ name, role: config.nodes[name]?.role ?? '', from, to, actions: [planned] }];
+  log.emit({ type: 'run.started', runId, command: 'rollback', stack: stack.name, holder, nodes });
+  const ending = await rollBack(options, method, { way: { ...way, needsTemplates }, from, to, why });
+  const after = await stackConfig(stack);
+  if (ending === 'changed' && slotOf(after, name) !== after.releases.active)
+    for (const line of keptLines([name])) log.notice('rollback', line);
+  return exitCodeOf(ending);
 }
 
 /**

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { StackEdit, WayOut } from '@prox-ops/operations/runtime/finding';
+import { eventText } from '../../../driver/show/text';
 import { HOST } from '../stackFile';
 import { edited, StackView } from './edits';
 import { SimulatedHistory } from './simulatedSite';
@@ -120,6 +121,15 @@ describe("an owner's cluster", () => {
         api.change(`/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, { spec: { volumes } });
         assert.match(await firstWords(command, spec.nodeName), /empty-dir-data-lost/);
       });
+
+    it('says that a rollback gives the node a new VM, and how to end the rollback', async () => {
+      merge('v1.12.5');
+      await ops('roll');
+      const before = site.site.events.length;
+      await ops('rollback', 'w2');
+      const lines = site.site.events.slice(before).map((event) => eventText(event));
+      assert.match(lines.join('\n'), /a new VM for w2.*rollback w2 --clear/s);
+    });
 
     it('reboots a node whose next VM has another host and address', async () => {
       set('nodes.w2.host', 'odin');

@@ -14,6 +14,7 @@ import { nextWindow, type NextWindow } from '../../config/releases/windows';
 import { connectKubernetes } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import { actionFindings } from './actionNeeds';
+import { apiRestart } from './apiRestart';
 import type { PlannedBatch } from './batches';
 import { withAdviceOfProxmox, withoutNeedlessWaivers, withWaysOut } from './causes';
 import { etcdPathFindings } from './etcdPath';
@@ -91,6 +92,7 @@ export async function preflightReport(
     ...context.locks,
     ...nextBoots(plan.nodes, snapshot, request.settings),
     ...kubeletRestarts(plan, live?.pods),
+    ...apiRestart(plan.nodes, controlPlanes.length),
     ...(await staleState(stack, plan, context, machines.findings)),
     ...(await unknownReleases(plan, config, planPorts(stack).factoryList)),
     ...(await failureFindings(stack, context, plan.nodes)),

@@ -8,7 +8,8 @@ import { propertyOf } from '../../../config/planner/vmProperties';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { taintsOf } from '../../../config/values/taints';
-import { DATA_DISK_SIZE_TYPE, type StackState } from '../../engine/state';
+import type { StackState } from '../../engine/state';
+import { resizedDataDisks } from '../machines/compare';
 import { isSetByProxOps } from '../machines/configuration';
 import { settingChanges } from '../machines/settings';
 import { nextVm } from '../../../config/machines/vmHardware';
@@ -83,11 +84,9 @@ function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, liv
       driftOf({ ...about, setting }, left?.includes(setting) === false ? want : was, want),
     );
   const pools = [vm['poolId'] || undefined, next['poolId'] || undefined] as (string | undefined)[];
-  const sizes = state.ofNode(wanted.name).filter(({ type }) => type === DATA_DISK_SIZE_TYPE);
-  const grown = wanted.dataDisks.flatMap(({ slot, size }) => {
-    const was = sizes.find(({ inputs }) => (inputs['slot'] ?? 1) === slot)?.inputs['size'] ?? size;
-    return was === size ? [] : driftOf({ ...about, setting: `scsi${slot}.size` }, JSON.stringify(was), String(size));
-  });
+  const grown = resizedDataDisks(state, wanted).map(({ setting, live: was, next: want }) =>
+    driftOf({ ...about, setting }, was, want),
+  );
   return [
     ...edited,
     ...waiting,

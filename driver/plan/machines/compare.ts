@@ -2,6 +2,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import type { NodeEdit } from '@prox-ops/operations/preflight/placement';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
@@ -10,10 +11,11 @@ import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { plain } from '../../engine/deployment';
-import { CONFIGURATION_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
+import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
 import { differenceOf } from './configuration';
 import { byHardwareAddress } from './documents';
 import { compareImage, readImage } from './image';
+import { nodeEditOf } from './nodeEdits';
 import { changesWithStaged } from './settings';
 import { compareVm } from './vm';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
@@ -37,6 +39,8 @@ export interface Compared extends Record<Renewal, OptionDifference[]> {
   unread?: string;
   /** Why its VM was not read. */
   unreadVm?: string;
+  /** Absent if its configuration stays. */
+  nodeEdit?: NodeEdit;
 }
 
 /**
@@ -57,7 +61,7 @@ export async function compareMachine(
   });
   const options = gets === 'vm' && applied ? await readVm(sources, applied).catch(noteWhy) : undefined;
   const macs = options ? macsOf(options) : node.nics.map(({ mac }) => mac.toLowerCase());
-  const { configuration, image, unread } = await compareTalos(sources, node, gets, macs, answers);
+  const { configuration, image, unread, nodeEdit } = await compareTalos(sources, node, gets, macs, answers);
   const vm = options ? compareVm(config, node, options, applied) : [];
   // The state has an adopted machine as it was found, not as the stack file described it.
   const adopted = config.adopted.nodes[node.name];
@@ -71,9 +75,22 @@ export async function compareMachine(
     vm: corrected(vm),
     configuration: keepsConfiguration ? [] : corrected(configuration),
     image: corrected(image),
+    ...(nodeEdit && !keepsConfiguration && { nodeEdit }),
     ...(unreadVm && { unreadVm }),
     ...(unread && { unread }),
   };
+}
+
+/** A VM attaches a data disk by its path, so the options of the VM do not show a new size. */
+export function resizedDataDisks(
+  state: Sources['state'],
+  node: NodePlan,
+): Record<'setting' | 'live' | 'next', string>[] {
+  const sizes = state.ofNode(node.name).filter(({ type }) => type === DATA_DISK_SIZE_TYPE);
+  return node.dataDisks.flatMap(({ slot, size }) => {
+    const was = sizes.find(({ inputs }) => (inputs['slot'] ?? 1) === slot)?.inputs['size'] ?? size;
+    return was === size ? [] : { setting: `scsi${slot}.size`, live: JSON.stringify(was), next: String(size) };
+  });
 }
 
 export function inputsOf(state: Sources['state'], node: string, type: string): Record<string, unknown> | undefined {
@@ -128,6 +145,7 @@ async function compareTalos(
   return {
     configuration: changes.map((change) => differenceOf(node.name, change, encrypted)),
     image: image ? compareImage(config, node, image, wasDescribed) : [],
+    ...(changes.length > 0 && { nodeEdit: nodeEditOf(changes) }),
     ...(unread && { unread }),
   };
 }

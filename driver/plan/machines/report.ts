@@ -2,6 +2,7 @@ import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
+import { type NodeEdit, placementFindings } from '@prox-ops/operations/preflight/placement';
 import { planCluster } from '../../../config/plan';
 import { ofKind } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
@@ -15,7 +16,7 @@ import { secrets } from '../../run/secretFilter';
 import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
 import { kubernetesIn, proxmoxOf, type RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
-import { compareMachine, type Renewal, type Sources } from './compare';
+import { compareMachine, type Renewal, resizedDataDisks, type Sources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
@@ -70,6 +71,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
   if ((!token && hasProxmox(config)) || !live) return report;
   const { nodes, lease } = live;
   let sources: (Sources & NicSources) | undefined;
+  const edits = new Map<string, NodeEdit>();
   // One at a time, because each starts three talosctl processes.
   for (const planned of planCluster(config).nodes) {
     const node = planned.name;
@@ -83,11 +85,15 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     if (!gets || (keepsConfiguration && gets === 'configuration')) continue;
     sources ??= await sourcesOf(stack, plan, context);
     const compared = await compareMachine(sources, planned, gets, isReady);
+    if (compared.nodeEdit) edits.set(node, compared.nodeEdit);
     const isDrained = action !== undefined && action !== 'apply';
     // For a node that was adopted without that list, every edit of the stack file looks like a loss.
     const knowsEdits = !planned.found || config.adopted.nodes[node]?.undescribed !== undefined;
     // A node that is out of service must return, and a new configuration may be the cure for one that is not Ready.
     const mayBlock = !isOut && (isDrained || (isReady && knowsEdits));
+    for (const size of action ? resizedDataDisks(context.state, planned) : [])
+      if (!compared.vm.some(({ setting }) => setting === size.setting))
+        report.differences.push({ node, of: 'vm', ...size });
     for (const of of ['vm', 'image', 'configuration'] as const) {
       report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
       const topic = of === 'vm' ? 'proxmox' : 'node';
@@ -103,6 +109,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     else if (compared.unread !== undefined && !isOut && !entries.some(({ isVmGone }) => isVmGone))
       report.findings.push(unread(node, compared.unread));
   }
+  report.findings.push(...placementFindings(edits, live));
   return secrets.clean(report);
 }
 

@@ -3,13 +3,16 @@ import type { Pod } from '@prox-ops/operations/clients/kubernetesObjects';
 import { openStep } from '@prox-ops/operations/step/step';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import { named } from '@prox-ops/operations/runtime/words';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { type ClusterState, readNodes } from '@prox-ops/operations/node/status';
 import { connectKubernetes } from '../../engine/access';
 import { readState } from '../../engine/state';
 import { actionBlockers } from '../../plan/actionNeeds';
 import { compareCluster, type Comparison } from '../../plan/drift/compare';
+import { apiRestart } from '../../plan/apiRestart';
 import { kubeletRestarts, restartingKubelets } from '../../plan/kubeletRestarts';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
@@ -64,19 +67,24 @@ export async function planUp(
   const nodes = plan.nodes.flatMap(withoutReboot);
   refuseRollout(nodes, current);
   refuse(plan.byHand?.filter(({ severity }) => severity === 'blocker') ?? []);
-  plan.differences = await refuseLostSettings(stack, { ...plan, nodes });
+  const { differences, ofPods } = await refuseLostSettings(stack, { ...plan, nodes });
+  plan.differences = differences;
   refuse(await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease)));
-  await warnOfPauses(options, config, plan);
+  const warnings = [
+    ...ofPods,
+    ...apiRestart(nodes, planCluster(config).controlPlanes.length),
+    ...(await pauses(stack, config, plan)),
+  ];
+  if (warnings.length > 0) options.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
 }
 
 /** A cluster that does not answer has nothing that could pause. */
-async function warnOfPauses({ stack, log }: ChangeOptions, config: StackConfig, plan: RollPlan): Promise<void> {
-  if (restartingKubelets(plan).length === 0) return;
+async function pauses(stack: ChangeOptions['stack'], config: StackConfig, plan: RollPlan): Promise<Finding[]> {
+  if (restartingKubelets(plan).length === 0) return [];
   const read = async (): Promise<Pod[] | undefined> =>
     (await connectKubernetes(stack, config)).list<Pod>('/api/v1/pods');
-  const warnings = kubeletRestarts(plan, await read().catch(() => undefined));
-  if (warnings.length > 0) log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+  return kubeletRestarts(plan, await read().catch(() => undefined));
 }
 
 /** A node whose disk grows has a reboot in its plan, which `up` leaves to the user. */

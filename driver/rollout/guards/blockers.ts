@@ -50,15 +50,18 @@ export async function refuseMissingPrivileges(token: string, config: StackConfig
 
 /**
  * Unlike `actionBlockers`, it reads the cluster.
- * @returns the values that change. @throws CommandError if `up` would take a setting from a node.
+ * @returns the values that change, and what they do to pods. @throws CommandError if `up` would take a setting from a node.
  */
-export async function refuseLostSettings(stack: ChangeOptions['stack'], plan: RollPlan): Promise<MachineDifference[]> {
+export async function refuseLostSettings(
+  stack: ChangeOptions['stack'],
+  plan: RollPlan,
+): Promise<{ differences: MachineDifference[]; ofPods: Finding[] }> {
   const isConfigured = plan.remaining.some(({ type }) => type === CONFIGURATION_TYPE);
-  if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return [];
+  if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return { differences: [], ofPods: [] };
   const { findings, differences } = await machineReport(stack, plan, await readRolloutContext(stack));
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   refuse(blockers, `\nThe command up has no --set. To let a setting go, add that flag to ${proxOps('roll')}`);
-  return differences;
+  return { differences, ofPods: findings.filter(({ topic }) => topic === 'scheduling') };
 }
 
 export function refuse(findings: Finding[], more = ''): void {

@@ -1,0 +1,18 @@
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { ofKind } from '../../config/planner/differences';
+import type { PlannedNode } from './rollPlan';
+
+type Planned = Pick<PlannedNode, 'name' | 'role' | 'action' | 'part' | 'differences'>;
+
+/** The pause of the only API server in a change without a drain. One with a drain has its own warning. */
+export function apiRestart(nodes: Planned[], controlPlanes: number): Finding[] {
+  const node = nodes.find((one) => one.role === 'controlplane' && restartsApiServer(one))?.name;
+  if (controlPlanes > 1 || node === undefined) return [];
+  const message = `The Kubernetes API will be down while its server restarts, because ${node} is the only control plane. Pods keep running.`;
+  return [findingsAbout('node').warning('only-api-server', { node, object: 'the Kubernetes API', message })];
+}
+
+function restartsApiServer({ action, part, differences }: Planned): boolean {
+  if (action === 'kubernetes') return part !== 'kubelet';
+  return action === 'apply' && ofKind(differences, 'setting').some(({ name }) => name.startsWith('cluster.apiServer.'));
+}

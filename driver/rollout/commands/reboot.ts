@@ -25,7 +25,7 @@ export async function rebootNode(
 ): Promise<ExitCode> {
   const { log, runId, holder, stack, signal } = run;
   const { name, role } = planned;
-  await announceDrain(run, name, 'reboot');
+  await announceDrain(run, { name, action: 'reboot' });
   if (signal.aborted || !(await confirm(`Drain ${name}, reboot it and uncordon it?`))) return ExitCode.interrupted;
   const { talos } = inputs.release;
   const nodes = [{ name, role, from: talos, to: talos }];

@@ -77,7 +77,7 @@ export async function rollBackOnRequest(
       name,
     );
   const planned = replaces ? 'roll back' : 'upgrade';
-  await announceDrain(run, name, planned);
+  await announceDrain(run, { name, action: planned, release });
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;

@@ -2,8 +2,9 @@ import { announcedAddressFindings } from '@prox-ops/operations/preflight/announc
 import { quorumFindings } from '@prox-ops/operations/preflight/etcd';
 import { drainOf } from '@prox-ops/operations/preflight/pods';
 import { podWarnings } from '@prox-ops/operations/preflight/podWarnings';
-import type { Change } from '@prox-ops/operations/preflight/request';
+import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { takeSnapshot, valueOf } from '@prox-ops/operations/preflight/snapshot';
+import { versionFindings } from '@prox-ops/operations/preflight/versions';
 import { volumeServerFindings } from '@prox-ops/operations/preflight/volumeServers';
 import { Scene } from '@prox-ops/operations/scheduler/scene';
 import { clusterPorts } from '../../engine/ports';
@@ -16,9 +17,9 @@ import { nodeInputs } from '../node/runningNode';
  */
 export async function announceDrain(
   { stack, log }: ChangeOptions,
-  name: string,
-  action: Change['action'],
+  change: Pick<NodeChange, 'name' | 'action' | 'release'>,
 ): Promise<void> {
+  const { name, action } = change;
   const { node, access, settings } = (await nodeInputs(stack, name)).inputs;
   const { deps, clock } = clusterPorts(stack);
   const snapshot = await takeSnapshot(await deps.connect(access, clock), settings, access.controlPlanes, clock.now());
@@ -26,6 +27,7 @@ export async function announceDrain(
   if (!state) return;
   const drains = [drainOf(name, new Scene(state), settings, state.controllers)];
   const warnings = [
+    ...versionFindings([{ ...change, role: node.role }], state),
     ...podWarnings(drains),
     ...announcedAddressFindings(drains, state),
     ...volumeServerFindings(drains, state),

@@ -51,7 +51,9 @@ export function toleranceFindings(view: EtcdView, changes: Change[]): Finding[] 
 }
 
 function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
-  const { name, address } = change;
+  const { name, address, vmAddress = address } = change;
+  if (address && vmAddress && vmAddress !== address && memberAt(view, vmAddress)?.hostname === name)
+    return otherAddress(name, vmAddress);
   try {
     const named = view.members.find(({ hostname }) => hostname === name);
     const member = address === undefined ? named : memberOf(view, { ...change, address });
@@ -67,6 +69,15 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
     const message = reason.includes(name) ? reason : `${name} cannot leave now. ${reason}`;
     return blocker('etcd-member-needed', { node: name, object: 'etcd', expected, found, message, remedy });
   }
+}
+
+function otherAddress(node: string, present: string): Finding {
+  return blocker('control-plane-address', {
+    node,
+    object: 'etcd',
+    message: `${node} cannot get another address, because its etcd member is known by its name and by ${present}.`,
+    advice: `Set nodes.${node}.address: ${present} again. Or make it a new node: also give it another name and a free vmId, and run ${proxOps('roll --nodes NEW')} && ${proxOps('roll')}`,
+  });
 }
 
 function interruption(change: Change): Finding {

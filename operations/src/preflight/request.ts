@@ -50,7 +50,10 @@ export interface NodeChange extends WithAction {
 }
 
 /** What rules need of a node's change, so that both a plan and a step can ask them. */
-export type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'etcdAddresses' | 'action' | 'keepsVm'> &
+export type Change = Pick<
+  NodeChange,
+  'name' | 'role' | 'address' | 'vmAddress' | 'etcdAddresses' | 'action' | 'keepsVm'
+> &
   Pick<NodeTarget, 'satellite'>;
 
 /** A template or image that is created before the first replacement. */

@@ -3,12 +3,15 @@ import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { removedFromApi, removedFromControlPlane, removedFromKubelet, type Step } from './removed.js';
 import type { NodeChange } from './request.js';
 import type { KubernetesState } from './snapshot.js';
+import { packagePath } from '../runtime/packagePath.js';
 import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('version');
 
 /** How many minor releases a kubelet may be older than the API server (version skew policy of Kubernetes). */
 const KUBELET_BEHIND = 3;
+
+type Versioned = Pick<NodeChange, 'name' | 'role' | 'part' | 'from' | 'release'>;
 
 interface Version {
   major: number;
@@ -17,7 +20,7 @@ interface Version {
 
 /** Unsupported upgrade paths: skipped minor releases, and kubelets that are newer than the API servers. */
 export function versionFindings(
-  changes: NodeChange[],
+  changes: Versioned[],
   { nodes, pods, removedKinds }: Pick<KubernetesState, 'nodes' | 'pods' | 'removedKinds'>,
   kubeletArgs: Record<string, string> = {},
 ): Finding[] {
@@ -62,7 +65,7 @@ class Fleet {
     }
   }
 
-  apply({ name, role, release, part }: NodeChange): void {
+  apply({ name, role, release, part }: Versioned): void {
     if (!release) {
       this.kubelets.delete(name);
       this.apiServers.delete(name);
@@ -89,7 +92,7 @@ function parse(text: string | undefined): Version | undefined {
   return match ? { major: Number(match[1]), minor: Number(match[2]) } : undefined;
 }
 
-function talosPath({ name, from, release, part }: NodeChange, fleet: Fleet): Found {
+function talosPath({ name, from, release, part }: Versioned, fleet: Fleet): Found {
   if (part !== undefined) return [];
   const now = fleet.talos.get(name) || from;
   const [old, next] = [parse(now), parse(release?.talos)];
@@ -109,7 +112,7 @@ function talosPath({ name, from, release, part }: NodeChange, fleet: Fleet): Fou
 }
 
 /** A plan shows the release of the state. The machine may run a newer one, after `talosctl upgrade` or an unfinished run. */
-function hiddenDowngrade({ name, from, release, part }: NodeChange, fleet: Fleet): Found {
+function hiddenDowngrade({ name, from, release, part }: Versioned, fleet: Fleet): Found {
   const now = fleet.talos.get(name) ?? '';
   if (part !== undefined || !release || from === undefined || now === from) return [];
   if (now.localeCompare(release.talos, 'en', { numeric: true }) <= 0) return [];
@@ -129,24 +132,32 @@ function isNext(old: Version, next: Version): boolean {
   return next.major === old.major + 1 && next.minor === 0;
 }
 
-function minorsOf({ name, release }: NodeChange, running: Map<string, string>): Step | undefined {
+function minorsOf({ name, release }: Versioned, running: Map<string, string>): Step | undefined {
   const [now, next] = [parse(running.get(name)), parse(release?.kubernetes)];
   return now && next && { from: now.minor, to: next.minor };
 }
 
-function kubernetesPath(change: NodeChange, fleet: Fleet): Found {
+function kubernetesPath(change: Versioned, fleet: Fleet): Found {
   const next = parse(change.release?.kubernetes);
   if (!next) return [];
   const about = { node: change.name, object: 'Kubernetes' };
   if (change.part === 'kubelet')
     return [downgrade(change, next, fleet.kubelets, about), kubeletPath(change, next, fleet, about)].flat();
   if (change.role === 'worker') return kubeletPath(change, next, fleet, about);
-  const older = change.part === undefined ? [] : downgrade(change, next, fleet.apiServers, about);
+  const older =
+    change.part === undefined
+      ? olderOnNewVm(change, next, fleet, about)
+      : downgrade(change, next, fleet.apiServers, about);
   return [older, controlPlanePath(change, next, fleet, about)].flat();
 }
 
 /** Older API servers and kubelets may not understand data that newer ones have written. */
-function downgrade({ name, release }: NodeChange, next: Version, running: Map<string, string>, about: About): Found {
+function downgrade(
+  { name, role, release }: Versioned,
+  next: Version,
+  running: Map<string, string>,
+  about: About,
+): Found {
   const found = running.get(name);
   const now = parse(found);
   if (!now || next.minor >= now.minor) return [];
@@ -154,13 +165,34 @@ function downgrade({ name, release }: NodeChange, next: Version, running: Map<st
     ...about,
     found: `${found} -> ${release?.kubernetes}`,
     message: `${name} cannot go back from Kubernetes ${found} to ${release?.kubernetes} in place, because an older minor release may not understand the data of a newer one.`,
-    remedy: `keep v1.${now.minor}, or replace the node`,
+    advice:
+      role === 'worker'
+        ? `Keep v1.${now.minor}, or replace the node: ${proxOps(`roll --replace ${name}`)}`
+        : insteadOfDowngrade(release?.talos, found),
   });
+}
+
+/** A new VM gets the same data in etcd. Kubernetes allows the way back only while an API server still has the older release. */
+function olderOnNewVm({ name, release }: Versioned, next: Version, fleet: Fleet, about: About): Found {
+  const oldest = fleet.oldest(fleet.apiServers);
+  if (!oldest || next.minor >= oldest.minor) return [];
+  return warning('api-server-downgrade', {
+    ...about,
+    message: `${name} goes back from Kubernetes ${oldest.text} to ${release?.kubernetes}, which may not understand what the newer release has written to etcd.`,
+    advice: insteadOfDowngrade(release?.talos, oldest.text),
+  });
+}
+
+function insteadOfDowngrade(talos: string | undefined, running: string | undefined): string {
+  return (
+    `To keep the newer release: ${proxOps(`release ${talos} --kubernetes ${running}`)}\n` +
+    `The safe way back needs a snapshot from before the upgrade: ${packagePath('docs/backup.md#rebuild-from-an-etcd-snapshot')}`
+  );
 }
 
 type About = Pick<Finding, 'node' | 'object'>;
 
-function kubeletPath({ release }: NodeChange, next: Version, fleet: Fleet, about: About): Found {
+function kubeletPath({ release }: Versioned, next: Version, fleet: Fleet, about: About): Found {
   const oldest = fleet.oldest(fleet.apiServers);
   if (!oldest || next.minor <= oldest.minor) return [];
   return blocker('kubelet-too-new', {
@@ -171,7 +203,7 @@ function kubeletPath({ release }: NodeChange, next: Version, fleet: Fleet, about
   });
 }
 
-function controlPlanePath({ release }: NodeChange, next: Version, fleet: Fleet, about: About): Finding[] {
+function controlPlanePath({ release }: Versioned, next: Version, fleet: Fleet, about: About): Finding[] {
   const found: Finding[] = [];
   const server = fleet.oldest(fleet.apiServers);
   if (server && Math.abs(next.minor - server.minor) > 1)

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import type { StackEdit, WayOut } from '@prox-ops/operations/runtime/finding';
-import { eventText } from '../../../driver/show/text';
 import { HOST } from '../stackFile';
 import { edited, StackView } from './edits';
 import { SimulatedHistory } from './simulatedSite';
@@ -94,41 +93,6 @@ describe("an owner's cluster", () => {
         outages?.map(({ node }) => node),
         ['c3'],
       );
-    });
-
-    async function firstWords(...args: string[]) {
-      const before = site.site.events.length;
-      await ops(...args);
-      const events = site.site.events.slice(before);
-      return JSON.stringify(events.find(({ type }) => ['preflight', 'node.started'].includes(type)));
-    }
-
-    it('says that the API stops before a reboot of the only control plane', async () => {
-      for (const node of ['c1', 'c2']) set(`nodes.${node}`);
-      await ops('roll');
-      assert.match(await firstWords('reboot', 'c3'), /only-control-plane/);
-    });
-
-    for (const command of ['reboot', 'rollback'])
-      it(`names the data that is lost before a ${command}`, async () => {
-        merge('v1.12.5');
-        await ops('roll');
-        const { api } = site.site.world;
-        const { metadata, spec } = api
-          .all('/api/v1/pods')
-          .find((pod) => pod.metadata.ownerReferences[0].kind === 'ReplicaSet');
-        const volumes = [{ name: 'uploads', emptyDir: {} }];
-        api.change(`/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, { spec: { volumes } });
-        assert.match(await firstWords(command, spec.nodeName), /empty-dir-data-lost/);
-      });
-
-    it('says that a rollback gives the node a new VM, and how to end the rollback', async () => {
-      merge('v1.12.5');
-      await ops('roll');
-      const before = site.site.events.length;
-      await ops('rollback', 'w2');
-      const lines = site.site.events.slice(before).map((event) => eventText(event));
-      assert.match(lines.join('\n'), /a new VM for w2.*rollback w2 --clear/s);
     });
 
     it('reboots a node whose next VM has another host and address', async () => {

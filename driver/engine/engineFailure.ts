@@ -78,7 +78,9 @@ export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv
   const variables = 'PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE';
   // The CLI reads the variables in this order.
   const used =
-    environment.PULUMI_CONFIG_PASSPHRASE === undefined ? 'PULUMI_CONFIG_PASSPHRASE_FILE' : 'PULUMI_CONFIG_PASSPHRASE';
+    environment.PULUMI_CONFIG_PASSPHRASE === undefined
+      ? `${environment.PULUMI_CONFIG_PASSPHRASE_FILE ?? 'the file'} (PULUMI_CONFIG_PASSPHRASE_FILE)`
+      : 'PULUMI_CONFIG_PASSPHRASE';
   return new CommandError(
     wrong
       ? `The passphrase in ${used} is not the one that encrypted this stack's secrets. Nothing was changed.`

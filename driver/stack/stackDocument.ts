@@ -120,6 +120,13 @@ function aliasesOf(document: Document): Alias[] {
 
 /** Duplicate keys, and the first other error: the parser's further ones follow from it. */
 function syntaxProblems(document: Document, text: string, lines: LineCounter): FileProblem[] {
+  const conflict = document.errors.length > 0 && /^<{7} /m.exec(text);
+  if (conflict) {
+    const message = 'Git has left a merge conflict here. Keep one side, and delete the lines with <<<, === and >>>.';
+    return [
+      { line: lines.linePos(conflict.index).line, path: '', expected: 'YAML', found: 'a merge conflict', message },
+    ];
+  }
   const broken = document.errors.find(({ code }) => code !== 'DUPLICATE_KEY');
   const tab = document.errors.find(({ code }) => code === 'TAB_AS_INDENT');
   const shown = tab ? [tab] : document.errors.filter((error) => error === broken || error.code === 'DUPLICATE_KEY');

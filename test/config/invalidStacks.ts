@@ -184,6 +184,7 @@ const EDITS: Record<string, Edit> = {
   'storage-unknown': { 'storage: ceph': '$&fs' },
   'subnet-with-host-bits': { 'subnet: 10.0.0.0/24': 'subnet: 10.0.0.1/24' },
   'suspend-flux-name': rollout('suspendFlux: [my apps]'),
+  'merge-conflict': { '    bridge: vmbr0': '<<<<<<< HEAD\n$&\n=======\n    bridge: vmbr1\n>>>>>>> main' },
   'tab-as-indentation': { '    bridge: vmbr0': '\t\tbridge: vmbr0' },
   'tag-of-the-program': { 'address: 10.0.0.2': '$&, tags: [template]' },
   'tag-twice': { 'address: 10.0.0.2': '$&, tags: [backup, backup]' },

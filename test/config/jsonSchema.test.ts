@@ -55,6 +55,7 @@ const NOT_YAML = [
   'alias-without-anchor',
   'duplicate-key',
   'non-breaking-space',
+  'merge-conflict',
   'not-yaml',
   'tab-as-indentation',
   'too-many-aliases',

@@ -165,6 +165,8 @@ export const REFUSALS: Record<string, string> = {
     'line 10, prox-ops:proxmox.storage: expected a storage that a host has (ceph, local), found cephfs',
   'subnet-with-host-bits':
     "line 4, prox-ops:cluster.subnet: expected the network's own address, 10.0.0.0/24, found 10.0.0.1/24",
+  'merge-conflict':
+    'line 9: Git has left a merge conflict here. Keep one side, and delete the lines with <<<, === and >>>.',
   'tab-as-indentation': 'line 9: This is not valid YAML: Tabs are not allowed as indentation.',
   'tag-of-the-program':
     'line 22, prox-ops:nodes.work-1.tags.0: expected a tag that prox-ops does not set itself, found template',

@@ -19,6 +19,7 @@ import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { openToChange } from '../../engine/project';
 import { RecordFile } from '../../features/rebuild/record';
 import { inSession } from '../inSession';
+import { AFTER_DESTROY, nextText } from '../situation/read';
 import type { Session } from '../../run/session';
 import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
@@ -107,8 +108,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   if (left.length > 0) return failWithLeftovers(left.length, silent);
   if (deletesSecrets) await deleteSecrets(stack, log.reconciled);
   else if (held) await checkSecretsKept(stack, held);
-  const next =
-    held && !deletesSecrets ? `To build it again: ${proxOps('rebuild')}` : `To build a new one: ${proxOps('up')}`;
+  const next = held && !deletesSecrets ? nextText({ next: AFTER_DESTROY }) : `To build a new one: ${proxOps('up')}`;
   return { done: `The cluster ${name} is destroyed. ${next}` };
 }
 

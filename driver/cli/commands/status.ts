@@ -20,7 +20,7 @@ import { whyWaiting } from '../waiting';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { type Drift, isByHand } from '../../plan/drift/drift';
-import { editLines, handFindings, unreadText } from '../../plan/drift/findings';
+import { editLines, rollLine, handFindings, unreadText } from '../../plan/drift/findings';
 import { warningLines } from '../../show/findings';
 
 /** `prox-ops status`: shows the situation of the cluster, and how each node differs from the stack file. */
@@ -89,7 +89,7 @@ export function statusText(status: StackStatus, situation: Situation | undefined
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
   const isIdle = !situation && !state.lease?.holder && stopped.length === 0;
-  const next = isIdle && !drifts.every(isByHand) ? [`To update them: ${proxOps('roll')}`] : [];
+  const next = isIdle && !drifts.every(isByHand) ? [rollLine(drifts)] : [];
   const byHand = warningLines(handFindings(drifts.filter(({ of }) => of !== 'power')));
   const rollout = situation ? situationText(situation) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];

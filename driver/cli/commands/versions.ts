@@ -2,7 +2,6 @@ import { runningImages } from '@prox-ops/operations/node/runningImages';
 import { clusterState } from '@prox-ops/operations/node/status';
 import { installedExtensions } from '@prox-ops/operations/preflight/installed';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import semver from 'semver';
 import { extensionsOf } from '../../../config/nodes/variants';
 import { planCluster } from '../../../config/plan';
@@ -11,7 +10,7 @@ import { planChanges } from '../../../config/planner/planner';
 import type { NextStep } from '../../../config/releases/upgradePath';
 import type { StackConfig } from '../../../config/schema';
 import type { Drift } from '../../plan/drift/drift';
-import { editLines, handFindings } from '../../plan/drift/findings';
+import { editLines, rollLine, handFindings } from '../../plan/drift/findings';
 import { stackStatus } from '../../plan/stackStatus';
 import { factoryList } from '../../plan/unknownReleases';
 import { warningLines } from '../../show/findings';
@@ -100,9 +99,7 @@ function versionsText({ rows: all, tools, differences }: Versions, extensions: s
     `Programs: ${programs.join(', ')}.`,
     ...rows.flatMap(nextText),
     ...(differences.length === 0 ? ['All versions match versions.yaml.'] : differences),
-    ...(edits.length > 0
-      ? ['These nodes differ from the stack file:', ...edits, `To update them: ${proxOps('roll')}`]
-      : []),
+    ...(edits.length > 0 ? ['These nodes differ from the stack file:', ...edits, rollLine(drifts)] : []),
     ...warningLines(handFindings(drifts)),
   ].join('\n');
 }

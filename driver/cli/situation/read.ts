@@ -31,6 +31,8 @@ export interface Situation {
   answers?: true;
 }
 
+export const AFTER_DESTROY: Situation['next'] = ['To build it again, empty unless you add --snapshot FILE', 'rebuild'];
+
 /** An API server that refuses our credentials is running. The command reports that better than "unreachable" would. */
 const WRONG_CREDENTIALS = /certificate|answers 40[13]/;
 
@@ -93,7 +95,7 @@ function withoutCluster(stack: ReadableStack, { cluster, nodes }: StackConfig, s
   if (hasSecrets && state.hasCredentials() && !state.isBootstrapped())
     return hasVms
       ? { kind: 'destroyed', cause: `${subject} is partly destroyed`, next: ['To delete the rest', 'destroy'] }
-      : { kind: 'destroyed', cause: `${subject} is destroyed`, next: ['To build it again', 'rebuild'] };
+      : { kind: 'destroyed', cause: `${subject} is destroyed`, next: AFTER_DESTROY };
   return hasVms
     ? { kind: 'not built', cause: `${subject} is only partly built`, next: ['To finish it', 'up'] }
     : { kind: 'not built', cause: `${subject} is not built yet`, next: ['To build it', 'up'] };

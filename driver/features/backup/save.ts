@@ -7,7 +7,7 @@ import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stringify } from 'yaml';
-import { counted } from '@prox-ops/operations/runtime/words';
+import { counted, ended } from '@prox-ops/operations/runtime/words';
 import { connectKubernetes, proxmoxToken, settingsOfSteps, talosAccess } from '../../engine/access';
 import { requireBackend, shownBackend } from '../../engine/backend';
 import { passphraseIn } from '../../engine/passphrase';
@@ -102,7 +102,7 @@ export async function writeArchive(
   const { encrypter, opens } = await encrypterFor(key);
   const names = await store.list().catch((error: unknown) => {
     throw new Blocked(
-      `No backup was saved, because the folder ${store.address('')} cannot be read: ${messageOf(error)}`,
+      `No backup was saved, because the folder ${store.address('')} cannot be read: ${ended(messageOf(error))} Check that it exists and is mounted.`,
     );
   });
   if (names.includes(name))

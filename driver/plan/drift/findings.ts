@@ -1,4 +1,5 @@
 import { type Finding, findingsAbout, type Ways } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { groupedBy } from '../../run/format';
 import { ACTIONS } from './actions';
@@ -57,4 +58,12 @@ export function editLines(drifts: readonly Drift[]): string[] {
 
 export function unreadText(nodes: string[]): string {
   return `${named(nodes)} could not be compared with the stack file, because Talos or Proxmox did not answer.`;
+}
+
+/** Follows `editLines`. */
+export function rollLine(drifts: Drift[]): string {
+  const removed = drifts.filter((one) => one.of === 'node' && one.wanted === undefined && !isByHand(one));
+  const removal =
+    removed.length > 0 ? `, which removes ${named(removed.map(({ node }) => node))} from the cluster` : '';
+  return `To update them${removal}: ${proxOps('roll')}`;
 }

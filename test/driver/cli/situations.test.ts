@@ -57,7 +57,8 @@ const TABLE: Record<string, string[]> = {
 
 const TEXTS: Record<SituationKind, string> = {
   'not built': 'The cluster simulated is not built yet. To build it: npx prox-ops up',
-  destroyed: 'The cluster simulated is destroyed. To build it again: npx prox-ops rebuild',
+  destroyed:
+    'The cluster simulated is destroyed. To build it again, empty unless you add --snapshot FILE: npx prox-ops rebuild',
   off: 'The cluster simulated is off. To start it: npx prox-ops start',
   unreachable:
     'The cluster simulated does not answer, and Proxmox shows c1 and c3 as stopped. To start all nodes: npx prox-ops start',

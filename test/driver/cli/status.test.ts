@@ -25,6 +25,11 @@ describe('what status says below its table', () => {
     ]);
   });
 
+  it('says that roll removes a node that the stack file no longer has', () => {
+    const drifts = [driftOf({ node: 'w2', of: 'node', setting: 'node' }, 'present', undefined)];
+    assert.match(lines({ drifts }).join('\n'), /removes w2 from the cluster: npx prox-ops roll/);
+  });
+
   it('does not advise roll for a node that does not answer', () => {
     const refused = lines({ unread: ['w1'], proxmoxTrouble: '401 Authentication failed' }).join('\n');
     assert.match(refused, /: 401 Authentication failed\. .*prox-ops plan\nNo rollout/);

@@ -67,7 +67,7 @@ async function logged(
             log.progress(`Continuing without talosctl: ${messageOf(error)}`),
           );
     const [access, state] = await Promise.all([
-      powerAccess(stack, config, options.talosconfig, log.progress),
+      powerAccess(stack, config, options.talosconfig, log.progress, command === 'start'),
       options.talosconfig === undefined ? inTime(readState(stack)).catch(() => undefined) : undefined,
       tool,
       // With --talosconfig, the state has no say. One that is late has none either.

@@ -16,20 +16,24 @@ import { answerWithin } from '../../run/answerWithin';
 
 /** Milliseconds. A bucket may be behind a switch that has no power, or in the cluster itself. */
 const STATE_ANSWERS = 10_000;
+/** Further milliseconds for `start`, if only the state has a talosconfig. After a power cut, everything is slow. */
+const LATE_STATE = 120_000;
 
 /**
  * The credentials for `shutdown` and `start`. The state is only the first place to look. What is not found is empty.
- * @param file `--talosconfig`: then the state is not read. @throws CommandError if there are none at all.
+ * @param file `--talosconfig`: then the state is not read.
+ * @param mayWait false while a battery runs down. @throws CommandError if there are none at all.
  */
 export async function powerAccess(
   stack: ReadableStack,
   config: StackConfig,
   file: string | undefined,
   report: (message: string) => void,
+  mayWait = false,
 ): Promise<ClusterAccess> {
   const given = file === undefined ? undefined : readTalosconfig(file, config.cluster.name, false);
   const [talosconfig, token] = await Promise.all([
-    given ?? inTime(talosAccess(stack)).catch((error: unknown) => ownTalosconfig(config.cluster.name, error, report)),
+    given ?? findTalosconfig(talosAccess(stack), config.cluster.name, report, mayWait),
     inTime(proxmoxToken(stack)).catch((error: unknown) => {
       const fromEnvironment = process.env.PROXMOX_VE_API_TOKEN ?? '';
       if (fromEnvironment === '') report(`Continuing without Proxmox: ${messageOf(error)}`);
@@ -52,15 +56,25 @@ export async function powerAccess(
   };
 }
 
-/** Only the context of this cluster: another cluster may have its addresses by now. */
-function ownTalosconfig(cluster: string, stateError: unknown, report: (message: string) => void): string {
+/** Of the user's own file, only the context of this cluster counts: another cluster may have its addresses by now. */
+export async function findTalosconfig(
+  ofState: Promise<string>,
+  cluster: string,
+  report: (message: string) => void,
+  mayWait: boolean,
+): Promise<string> {
   const file = process.env.TALOSCONFIG || join(homedir(), '.talos', 'config');
-  report(`Using ${file}, because the state was not read: ${messageOf(stateError).split('\n')[0]}`);
+  try {
+    return await inTime(ofState);
+  } catch (error) {
+    report(`Trying ${file}, because the state was not read: ${messageOf(error).split('\n')[0]}`);
+  }
   try {
     return readTalosconfig(file, cluster, true);
   } catch (error) {
-    report(`Continuing without Talos: ${messageOf(error)}`);
-    return '';
+    const late = mayWait ? await answerWithin(ofState, LATE_STATE).catch(() => '') : '';
+    report(late === '' ? `Continuing without Talos: ${messageOf(error)}` : 'The state has answered after all.');
+    return late;
   }
 }
 

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { parse } from 'yaml';
 import { nodeImage } from '../../../config/nodes/adopted';
 import { planCluster } from '../../../config/plan';
-import { powerAccess } from '../../../driver/features/power/access';
+import { findTalosconfig, powerAccess } from '../../../driver/features/power/access';
 import { refuseDrainedHost } from '../../../driver/rollout/common/lease';
 import { fromLease, toLease } from '../../../operations/src/lease/leaseRecord';
 import { StackFile } from '../../simulation/stackFile';
@@ -51,6 +52,17 @@ describe('the credentials for a shutdown without a state', () => {
       await assert.rejects(access(file), /talosconfig is not a talosconfig\. To save/);
     }
   });
+
+  for (const mayWait of [false, true])
+    it(`come from a late state only for a start (${mayWait ? 'start' : 'shutdown'})`, async () => {
+      let answer: (text: string) => void;
+      const late = new Promise<string>((resolve) => (answer = resolve));
+      mock.timers.enable({ apis: ['setTimeout'] });
+      const found = findTalosconfig(late, 'home', () => answer('of the state'), mayWait);
+      mock.timers.runAll();
+      mock.timers.reset();
+      assert.equal(await found, mayWait ? 'of the state' : '');
+    });
 
   it('are refused if there are none', async () => {
     delete process.env['PROXMOX_VE_API_TOKEN'];

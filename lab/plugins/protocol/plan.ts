@@ -95,13 +95,25 @@ function compareValue(
   const [old, planned] = [present(oldValue), present(plannedValue)];
   if (equal(old, planned) || property.same?.(old ?? null, planned ?? null) === true) return;
   if (old === undefined || planned === undefined || planned instanceof Unknown) {
-    report(path, { kind: kindOf(oldValue, plannedValue), replace: replace || replaces(property) });
+    report(path, {
+      kind: kindOf(oldValue, plannedValue),
+      replace: replace || holdsReplacing(property, planned ?? old),
+    });
   } else if (property.kind === 'block' && isMap(old) && isMap(planned))
     compareBlock(property.fields ?? {}, old, planned, path, replace, report);
   else if (property.element && Array.isArray(old) && Array.isArray(planned))
     for (let i = 0; i < Math.max(old.length, planned.length); i += 1)
       compareValue(property.element, old[i], planned[i], [...path, i], replace, report);
   else report(path, { kind: 'update', replace });
+}
+
+/** A block that comes or goes replaces the resource only if it sets a property that does. */
+function holdsReplacing(property: Property, value: Value | undefined): boolean {
+  if (present(value) === undefined) return false;
+  const { element, fields = {}, replace } = property;
+  if (replace === true || value instanceof Unknown) return replaces(property);
+  if (element && Array.isArray(value)) return value.some((item) => holdsReplacing(element, item));
+  return isMap(value) && Object.entries(fields).some(([name, field]) => holdsReplacing(field, value[name]));
 }
 
 /** In a bridged provider, empty, zero and false values read as absent. */

@@ -245,6 +245,9 @@ describe('proxmoxve plugin', () => {
       const news = await checked(VM, clone(8110, { disks: [system, { ...common, datastoreId: 'local-lvm' }] }));
       const { detail } = await plugin.diff(VM, vm, news, SPEED);
       assert.deepEqual(detail, { 'disks[1].backup': 'UPDATE', 'disks[1].serial': 'UPDATE' });
+      const disks = [system, owned, { ...system, interface: 'scsi2' }];
+      const added = await plugin.diff(VM, vm, await checked(VM, clone(8110, { disks })), SPEED);
+      assert.deepEqual(added.detail, { 'disks[2]': 'ADD' });
     });
 
     for (const [vmId, started] of [

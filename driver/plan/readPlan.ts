@@ -24,7 +24,7 @@ import { configurationsOf, type NextConfiguration } from './machines/render';
 import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './rollPlan';
 import { goneNodes, withGoneVm } from './goneNodes';
 import { type RolloutContext, siteIn } from './rolloutContext';
-import { systemDiskGrowth } from './vmChange';
+import { gainsDisk, systemDiskGrowth } from './vmChange';
 import { askedMachine, blockOnSilence } from './askedMachine';
 
 /** `machines`: see `compareMachines`. Without it, the state counts as right. */
@@ -98,12 +98,15 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
   return pending.flat().sort(replacementOrder);
 }
 
-/** The engine does not know that a setting or a smaller size needs a new disk. If it would keep the VM, the replacement is forced. */
+/**
+ * The engine does not know that a setting or a smaller size needs a new disk, and would plug a further disk into the running
+ * VM. If it would keep the VM, the replacement is forced.
+ */
 function withNewDisk(name: string, resources: Change[], settings: SettingChange[]): PlannedNode | undefined {
   const vm = resources.find(({ type }) => type === VM_TYPE);
   const isConfigured = resources.some(({ type, ops }) => type === CONFIGURATION_TYPE && ops.includes('update'));
-  const shrinks = vm?.ops.includes('update') === true && systemDiskGrowth(vm) < 0;
-  if (!vm || !(shrinks || (isConfigured && settings.some(takesEffect('new disk'))))) return undefined;
+  const hasOtherDisks = vm?.ops.includes('update') === true && (systemDiskGrowth(vm) < 0 || gainsDisk(vm));
+  if (!vm || !(hasOtherDisks || (isConfigured && settings.some(takesEffect('new disk'))))) return undefined;
   const replaced = resources.map((one): Change => (one === vm ? { ...vm, ops: ['replace'] } : one));
   return { ...plannedNode(name, replaced), forced: vm.urn };
 }

@@ -61,6 +61,12 @@ export function systemDiskGrowth(vm: Change | undefined): number {
   return typeof before === 'number' && typeof after === 'number' ? after - before : 0;
 }
 
+export function gainsDisk({ before, after, paths = [] }: Change): boolean {
+  return (
+    paths.some((path) => propertyOf(path) === 'disks') && listAt(after, 'disks').length > listAt(before, 'disks').length
+  );
+}
+
 /** Without its prefix length. With DHCP, the provider has `dhcp`. */
 function firstAddress(inputs: unknown): string | undefined {
   const [first] = listAt(valueAt(inputs, ['initialization']), 'ipConfigs');

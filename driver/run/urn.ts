@@ -29,3 +29,8 @@ export function isUsersResource(urn: string): boolean {
   const [top, below] = splitUrn(urn).types;
   return top !== CLUSTER_COMPONENT || (below !== undefined && !/^(prox-ops|pulumi:providers):/.test(below));
 }
+
+/** The URN of another child of the same component. */
+export function siblingUrn(urn: string, type: string, name: string): string {
+  return `${urn.slice(0, urn.lastIndexOf('$'))}$${type}::${name}`;
+}

@@ -7,9 +7,9 @@ import { refuseAbsentDevices } from '@prox-ops/operations/preflight/hostDevices'
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { StepError } from '@prox-ops/operations/runtime/errors';
 import { runningCommand } from '@prox-ops/operations/runtime/remedy';
-import { targetOf } from '../../../config/plan';
+import { type NodePlan, targetOf } from '../../../config/plan';
 import { needsOf, vmHardware } from '../../../config/machines/vmHardware';
-import { CONFIGURATION_TYPE, DATA_DISK_TYPE } from '../../engine/state';
+import { CONFIGURATION_TYPE, DATA_DISK_TYPE, type StackState } from '../../engine/state';
 import { recordLeft } from '../../engine/repairs/repairs';
 import { CommandError, ExitCode } from '../../run/exit';
 import type { PlannedNode } from '../../plan/rollPlan';
@@ -41,9 +41,7 @@ export async function repeatLeftSteps(
   const command = runningCommand(options.deps?.env);
   const env = { ...options.deps?.env, ...runEnvironment({ command, steps: { settings: inputs.settings } }) };
   const steps = new NodeSteps({ ...inputs, node }, { ...options, deps: { ...options.deps, env } });
-  // If the VM still owns its disks, the steps need the holders that the update would create before them.
-  if (keepsDataDisk && !state.keepsDataDisk(name) && hasVm)
-    await steps.withoutLease('preflight', (step) => provideHolders(step, planned.dataDisks));
+  if (keepsDataDisk && hasVm) await provideMissingHolders(steps, state, planned);
   // Only steps that the engine runs know the devices of the next VM.
   const next = plannedOptions(vmHardware(config, planned));
   if (hasVm) await steps.withoutLease('preflight', (step) => refuseAbsentDevices({ ...step, node: successor }, next));
@@ -51,6 +49,17 @@ export async function repeatLeftSteps(
   // Its VM was deleted without the engine. The next one needs the configuration, even if that is the same.
   const isConfigured = !resources.some((one) => one.type === CONFIGURATION_TYPE && one.pendingReplacement);
   if (!hasVm && progress.isPastLastCheck && isConfigured) await recordLeft(stack, name, { report: log.reconciled });
+}
+
+/** The leave steps need the holders that an update would create before them: for a further disk, and for one that the VM owns. */
+export async function provideMissingHolders(
+  steps: NodeSteps,
+  state: StackState,
+  { name, dataDisks }: NodePlan,
+): Promise<void> {
+  const { dataSlots = [1] } = state.joinedNodes().find((node) => node.name === name) ?? {};
+  const missing = dataDisks.filter(({ slot }) => !state.keepsDataDisk(name) || !dataSlots.includes(slot));
+  if (missing.length > 0) await steps.withoutLease('preflight', (step) => provideHolders(step, missing));
 }
 
 /** The node as it last joined, unless its VM is the next one already. */

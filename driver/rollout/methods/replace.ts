@@ -12,7 +12,7 @@ import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { readProgress } from '../node/progress';
 import { nodeInputs } from '../node/runningNode';
-import { repeatLeftSteps } from './repeatInterruptedLeave';
+import { provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
 import { applyUpdate, policyPacksFor, unstoppable, type ChangeOptions } from '../common/update';
 import { Restorable } from './restorable';
 
@@ -54,6 +54,10 @@ export class Replacement extends Restorable {
     const steps = await this.steps();
     // Its disk does not follow it to another host.
     if (!this.node.keepsDataDisk) delete steps.inputs.node.keepsDataDisk;
+    if (steps.inputs.node.keepsDataDisk) {
+      const state = await readState(stack);
+      await provideMissingHolders(steps, state, (await nodeInputs(stack, this.name, state)).planned);
+    }
     await steps.leave(this.driverSteps, { wantsNewVm: this.node.forced !== undefined });
   }
 

@@ -1,3 +1,4 @@
+import { holderName } from '@prox-ops/operations/clients/diskSlots';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { startStoppedVm } from '@prox-ops/operations/lifecycle/stoppedVm';
 import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods/inPlace/inPlace';
@@ -12,16 +13,17 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
 import type { NodeInRun } from '@prox-ops/operations/runtime/runContext';
-import { readDescription } from '../../../config/plan';
+import { planCluster, readDescription } from '../../../config/plan';
 import { slotWith } from '../../../config/releases/slots';
 import type { StackConfig } from '../../../config/schema';
 import { ChangeSet } from '../../engine/changes';
 import { preview, type UpdateOptions } from '../../engine/engine';
 import { currentSchematicId } from '../../engine/schematics';
-import { CONFIGURATION_TYPE, readState } from '../../engine/state';
+import { CONFIGURATION_TYPE, DATA_DISK_TYPE, readState } from '../../engine/state';
 import { lacksVm } from '../../plan/goneNodes';
 import { proxmoxOf } from '../../plan/rolloutContext';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { siblingUrn } from '../../run/urn';
 import { stackConfig } from '../../stack/stackFile';
 import { readLease, tryReadLease } from '../common/lease';
 import { PhaseTracker } from '../node/phaseTracker';
@@ -130,10 +132,11 @@ export class Restorable implements Method {
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */
   private async restoring(progress: NodeProgress, events: PhaseTracker | ChangeSet): Promise<UpdateOptions> {
     const { options, name } = this;
-    const release = keptRelease(await stackConfig(options.stack), progress);
+    const config = await stackConfig(options.stack);
+    const release = keptRelease(config, progress);
     const joined = (progress.ready?.inputs.node as NodeTarget | undefined) ?? progress.identity;
     return {
-      targets: progress.resources.map(({ urn }) => urn),
+      targets: [...new Set([...progress.resources.map(({ urn }) => urn), ...dataDiskUrns(config, progress)])],
       run: {
         ...contextOf(options),
         nodes: { [name]: { ...release, ...(joined && { restored: joined }) } },
@@ -206,6 +209,13 @@ function runningOf({ vm, ready }: NodeProgress): Described | undefined {
   if (vm === undefined) return undefined;
   const { talos, kubernetes, schematic } = readDescription(vm.inputs.description);
   return talos === undefined ? (ready?.inputs.release as ReleaseTarget | undefined) : { talos, kubernetes, schematic };
+}
+
+/** The node's resources depend on each data disk of the stack file, also on one that was added after its change began. */
+function dataDiskUrns(config: StackConfig, { name, vm }: NodeProgress): string[] {
+  const { dataDisks = [] } = planCluster(config).nodes.find((node) => node.name === name) ?? {};
+  if (!vm?.inputs['disks']) return [];
+  return dataDisks.map(({ slot }) => siblingUrn(vm.urn, DATA_DISK_TYPE, holderName({ node: name, slot })));
 }
 
 /** Keeps the release that the node's VM runs, whichever the stack file has by now. @throws CommandError if it has no VM. */

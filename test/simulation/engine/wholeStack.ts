@@ -80,7 +80,7 @@ export class WholeStack {
     });
     const resources = world.proxmox && new ProxmoxResources(world, world.proxmox, { process, env, replace, config });
     this.resources = resources;
-    this.disks = nodes.flatMap((node) => resources?.dataDisk(node, schematic) ?? []);
+    this.disks = nodes.flatMap((node) => resources?.dataDisks(node, schematic) ?? []);
     this.describe = () =>
       nodes.map((node) => {
         const own = goals.get(node.name)!;

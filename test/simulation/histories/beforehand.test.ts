@@ -16,7 +16,7 @@ describe('what an owner is told before a change', () => {
 
   async function ops(...args: string[]) {
     const { exitCode, output } = await site.run(args);
-    assert.equal(exitCode, 0, output);
+    assert.equal(exitCode, 0, [output, ...site.site.events.slice(-5).map((event) => eventText(event))].join('\n'));
   }
 
   async function firstWords(...args: string[]) {

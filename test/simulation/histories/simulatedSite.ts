@@ -38,6 +38,7 @@ const FLAGS = {
   replace: { type: 'string', multiple: true },
   set: { type: 'string', multiple: true },
   'max-nodes': { type: 'string' },
+  parallel: { type: 'string' },
   kubernetes: { type: 'string' },
   clear: { type: 'boolean' },
 } as const;
@@ -83,7 +84,11 @@ export class SimulatedHistory implements HistorySite {
         else if (values.clear) this.text = edited(this.text, [{ key: `nodes.${operand}.release`, value: undefined }]);
         if (command !== 'roll') return `exit code 0, ${NO_ROLLOUT}`;
         const maxNodes = values['max-nodes'] !== undefined && { maxNodes: Number(values['max-nodes']) };
-        const flags = withPlanOptions(options.stack, { ...values, ...maxNodes });
+        const flags = withPlanOptions(options.stack, {
+          ...values,
+          ...maxNodes,
+          parallel: Number(values.parallel ?? 1),
+        });
         return `exit code ${await roll({ ...options, ...flags, confirm: () => Promise.resolve(true) })}`;
       });
     };

@@ -21,6 +21,8 @@ const { DELETES_ONLY_ITSELF, ignoredPaths, nodeDescription, nodeVmArgs, recorded
   product('build/components/nodeVm');
 const { needsOf, nextVmOf } = product('build/config/machines/vmHardware');
 const { placeOf } = product('build/config/nodes/placement');
+type DataDisk = NodePlan['dataDisks'][number];
+
 const { DATA_DISK_TYPE, DATA_DISK_SIZE_TYPE } = product('build/driver/engine/state');
 
 type Inputs = Entry['inputs'];
@@ -81,15 +83,16 @@ export class ProxmoxResources {
     return { ...plain, inputs, provider: { ...provider, create } };
   }
 
-  /** The first data disk of a node. The simulation has no further ones. */
-  dataDisk(node: NodePlan, schematic: string): Goal[] {
+  dataDisks(node: NodePlan, schematic: string): Goal[] {
+    return node.dataDisks.map((disk) => this.dataDisk(node, disk, schematic));
+  }
+
+  private dataDisk(node: NodePlan, { slot, storage, size }: DataDisk, schematic: string): Goal {
     const { config, env } = this.run;
-    const [disk] = node.dataDisks;
-    if (!disk) return [];
     const { name, vmId, host } = node;
     const stays = [node.found, node.upgraded, node.inPlace, node.kept].some((mark) => mark !== undefined);
     const description = stays ? '' : nodeDescription(config, node, known(schematic));
-    const order = { cluster: config.cluster.name, node: name, vmId, host, storage: disk.storage, size: disk.size };
+    const order = { cluster: config.cluster.name, node: name, vmId, host, storage, size, ...(slot > 1 && { slot }) };
     const real = dataDisks.dataDiskProvider(env, PROCESSES);
     const urn = urnOf(DATA_DISK_TYPE, holderName(order));
     const provider: Provider = {
@@ -100,7 +103,7 @@ export class ProxmoxResources {
       delete: () => Promise.resolve(),
     };
     const inputs = { order: { ...order, description }, volume: '' };
-    return [{ urn, type: DATA_DISK_TYPE, parent: `${PREFIX}::${NODE_TYPE}::${name}`, inputs, provider }];
+    return { urn, type: DATA_DISK_TYPE, parent: `${PREFIX}::${NODE_TYPE}::${name}`, inputs, provider };
   }
 
   /** Asks the provider of each data disk whether it differs. One that does has no volume in a preview. */
@@ -120,23 +123,25 @@ export class ProxmoxResources {
     const before = this.volumes;
     const disks = entries.filter(({ type }) => type === DATA_DISK_TYPE);
     this.volumes = new Map(
-      disks.map(({ outputs }) => [(outputs['order'] as { node: string }).node, String(outputs['volume'])]),
+      disks.map(({ outputs }) => [holderName(outputs['order'] as { node: string }), String(outputs['volume'])]),
     );
     return !isDeepStrictEqual(this.volumes, before);
   }
 
   /** Gives the chain of a node its real VM, the size of its data disk, and the hook for a system disk that was copied. */
   ofNode(goals: Goal[], node: NodePlan, schematic: string): Goal[] {
-    const volume = this.volumes.get(node.name) ?? '';
-    const volumes = node.dataDisks.map(() => volume);
+    const volumes = node.dataDisks.map(({ slot }) => this.volumes.get(holderName({ node: node.name, slot })) ?? '');
     const args = nodeVmArgs(this.run.config, node, known(schematic), volumes.map(known));
     const vm = JSON.parse(JSON.stringify(args)) as Inputs;
     return goals.flatMap((goal): Goal[] => {
       if (goal.type === VM_TYPE)
-        return [{ ...goal, inputs: vm, provider: this.vmProvider(node, goal.urn) }, ...this.size(node, goal)];
+        return [
+          { ...goal, inputs: vm, provider: this.vmProvider(node, goal.urn) },
+          ...node.dataDisks.map((disk) => this.size(node, disk, goal)),
+        ];
       if (goal.urn.endsWith('-config')) return [node.awaitsDisk ? this.withSystemDisk(goal, node) : goal];
       const target = { ...(goal.inputs['node'] as { keepsDataDisk?: true }) };
-      if (volume === '') delete target.keepsDataDisk;
+      if (volumes.length === 0 || volumes.includes('')) delete target.keepsDataDisk;
       const hardware = 'hardware' in goal.inputs && { hardware: recordedHardware(node, vm as never) };
       const needs = goal.urn.endsWith('-identity') && { needs: needsOf(this.run.config, node, volumes) };
       return [{ ...goal, inputs: { ...goal.inputs, node: target, ...hardware, ...needs } }];
@@ -170,8 +175,7 @@ export class ProxmoxResources {
     return { ...plugin, update };
   }
 
-  private size({ name: node, vmId, host, dataDisks: [disk] }: NodePlan, vm: Goal): Goal[] {
-    if (!disk) return [];
+  private size({ name: node, vmId, host }: NodePlan, { slot, size }: DataDisk, vm: Goal): Goal {
     const real = dataDisks.dataDiskSizeProvider(PROCESSES);
     const grow = async (inputs: Inputs): Promise<{ id: string }> => ({
       id: (await real.create(this.withAccess(inputs))).id,
@@ -182,9 +186,9 @@ export class ProxmoxResources {
       update: (inputs) => grow(inputs).then(() => undefined),
       delete: () => Promise.resolve(),
     };
-    const urn = urnOf(DATA_DISK_SIZE_TYPE, `${holderName({ node })}-size`);
-    const inputs = { node, vmId, host, size: disk.size };
-    return [{ urn, type: DATA_DISK_SIZE_TYPE, parent: vm.parent!, inputs, ids: { vm: vm.urn }, provider }];
+    const urn = urnOf(DATA_DISK_SIZE_TYPE, `${holderName({ node, slot })}-size`);
+    const inputs = { node, vmId, host, size, ...(slot > 1 && { slot }) };
+    return { urn, type: DATA_DISK_SIZE_TYPE, parent: vm.parent!, inputs, ids: { vm: vm.urn }, provider };
   }
 
   private withSystemDisk(goal: Goal, node: NodePlan): Goal {

@@ -21,7 +21,7 @@ describe('a real worker that returns to service', function () {
   const assertPhotos = () => eventually(async () => assert.equal(await inPhotos(lab, 'cat /photos/first'), 'beach\n'));
 
   it('keeps its VM after Ctrl-C in its drain', async () => {
-    const { replaced } = await lab.watching(() => lab.stopsAt(/drain: cordoned/, 'roll', '--yes', '--replace', WORKER));
+    const { replaced } = await lab.watching(() => lab.stopsAt(/pods? to evict/, 'roll', '--yes', '--replace', WORKER));
     assert.deepEqual(replaced, []);
     await assertPhotos();
   });

@@ -31,7 +31,9 @@ describe('a node that gets a further data disk', () => {
   it('gets it in a batch', async () => {
     set('nodes.w5', { role: 'worker', vmId: 115, host: 'frey', address: '127.251.0.15' });
     await site.run(['roll']);
-    for (const node of ['w2', 'w5']) addDisk(node);
+    const { truth } = site.site.world;
+    truth.batch = ['w2', 'w5'];
+    for (const node of truth.batch) addDisk(node);
     assert.equal((await site.run(['roll', '--parallel', '2'])).exitCode, 0, story.slice(-12).join('\n'));
     assert.ok(site.site.events.some(({ type }) => type === 'batch.started'));
     await assertGets(112);

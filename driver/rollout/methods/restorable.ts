@@ -1,4 +1,4 @@
-import { holderName } from '@prox-ops/operations/clients/diskSlots';
+import { holderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { startStoppedVm } from '@prox-ops/operations/lifecycle/stoppedVm';
 import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods/inPlace/inPlace';
@@ -136,7 +136,7 @@ export class Restorable implements Method {
     const release = keptRelease(config, progress);
     const joined = (progress.ready?.inputs.node as NodeTarget | undefined) ?? progress.identity;
     return {
-      targets: [...new Set([...progress.resources.map(({ urn }) => urn), ...dataDiskUrns(config, progress)])],
+      targets: [...new Set([...progress.resources.map(({ urn }) => urn), ...addedDataDisks(config, progress)])],
       run: {
         ...contextOf(options),
         nodes: { [name]: { ...release, ...(joined && { restored: joined }) } },
@@ -212,10 +212,12 @@ function runningOf({ vm, ready }: NodeProgress): Described | undefined {
 }
 
 /** The node's resources depend on each data disk of the stack file, also on one that was added after its change began. */
-function dataDiskUrns(config: StackConfig, { name, vm }: NodeProgress): string[] {
+function addedDataDisks(config: StackConfig, { name, vm }: NodeProgress): string[] {
   const { dataDisks = [] } = planCluster(config).nodes.find((node) => node.name === name) ?? {};
-  if (!vm?.inputs['disks']) return [];
-  return dataDisks.map(({ slot }) => siblingUrn(vm.urn, DATA_DISK_TYPE, holderName({ node: name, slot })));
+  const disks = vm?.inputs['disks'] as { interface: string }[] | undefined;
+  if (!vm || !Array.isArray(disks)) return [];
+  const added = dataDisks.filter((disk) => !disks.some((one) => one.interface === keyOf(disk)));
+  return added.map(({ slot }) => siblingUrn(vm.urn, DATA_DISK_TYPE, holderName({ node: name, slot })));
 }
 
 /** Keeps the release that the node's VM runs, whichever the stack file has by now. @throws CommandError if it has no VM. */

@@ -36,7 +36,8 @@ export function keepMatchesOutOfGit(folder: string, pattern: string): void {
 /** The same for a file that the shell has opened with `<` or `>`. Only Linux shows its name. */
 export function keepRedirectionOutOfGit(descriptor: 0 | 1): void {
   const link = `/proc/self/fd/${descriptor}`;
-  if (statSync(link, { throwIfNoEntry: false })?.isFile() === true) keepOutOfGit(link);
+  // After a stat of a pipe without `bigint`, Node's `require` follows no symbolic link, and loads linked packages a second time.
+  if (statSync(link, { bigint: true, throwIfNoEntry: false })?.isFile() === true) keepOutOfGit(link);
 }
 
 /** The same for everything in .prox-ops/. The .gitignore of a project that `init` did not make may not name it. */

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { constants, openSync, renameSync, rmSync } from 'node:fs';
+import { constants, openSync, readdirSync, renameSync, rmSync, unlinkSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -29,6 +29,8 @@ export async function withSecretPipes<T>(texts: string[], use: (paths: string[])
     return await use(pipes.map(({ path }) => path));
   } finally {
     clearInterval(timer);
+    // `rmSync` would stat each pipe. After that, Node's `require` follows no symbolic link, and loads this package a second time.
+    for (const name of orUndefined(() => readdirSync(directory)) ?? []) unlinkSync(join(directory, name));
     rmSync(directory, { recursive: true, force: true });
   }
 }
@@ -53,7 +55,7 @@ class Pipe {
     const fd = orUndefined(() => openSync(this.path, constants.O_WRONLY | constants.O_NONBLOCK));
     if (fd === undefined) return;
     const spare = this.spares.pop();
-    if (spare === undefined) rmSync(this.path);
+    if (spare === undefined) unlinkSync(this.path);
     else renameSync(spare, this.path);
     const socket = new Socket({ fd, readable: false });
     // The reader reports its own failure.

@@ -4,7 +4,7 @@ import { changeNodes } from '@prox-ops/operations/procedure/changeNodes';
 import { ExitCode } from '../../run/exit';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { exitCodeOf } from '../common/outcome';
-import { announceDrain } from '../guards/announceDrain';
+import { announceDrain } from '../node/announceDrain';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';

@@ -20,7 +20,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { actionBlockers } from '../../plan/actionNeeds';
 import { namesInProgress } from '../methods/nodesInProgress';
 import { planPorts } from '../../plan/ports';
-import { announceDrain } from '../guards/announceDrain';
+import { announceDrain } from '../node/announceDrain';
 import { refuse } from '../guards/blockers';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { tryReadLease } from '../common/lease';

@@ -9,7 +9,7 @@ import { volumeServerFindings } from '@prox-ops/operations/preflight/volumeServe
 import { Scene } from '@prox-ops/operations/scheduler/scene';
 import { clusterPorts } from '../../engine/ports';
 import type { ChangeOptions } from '../common/update';
-import { nodeInputs } from '../node/runningNode';
+import { nodeInputs } from './runningNode';
 
 /**
  * Says what is down or lost while a node is away, for a command that shows no plan. Call it before the question. It refuses

@@ -221,7 +221,7 @@ describe('preflight of a rollout', () => {
       assertBlocks(await plan(...names), 'cordoned-by-others', 'kubectl uncordon w2');
     assert.deepEqual(blockers(await plan('w2')), []);
     const added = await preflight(world, [change(world, 'w1', { action: 'add' })]);
-    assert.ok(blockers(added).every(({ code }) => code !== 'cordoned-by-others'));
+    assert.equal(added.find(({ code }) => code === 'cordoned-by-others')?.severity, 'warning');
   });
 
   it('blocks if the LINSTOR guard would not work: wrong pool, wrong controller or no linstor section', async () => {

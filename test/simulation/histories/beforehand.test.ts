@@ -4,7 +4,7 @@ import { edited, StackView } from './edits';
 import { ProxmoxHistory } from './proxmoxHistory';
 import { SimulatedHistory } from './simulatedSite';
 
-describe('what an owner is told before a change', () => {
+describe('what prox-ops says before a change', () => {
   let site: SimulatedHistory;
 
   beforeEach(() => void (site = new SimulatedHistory(true)));
@@ -71,7 +71,7 @@ describe('what an owner is told before a change', () => {
     await release('v1.12.4');
     const found = (await site.plan())!.warnings.filter(({ code }) => code === 'api-server-downgrade');
     assert.equal(found.length, 1);
-    await ops(.../prox-ops (release .*)/.exec(found[0]!.advice!)![1]!.split(' '));
+    await ops(.../prox-ops (release [\w. -]+)/.exec(JSON.stringify(found))![1]!.split(' '));
     assert.deepEqual((await site.plan())!.nodes, []);
     assert.match(await firstWords('rollback', 'c1'), /api-server-downgrade/);
   });

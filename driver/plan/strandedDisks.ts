@@ -29,10 +29,13 @@ export async function strandedDiskFindings(
   const findings: Finding[] = [];
   let spareId = 100;
   for (const { name, vmHost = '', vmId, oldVmId = vmId } of lost) {
-    const next = planCluster(config).nodes.find((one) => one.name === name);
+    const { nodes: planned, templates } = planCluster(config);
+    const next = planned.find((one) => one.name === name);
     if (!next?.dataDisks.length) continue;
     const shared = await sharedVolumes(api, site, next.host);
-    const taken = [...site.guests, ...shared].map(({ vmid }) => vmid);
+    // The ids of the lost VMs are free now, but their successors need them.
+    const needed = [...planned, ...templates].map((one) => one.vmId);
+    const taken = [...needed, ...[...site.guests, ...shared].map(({ vmid }) => vmid)];
     const [system] = [appliedVm(state, name)?.['disks']].flat();
     const owned = shared.filter(({ vmid, size = 0 }) => vmid === oldVmId && size >= GIB);
     for (const { volid: volume, size } of withoutSystemDisk(owned, system)) {

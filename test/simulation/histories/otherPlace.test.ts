@@ -85,6 +85,7 @@ describe('a worker with a data disk that gets another place', () => {
       const { byHand } = site.proxmox;
       await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
       for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+      set('w5', { role: 'worker', vmId: 100, host: 'frey', address: '127.251.0.15' });
       const stranded = (await site.plan())!.warnings.filter(({ code }) => code === 'data-disk-stranded');
       assert.equal(stranded.length, 1);
       const { first = [], command = [], host } = stranded[0]!.ways!.keep!;

@@ -31,6 +31,7 @@ export function placementFindings(edits: Map<string, NodeEdit>, state: SceneObje
     const pods = scene.podsOn(name).filter((pod) => isLiving(pod) && ownerOf(pod)?.kind !== 'Node');
     const stopped = pods.filter((pod) => mayStay(pod, before) && !mayStay(pod, after));
     const unwanted = pods.filter((pod) => stopped.includes(pod) || (mayStart(pod, before) && !mayStart(pod, after)));
+    if (unwanted.length === 0) return [];
     const emptied = withoutPods(unwanted, [], scene);
     const homeless = unwanted.filter((pod) => isRecreated(pod) && !isDaemon(pod) && fitOf(pod, emptied).length === 0);
     const others = stopped.filter((pod) => !homeless.includes(pod));

@@ -1,11 +1,9 @@
-import { announcedAddressFindings } from '@prox-ops/operations/preflight/announcedAddresses';
+import { drainWarnings } from '@prox-ops/operations/preflight/drainWarnings';
 import { quorumFindings } from '@prox-ops/operations/preflight/etcd';
 import { drainOf } from '@prox-ops/operations/preflight/pods';
-import { podWarnings } from '@prox-ops/operations/preflight/podWarnings';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { takeSnapshot, valueOf } from '@prox-ops/operations/preflight/snapshot';
 import { versionFindings } from '@prox-ops/operations/preflight/versions';
-import { volumeServerFindings } from '@prox-ops/operations/preflight/volumeServers';
 import { Scene } from '@prox-ops/operations/scheduler/scene';
 import { clusterPorts } from '../../engine/ports';
 import type { ChangeOptions } from '../common/update';
@@ -28,9 +26,7 @@ export async function announceDrain(
   const drains = [drainOf(name, new Scene(state), settings, state.controllers)];
   const warnings = [
     ...versionFindings([{ ...change, role: node.role }], state),
-    ...podWarnings(drains),
-    ...announcedAddressFindings(drains, state),
-    ...volumeServerFindings(drains, state),
+    ...drainWarnings(drains, state),
     ...(etcd ? quorumFindings(etcd, [{ ...node, action }], { isDirect: false, temporaryHost: undefined }) : []),
   ].filter(({ severity }) => severity === 'warning');
   if (warnings.length > 0) log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });

@@ -5,14 +5,12 @@ import { holds } from '../clients/kubernetesObjects.js';
 import type { ClusterAccess } from '../runtime/contract.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { keepsVm, leaves } from './action.js';
-import { announcedAddressFindings } from './announcedAddresses.js';
-import { volumeServerFindings } from './volumeServers.js';
+import { drainWarnings } from './drainWarnings.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
 import { isHeld, leaseFindings } from './lease.js';
 import { drainOf, podFindings } from './pods.js';
-import { podWarnings } from './podWarnings.js';
 import { earlierNodeFindings, returnFindings } from './returnWaits.js';
 import { ownCheckFindings } from './ownChecks.js';
 import { proxmoxFindings } from './proxmox.js';
@@ -173,9 +171,7 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
       const hasImages = keepsVm(change) && change.from === change.release?.talos;
       return bootFindings(change.name, needsOf(change.name, settings, hasImages), [drain], state);
     }),
-    ...podWarnings(drains),
-    ...announcedAddressFindings(drains, state),
-    ...volumeServerFindings(drains, state),
+    ...drainWarnings(drains, state),
     ...drains.flatMap((drain) => nodeStorageFindings(drain.change, drain, snapshot, request)),
   ];
 }

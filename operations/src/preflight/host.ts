@@ -4,7 +4,7 @@ import type { NodeTarget, Settings } from '../runtime/contract.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy, copyName } from '../storage/guard.js';
 import { nextBootFindings } from '../node/bootGuard.js';
-import { announcedAddressFindings } from './announcedAddresses.js';
+import { drainWarnings } from './drainWarnings.js';
 import { cephConflict } from './batchWorkloads.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
 import { budgetFindings } from './budgets.js';
@@ -16,9 +16,9 @@ import { leaseFindings } from './lease.js';
 import { directoriesOn, obstacleFinding, separatedFrom, isReportedDown } from './nodeStorage.js';
 import { ownCheckFindings } from './ownChecks.js';
 import { crowding, drainOf, movingPods, podFindings, type Drain } from './pods.js';
-import { podWarnings, workloadsDown } from './podWarnings.js';
+import { workloadsDown } from './podWarnings.js';
 import { preconditions } from './preconditions.js';
-import { servedMounts, volumeServerFindings } from './volumeServers.js';
+import { servedMounts } from './volumeServers.js';
 import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState, Snapshot } from './snapshot.js';
 import type { Change, PreflightRequest } from './request.js';
@@ -155,8 +155,6 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
     ...each,
     ...together,
     ...(ceph === undefined ? [] : [blocker('rook-nodes-share-host', { object: 'Ceph', message, remedy })]),
-    ...podWarnings(drains),
-    ...announcedAddressFindings(drains, state),
-    ...volumeServerFindings(drains, state),
+    ...drainWarnings(drains, state),
   ];
 }

@@ -1,6 +1,6 @@
 import { provideTalosctl } from '../../engine/talosctl';
 import { readableStack } from '../../engine/project';
-import { inTime, powerAccess } from '../../features/power/access';
+import { inTime, inTimeAfter, powerAccess } from '../../features/power/access';
 import { shutDownCluster, startCluster, type PowerRun } from '../../features/power/cluster';
 import { ownNode } from '../../rollout/guards/ownNode';
 import { holder, newRunId } from '../../run/actor';
@@ -66,13 +66,16 @@ async function logged(
         : inTime(provideTalosctl()).catch((error: unknown) =>
             log.progress(`Continuing without talosctl: ${messageOf(error)}`),
           );
+    const credentials = powerAccess(stack, config, options.talosconfig, log.progress, command === 'start');
+    const ofState = <T>(reading: Promise<T>): Promise<T> =>
+      command === 'start' ? inTimeAfter(credentials, reading) : inTime(reading);
     const [access, state] = await Promise.all([
-      powerAccess(stack, config, options.talosconfig, log.progress, command === 'start'),
-      options.talosconfig === undefined ? inTime(readState(stack)).catch(() => undefined) : undefined,
+      credentials,
+      options.talosconfig === undefined ? ofState(readState(stack)).catch(() => undefined) : undefined,
       tool,
       // With --talosconfig, the state has no say. One that is late has none either.
       options.talosconfig === undefined &&
-        inTime(checkSituation(stack, command, options, log.progress)).catch((error: unknown) => {
+        ofState(checkSituation(stack, command, options, log.progress)).catch((error: unknown) => {
           if (error instanceof Refused) throw error;
         }),
     ]);

@@ -16,7 +16,7 @@ import { answerWithin } from '../../run/answerWithin';
 
 /** Milliseconds. A bucket may be behind a switch that has no power, or in the cluster itself. */
 const STATE_ANSWERS = 10_000;
-/** Further milliseconds for `start`, if only the state has a talosconfig. After a power cut, everything is slow. */
+/** Further milliseconds for `start`, if only the state has a credential. After a power cut, everything is slow. */
 const LATE_STATE = 120_000;
 
 /**
@@ -34,11 +34,7 @@ export async function powerAccess(
   const given = file === undefined ? undefined : readTalosconfig(file, config.cluster.name, false);
   const [talosconfig, token] = await Promise.all([
     given ?? findTalosconfig(talosAccess(stack), config.cluster.name, report, mayWait),
-    inTime(proxmoxToken(stack)).catch((error: unknown) => {
-      const fromEnvironment = process.env.PROXMOX_VE_API_TOKEN ?? '';
-      if (fromEnvironment === '') report(`Continuing without Proxmox: ${messageOf(error)}`);
-      return fromEnvironment;
-    }),
+    findToken(proxmoxToken(stack), report, mayWait),
   ]);
   if (talosconfig === '' && token === '')
     throw new Blocked(
@@ -54,6 +50,24 @@ export async function powerAccess(
     proxmoxToken: token,
     ...(config.linstor && { linstor: linstorAccess(config.linstor) }),
   };
+}
+
+export async function findToken(
+  ofStack: Promise<string>,
+  report: (message: string) => void,
+  mayWait: boolean,
+): Promise<string> {
+  try {
+    return await inTime(ofStack);
+  } catch (error) {
+    const token = process.env.PROXMOX_VE_API_TOKEN || (mayWait ? await lateAnswer(ofStack) : '');
+    if (token === '') report(`Continuing without Proxmox: ${messageOf(error)}`);
+    return token;
+  }
+}
+
+function lateAnswer(reading: Promise<string>): Promise<string> {
+  return answerWithin(reading, LATE_STATE).catch(() => '');
 }
 
 /** Of the user's own file, only the context of this cluster counts: another cluster may have its addresses by now. */
@@ -72,7 +86,7 @@ export async function findTalosconfig(
   try {
     return readTalosconfig(file, cluster, true);
   } catch (error) {
-    const late = mayWait ? await answerWithin(ofState, LATE_STATE).catch(() => '') : '';
+    const late = mayWait ? await lateAnswer(ofState) : '';
     report(late === '' ? `Continuing without Talos: ${messageOf(error)}` : 'The state has answered after all.');
     return late;
   }
@@ -100,4 +114,9 @@ function readTalosconfig(file: string, cluster: string, required: boolean): stri
 /** @throws Error if it takes longer than a power cut allows. */
 export function inTime<T>(reading: Promise<T>): Promise<T> {
   return answerWithin(reading, STATE_ANSWERS);
+}
+
+/** Like `inTime`, but the time begins when `credentials` are there: a state that was late for them is late for this, too. */
+export function inTimeAfter<T>(credentials: Promise<unknown>, reading: Promise<T>): Promise<T> {
+  return Promise.race([reading, credentials.then(() => inTime(reading))]);
 }

@@ -5,7 +5,7 @@ import { mock } from 'node:test';
 import { parse } from 'yaml';
 import { nodeImage } from '../../../config/nodes/adopted';
 import { planCluster } from '../../../config/plan';
-import { findTalosconfig, powerAccess } from '../../../driver/features/power/access';
+import { findTalosconfig, findToken, inTimeAfter, powerAccess } from '../../../driver/features/power/access';
 import { refuseDrainedHost } from '../../../driver/rollout/common/lease';
 import { fromLease, toLease } from '../../../operations/src/lease/leaseRecord';
 import { StackFile } from '../../simulation/stackFile';
@@ -63,6 +63,23 @@ describe('the credentials for a shutdown without a state', () => {
       mock.timers.reset();
       assert.equal(await found, mayWait ? 'of the state' : '');
     });
+
+  it('include a late token for a start, which then also reads the rest of that state', async () => {
+    delete process.env['PROXMOX_VE_API_TOKEN'];
+    let answer!: (text: string) => void;
+    const late = new Promise<string>((resolve) => (answer = resolve));
+    mock.timers.enable({ apis: ['setTimeout'] });
+    const [ofShutdown, ofStart] = [false, true].map((mayWait) => findToken(late, () => undefined, mayWait));
+    const rest = inTimeAfter(
+      ofStart!,
+      late.then(() => 'nodes'),
+    );
+    mock.timers.runAll();
+    mock.timers.reset();
+    assert.equal(await ofShutdown, '');
+    answer(TOKEN);
+    assert.deepEqual([await ofStart, await rest], [TOKEN, 'nodes']);
+  });
 
   it('are refused if there are none', async () => {
     delete process.env['PROXMOX_VE_API_TOKEN'];

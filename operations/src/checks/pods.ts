@@ -3,10 +3,11 @@ import { isLiving } from '../clients/podLife.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podState.js';
+import { whyUnscheduled } from '../workloads/replicas.js';
 import { isChecked, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { isProbe } from './probe/manifest.js';
 import { awaitsNewerApi } from '../cluster/staticPods.js';
-import { counted } from '../runtime/words.js';
+import { counted, named } from '../runtime/words.js';
 
 /** Everything else depends on these pods, so each must be Ready. */
 const CRITICAL_NAMESPACES = ['kube-system'];
@@ -39,9 +40,18 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check 
           ...excusesOf(pod),
         })),
       );
-      return verdict(problems, 'all pods running', counted(pods.length, 'pod'));
+      return verdict(problems, 'all pods running', passedText(pods));
     },
   };
+}
+
+/** A new pod may only be waiting for its volume, so it fails no check yet. But it does not run either. */
+function passedText(pods: Pod[]): string {
+  const waiting = pods
+    .filter((pod) => isLiving(pod) && !isProbe(pod) && whyUnscheduled(pod) !== undefined)
+    .map(fullName);
+  const all = counted(pods.length, 'pod');
+  return waiting.length === 0 ? all : `${all}, but no node has been found yet for ${named(waiting)}`;
 }
 
 /**

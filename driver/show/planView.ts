@@ -1,7 +1,6 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import semver from 'semver';
 import { wrapped } from '../../tools/print';
 import type { PlannedNode, RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
@@ -13,6 +12,7 @@ import { markdownTable, markdownText, shortened } from './markdown';
 import { reasonsText, whyOf } from './reasons';
 import { resourcesText } from './resourceWords';
 import { textTable } from './table';
+import { isDowngrade } from './direction';
 import { blockerLines, byCause, warningLines } from './findings';
 
 /** Version of the output of `prox-ops plan --json` (docs/checks.md). Increase it when the meaning of a field changes. */
@@ -202,12 +202,10 @@ function watchLines(nodes: PlannedNode[]): string[] {
 
 type ShownAction = PlannedNode['action'] | 'downgrade';
 
-/** Talos installs an older release like a newer one, so both are the action `upgrade`, also in JSON. */
 function shownAction({ action, from, to, isVmGone }: PlannedNode): ShownAction {
   // To the engine, a VM that the state has forgotten looks like an interrupted replacement.
   if (isVmGone && action === 'finish') return 'replace';
-  const isOlder = action === 'upgrade' && from !== undefined && semver.valid(from) && semver.lt(to, from);
-  return isOlder ? 'downgrade' : action;
+  return action === 'upgrade' && isDowngrade(from, to) ? 'downgrade' : action;
 }
 
 export function verbOf(node: PlannedNode): string {

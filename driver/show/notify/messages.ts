@@ -1,6 +1,7 @@
 import { counted } from '@prox-ops/operations/runtime/words';
 import { type Finished, isGood, type Outcome, type Recorded, type RunNode } from '../../run/events';
 import { ExitCode } from '../../run/exit';
+import { shownOutcome } from '../direction';
 import { outcomeText, parallelText } from '../text';
 import { duration, fromTo, groupedBy } from '../../run/format';
 import { reportOf, type NodeReport } from '../../run/runReport';
@@ -101,7 +102,7 @@ function completion(event: Finished, { stack, events }: RunSoFar): Message {
 function resultOf(node: NodeReport): string {
   const rollback = node.outcome === 'rolled back' ? node.rollbacks.at(-1) : undefined;
   const versions = rollback ?? (isGood(node.outcome) ? node : undefined);
-  return [node.outcome, versions && versionsText(versions)].filter(Boolean).join(', ');
+  return [shownOutcome(node), versions && versionsText(versions)].filter(Boolean).join(', ');
 }
 
 function headline({ outcome, ms, exitCode }: Finished, nodes: NodeReport[]): string {

@@ -1,5 +1,6 @@
 import { isGood, type Recorded } from '../../run/events';
 import { duration, fromTo, printable } from '../../run/format';
+import { shownOutcome } from '../direction';
 import { eventText, outcomeText } from '../text';
 import { STYLE } from './htmlStyle';
 import type { NodeReport, RunReport } from '../../run/runReport';
@@ -61,7 +62,7 @@ function changes({ nodes }: RunReport, events: readonly Recorded[]): string {
     const down = outagesOf(node, events).map(({ what, ms, isOver }) =>
       isOver ? `${what}, about ${duration(ms)}` : `${what}, still after ${duration(ms)}`,
     );
-    const outcome = `<td class="${outcomeClass(node)}">${node.outcome}</td>`;
+    const outcome = `<td class="${outcomeClass(node)}">${shownOutcome(node)}</td>`;
     return `<th>${escaped(node.name)}</th>${lines([node.role])}${lines(node.changes ?? versions(node))}${outcome}${lines(down)}`;
   });
   const head = ['Node', 'Role', 'Change', 'Outcome', 'Down'].map((title) => `<th>${title}</th>`);

@@ -3,6 +3,7 @@ import { counted } from '@prox-ops/operations/runtime/words';
 import { isGood, type Recorded } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
 import { duration, fromTo } from '../../run/format';
+import { shownOutcome } from '../direction';
 import { parallelText } from '../text';
 import { markdownTable, markdownText } from '../markdown';
 import { reportOf, type NodeReport, type RunReport } from '../../run/runReport';
@@ -62,7 +63,8 @@ function headline({ nodes, outcome, ms, exitCode, run, parallel }: RunReport): s
 
 const MARKS: Partial<Record<NodeReport['outcome'], string>> = { 'not started': '·', 'under way': '▶' };
 
-function stateOf({ outcome, ms, message = '' }: NodeReport): string[] {
+function stateOf(node: NodeReport): string[] {
+  const { outcome, ms, message = '' } = node;
   const mark = MARKS[outcome] ?? (isGood(outcome) ? '✅' : '❌');
-  return [`${mark} ${outcome}`, outcome === 'not started' ? '' : duration(ms), message];
+  return [`${mark} ${shownOutcome(node)}`, outcome === 'not started' ? '' : duration(ms), message];
 }

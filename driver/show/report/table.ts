@@ -1,5 +1,6 @@
 import { wrapped } from '../../../tools/print';
 import { ALL_PHASES, shownPhase, type Phase } from '../../run/phases';
+import { shownOutcome } from '../direction';
 import { fluxTable } from '../flux';
 import { bytesText, duration, fromTo } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
@@ -19,8 +20,10 @@ export const COLUMNS: { title: string; phases: Phase[] }[] = [
 ];
 
 function nodeTable(nodes: readonly NodeReport[]): string {
-  const rows = nodes.map(({ name, role, from, to, ms, outcome }) => {
-    return [name, role, fromTo(from, to), ms > 0 ? duration(ms) : '', outcome === 'refused' ? 'not changed' : outcome];
+  const rows = nodes.map((node) => {
+    const { name, role, from, to, ms } = node;
+    const outcome = node.outcome === 'refused' ? 'not changed' : shownOutcome(node);
+    return [name, role, fromTo(from, to), ms > 0 ? duration(ms) : '', outcome];
   });
   return [textTable(['node', 'role', 'release', 'total', 'outcome'], rows), ...nodes.flatMap(timeLines)].join('\n');
 }

@@ -38,6 +38,13 @@ describe('driver/show', () => {
     );
   });
 
+  it('says in the summary whether a node was upgraded or downgraded', () => {
+    const nodes = [NODES[0]!, { ...NODES[1]!, from: 'v1.12.10' }];
+    const ends = nodes.map(({ name }): RunEvent => ({ type: 'node.finished', node: name, outcome: 'upgraded', ms: 1 }));
+    const text = reportText(reportOf(record(OPENED, started(nodes), ...ends)));
+    assert.deepEqual(text.match(/\w+graded/g), ['upgraded', 'downgraded']);
+  });
+
   it('shows the expected time of the current node and of the rest', () => {
     const planned = started(NODES.map((node) => ({ ...node, expectedMs: 60_000 })));
     const lines = shown(record(planned, ...DRAINING.slice(1)), {}, START + 31_000);

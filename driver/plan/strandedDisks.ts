@@ -4,6 +4,7 @@ import { readVolumes, type VolumeRow } from '@prox-ops/operations/clients/proxmo
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { named } from '@prox-ops/operations/runtime/words';
 import { type NodePlan, planCluster } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import { appliedVm } from '../engine/appliedVm';
@@ -32,7 +33,8 @@ export async function strandedDiskFindings(
     const { nodes: planned, templates } = planCluster(config);
     const next = planned.find((one) => one.name === name);
     if (!next?.dataDisks.length) continue;
-    const shared = await sharedVolumes(api, site, next.host);
+    const { shared, unread } = await sharedVolumes(api, site, next.host);
+    if (unread.length > 0) findings.push(unknownDisks(next, unread, `/root/${vmHost}/qemu-server/${oldVmId}.conf`));
     // The ids of the lost VMs are free now, but their successors need them.
     const needed = [...planned, ...templates].map((one) => one.vmId);
     const taken = [...needed, ...[...site.guests, ...shared].map(({ vmid }) => vmid)];
@@ -46,11 +48,32 @@ export async function strandedDiskFindings(
   return findings;
 }
 
-async function sharedVolumes(api: Api, { storages }: ProxmoxSite, host: string): Promise<VolumeRow[]> {
-  const lists = storages
-    .filter((one) => one.host === host && one.shared && one.available && one.content.includes('images'))
-    .map(async ({ name }) => (await readVolumes(api, host, name, 'images').catch(unreadable)) ?? []);
-  return (await Promise.all(lists)).flat();
+interface SharedVolumes {
+  shared: VolumeRow[];
+  /** Names of the storages that cannot be listed. */
+  unread: string[];
+}
+
+async function sharedVolumes(api: Api, { storages }: ProxmoxSite, host: string): Promise<SharedVolumes> {
+  const asked = storages.filter((one) => one.host === host && one.shared && one.content.includes('images'));
+  const lists = await Promise.all(
+    asked.map(async ({ name, available }) =>
+      available ? readVolumes(api, host, name, 'images').catch(unreadable) : undefined,
+    ),
+  );
+  return {
+    shared: lists.flatMap((list) => list ?? []),
+    unread: asked.filter((_, index) => !lists[index]).map(({ name }) => name),
+  };
+}
+
+function unknownDisks({ name, host }: NodePlan, storages: string[], vmFile: string): Finding {
+  return warning('data-disk-may-be-stranded', {
+    node: name,
+    object: storages.join(', '),
+    message: `It is not known whether a data disk of ${name} has outlived its host, because ${host} cannot list ${named(storages)}.`,
+    advice: `Look at ${vmFile}, in the folder that you have moved. If it has a disk there, repair that storage and plan again.`,
+  });
 }
 
 /** Leaves out nothing if two volumes look like the system disk. */

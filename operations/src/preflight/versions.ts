@@ -35,6 +35,7 @@ export function versionFindings(
       talosPath(change, fleet),
       hiddenDowngrade(change, fleet),
       kubernetesPath(change, fleet),
+      servers ? lastOlderApiServer(name, servers, fleet) : [],
       // Checked for every kind of update, because the configuration stays the same.
       servers ? removedFromControlPlane(name, servers, pods) : [],
       kubelet ? removedFromKubelet(name, kubelet, kubeletArgs) : [],
@@ -180,6 +181,17 @@ function olderOnNewVm({ name, release }: Versioned, next: Version, fleet: Fleet,
     ...about,
     message: `${name} goes back from Kubernetes ${oldest.text} to ${release?.kubernetes}, which may not understand what the newer release has written to etcd.`,
     advice: insteadOfDowngrade(release?.talos, oldest.text),
+  });
+}
+
+function lastOlderApiServer(name: string, { from, to }: Step, fleet: Fleet): Found {
+  const others = fleet.oldest(new Map([...fleet.apiServers].filter(([other]) => other !== name)));
+  if (to !== from + 1 || (others && others.minor <= from)) return [];
+  return warning('kubernetes-no-way-back', {
+    node: name,
+    object: 'Kubernetes',
+    message: `Once ${name} runs Kubernetes v1.${to}, the only supported way back to v1.${from} is a rebuild from an earlier snapshot of etcd.`,
+    advice: `Make a backup first: ${packagePath('docs/backup.md')}`,
   });
 }
 

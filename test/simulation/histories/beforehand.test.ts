@@ -65,6 +65,18 @@ describe('what prox-ops says before a change', () => {
     assert.deepEqual(await codes('warnings'), ['only-api-server']);
   });
 
+  for (const strategy of ['replace', 'in-place'])
+    it(`names the control plane after which a minor release of Kubernetes has no way back (${strategy})`, async () => {
+      set('rollout.strategy', strategy);
+      await release('v1.12.4', 'v1.34.2');
+      assert.equal((await codes('warnings')).includes('kubernetes-no-way-back'), false);
+      await release('v1.12.4', 'v1.35.0');
+      const { warnings, nodes } = (await site.plan())!;
+      const last = nodes.filter(({ name }) => name.startsWith('c'))[2]!;
+      const named = warnings.filter(({ code }) => code === 'kubernetes-no-way-back').map(({ node }) => node);
+      assert.deepEqual(named, [last.name]);
+    });
+
   it('warns of an older Kubernetes for API servers that all run the newer one', async () => {
     await release('v1.12.4', 'v1.35.0');
     await ops('roll');

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { refusal } from '../../../lab/proxmox/errors.js';
 import { edited } from './edits';
 import { ProxmoxHistory, WITH_PHOTOS } from './proxmoxHistory';
 
@@ -94,6 +95,25 @@ describe('a worker with a data disk that gets another place', () => {
       await ops('roll');
       await assertWhole();
     });
+
+  it('says that it cannot look for the disk of a lost host on a storage that is away', async () => {
+    await qm('disk move 111 scsi1 nas');
+    const { byHand } = site.proxmox;
+    await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
+    for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+    const stranded = async () => (await codes('warnings')).filter((code) => code?.endsWith('stranded'));
+    const { volumes } = site.proxmox.site;
+    const list = volumes.list.bind(volumes);
+    // Proxmox still lists the storage itself, so its usage must not depend on its content.
+    volumes.used = () => 0;
+    volumes.list = (storage, host) => {
+      if (storage === 'nas') throw refusal("storage 'nas' is not online");
+      return list(storage, host);
+    };
+    assert.deepEqual(await stranded(), ['data-disk-may-be-stranded']);
+    volumes.list = list;
+    assert.deepEqual(await stranded(), ['data-disk-stranded']);
+  });
 
   it('leaves a host whose template was migrated, and deletes that template where it is', async () => {
     const { vmid } = site.proxmox.site.vms.all().find(({ host, config }) => host === 'loki' && config['template'])!;

@@ -1,7 +1,7 @@
 import semver from 'semver';
 import type { NodeReport } from '../run/runReport';
 
-/** Talos installs an older release like a newer one, so events and JSON call both an upgrade. People are told which it is. */
+/** Talos installs an older release like a newer one, so events and JSON call both an upgrade. Text for people says which. */
 export function isDowngrade(from: string | undefined, to: string): boolean {
   const [old, next] = [semver.valid(from), semver.valid(to)];
   return old !== null && next !== null && semver.lt(next, old);

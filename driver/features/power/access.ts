@@ -116,7 +116,7 @@ export function inTime<T>(reading: Promise<T>): Promise<T> {
   return answerWithin(reading, STATE_ANSWERS);
 }
 
-/** Like `inTime`, but the time begins when `credentials` are there: a state that was late for them is late for this, too. */
+/** Like `inTime`, but the time begins when `credentials` have arrived: a state that was late for them is late for this, too. */
 export function inTimeAfter<T>(credentials: Promise<unknown>, reading: Promise<T>): Promise<T> {
   return Promise.race([reading, credentials.then(() => inTime(reading))]);
 }

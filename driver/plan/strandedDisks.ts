@@ -1,6 +1,6 @@
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
-import { readVolumes, type VolumeRow } from '@prox-ops/operations/clients/proxmox/reads';
+import { readStorages, readVolumes, type VolumeRow } from '@prox-ops/operations/clients/proxmox/reads';
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
@@ -27,13 +27,15 @@ export async function strandedDiskFindings(
   { config, state }: Pick<RolloutContext, 'config' | 'state'>,
 ): Promise<Finding[]> {
   const lost = nodes.filter(({ isVmGone, vmHost }) => isVmGone && !site.hosts.some(({ name }) => name === vmHost));
+  if (lost.length === 0) return [];
+  const { nodes: planned, templates } = planCluster(config);
   const findings: Finding[] = [];
   let spareId = 100;
   for (const { name, vmHost = '', vmId, oldVmId = vmId } of lost) {
-    const { nodes: planned, templates } = planCluster(config);
     const next = planned.find((one) => one.name === name);
-    if (!next?.dataDisks.length) continue;
-    const { shared, unread } = await sharedVolumes(api, site, next.host);
+    // A next host that is missing or off has its own finding.
+    if (!next?.dataDisks.length || !site.hosts.some((host) => host.name === next.host && host.online)) continue;
+    const { shared, unread } = await sharedVolumes(api, next.host);
     if (unread.length > 0) findings.push(unknownDisks(next, unread, `/root/${vmHost}/qemu-server/${oldVmId}.conf`));
     // The ids of the lost VMs are free now, but their successors need them.
     const needed = [...planned, ...templates].map((one) => one.vmId);
@@ -50,20 +52,23 @@ export async function strandedDiskFindings(
 
 interface SharedVolumes {
   shared: VolumeRow[];
-  /** Names of the storages that cannot be listed. */
+  /** What cannot be listed. */
   unread: string[];
 }
 
-async function sharedVolumes(api: Api, { storages }: ProxmoxSite, host: string): Promise<SharedVolumes> {
-  const asked = storages.filter((one) => one.host === host && one.shared && one.content.includes('images'));
+/** Only the host's own list has the storages that are disabled or meant for other hosts. */
+async function sharedVolumes(api: Api, host: string): Promise<SharedVolumes> {
+  const storages = await readStorages(api, host).catch(unreadable);
+  if (!storages) return { shared: [], unread: ['its storages'] };
+  const asked = storages.filter(({ shared, content = '' }) => shared === 1 && content.split(',').includes('images'));
   const lists = await Promise.all(
-    asked.map(async ({ name, available }) =>
-      available ? readVolumes(api, host, name, 'images').catch(unreadable) : undefined,
+    asked.map(async ({ storage, active }) =>
+      active === 1 ? readVolumes(api, host, storage, 'images').catch(unreadable) : undefined,
     ),
   );
   return {
     shared: lists.flatMap((list) => list ?? []),
-    unread: asked.filter((_, index) => !lists[index]).map(({ name }) => name),
+    unread: asked.filter((_, index) => !lists[index]).map(({ storage }) => storage),
   };
 }
 
@@ -72,7 +77,7 @@ function unknownDisks({ name, host }: NodePlan, storages: string[], vmFile: stri
     node: name,
     object: storages.join(', '),
     message: `It is not known whether a data disk of ${name} has outlived its host, because ${host} cannot list ${named(storages)}.`,
-    advice: `Look at ${vmFile}, in the folder that you have moved. If it has a disk there, repair that storage and plan again.`,
+    advice: `Look at ${vmFile}, in the folder that you have moved. If it has a disk there, make that storage available on ${host} and plan again.`,
   });
 }
 

@@ -115,6 +115,23 @@ describe('a worker with a data disk that gets another place', () => {
     assert.deepEqual(await stranded(), ['data-disk-stranded']);
   });
 
+  for (const [change, undo] of [
+    ['--disable 1', '--disable 0'],
+    ['--nodes thor', '--delete nodes'],
+  ] as const)
+    it(`says that it cannot look for the disk of a lost host on a storage with ${change}`, async () => {
+      await qm('disk move 111 scsi1 nas');
+      const { byHand } = site.proxmox;
+      await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
+      for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+      const strandedAfter = async (words: string) => {
+        assert.equal((await site.shell(['pvesm', 'set', 'nas', ...words.split(' ')], 'frey')).output, '');
+        return (await codes('warnings')).filter((code) => code?.endsWith('stranded'));
+      };
+      assert.deepEqual(await strandedAfter(change), ['data-disk-may-be-stranded']);
+      assert.deepEqual(await strandedAfter(undo), ['data-disk-stranded']);
+    });
+
   it('leaves a host whose template was migrated, and deletes that template where it is', async () => {
     const { vmid } = site.proxmox.site.vms.all().find(({ host, config }) => host === 'loki' && config['template'])!;
     await qm(`migrate ${vmid} thor`);

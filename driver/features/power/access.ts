@@ -5,6 +5,7 @@ import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { isMap, parseDocument } from 'yaml';
 import { linstorAccess } from '../../../config/addOns/linstorAccess';
+import { hasProxmox } from '../../../config/nodes/metal';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { proxmoxToken, talosAccess } from '../../engine/access';
@@ -34,7 +35,7 @@ export async function powerAccess(
   const given = file === undefined ? undefined : readTalosconfig(file, config.cluster.name, false);
   const [talosconfig, token] = await Promise.all([
     given ?? findTalosconfig(talosAccess(stack), config.cluster.name, report, mayWait),
-    findToken(proxmoxToken(stack), report, mayWait),
+    hasProxmox(config) ? findToken(proxmoxToken(stack), report, mayWait) : '',
   ]);
   if (talosconfig === '' && token === '')
     throw new Blocked(

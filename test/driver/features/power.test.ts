@@ -26,11 +26,11 @@ describe('the credentials for a shutdown without a state', () => {
     Object.assign(process.env, { TALOSCONFIG: file, PROXMOX_VE_API_TOKEN: TOKEN });
   });
 
-  function access(given?: string) {
+  function access(given?: string, cluster = config) {
     const lost = () => Promise.reject(new Error('the bucket does not answer'));
     const workspace = { workDir: folder.path, envVars: {} };
     const stack = { name: 'home', workspace, exportStack: lost, getAllConfig: lost };
-    return powerAccess(stack, config, given, (line) => reports.push(line));
+    return powerAccess(stack, cluster, given, (line) => reports.push(line));
   }
 
   it("are the cluster's context of TALOSCONFIG, and the token of the environment", async () => {
@@ -79,6 +79,13 @@ describe('the credentials for a shutdown without a state', () => {
     assert.equal(await ofShutdown, '');
     answer(TOKEN);
     assert.deepEqual([await ofStart, await rest], [TOKEN, 'nodes']);
+  });
+
+  it('do not lack a token if the cluster has no VMs', async () => {
+    delete process.env['PROXMOX_VE_API_TOKEN'];
+    writeFileSync(file, 'context: work\ncontexts: { work: {} }\n');
+    const { proxmoxToken } = await access(file, { ...config, proxmox: { ...config.proxmox, endpoint: '' } });
+    assert.deepEqual([proxmoxToken, reports], ['', []]);
   });
 
   it('are refused if there are none', async () => {

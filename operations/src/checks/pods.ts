@@ -40,13 +40,13 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check 
           ...excusesOf(pod),
         })),
       );
-      return verdict(problems, 'all pods running', passedText(pods));
+      return verdict(problems, 'all pods running', podsText(pods));
     },
   };
 }
 
 /** A new pod may only be waiting for its volume, so it fails no check yet. But it does not run either. */
-function passedText(pods: Pod[]): string {
+function podsText(pods: Pod[]): string {
   const waiting = pods
     .filter((pod) => isLiving(pod) && !isProbe(pod) && whyUnscheduled(pod) !== undefined)
     .map(fullName);

@@ -1,12 +1,14 @@
 import semver from 'semver';
-import type { NodeReport } from '../run/runReport';
+import type { RunNode } from '../run/events';
+
+export type NodeVersions = Pick<RunNode, 'name' | 'from' | 'to'>;
 
 /** Talos installs an older release like a newer one, so events and JSON call both an upgrade. Text for people says which. */
-export function isDowngrade(from: string | undefined, to: string): boolean {
+export function isDowngrade(from: string | undefined, to: string | undefined): boolean {
   const [old, next] = [semver.valid(from), semver.valid(to)];
   return old !== null && next !== null && semver.lt(next, old);
 }
 
-export function shownOutcome({ outcome, from, to }: NodeReport): string {
+export function shownOutcome({ outcome, from, to }: Partial<NodeVersions> & { outcome: string }): string {
   return outcome === 'upgraded' && isDowngrade(from, to) ? 'downgraded' : outcome;
 }

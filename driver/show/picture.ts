@@ -1,6 +1,7 @@
 import type { FluxObject } from '@prox-ops/operations/checks/flux';
 import pc from 'picocolors';
 import { isGood, type Recorded } from '../run/events';
+import { shownOutcome } from './direction';
 import { fluxTable } from './flux';
 import { duration, fromTo, printable } from '../run/format';
 import { expectedMs, fold, isAwaited, remainingMs, type Row } from './rows';
@@ -163,7 +164,9 @@ function rowLines(row: Row, rows: Row[], width: number, columns: number, now: nu
   const versions = fromTo(row.from, row.to);
   if (row.outcome !== undefined) {
     const mark = isGood(row.outcome) ? pc.green('✓') : pc.red('✗');
-    return [`${mark} ${name}  ${versions}  ${row.outcome} in ${duration(row.ms ?? 0)}`];
+    return [
+      `${mark} ${name}  ${versions}  ${shownOutcome({ ...row, outcome: row.outcome })} in ${duration(row.ms ?? 0)}`,
+    ];
   }
   if (isAwaited(row))
     return wrapped(`· ${name}  ${row.detail}`, columns - 1, 4)

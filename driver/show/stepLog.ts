@@ -1,6 +1,7 @@
 import { say } from '../../tools/print';
 import type { Recorded } from '../run/events';
 import { printable } from '../run/format';
+import type { NodeVersions } from './direction';
 import { onlyOnce } from './findings';
 import { eventText, PHASE_RESULTS } from './text';
 
@@ -10,12 +11,14 @@ const WAIT_SHOWS_AFTER = 5_000;
 /** Prints the events that a person needs, each with its time. */
 export class StepLog {
   private readonly isNew = onlyOnce();
+  private nodes: readonly NodeVersions[] = [];
   /** The latest reason for which each node waits. */
   private readonly waits = new Map<string | undefined, { event: Recorded; timer: NodeJS.Timeout }>();
 
   constructor(private readonly out: NodeJS.WritableStream) {}
 
   add(event: Recorded): void {
+    if (event.type === 'run.started') this.nodes = event.nodes;
     const node = 'node' in event ? event.node : undefined;
     if (event.type === 'progress' && event.detail === 'wait') return this.hold(node, event);
     if (event.type === 'run.finished') [...this.waits.keys()].forEach((one) => this.release(one));
@@ -37,7 +40,7 @@ export class StepLog {
   }
 
   private print(event: Recorded): void {
-    for (const line of eventText(event, this.isNew)?.split('\n') ?? [])
+    for (const line of eventText(event, this.isNew, this.nodes)?.split('\n') ?? [])
       say(`${event.at.slice(11, 19)} ${printable(line)}`, this.out);
   }
 }

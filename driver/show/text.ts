@@ -1,5 +1,6 @@
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { Recorded, RunNode } from '../run/events';
+import { type NodeVersions, shownOutcome } from './direction';
 import { byCause, findingLines, preflightLine, type ShownFinding } from './findings';
 import { fluxLine } from './flux';
 import { duration, fromTo } from '../run/format';
@@ -15,8 +16,13 @@ export const PHASE_RESULTS: Partial<Record<Phase, string>> = {
 /**
  * Formats an event without its time; undefined for events that only the live view shows.
  * @param isNew false for a warning that was already shown.
+ * @param nodes those of the run.
  */
-export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boolean = () => true): string | undefined {
+export function eventText(
+  event: Recorded,
+  isNew: (warning: ShownFinding) => boolean = () => true,
+  nodes: readonly NodeVersions[] = [],
+): string | undefined {
   switch (event.type) {
     case 'run.opened':
       return `${event.actor.name} runs ${event.command} on the stack ${event.stack} (run ${event.run})${because(event.reason)}`;
@@ -56,7 +62,7 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
     case 'progress':
       return event.node === undefined ? event.message : `${event.node}: ${event.message}`;
     case 'node.finished':
-      return [`${event.node}: ${nodeEndText(event)}`, event.message].filter(Boolean).join('\n');
+      return [`${event.node}: ${nodeEndText(event, nodes)}`, event.message].filter(Boolean).join('\n');
     case 'notice':
       return `${event.subject}: ${event.message}`;
     case 'run.finished':
@@ -65,9 +71,13 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
   }
 }
 
-function nodeEndText({ outcome, ms, message }: Extract<Recorded, { type: 'node.finished' }>): string {
+function nodeEndText(
+  { node, outcome, ms, message }: Extract<Recorded, { type: 'node.finished' }>,
+  nodes: readonly NodeVersions[],
+): string {
   if (outcome === 'refused' || outcome === 'locked') return 'not changed';
-  if (outcome !== 'unfinished') return `${outcome} in ${duration(ms)}`;
+  const versions = nodes.find(({ name }) => name === node);
+  if (outcome !== 'unfinished') return `${shownOutcome({ ...versions, outcome })} in ${duration(ms)}`;
   // Without a message, the reason is that of the whole run, and may be no failure of this node.
   return `${message === undefined ? 'not finished' : 'the change has failed'} after ${duration(ms)}`;
 }

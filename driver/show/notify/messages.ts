@@ -50,8 +50,9 @@ export function messageFor(event: Recorded, run: RunSoFar): Message | undefined 
     case 'node.finished': {
       const { nodes } = reportOf(run.events);
       const ended = nodes.filter(({ outcome }) => outcome !== 'not started' && outcome !== 'under way');
-      const title = `${run.stack}: ${event.node} ${event.outcome} in ${duration(event.ms)} (${ended.length}/${nodes.length})`;
       const changed = isGood(event.outcome) ? nodes.find(({ name }) => name === event.node) : undefined;
+      const outcome = shownOutcome({ ...changed, outcome: event.outcome });
+      const title = `${run.stack}: ${event.node} ${outcome} in ${duration(event.ms)} (${ended.length}/${nodes.length})`;
       return { title, mood: moodOf(event.outcome), at, ...textOf(changed && versionsText(changed), event.message) };
     }
     case 'run.finished':

@@ -25,7 +25,7 @@ export function htmlReport(report: RunReport, events: readonly Recorded[]): stri
 ${summary(report)}
 ${report.nodes.length === 0 ? '' : [changes(report, events), timelines(report, events), times(report, events)].join('\n')}
 ${notes(report)}
-${trail(events)}
+${trail(report, events)}
 </main>
 </body>
 </html>
@@ -146,9 +146,10 @@ function notes(report: RunReport): string {
 }
 
 /** The complete event log. */
-function trail(events: readonly Recorded[]): string {
+function trail({ nodes }: RunReport, events: readonly Recorded[]): string {
   const rows = events.map((event) => {
-    const text = event.type === 'phase.started' ? `${event.node}: ${event.phase}` : (eventText(event) ?? '');
+    const text =
+      event.type === 'phase.started' ? `${event.node}: ${event.phase}` : (eventText(event, undefined, nodes) ?? '');
     return `<tr><td class="time">${clock(event.at).slice(11)}</td><td>${event.type}</td><td>${escaped(text)}</td></tr>`;
   });
   return `<section><details><summary>Audit trail: ${events.length} events</summary><div class="scroll"><table class="trail"><tbody>

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Recorded, RunEvent } from '../../../driver/run/events';
@@ -7,6 +8,9 @@ import { reportOf } from '../../../driver/run/runReport';
 import { reportText } from '../../../driver/show/report/table';
 import { duration } from '../../../driver/run/format';
 import { Picture, type Screen } from '../../../driver/show/picture';
+import { messageFor } from '../../../driver/show/notify/messages';
+import { htmlReport } from '../../../driver/show/report/html';
+import { StepLog } from '../../../driver/show/stepLog';
 import { eventText } from '../../../driver/show/text';
 import { nodesOf, OPENED, record, recorded, RUN_ID, START, started, wholeRun } from '../../support/events';
 
@@ -43,6 +47,21 @@ describe('driver/show', () => {
     const ends = nodes.map(({ name }): RunEvent => ({ type: 'node.finished', node: name, outcome: 'upgraded', ms: 1 }));
     const text = reportText(reportOf(record(OPENED, started(nodes), ...ends)));
     assert.deepEqual(text.match(/\w+graded/g), ['upgraded', 'downgraded']);
+  });
+
+  it('says the same while the run goes on, and in its notifications', () => {
+    const nodes = [NODES[0]!, { ...NODES[1]!, from: 'v1.12.10' }];
+    const changes = nodes.flatMap(({ name: node, from, to }, index): RunEvent[] => [
+      { type: 'node.started', node, index, of: 2, from, to },
+      { type: 'node.finished', node, outcome: 'upgraded', ms: 1 },
+    ]);
+    const events = record(OPENED, started(nodes), ...changes);
+    const out = new PassThrough({ encoding: 'utf8' });
+    const steps = new StepLog(out);
+    for (const event of events) steps.add(event);
+    const titles = events.map((event) => messageFor(event, { stack: 'lab', started: true, events })?.title);
+    const texts = [String(out.read()), shown(events).join(), titles.join(), htmlReport(reportOf(events), events)];
+    for (const text of texts) assert.deepEqual(text.match(/\w+graded(?= in)/g), ['upgraded', 'downgraded']);
   });
 
   it('shows the expected time of the current node and of the rest', () => {

@@ -3,6 +3,7 @@ import type { Comparison } from '../plan/drift/compare';
 import { unreadText } from '../plan/drift/findings';
 import type { RollPlan } from '../plan/rollPlan';
 import type { StackStatus } from '../plan/stackStatus';
+import { isUnanswered } from '../plan/unanswered';
 import { CommandError, ExitCode } from '../run/exit';
 import type { Situation } from './situation/read';
 
@@ -36,7 +37,8 @@ export async function exitCodeOfPlan(
   mayBeOutdated: () => Promise<boolean>,
 ): Promise<ExitCode> {
   const { nodes, prepare, remaining, removed = [], components = [], takenBack = [], byHand = [] } = plan;
-  const found = [nodes, prepare, remaining, removed, components, takenBack, byHand, machines?.drifts ?? []];
+  const changed = byHand.filter((one) => !isUnanswered(one));
+  const found = [nodes, prepare, remaining, removed, components, takenBack, changed, machines?.drifts ?? []];
   if (found.some(({ length }) => length > 0) || hasNodeOut(lease)) return ExitCode.pending;
   if (!machines) throw notKnown('The Kubernetes API did not answer.');
   if (machines.unread.length > 0) throw notKnown(unreadText(machines.unread));

@@ -1,4 +1,5 @@
 import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { isUnanswered } from './unanswered';
 
 /* Several rules may find the effects of one cause. The user gets the advice of the rule that knows it. */
 
@@ -9,7 +10,7 @@ export function withoutNeedlessWaivers(all: Finding[]): Finding[] {
     causes.some((cause) =>
       cause.code === 'unreachable' ? severity === 'warning' : cause.code === 'host-unavailable' && cause.node === node,
     );
-  return all.filter((one) => one.code !== 'check-unanswered' || !isExplained(one));
+  return all.filter((one) => !isUnanswered(one) || !isExplained(one));
 }
 
 /** Blockers of the preflight, with the findings of the comparison that know their cause. */

@@ -18,3 +18,8 @@ export function unanswered({ rollout }: StackConfig, node: string, question: str
       : `try again. To continue without the answer: ${howToAccept([silenceOf(node)])}`,
   });
 }
+
+/** Such a finding says neither that its node differs, nor that it matches. */
+export function isUnanswered({ code }: Finding): boolean {
+  return code === 'check-unanswered';
+}

@@ -5,6 +5,7 @@ import { wrapped } from '../../tools/print';
 import type { PlannedNode, RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../../config/planner/change';
+import { isUnanswered } from '../plan/unanswered';
 import { vmEffects } from '../plan/vmEffects';
 import { bytesText, duration, fromTo, groupedBy } from '../run/format';
 import { differenceLines, differencesMarkdown } from './differences';
@@ -87,9 +88,11 @@ export function valuesText({ nodes, differences }: RollPlan): string {
 }
 
 function nothingText({ byHand = [] }: RollPlan): string {
-  const nodes = [...new Set(byHand.flatMap(({ node }) => node ?? []))];
+  const changed = byHand.filter((one) => !isUnanswered(one));
+  const nodes = [...new Set((changed.length > 0 ? changed : byHand).flatMap(({ node }) => node ?? []))];
   if (nodes.length === 0) return 'Nothing to do: all nodes match the stack file.';
-  return `A rollout would change nothing, but ${named(nodes)} ${nodes.length === 1 ? 'differs' : 'differ'} from the stack file.`;
+  const differs = nodes.length === 1 ? 'differs from' : 'differ from';
+  return `A rollout would change nothing, but ${named(nodes)} ${changed.length > 0 ? differs : 'could not be compared with'} the stack file.`;
 }
 
 function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {

@@ -5,6 +5,9 @@ import type { Situation } from '../../../driver/cli/situation/read';
 import { driftOf } from '../../../driver/plan/drift/drift';
 import type { RollPlan } from '../../../driver/plan/rollPlan';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
+import { unanswered } from '../../../driver/plan/unanswered';
+import { planText } from '../../../driver/show/planView';
+import { StackFile } from '../../simulation/stackFile';
 
 const EDIT = driftOf({ node: 'w1', of: 'release', setting: 'talos' }, 'v1.12.4', 'v1.13.0');
 const BY_HAND = { ...EDIT, ways: { undo: { text: 'To undo it: this' } } };
@@ -49,6 +52,17 @@ describe('plan --exit-code', () => {
   it('is 7 for a change by hand, and while a node is out of service', async () => {
     assert.equal(await codeOf({}, { machines: { drifts: [BY_HAND], unread: [] } }), 7);
     assert.equal(await codeOf({}, { lease: NODE_OUT }), 7);
+  });
+
+  it('does not count the warning about a silent node as a difference, nor does the text', async () => {
+    const silent = unanswered(new StackFile({ nodes: [] }).read().config, 'w1', 'what was changed', 'no route');
+    const changed = { ...silent, code: 'changed-by-hand', node: 'w2' };
+    const known = { machines: { drifts: [], unread: ['w1'] } };
+    await assert.rejects(codeOf({ byHand: [silent] }, known), NOT_KNOWN);
+    assert.equal(await codeOf({ byHand: [silent, changed] }, known), 7);
+    const plan = { nodes: [], prepare: [], remaining: [] };
+    assert.match(planText({ ...plan, byHand: [silent] }), /but w1 could not be compared with the stack file\.$/);
+    assert.match(planText({ ...plan, byHand: [silent, changed] }), /but w2 differs from/);
   });
 
   it('is 1 if Kubernetes, a machine or the components could not be read', async () => {

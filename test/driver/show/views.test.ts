@@ -49,7 +49,7 @@ describe('driver/show', () => {
     assert.deepEqual(text.match(/\w+graded/g), ['upgraded', 'downgraded']);
   });
 
-  it('says the same while the run goes on, and in its notifications', () => {
+  it('says the same during the run, and in its notifications', () => {
     const nodes = [NODES[0]!, { ...NODES[1]!, from: 'v1.12.10' }];
     const changes = nodes.flatMap(({ name: node, from, to }, index): RunEvent[] => [
       { type: 'node.started', node, index, of: 2, from, to },

@@ -36,7 +36,8 @@ export async function strandedDiskFindings(
     // A next host that is missing or off has its own finding.
     if (!next?.dataDisks.length || !site.hosts.some((host) => host.name === next.host && host.online)) continue;
     const { shared, unread } = await sharedVolumes(api, next.host);
-    if (unread.length > 0) findings.push(unknownDisks(next, unread, `/root/${vmHost}/qemu-server/${oldVmId}.conf`));
+    if (unread === 'all' || unread.length > 0)
+      findings.push(unknownDisks(next, unread, `/root/${vmHost}/qemu-server/${oldVmId}.conf`));
     // The ids of the lost VMs are free now, but their successors need them.
     const needed = [...planned, ...templates].map((one) => one.vmId);
     const taken = [...needed, ...[...site.guests, ...shared].map(({ vmid }) => vmid)];
@@ -52,14 +53,14 @@ export async function strandedDiskFindings(
 
 interface SharedVolumes {
   shared: VolumeRow[];
-  /** What cannot be listed. */
-  unread: string[];
+  /** The storages that cannot be listed. */
+  unread: string[] | 'all';
 }
 
 /** Only the host's own list has the storages that are disabled or meant for other hosts. */
 async function sharedVolumes(api: Api, host: string): Promise<SharedVolumes> {
   const storages = await readStorages(api, host).catch(unreadable);
-  if (!storages) return { shared: [], unread: ['its storages'] };
+  if (!storages) return { shared: [], unread: 'all' };
   const asked = storages.filter(({ shared, content = '' }) => shared === 1 && content.split(',').includes('images'));
   const lists = await Promise.all(
     asked.map(async ({ storage, active }) =>
@@ -72,11 +73,12 @@ async function sharedVolumes(api: Api, host: string): Promise<SharedVolumes> {
   };
 }
 
-function unknownDisks({ name, host }: NodePlan, storages: string[], vmFile: string): Finding {
+function unknownDisks({ name, host }: NodePlan, unread: SharedVolumes['unread'], vmFile: string): Finding {
+  const [object, storages] = unread === 'all' ? [host, 'its storages'] : [unread.join(', '), named(unread)];
   return warning('data-disk-may-be-stranded', {
     node: name,
-    object: storages.join(', '),
-    message: `It is not known whether a data disk of ${name} has outlived its host, because ${host} cannot list ${named(storages)}.`,
+    object,
+    message: `It is not known whether a data disk of ${name} has outlived its host, because ${host} cannot list ${storages}.`,
     advice: `Look at ${vmFile}, in the folder that you have moved. If it has a disk there, make that storage available on ${host} and plan again.`,
   });
 }

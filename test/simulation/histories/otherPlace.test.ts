@@ -115,6 +115,24 @@ describe('a worker with a data disk that gets another place', () => {
     assert.deepEqual(await stranded(), ['data-disk-stranded']);
   });
 
+  it('says that it cannot look for the disk of a lost host if the list of storages gets no answer', async () => {
+    // With a cloud-init drive left on shared storage, the plan cannot do without that list.
+    site = await ProxmoxHistory.start({ system: 'local-lvm', data: 'local-lvm' }, story);
+    await qm('disk move 111 scsi1 nas');
+    const { byHand } = site.proxmox;
+    await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
+    for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+    const stranded = async () => (await site.plan())!.warnings.filter(({ code }) => code?.endsWith('stranded'));
+    const hosts = site['hosts'];
+    const send = hosts.send.bind(hosts);
+    hosts.send = (token, method, target, body) =>
+      target === '/nodes/frey/storage' ? Promise.reject(new Error('no answer')) : send(token, method, target, body);
+    const [unknown] = await stranded();
+    assert.deepEqual([unknown?.code, unknown?.object], ['data-disk-may-be-stranded', 'frey']);
+    hosts.send = send;
+    assert.equal((await stranded())[0]?.code, 'data-disk-stranded');
+  });
+
   for (const [change, undo] of [
     ['--disable 1', '--disable 0'],
     ['--nodes thor', '--delete nodes'],

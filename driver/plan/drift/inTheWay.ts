@@ -130,7 +130,9 @@ function unreadFindings(
     const why = vmTrouble ?? (image && 'trouble' in image && !image.hasNone ? image.trouble : undefined);
     if (!isReady || why === undefined) return [];
     const finding = unanswered(config, node, 'what was changed outside of prox-ops', why);
-    return changed.includes(node) ? finding : { ...finding, severity: 'warning' as const };
+    if (changed.includes(node) || finding.severity === 'warning') return finding;
+    const remedy = `plan again later to compare ${node}. This run does not change it`;
+    return { ...finding, severity: 'warning' as const, remedy };
   });
 }
 

@@ -57,14 +57,18 @@ describe('a change by hand', () => {
   });
 
   describe('that is undecided', () => {
-    function findings(live: Live, paths?: string[]): string[] {
+    function planned(live: Live, paths?: string[]) {
       const machines = {
         sides: new Map([[NODE, sidesOf(live)]]),
         drifts: byHand(live),
         unread: live.options ? [] : [NODE],
       };
       const updated: Change[] = paths ? [{ ...SAME, ops: ['update'], paths }] : [];
-      return findingsOfPlan(config, machines, [], updated).map(({ severity, code }) => `${severity} ${code}`);
+      return findingsOfPlan(config, machines, [], updated);
+    }
+
+    function findings(live: Live, paths?: string[]): string[] {
+      return planned(live, paths).map(({ severity, code }) => `${severity} ${code}`);
     }
 
     it('is found while it is only staged', () => {
@@ -85,6 +89,12 @@ describe('a change by hand', () => {
       const live = { isReady: true, vmTrouble: 'timeout' };
       assert.deepEqual(findings(live, ['memory']), ['blocker check-unanswered']);
       assert.deepEqual(findings(live), ['warning check-unanswered']);
+    });
+
+    it('needs a waiver for that read only if the run changes its node', () => {
+      const live = { isReady: true, vmTrouble: 'timeout' };
+      assert.match(JSON.stringify(planned(live, ['memory'])), /acceptMissing/);
+      assert.doesNotMatch(JSON.stringify(planned(live)), /acceptMissing/);
     });
   });
 

@@ -14,7 +14,8 @@ async function work(kind, { name, log }) {
   if (fails === `${kind} ${name}`) throw new Error('failed on request');
   if (killedIn !== `${kind} ${name}`) return;
   process.kill(engine(), 'SIGKILL');
-  await new Promise(() => undefined);
+  // Only the engine would have ended this process.
+  process.kill(process.pid, 'SIGKILL');
 }
 
 module.exports = () => ({

@@ -62,6 +62,16 @@ describe('Proxmox: a host that is lost', () => {
     assert.equal(answer, '');
   });
 
+  it('is removed by a fault, which leaves its folder and refuses an unknown name', async () => {
+    assert.throws(() => lab.world.faults.set('host-removed', 'tor'), /expected the name of a host, found 'tor'/);
+    lab.world.faults.set('host-removed', 'thor');
+    assert.deepEqual(await ofThor('nodes'), []);
+    assert.deepEqual(
+      (await ofThor('cluster/resources')).map(({ id }) => id),
+      ['qemu/8004'],
+    );
+  });
+
   it('frees the ids with the folder of the removed host, and keeps the disks on shared storage', async () => {
     lab.world.faults.set('host-folder-removed', 'thor');
     assert.deepEqual(await ofThor('cluster/resources'), []);

@@ -1,4 +1,6 @@
+import { setTimeout } from 'node:timers/promises';
 import { plannedNode } from '../../lab/daemon/service';
+import type { Tasks } from '../../lab/proxmox/tasks';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
@@ -15,6 +17,16 @@ export interface LabTarget {
 /** The next step reboots the only control plane, which is a violation for the monitor. */
 const JUDGED = ['replace with a data disk', 'killed at the disk swap'];
 
+/** The lab renames a disk at once, which leaves no time to kill a run between the requests of a disk swap. */
+function endDiskMovesLate(tasks: Tasks): void {
+  const fork = tasks.fork.bind(tasks);
+  tasks.fork = (about, work) =>
+    fork(about, async (task) => {
+      await work(task);
+      if (about.type === 'qmmove') await setTimeout(2000);
+    });
+}
+
 /** Four emulated hosts with Ceph. */
 export async function startLabTarget(): Promise<LabTarget> {
   // Without these nodes, the lab adds no workloads: the cluster stays as it was built.
@@ -24,6 +36,7 @@ export async function startLabTarget(): Promise<LabTarget> {
   const { parts, world, monitor } = engine.lab;
   const { roles } = parts.proxmox.site.access;
   roles.set('ProxOps', [...(roles.get('ProxOps') ?? []), 'Sys.Console']);
+  endDiskMovesLate(parts.proxmox.site.tasks);
   const variables = engine.lab.processEnvironment();
   const { certificate } = await readCertificate(variables.PROXMOX_VE_ENDPOINT ?? '');
   return {

@@ -58,6 +58,10 @@ describe('npm run test:slow', () => {
       assert.match(stdout, end);
     });
 
+  it('counts the tests of a suite that starts mocha several times', () => {
+    assert.match(slow({ NTFY: "echo '  20 passing (36m)'" }, 'e2e/ntfy').stdout, /\n22 passed, 0 failed\n$/);
+  });
+
   it('runs every suite in exactly one share', () => {
     const ran = (variables: Record<string, string>) => slow(variables).stdout.match(/^\S+(?= +\d+:\d\d )/gm) ?? [];
     assert.deepEqual(['1/3', '2/3', '3/3'].flatMap((SHARD) => ran({ SHARD })).sort(), [...ran({})].sort());

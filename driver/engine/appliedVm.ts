@@ -17,6 +17,12 @@ export function appliedVm(state: State, node: string): Mapping | undefined {
   return vm && { ...mapping(plain(vm.inputs)), ...lostInRefresh(state, node) };
 }
 
+/** Also for a VM that the state has forgotten with its host: then only its id and its recorded hardware are left. */
+export function lastVm(state: State, node: string): Mapping {
+  const ready = mapping(plain(state.ofNode(node).find(({ type }) => type === NODE_READY_TYPE)?.inputs));
+  return appliedVm(state, node) ?? { ...mapping(ready['hardware']), vmId: mapping(ready['node'])['vmId'] };
+}
+
 /** The inputs of a node's VM that `pulumi refresh` has overwritten with changes by hand, with their earlier values. */
 export function lostInRefresh(state: State, node: string): Mapping {
   const [vm, ready] = [VM_TYPE, NODE_READY_TYPE].map((type) =>

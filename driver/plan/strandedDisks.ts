@@ -7,7 +7,7 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { named } from '@prox-ops/operations/runtime/words';
 import { type NodePlan, planCluster } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
-import { appliedVm } from '../engine/appliedVm';
+import { lastVm } from '../engine/appliedVm';
 import { command, inTurn, onHost } from './drift/ways';
 import type { PlannedNode } from './rollPlan';
 import type { RolloutContext } from './rolloutContext';
@@ -31,17 +31,19 @@ export async function strandedDiskFindings(
   const { nodes: planned, templates } = planCluster(config);
   const findings: Finding[] = [];
   let spareId = 100;
-  for (const { name, vmHost = '', vmId, oldVmId = vmId } of lost) {
+  for (const { name, vmHost = '', vmId } of lost) {
     const next = planned.find((one) => one.name === name);
     // A next host that is missing or off has its own finding.
     if (!next?.dataDisks.length || !site.hosts.some((host) => host.name === next.host && host.online)) continue;
+    const vm = lastVm(state, name);
+    const oldVmId = Number(vm['vmId'] ?? vmId);
     const { shared, unread } = await sharedVolumes(api, next.host);
     if (unread === 'all' || unread.length > 0)
       findings.push(unknownDisks(next, unread, `/root/${vmHost}/qemu-server/${oldVmId}.conf`));
     // The ids of the lost VMs are free now, but their successors need them.
     const needed = [...planned, ...templates].map((one) => one.vmId);
     const taken = [...needed, ...[...site.guests, ...shared].map(({ vmid }) => vmid)];
-    const [system] = [appliedVm(state, name)?.['disks']].flat();
+    const [system] = [vm['disks']].flat();
     const owned = shared.filter(({ vmid, size = 0 }) => vmid === oldVmId && size >= GIB);
     for (const { volid: volume, size } of withoutSystemDisk(owned, system)) {
       while (taken.includes(spareId)) spareId++;

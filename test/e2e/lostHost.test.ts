@@ -65,7 +65,7 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
     const restored = await engine.exits(0, 'restore-disk', WORKER, '--from', String(RESTORED_VM), '--yes');
     assert.match(restored, /a VM:\s+npx prox-ops roll\n/);
     const output = await engine.exits(0, 'roll', '--yes');
-    assert.doesNotMatch(output, /interrupted|empty data disk|forgotten/);
+    assert.doesNotMatch(output, /interrupted|empty data disk|forgotten|outlived/);
 
     // It has the worker's name.
     byHand().remove(RESTORED_VM);

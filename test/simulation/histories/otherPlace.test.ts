@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { refusal } from '../../../lab/proxmox/errors.js';
 import { edited } from './edits';
 import { ProxmoxHistory, WITH_PHOTOS } from './proxmoxHistory';
@@ -77,8 +78,12 @@ describe('a worker with a data disk that gets another place', () => {
     await assertWhole();
   });
 
-  for (const storages of [['ceph'], ['ceph', 'nas']])
-    it(`gets a disk back that was moved to ${storages.join(' and ')} just before its host was lost`, async () => {
+  for (const [vmId, ...storages] of [
+    [111, 'ceph'],
+    [111, 'ceph', 'nas'],
+    [150, 'ceph'],
+  ] as const)
+    it(`gets a disk back for VM ${vmId} that was moved to ${storages.join(' and ')} just before its host was lost`, async () => {
       for (const storage of storages) {
         await ops('roll');
         await qm(`disk move 111 scsi1 ${storage}`);
@@ -86,6 +91,7 @@ describe('a worker with a data disk that gets another place', () => {
       const { byHand } = site.proxmox;
       await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
       for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+      set(`${WITH_PHOTOS}.vmId`, vmId);
       set('w5', { role: 'worker', vmId: 100, host: 'frey', address: '127.251.0.15' });
       const stranded = (await site.plan())!.warnings.filter(({ code }) => code === 'data-disk-stranded');
       assert.equal(stranded.length, 1);
@@ -94,6 +100,22 @@ describe('a worker with a data disk that gets another place', () => {
       await ops(...command.slice(1));
       await ops('roll');
       await assertWhole();
+    });
+
+  for (const vmId of [113, 150])
+    it(`names only the data disk of a lost VM that the state has forgotten, if the next one has the id ${vmId}`, async () => {
+      await qm('disk move 113 scsi1 ceph');
+      const { byHand, site: hosts } = site.proxmox;
+      const [volume] = String(hosts.vms.find(113)!.config['scsi1']).split(',');
+      await site.inProxmox(() => [byHand.removeHost('loki'), byHand.removeHostFolder('loki')]);
+      for (const node of ['c3', 'w3']) set(`${node}.host`, 'frey');
+      set('w3.vmId', vmId);
+      const stranded = (all: Finding[]) =>
+        all.flatMap(({ code, object }) => (code === 'data-disk-stranded' ? object : []));
+      assert.deepEqual(stranded((await site.plan())!.warnings), [volume]);
+      await ops('roll');
+      const ofRun = site['site'].events.filter((event) => event.type === 'preflight').at(-1)!;
+      assert.deepEqual(stranded(ofRun.warnings), [volume]);
     });
 
   it('says that it cannot look for the disk of a lost host on a storage that is away', async () => {

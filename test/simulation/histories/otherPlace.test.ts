@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { refusal } from '../../../lab/proxmox/errors.js';
 import { edited } from './edits';
 import { ProxmoxHistory, WITH_PHOTOS } from './proxmoxHistory';
@@ -110,7 +109,7 @@ describe('a worker with a data disk that gets another place', () => {
       await site.inProxmox(() => [byHand.removeHost('loki'), byHand.removeHostFolder('loki')]);
       for (const node of ['c3', 'w3']) set(`${node}.host`, 'frey');
       set('w3.vmId', vmId);
-      const stranded = (all: Finding[]) =>
+      const stranded = (all: { code?: string | undefined; object?: string }[]) =>
         all.flatMap(({ code, object }) => (code === 'data-disk-stranded' ? object : []));
       assert.deepEqual(stranded((await site.plan())!.warnings), [volume]);
       await ops('roll');

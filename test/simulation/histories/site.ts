@@ -17,6 +17,7 @@ export interface TrueNode {
 
 /** The parts of `--json` that a history decides by. */
 export interface Blocker {
+  object?: string;
   code?: string;
   node?: string | undefined;
   message?: string;

@@ -17,7 +17,7 @@ export function appliedVm(state: State, node: string): Mapping | undefined {
   return vm && { ...mapping(plain(vm.inputs)), ...lostInRefresh(state, node) };
 }
 
-/** Also for a VM that the state has forgotten with its host: then only its id and its recorded hardware are left. */
+/** Like `appliedVm`. If the VM was removed from the state with its host, it returns the id and hardware of the node's last join. */
 export function lastVm(state: State, node: string): Mapping {
   const ready = mapping(plain(state.ofNode(node).find(({ type }) => type === NODE_READY_TYPE)?.inputs));
   return appliedVm(state, node) ?? { ...mapping(ready['hardware']), vmId: mapping(ready['node'])['vmId'] };

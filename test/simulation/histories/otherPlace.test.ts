@@ -18,6 +18,13 @@ describe('a worker with a data disk that gets another place', () => {
   const assertWhole = async () =>
     assert.deepEqual([site.violations(), site.flaws(), (await site.status()).differences], [[], [], []]);
 
+  /** Its nodes get the host frey in the stack file. */
+  async function loseHost(host: string, ...nodes: string[]): Promise<void> {
+    const { byHand } = site.proxmox;
+    await site.inProxmox(() => [byHand.removeHost(host), byHand.removeHostFolder(host)]);
+    for (const node of nodes) set(`${node}.host`, 'frey');
+  }
+
   it('takes its data to another host as the plan advises', async () => {
     await qm('disk move 111 scsi1 ceph');
     await ops('roll');
@@ -69,9 +76,7 @@ describe('a worker with a data disk that gets another place', () => {
     await ops('roll');
     await qm('disk move 150 scsi1 ceph');
     await ops('roll');
-    const { byHand } = site.proxmox;
-    await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
-    for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+    await loseHost('odin', 'c1', WITH_PHOTOS);
     assert.equal((await codes('warnings')).includes('data-disk-stranded'), false);
     await ops('roll');
     await assertWhole();
@@ -82,14 +87,12 @@ describe('a worker with a data disk that gets another place', () => {
     [111, 'ceph', 'nas'],
     [150, 'ceph'],
   ] as const)
-    it(`gets a disk back for VM ${vmId} that was moved to ${storages.join(' and ')} just before its host was lost`, async () => {
+    it(`gives VM ${vmId} the disk that was moved to ${storages.join(' and ')} just before its host was lost`, async () => {
       for (const storage of storages) {
         await ops('roll');
         await qm(`disk move 111 scsi1 ${storage}`);
       }
-      const { byHand } = site.proxmox;
-      await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
-      for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+      await loseHost('odin', 'c1', WITH_PHOTOS);
       set(`${WITH_PHOTOS}.vmId`, vmId);
       set('w5', { role: 'worker', vmId: 100, host: 'frey', address: '127.251.0.15' });
       const stranded = (await site.plan())!.warnings.filter(({ code }) => code === 'data-disk-stranded');
@@ -104,10 +107,8 @@ describe('a worker with a data disk that gets another place', () => {
   for (const vmId of [113, 150])
     it(`names only the data disk of a lost VM that the state has forgotten, if the next one has the id ${vmId}`, async () => {
       await qm('disk move 113 scsi1 ceph');
-      const { byHand, site: hosts } = site.proxmox;
-      const [volume] = String(hosts.vms.find(113)!.config['scsi1']).split(',');
-      await site.inProxmox(() => [byHand.removeHost('loki'), byHand.removeHostFolder('loki')]);
-      for (const node of ['c3', 'w3']) set(`${node}.host`, 'frey');
+      const [volume] = String(site.proxmox.site.vms.find(113)!.config['scsi1']).split(',');
+      await loseHost('loki', 'c3', 'w3');
       set('w3.vmId', vmId);
       const stranded = (all: { code?: string | undefined; object?: string }[]) =>
         all.flatMap(({ code, object }) => (code === 'data-disk-stranded' ? object : []));
@@ -119,9 +120,7 @@ describe('a worker with a data disk that gets another place', () => {
 
   it('says that it cannot look for the disk of a lost host on a storage that is away', async () => {
     await qm('disk move 111 scsi1 nas');
-    const { byHand } = site.proxmox;
-    await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
-    for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+    await loseHost('odin', 'c1', WITH_PHOTOS);
     const stranded = async () => (await codes('warnings')).filter((code) => code?.endsWith('stranded'));
     const { volumes } = site.proxmox.site;
     const list = volumes.list.bind(volumes);
@@ -140,9 +139,7 @@ describe('a worker with a data disk that gets another place', () => {
     // With a cloud-init drive left on shared storage, the plan cannot do without that list.
     site = await ProxmoxHistory.start({ system: 'local-lvm', data: 'local-lvm' }, story);
     await qm('disk move 111 scsi1 nas');
-    const { byHand } = site.proxmox;
-    await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
-    for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+    await loseHost('odin', 'c1', WITH_PHOTOS);
     const stranded = async () => (await site.plan())!.warnings.filter(({ code }) => code?.endsWith('stranded'));
     const hosts = site['hosts'];
     const send = hosts.send.bind(hosts);
@@ -160,9 +157,7 @@ describe('a worker with a data disk that gets another place', () => {
   ] as const)
     it(`says that it cannot look for the disk of a lost host on a storage with ${change}`, async () => {
       await qm('disk move 111 scsi1 nas');
-      const { byHand } = site.proxmox;
-      await site.inProxmox(() => [byHand.removeHost('odin'), byHand.removeHostFolder('odin')]);
-      for (const node of ['c1', WITH_PHOTOS]) set(`${node}.host`, 'frey');
+      await loseHost('odin', 'c1', WITH_PHOTOS);
       const strandedAfter = async (words: string) => {
         assert.equal((await site.shell(['pvesm', 'set', 'nas', ...words.split(' ')], 'frey')).output, '');
         return (await codes('warnings')).filter((code) => code?.endsWith('stranded'));

@@ -8,7 +8,7 @@ import type { ReadableStack } from './directRead';
 import { clusterPorts } from './ports';
 import { placeOf } from '../../config/nodes/placement';
 import { valueAt } from '../../config/reading/values';
-import { appliedVm } from './appliedVm';
+import { lastVm } from './appliedVm';
 import type { StackState } from './state';
 
 /**
@@ -33,8 +33,10 @@ export function leftDrivesIn(state: StackState, config: StackConfig | undefined)
   const moved = state.builtNodes().filter(({ name, host, vmId }) => {
     const node = config?.nodes[name];
     if (!config || !node || node.host === host || node.vmId !== vmId) return false;
+    const { initialization, disks } = lastVm(state, name);
+    // Of a VM that it has forgotten, the state has only the disks. The drive was created next to the first one.
+    const storage = valueAt(initialization ?? [disks].flat()[0], ['datastoreId']);
     // A host may have its own storage, and the state of an earlier release does not have that of a VM that is gone.
-    const storage = valueAt(appliedVm(state, name), ['initialization', 'datastoreId']);
     return (storage ?? placeOf(config, { ...node, host }, 'storage')) === placeOf(config, node, 'storage');
   });
   return moved.length > 0 ? { nodes: Object.fromEntries(moved.map(({ name }) => [name, { hadDrive: true }])) } : {};

@@ -118,6 +118,25 @@ describe('a worker with a data disk that gets another place', () => {
       assert.deepEqual(stranded(ofRun.warnings), [volume]);
     });
 
+  it('deletes no cloud-init drive on the storage that it gets after its host was lost', async () => {
+    site = await ProxmoxHistory.start({ system: 'local-lvm', data: 'ceph' }, story);
+    const { volumes } = site.proxmox.site;
+    const foreign = volumes.allocate({
+      storage: 'ceph',
+      host: 'frey',
+      vmid: 113,
+      bytes: 4 * 2 ** 20,
+      suffix: 'cloudinit',
+    });
+    await loseHost('loki', 'c3', 'w3');
+    set('w3.storage', 'ceph');
+    const { output } = await site.run(['roll']);
+    assert.equal(volumes.find(foreign.volid, 'frey'), foreign);
+    assert.match(output, /another Proxmox cluster/);
+    await site.shell(['pvesm', 'free', foreign.volid], 'frey');
+    await ops('roll');
+  });
+
   it('says that it cannot look for the disk of a lost host on a storage that is away', async () => {
     await qm('disk move 111 scsi1 nas');
     await loseHost('odin', 'c1', WITH_PHOTOS);

@@ -1,6 +1,7 @@
+import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import { howToAccept } from '../runtime/remedy.js';
+import { howToAccept, proxOps } from '../runtime/remedy.js';
 import type { Step } from '../step/step.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { readNode } from './cordon.js';
@@ -39,6 +40,12 @@ export async function unlessDown<T>(
     return await withRetry(read);
   } catch (error) {
     if (await isDown().catch(() => false)) return undefined;
+    // Some reads also ask Kubernetes. Its failure is no reason to give up the machine.
+    if (error instanceof KubernetesUnreachable || error instanceof KubernetesError)
+      throw new PreconditionFailed({
+        message: `${name} cannot be changed now, because Kubernetes did not say ${question} (${error.message}).`,
+        remedy: `find out why with ${proxOps('status')}`,
+      });
     throw new PreconditionFailed({
       message: `${name} is not known to be down, but its Talos API did not say ${question} (${messageOf(error)}).`,
       remedy: `try again when it answers. To treat the machine as dead: ${howToAccept([silenceOf(name)])}`,

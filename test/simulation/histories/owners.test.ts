@@ -249,6 +249,18 @@ describe("an owner's cluster", () => {
     });
   });
 
+  it('does not offer to treat a working machine as dead while the Kubernetes API is away', async () => {
+    merge('v1.12.5');
+    await ops('roll', '--nodes', 'c1');
+    for (const node of ['c2', 'c3']) await site.byHand(node, { what: 'stop' });
+    const { exitCode, output } = await site.run(['rollback', 'c1']);
+    assert.equal(exitCode, 2);
+    assert.match(output, /Kubernetes.*prox-ops status/s);
+    assert.doesNotMatch(output, /Talos API|acceptMissing/);
+    await ops('start');
+    await ops('rollback', 'c1');
+  });
+
   it('blocks a release that would downgrade a node that was upgraded by hand', async () => {
     await site.byHand('w1', { what: 'upgrade', talos: 'v1.12.8' });
     merge('v1.12.5');

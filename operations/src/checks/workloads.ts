@@ -3,12 +3,12 @@ import { whyUnusable } from '../node/usable.js';
 import { isAccepted } from '../workloads/accepted.js';
 import { missingOf, readServing } from '../workloads/missing.js';
 import { isEmpty, type Served } from '../workloads/served.js';
-import { textOf, verdict, type Check } from '../cluster/check.js';
+import { skipped, textOf, verdict, type Check } from '../cluster/check.js';
 
 /** The checks after a change of nodes that served this: `checks`, and that all of it is back. */
 export function afterChange(checks: readonly Check[], records: readonly Served[]): Check[] {
   const own = checks.map((check) => (check.id === 'nodes' ? withUsableNodes(check, records) : check));
-  return [...own, ...(records.every(isEmpty) ? [] : [workloadsCheck(records)])].map(withoutAcceptedProblems);
+  return [...own, workloadsCheck(records)].map(withoutAcceptedProblems);
 }
 
 function withUsableNodes(check: Check, records: readonly Served[]): Check {
@@ -29,6 +29,7 @@ function workloadsCheck(records: readonly Served[]): Check {
     describe: 'the workloads, devices, networks and CSI drivers that the node served are back',
     how: 'Kubernetes: Pods and their controllers, allocatable of the Node, its CSINode and ResourceSlices; Talos: its links',
     run: async ({ session, clock }) => {
+      if (records.every(isEmpty)) return skipped('no record of anything to wait for');
       const cluster = await readServing(session.kubernetes, records);
       const links = await Promise.all(records.map((served) => missingLinks(session, served, cluster.nodes)));
       const missing = [...links.flat(), ...missingOf(records, cluster, clock.now())];

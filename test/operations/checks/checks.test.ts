@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { CHECKS, awaitHealthy, runChecks, type Check, type HealthReport } from '../../../operations/src/index';
+import { afterChange } from '../../../operations/src/checks/workloads';
 import { fail, pass, skipped } from '../../../operations/src/cluster/check';
 import { World } from '../support/world';
 import { contextOf, resultText } from './context';
@@ -22,6 +23,17 @@ describe('health checks', () => {
       CHECKS.map(({ id }) => id),
       ['nodes', 'pods', 'storage', 'longhorn', 'flux', 'dns', 'network', 'gpu'],
     );
+  });
+
+  it('say that they wait for no workloads after the change of a node that was down', async () => {
+    const down = { node: 'w1', from: '', workloads: {}, daemons: [], devices: {}, drivers: [] };
+    for (const records of [[down], []]) {
+      const report = await world.clock.run(runChecks(contextOf(world), afterChange([], records)));
+      assert.deepEqual(
+        report.checks.map(({ id, result }) => [id, result.outcome]),
+        [['workloads', 'skipped']],
+      );
+    }
   });
 
   describe('nodes', () => {

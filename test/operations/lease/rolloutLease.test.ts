@@ -320,7 +320,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       await leaveTurn('w1');
       const found = await joinTurn();
       assert.deepEqual(found, { checks: '4/4' });
-      assert.match(world.log, /4 of 4 .*skipped: longhorn, flux, network and gpu/);
+      assert.match(world.log, /4 of 4 .*skipped: longhorn, flux, network, gpu and workloads/);
       await leaveTurn('w2');
     });
 

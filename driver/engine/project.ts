@@ -1,9 +1,10 @@
 import { named } from '@prox-ops/operations/runtime/words';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../run/exit';
 import { keepingLayout } from '../stack/keepLayout';
+import { stackFilesIn } from '../stack/stackText';
 import { requireBackend, requireLockableBackend } from './backend';
 import { stateWithoutCli, type ReadableStack } from './directRead';
 import { savedStacks, trustStackCertificate, useSavedAccess } from './savedAccess';
@@ -46,9 +47,7 @@ export function projectIn(directory: string, stackName: string | undefined): Pro
 
 /** Git has the stack file, but neither the state nor the access to it. */
 function withoutAccess(directory: string): string {
-  const files = existsSync(directory)
-    ? readdirSync(directory).filter((name) => /^Pulumi\.[^.]+\.yaml$/.test(name))
-    : [];
+  const files = stackFilesIn(directory);
   if (files.length === 0) return 'For a new cluster: npx prox-ops init';
   return (
     `This folder has ${named(files)}, but no saved access to a cluster.\n` +

@@ -16,6 +16,7 @@ import type { SCHEMA_NAMES } from '../../run/choices';
 import { ExitCode, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { firstBuildProblems } from '../../stack/firstBuildFiles';
+import { sharedWithOtherStacks } from '../../stack/otherStacks';
 import type { CheckedStack, FileProblem } from '../../stack/stackDocument';
 import { checkStackFile, problemLine, problemText } from '../../stack/stackFile';
 import { isEncrypted, refusedPatches } from '../../stack/talosCheck';
@@ -27,7 +28,7 @@ export async function configCheckCommand(options: CommonOptions & { online?: boo
   const project = projectFrom(options);
   const { stackFile } = project;
   const read = withFilesChecked(await checkStackFile(stackFile, { runsSops: true }), project);
-  const checked = withFailures(await withPatchesChecked(read), project);
+  const checked = await withOtherStacks(withFailures(await withPatchesChecked(read), project), project);
   // Ask Proxmox as well.
   if (options.online === true && checked.config && checked.problems.length === 0)
     await refuseMissingPrivileges(await tokenOf(project), checked.config);
@@ -80,6 +81,12 @@ function withFailures(checked: CheckedStack, { directory }: Project): CheckedSta
     problems: refused.map(problemOf).map(locate),
     warnings: [...warnings, ...others.map(problemOf).map(locate)],
   };
+}
+
+async function withOtherStacks(checked: CheckedStack, project: Project): Promise<CheckedStack> {
+  const { config, problems, warnings, locate } = checked;
+  if (!config || problems.length > 0) return checked;
+  return { ...checked, warnings: [...warnings, ...(await sharedWithOtherStacks(config, project)).map(locate)] };
 }
 
 /** From the environment if set: a stack that was never built has no token in its state. */

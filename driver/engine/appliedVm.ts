@@ -11,6 +11,10 @@ type State = Pick<StackState, 'ofNode'>;
 /** In every update, the provider lists its defaults in each block of the inputs. `pulumi refresh` removes the empty lists. */
 export const NOT_REFRESHED = { __defaults: [] };
 
+export function inputsOf(state: State, node: string, type: string): Mapping | undefined {
+  return plain(state.ofNode(node).find((one) => one.type === type)?.inputs) as Mapping | undefined;
+}
+
 /** The inputs that the last update gave a node's VM. */
 export function appliedVm(state: State, node: string): Mapping | undefined {
   const vm = state.ofNode(node).find(({ type }) => type === VM_TYPE);
@@ -19,7 +23,7 @@ export function appliedVm(state: State, node: string): Mapping | undefined {
 
 /** Like `appliedVm`. If the VM was removed from the state with its host, it returns the id and hardware of the node's last join. */
 export function lastVm(state: State, node: string): Mapping {
-  const ready = mapping(plain(state.ofNode(node).find(({ type }) => type === NODE_READY_TYPE)?.inputs));
+  const ready = mapping(inputsOf(state, node, NODE_READY_TYPE));
   return appliedVm(state, node) ?? { ...mapping(ready['hardware']), vmId: mapping(ready['node'])['vmId'] };
 }
 

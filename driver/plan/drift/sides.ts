@@ -9,8 +9,8 @@ import type { Mapping } from '../../../config/reading/values';
 import type { LiveDisk } from './liveDisks';
 import type { GuestConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { NODE_READY_TYPE, type StackState } from '../../engine/state';
-import { appliedConfiguration, inputsOf } from '../machines/compare';
-import { appliedVm, isRefreshed } from '../../engine/appliedVm';
+import { appliedConfiguration } from '../machines/compare';
+import { appliedVm, inputsOf, isRefreshed } from '../../engine/appliedVm';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 

@@ -10,7 +10,6 @@ import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import { plain } from '../../engine/deployment';
 import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
 import { differenceOf } from './configuration';
 import { byHardwareAddress } from './documents';
@@ -19,7 +18,7 @@ import { nodeEditOf } from './nodeEdits';
 import { changesWithStaged } from './settings';
 import { compareVm } from './vm';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
-import { appliedVm } from '../../engine/appliedVm';
+import { appliedVm, inputsOf } from '../../engine/appliedVm';
 
 export interface Sources {
   config: StackConfig;
@@ -91,10 +90,6 @@ export function resizedDataDisks(
     const was = sizes.find(({ inputs }) => (inputs['slot'] ?? 1) === slot)?.inputs['size'] ?? size;
     return was === size ? [] : { setting: `scsi${slot}.size`, live: JSON.stringify(was), next: String(size) };
   });
-}
-
-export function inputsOf(state: Sources['state'], node: string, type: string): Record<string, unknown> | undefined {
-  return plain(state.ofNode(node).find((one) => one.type === type)?.inputs) as Record<string, unknown> | undefined;
 }
 
 /** The machine configuration of the last update. */

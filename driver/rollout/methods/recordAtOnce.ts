@@ -12,7 +12,7 @@ import { clusterPorts } from '../../engine/ports';
 import { type ChangedMachine, recordMachine } from '../../engine/repairs/changedMachine';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { readState, VM_TYPE } from '../../engine/state';
-import { inputsOf } from '../../plan/machines/compare';
+import { inputsOf } from '../../engine/appliedVm';
 import { withPlaintexts } from '../../plan/machines/render';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';

@@ -28,7 +28,7 @@ export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args:
       if (QUICK_READERS.includes(path)) await (await import('./earlyKey.js')).deriveKeyEarly(options);
       const act = await load();
       announce(command);
-      if (ASKS_PROXMOX.test(path)) await (await import('./standIn.js')).announceStandIn(options, isForScript);
+      if (asksProxmox(path, options)) await (await import('./standIn.js')).announceStandIn(options, isForScript);
       if (!REACTIONS[path]?.inRun && dependsOnSituation(path, options))
         await (await import('./situation/check.js')).checkBeforeStart(path, options);
       process.exitCode = (await act(...(args.slice(0, -1) as A))) ?? ExitCode.ok;
@@ -41,7 +41,13 @@ export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args:
 }
 
 const ASKS_PROXMOX =
-  /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|plan|status|verify|versions|check|shutdown|start|orphans|catch-up|restore-disk|host .*|secrets rotate|ci (checks|decide|roll|stopped))$/;
+  /^(destroy|status|unlock|check|shutdown|start|orphans|catch-up|restore-disk|versions|ci (decide|stopped))$/;
+
+/** Besides those in the list, every command that looks at the cluster first asks Proxmox why that does not answer. */
+function asksProxmox(command: string, options: Record<string, unknown>): boolean {
+  const looksAtCluster = dependsOnSituation(command, options) && !REACTIONS[command]?.fromState;
+  return looksAtCluster || ASKS_PROXMOX.test(command) || options['online'] === true;
+}
 
 /**
  * These work on copies of the project's files, so that an edit cannot reach a run. `plan` and `check` need that because even

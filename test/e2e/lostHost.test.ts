@@ -74,7 +74,7 @@ describe("a cluster that loses the endpoint's host, with a control plane and a w
     for (const name of ['k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1'])
       assert.equal(generations(engine)[name], before[name]);
     assert.deepEqual(contents(), data);
-    await engine.exits(0, 'health', '--wait');
+    assert.doesNotMatch(await engine.exits(0, 'health', '--wait'), /no\s+answer\s+from\s+Proxmox/);
   });
 
   it('uses a new endpoint from the first update on', async () => {

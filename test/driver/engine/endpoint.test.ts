@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
@@ -15,6 +16,7 @@ import { PROXMOX_PROVIDER } from '../../../driver/engine/stateEntries';
 import { type Authority, createAuthority, issue } from '../../../lab/world/certificates';
 import { testAddress } from '../../support/network';
 import { smallStack } from '../../support/small-stack';
+import { REPOSITORY } from '../../support/stack-files';
 import { savedVariables } from '../../support/variables';
 import type { IncomingMessage } from 'node:http';
 
@@ -87,6 +89,26 @@ describe('a Proxmox endpoint that is down', () => {
     await new ProxmoxClient(urlOf(FIRST), 'token').get('/nodes');
     assert.deepEqual(asked, [OTHER]);
   });
+
+  for (const [command, hasStandIn] of [
+    ['health', true],
+    ['backup cluster.age', true],
+    ['config check --online', true],
+    ['config check', false],
+  ] as const)
+    it(`gets ${hasStandIn ? 'a' : 'no'} stand-in for ${command}`, async () => {
+      await project();
+      await stop(FIRST);
+      const authority = join(directory, 'authority.pem');
+      writeFileSync(authority, own.crt);
+      writeFileSync(join(directory, 'Pulumi.yaml'), 'name: home\nruntime: nodejs\n');
+      const args = [join(REPOSITORY, 'driver/bin/prox-ops.js'), ...command.split(' '), '--stack', 'home'];
+      const env = { ...process.env, NODE_EXTRA_CA_CERTS: authority, PROXMOX_VE_API_TOKEN: 'root@pam!test=secret' };
+      const stderr = await new Promise<string>((resolve) =>
+        execFile(process.execPath, args, { cwd: directory, env }, (_error, _stdout, text) => resolve(text)),
+      );
+      assert.equal(stderr.includes(urlOf(OTHER)), hasStandIn, stderr);
+    });
 
   it('counts as down if it accepts connections and drops them', async () => {
     const home = await project();

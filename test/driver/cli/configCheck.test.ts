@@ -73,8 +73,9 @@ describe('prox-ops config', () => {
   it('exits with code 0 if there is only advice', () => {
     const text = readFileSync(join(project, 'Pulumi.prod.yaml'), 'utf8');
     const unwise = text.replace('vmId: 8002, host: heimdall', 'vmId: 8002, host: baldar');
-    writeFileSync(join(project, 'Pulumi.unwise.yaml'), unwise);
-    const { status, stdout } = proxOps('check', '--stack', 'unwise');
+    const alone = folder({ 'Pulumi.unwise.yaml': unwise });
+    for (const file of ['cilium.yaml', 'Pulumi.yaml']) copyFileSync(join(project, file), join(alone, file));
+    const { status, stdout } = proxOps('check', '--stack', 'unwise', '--cwd', alone);
     assert.equal(status, 0);
     assert.match(stdout, /1 piece of advice:\n {2}line \d+, prox-ops:nodes\.k8s-ctrl-2\.host: .*k8s-ctrl-1/);
   });

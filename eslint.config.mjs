@@ -38,7 +38,7 @@ const FLOORS = {
     ['talosForm'],
     ['clients'],
     ['cluster', 'manifests', 'scheduler', 'step'],
-    ['workloads'],
+    ['deletion', 'workloads'],
     ['storage'],
     ['dataDisk', 'lease'],
     ['node', 'vmOptions'],

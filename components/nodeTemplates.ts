@@ -7,15 +7,22 @@ import { describeImage, type TemplatePlan } from '../config/plan';
 import type { StackConfig, Variant } from '../config/schema';
 import { Component } from './component';
 import type { VmGuards } from './lifecycle/vmGuards';
-import { DELETES_ONLY_ITSELF } from './nodeVm';
+import { DELETES_ONLY_ITSELF, ignoredTags, markedTags } from './nodeVm';
 import { placeOf } from '../config/nodes/placement';
 import { BUILT_IN_VARIANTS, schematicText } from '../config/nodes/variants';
 import { templateDiskSlot, templateScsiHardware } from '../config/nodes/vmArguments';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import { DeletionGuard } from './lifecycle/deletionGuard';
+import type { OwnerGuards } from './lifecycle/ownerGuards';
 
 export interface NodeTemplatesArgs {
   config: StackConfig;
   templates: TemplatePlan[];
   guards: VmGuards;
+  ownerGuards: OwnerGuards;
+  /** See `ownerHash`. */
+  owner: pulumi.Output<string>;
+  access: pulumi.Output<ClusterAccess>;
   proxmox: proxmox.Provider;
   talos: talos.Provider;
 }
@@ -31,7 +38,11 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
 
   constructor(name: string, args: NodeTemplatesArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:template:NodeTemplates', name, args, opts);
-    for (const template of args.templates) this.templates.set(template.key, this.createTemplate(template));
+    for (const template of args.templates) {
+      const vm = this.createTemplate(template);
+      this.templates.set(template.key, vm);
+      this.guard(template, vm);
+    }
     this.registerOutputs({});
   }
 
@@ -132,8 +143,14 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
     return guards.hasImage(`template-${template.key}`, image);
   }
 
+  private guard({ key, name, found }: TemplatePlan, vm: proxmox.VmLegacy): void {
+    // An adopted template keeps the name that it has.
+    const guarded = (found ? vm.name : pulumi.output(name)).apply((own) => ({ kind: 'template' as const, name: own }));
+    new DeletionGuard(`template-${key}`, { vm: vm.id, guarded, access: this.args.access }, { parent: this });
+  }
+
   private createTemplate(template: TemplatePlan): proxmox.VmLegacy {
-    const { config, guards } = this.args;
+    const { config, guards, ownerGuards, owner } = this.args;
     // The image of an adopted template no longer exists.
     const image = template.found ? undefined : this.image(template);
     const disk = templateDiskSlot(config, template);
@@ -145,7 +162,7 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
         nodeName: template.host,
         name: template.name,
         description: built.apply((id) => describeImage(template.release.talos, id)),
-        tags: ['prox-ops', 'template'],
+        tags: markedTags(['prox-ops', 'template'], owner, template.vmId),
         template: true,
         started: false,
         onBoot: false,
@@ -176,10 +193,10 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
         deleteBeforeReplace: true,
         // The provider would "update" a template to another image and keep the old one: the description names the image.
         replaceOnChanges: ['description', 'disks[0].importFrom', 'disks[0].datastoreId', 'disks[0].interface'],
-        ignoreChanges: ['disks[0].speed', ...(template.found?.keep ?? [])],
+        ignoreChanges: ['disks[0].speed', ...(template.found?.keep ?? []), ...ignoredTags(template.vmId)],
         dependsOn: image ? [image] : [],
         hooks: {
-          ...guards.vm,
+          beforeUpdate: [...(guards.vm.beforeUpdate ?? []), ownerGuards.beforeVm],
           beforeCreate: [...(guards.vm.beforeCreate ?? []), ...(image ? [this.hasImage(template)] : [])],
         },
       },

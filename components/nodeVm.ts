@@ -2,12 +2,15 @@ import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type * as pulumi from '@pulumi/pulumi';
 import { hasSecureBoot } from '../config/nodes/images';
-import { describeMachine, type NodePlan } from '../config/plan';
+import { describeMachine, type NodePlan, targetOf } from '../config/plan';
 import { propertyOf, VM_PROPERTIES } from '../config/planner/vmProperties';
 import type { StackConfig } from '../config/schema';
 import { bootConfiguration } from '../config/nodes/bootConfiguration';
 import { dataDiskOf, firstAddress, scratchDisks, systemDiskOf, vmHardware } from '../config/machines/vmHardware';
 import { OPTION_KINDS, propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
+import { isMark, markOf } from '@prox-ops/operations/clients/proxmox/mark';
+import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
+import { runContext, type RunContext } from '@prox-ops/operations/runtime/runContext';
 
 /**
  * Deletes only the VM or template. By default, the provider also deletes all unreferenced disk images with the VM's id, on
@@ -26,6 +29,8 @@ const LINKED = { full: false };
 
 /** A linked clone must not be replaced for being linked. A new storage still replaces it: `disks[0].datastoreId`. */
 const KIND_OF_CLONE = ['clone.full', 'clone.datastoreId'];
+
+const PLACE_OF_MARK = 'owner-';
 
 /**
  * Inputs of a node's VM.
@@ -78,6 +83,24 @@ export function nodeVmArgs(
   };
   const kept = Object.entries(node.inPlace?.vm ?? {}).map(([key, value]) => [key, value ?? undefined]);
   return { ...args, ...(Object.fromEntries(kept) as object) };
+}
+
+/** The tags of a VM or template with its mark, sorted as Proxmox has them. A first preview knows all others. */
+export function markedTags(tags: string[], owner: pulumi.Output<string>, vmId: number): pulumi.Input<string>[] {
+  const sorted = [...tags.filter((tag) => !isMark(tag)), PLACE_OF_MARK].sort();
+  return sorted.map((tag) => (tag === PLACE_OF_MARK ? owner.apply((hash) => markOf(hash, vmId)) : tag));
+}
+
+/** A run leaves the tags of a VM alone until it has given proof for its mark. A new VM gets them. */
+export function ignoredTags(vmId: number, { unmarked = [] }: RunContext = runContext()): string[] {
+  return unmarked.includes(vmId) ? ['tags'] : [];
+}
+
+/** What the deletion check needs to know about a node's VM. */
+export function guardedNode(plan: NodePlan): Omit<DoomedVm, 'vmId'> {
+  const { name, vmName = name, role, address, uuid } = targetOf(plan);
+  const disks = [systemDiskOf(plan), ...scratchDisks(plan)].map((disk) => disk.interface);
+  return { kind: 'node', name: vmName, disks, uuid, node: { name, role, address } };
 }
 
 /** The inputs of a node's VM that a person can change in Proxmox. `pulumi refresh` overwrites those in the VM's own entry. */

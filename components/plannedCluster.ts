@@ -20,6 +20,8 @@ import { TalosSecrets } from './talosSecrets';
 import { hasProxmox } from '../config/nodes/metal';
 import { after } from './after';
 import { etcdGuard } from './lifecycle/etcdGuard';
+import { ownerGuards, type OwnerGuards } from './lifecycle/ownerGuards';
+import { guardedNode } from './nodeVm';
 
 export interface ClusterArgs {
   config: StackConfig;
@@ -44,6 +46,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
   private readonly proxmox: proxmox.Provider;
   private readonly talos: talos.Provider;
   private readonly guards: VmGuards;
+  private readonly ownerGuards: OwnerGuards;
 
   constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:cluster:Cluster', name, args, opts);
@@ -54,8 +57,10 @@ export class PlannedCluster extends Component<ClusterArgs> {
     this.guards = vmGuards(config.proxmox.endpoint, proxmoxToken, config.releases, async (access, inputs) =>
       (await import('./replacementWarning.js')).replacementWarning(forThisRun(config), access, inputs),
     );
-    const templates = this.createTemplates(name);
     this.secrets = new TalosSecrets(name, { config, plan, provider: this.talos }, below);
+    const vms = plan.nodes.filter(({ metal }) => !metal).map((node) => ({ ...guardedNode(node), vmId: node.vmId }));
+    this.ownerGuards = ownerGuards(this.access(), vms);
+    const templates = this.createTemplates(name);
     const nodes = this.createNodes(templates);
     const controlPlane = new ControlPlane(name, { plan, secrets: this.secrets, provider: this.talos }, below);
     this.kubeconfig = args.beforeKubernetes === true ? undefined : this.bootstrap(name, controlPlane, nodes);
@@ -75,14 +80,15 @@ export class PlannedCluster extends Component<ClusterArgs> {
 
   private createTemplates(name: string): NodeTemplates {
     const { config, plan } = this.args;
-    const { guards, proxmox, talos } = this;
-    const args = { config, templates: plan.templates, guards, proxmox, talos };
+    const { guards, ownerGuards, proxmox, talos } = this;
+    const ownership = { owner: this.secrets.owner, access: this.access(), ownerGuards };
+    const args = { config, templates: plan.templates, guards, proxmox, talos, ...ownership };
     return new NodeTemplates(`${name}-templates`, args, { parent: this });
   }
 
   private createNodes(templates: NodeTemplates): Map<string, TalosNode> {
     const { config, plan } = this.args;
-    const { secrets, guards, proxmox, talos } = this;
+    const { secrets, guards, ownerGuards, proxmox, talos } = this;
     const common = {
       config,
       endpoint: plan.endpoint,
@@ -90,6 +96,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
       secrets,
       access: this.access(),
       guards,
+      ownerGuards,
       booted: bootWait(forThisRun(config).rollout.nodeReadyTimeout),
       proxmox,
       talos,
@@ -130,8 +137,10 @@ export class PlannedCluster extends Component<ClusterArgs> {
    */
   private access(): pulumi.Output<LifecycleInputs['access']> {
     const { config, plan, proxmoxToken } = this.args;
-    return pulumi.all([this.secrets.talosconfig, proxmoxToken]).apply(([machines, token]) => ({
+    const { talosconfig, owner } = this.secrets;
+    return pulumi.all([talosconfig, proxmoxToken, owner]).apply(([machines, token, hash]) => ({
       clusterName: config.cluster.name,
+      owner: hash,
       kubeconfig: '',
       talosconfig: machines,
       controlPlanes: plan.controlPlanes.map((node) => targetOf(node).address),

@@ -24,13 +24,25 @@ import { permanentSettingsGuard } from './permanentSettings';
 import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
-import { ignoredPaths, nodeDescription, nodeVmArgs, recordedHardware, replacingPaths } from './nodeVm';
+import {
+  guardedNode,
+  ignoredPaths,
+  ignoredTags,
+  markedTags,
+  nodeDescription,
+  nodeVmArgs,
+  recordedHardware,
+  replacingPaths,
+} from './nodeVm';
 import type { DataDiskPlan } from '../config/nodes/placement';
 import { ownMachineWait } from './lifecycle/bootWait';
 import { WHILE_OFF } from '../config/planner/vmProperties';
+import { DeletionGuard } from './lifecycle/deletionGuard';
+import type { OwnerGuards } from './lifecycle/ownerGuards';
 
 export interface TalosNodeArgs extends MachineConfigurationArgs {
   guards: VmGuards;
+  ownerGuards: OwnerGuards;
   /** See `bootWait`. */
   booted: pulumi.ResourceHook;
   access: pulumi.Output<LifecycleInputs['access']>;
@@ -45,6 +57,7 @@ export class TalosNode extends pulumi.ComponentResource {
   readonly configured: talos.machine.ConfigurationApply;
   private readonly machine: pulumi.Output<string>;
   private readonly vm: proxmox.VmLegacy | undefined;
+  private readonly deletionGuard: DeletionGuard | undefined;
   /** The id of its VM, or a constant. */
   private readonly machineId: pulumi.Output<string>;
   private readonly identity: NodeIdentity;
@@ -67,6 +80,7 @@ export class TalosNode extends pulumi.ComponentResource {
       : { beforeVm: [], beforeConfiguration: [] };
     this.vm = args.node.metal ? undefined : this.createVm();
     this.machineId = this.vm?.id ?? pulumi.output('metal');
+    this.deletionGuard = this.vm && this.createDeletionGuard();
     for (const disk of args.node.dataDisks) this.createDataDiskSize(disk);
     this.configured = this.createConfiguration();
   }
@@ -118,7 +132,8 @@ export class TalosNode extends pulumi.ComponentResource {
     const stays = [node.found, node.upgraded, node.inPlace, node.kept].some((mark) => mark !== undefined);
     const description = stays ? '' : nodeDescription(config, node, schematicOf(this.args));
     const order = { cluster: config.cluster.name, node: name, vmId, host, storage, size, ...(slot > 1 && { slot }) };
-    return new DataDisk({ ...order, description }, this.proxmoxAccess(), { parent: this });
+    const { owner } = this.args.secrets;
+    return new DataDisk({ ...order, owner, description }, this.proxmoxAccess(), { parent: this });
   }
 
   private createDataDiskSize({ slot, size }: DataDiskPlan): void {
@@ -171,7 +186,7 @@ export class TalosNode extends pulumi.ComponentResource {
   }
 
   private createVm(): proxmox.VmLegacy {
-    const { node, config, templates, guards } = this.args;
+    const { node, config, templates, guards, ownerGuards, secrets } = this.args;
     // In the state, the VM may still depend on the template of the other release slot. If this update also replaces that
     // one, the engine would write the VM before it, and refuse its own state.
     const others = templates.all();
@@ -186,23 +201,32 @@ export class TalosNode extends pulumi.ComponentResource {
       provider: this.args.proxmox,
       deleteBeforeReplace: true,
       replaceOnChanges: replacingPaths(node),
-      ignoreChanges: ignoredPaths(node),
+      ignoreChanges: [...ignoredPaths(node), ...ignoredTags(node.vmId)],
       dependsOn: after(others, [this.identity, ...valid, ...template]),
       hooks: {
         beforeCreate: [
           ...(refusal === undefined ? [] : [diskGuard(node.name, refusal)]),
           ...(guards.vm.beforeCreate ?? []),
           ...this.firewall.beforeVm,
+          guards.canClone,
         ],
-        beforeUpdate: [...(guards.vm.beforeUpdate ?? []), this.settingsGuards.beforeVm],
+        beforeUpdate: [...(guards.vm.beforeUpdate ?? []), ownerGuards.beforeVm, this.settingsGuards.beforeVm],
         afterUpdate: [this.settingsGuards.afterVm],
       },
     };
-    return new proxmox.VmLegacy(`${node.name}-vm`, nodeVmArgs(config, node, schematic, this.volumes), options);
+    const args = nodeVmArgs(config, node, schematic, this.volumes);
+    const tags = markedTags((args.tags ?? []) as string[], secrets.owner, node.vmId);
+    return new proxmox.VmLegacy(`${node.name}-vm`, { ...args, tags }, options);
+  }
+
+  private createDeletionGuard(): DeletionGuard {
+    const { node, access } = this.args;
+    const args = { vm: this.machineId, guarded: guardedNode(node), access };
+    return new DeletionGuard(`${node.name}-vm`, args, { parent: this });
   }
 
   private createConfiguration(): talos.machine.ConfigurationApply {
-    const { node, secrets } = this.args;
+    const { node, secrets, ownerGuards } = this.args;
     // With an address that depends on the VM, the configuration is replaced together with the VM.
     const address = this.machineId.apply(() => (node.kept ?? node).address);
     const { nodeReadyTimeout } = forThisRun(this.args.config).rollout;
@@ -225,10 +249,16 @@ export class TalosNode extends pulumi.ComponentResource {
         deleteBeforeReplace: true,
         replaceOnChanges: ['node'],
         ignoreChanges: ignoredOfConfiguration(node),
-        dependsOn: [this.vm ?? this.identity],
+        dependsOn: [this.vm ?? this.identity, ...(this.deletionGuard ? [this.deletionGuard] : [])],
         hooks: {
-          beforeCreate: [...this.firewall.beforeConfiguration, ...disk, booted, permanent],
-          beforeUpdate: [permanent, this.settingsGuards.beforeConfiguration],
+          beforeCreate: [
+            ...this.firewall.beforeConfiguration,
+            ...disk,
+            booted,
+            ownerGuards.beforeConfiguration,
+            permanent,
+          ],
+          beforeUpdate: [ownerGuards.beforeConfiguration, permanent, this.settingsGuards.beforeConfiguration],
         },
       },
     );

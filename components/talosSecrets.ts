@@ -5,6 +5,7 @@ import * as talos from '@pulumiverse/talos';
 import type { ClusterPlan } from '../config/plan';
 import { isSopsFile } from '../config/reading/sops';
 import type { StackConfig } from '../config/schema';
+import { ownerHash } from '@prox-ops/operations/clients/proxmox/mark';
 
 export interface TalosSecretsArgs {
   config: StackConfig;
@@ -18,6 +19,8 @@ export class TalosSecrets extends pulumi.ComponentResource {
   readonly clientConfiguration: pulumi.Output<talos.types.ClientConfiguration>;
   /** Secret. It depends only on the Talos secrets, so it exists before the first node. */
   readonly talosconfig: pulumi.Output<string>;
+  /** See `ownerHash`. It is no secret, and unknown in the first preview. */
+  readonly owner: pulumi.Output<string>;
 
   constructor(name: string, { config, plan, provider }: TalosSecretsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:talos:TalosSecrets', name, {}, opts);
@@ -36,6 +39,7 @@ export class TalosSecrets extends pulumi.ComponentResource {
       },
     );
     this.machineSecrets = pulumi.secret(secrets.machineSecrets);
+    this.owner = pulumi.unsecret(secrets.machineSecrets.apply(({ cluster }) => ownerHash(cluster.id)));
     this.clientConfiguration = pulumi.secret(secrets.clientConfiguration);
     const rendered = talos.client.getConfigurationOutput(
       {

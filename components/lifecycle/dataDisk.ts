@@ -4,7 +4,7 @@ import { holderName } from '@prox-ops/operations/clients/diskSlots';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 
-type Order = Omit<DataDiskOrder, 'description'> & { description: pulumi.Input<string> };
+type Order = Omit<DataDiskOrder, 'description' | 'owner'> & Record<'description' | 'owner', pulumi.Input<string>>;
 
 /** A node's data disk. It outlives the node's VM, and this resource: nothing that Pulumi does deletes the disk. */
 export class DataDisk extends OwnResource {

@@ -1,4 +1,4 @@
-import { typeToken } from '@prox-ops/operations/runtime/table';
+import { providerCode, typeToken } from '@prox-ops/operations/runtime/table';
 import * as pulumi from '@pulumi/pulumi';
 
 /**
@@ -18,7 +18,6 @@ export class OwnResource extends pulumi.CustomResource {
     opts: pulumi.CustomResourceOptions,
     path = '',
   ) {
-    const code = `exports.handler = () => require("@prox-ops/operations${path}").${provider};`;
-    super(typeToken(type), name, { ...inputs, __provider: code }, opts);
+    super(typeToken(type), name, { ...inputs, __provider: providerCode(provider, path) }, opts);
   }
 }

@@ -17,6 +17,7 @@ import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
 import { valueOf } from './settingsGuards';
 import { finishSystemDisk } from './systemDisk';
+import { CloneQueue } from '@prox-ops/operations/vm/cloneQueue';
 
 /**
  * Checks that the engine runs right before it creates or changes a VM, with `prox-ops` and with plain `pulumi up`. They are
@@ -25,6 +26,8 @@ import { finishSystemDisk } from './systemDisk';
 export interface VmGuards {
   /** For VMs and templates. */
   vm: pulumi.ResourceHookBinding;
+  /** For the VM of a node: waits until its template is unlocked, and its storage has no other clone of this update. */
+  canClone: pulumi.ResourceHook;
   /** For images. */
   image: pulumi.ResourceHookBinding;
   /** For a template that imports this image. @param name of the template's resource. */
@@ -95,6 +98,18 @@ export function vmGuards(
       file: String(field(newInputs, 'fileName')),
     });
   });
+  let clones: CloneQueue | undefined;
+  const canClone = new pulumi.ResourceHook('template-can-be-cloned', async ({ newInputs }: HookArgs) => {
+    const { vmId, name, host, disks } = guardedVm(newInputs);
+    const { vmId: template, full } = field(newInputs, 'clone') as { vmId: number; full?: boolean };
+    const { endpoint, token } = await access();
+    clones ??= new CloneQueue(new ProxmoxWriter(endpoint, token, realClock), realClock);
+    const report = (message: string): void => void pulumi.log.info(`[${name}] ${message}`);
+    // Before its turn, because the next clone does not wait long for this one to begin.
+    await operations().waitUntilChangeable({ endpoint, token }, template, report);
+    if (full === true) await clones.awaitTurn({ vmId, host, storage: disks[0]?.storage ?? '' });
+    await operations().waitUntilChangeable({ endpoint, token }, template, report);
+  });
   // The templates of both slots may need the same file, and Proxmox refuses a second download.
   let downloads = Promise.resolve();
   const restore = async (image: ImageSource): Promise<void> => {
@@ -105,6 +120,7 @@ export function vmGuards(
   };
   return {
     vm: { beforeCreate: [canBeCreated], beforeUpdate: [growsOnly, isComplete] },
+    canClone,
     image: { beforeCreate: [isFresh] },
     hasImage: (name, image) => new pulumi.ResourceHook(`${name}-has-image`, async () => restore(await valueOf(image))),
   };

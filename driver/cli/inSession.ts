@@ -32,6 +32,8 @@ import { checkSituation } from './situation/check';
 import { REACTIONS } from './situation/table';
 import type { UnattendedRun } from './unattended';
 import { rememberMembers } from '../engine/proxmoxMembers';
+import { vmText } from '@prox-ops/operations/deletion/doomed';
+import { doubtText, type HalfMade } from '../engine/halfMade';
 
 /** A command that changes something, with its arguments and options. */
 export interface Invocation {
@@ -191,17 +193,24 @@ function startView(log: RunLog, json: boolean): View {
 
 /**
  * `reconcile`, but a half-made VM is removed only after the user has agreed.
+ * @param preflight runs before that question, and throws if the command could not continue anyway.
  * @throws CommandError otherwise, or if the state is older than the cluster.
  */
-export async function reconcileFirst(stack: Stack, session: Session, yes = false): Promise<void> {
+export async function reconcileFirst(
+  stack: Stack,
+  session: Session,
+  yes = false,
+  preflight?: (halfMade: HalfMade[]) => Promise<unknown>,
+): Promise<void> {
   const run = { stack, ...session };
   const halfMade = await reconcile({ ...run, keepHalfMade: true });
   if (halfMade.length === 0) return refuseStaleState(stack);
+  await preflight?.(halfMade);
   const names = named(
-    halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`),
+    halfMade.map(({ vm }) => vmText(vm)),
     Infinity,
   );
-  const question = `Delete ${names}, which an earlier run left half made?`;
+  const question = `${halfMade.map(doubtText).join('')} Delete ${names}, which an earlier run left half made?`.trim();
   if (!(await session.aside(() => confirmed(question, 'yes', yes))))
     throw new CommandError('Nothing was changed, because you did not confirm.', ExitCode.interrupted);
   await reconcile(run);

@@ -271,6 +271,11 @@ function wholeCluster(program: Command): void {
     .option('--recipient <age>', 'encrypt that copy for an age recipient (age1...); can be repeated', repeated)
     .option('--lose-secrets <cluster>', 'delete the Talos secrets too; needs TALOS_DESTROY_SECRETS=1')
     .option('--lose-ceph', 'continue although Rook-Ceph loses its monitors, and with them its data')
+    .option(
+      '--lose-vm <names>',
+      'delete these VMs although their machines have other authorities than the state',
+      repeated,
+    )
     .action(run(async () => (await import('./commands/destroy.js')).destroyCommand));
   confirmable(withPolicies(audited(program.command('rebuild'))))
     .description('build a destroyed cluster again, so that its old credentials stay valid')

@@ -21,6 +21,8 @@ import type { Permission } from '@prox-ops/operations/runtime/permission';
 import { keptFile } from '../../config/reading/keptFiles';
 import { undecidedIn } from './handChanges';
 import { leftDrivesIn, removedHostsIn } from './lostHosts';
+import { guardedBySteps } from './doomed';
+import { unmarkedIn } from './owner';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
 export type Permissions = Record<string, Permission>;
@@ -68,7 +70,8 @@ export async function update(
   onReconciled: (what: string) => void,
 ): Promise<void> {
   const nodes = Object.fromEntries(Object.entries(permissions).map(([name, permission]) => [name, { permission }]));
-  const own = { steps: await currentSettings(stack), isHeldToPlan: true, nodes };
+  const givenUp = { ...guardedBySteps(await readState(stack)), ...runContext(stack.workspace.envVars).givenUp };
+  const own = { steps: await currentSettings(stack), isHeldToPlan: true, nodes, givenUp };
   const withSettings = { ...options, run: mergedContext(own, options.run ?? {}) };
   await withLock(stack, onReconciled, async () => {
     await options.beforeUpdate?.();
@@ -137,6 +140,7 @@ async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {
     ...options,
     run: mergedContext(
       migrationsIn(state),
+      unmarkedIn(state),
       leftDrivesIn(state, config),
       await undecidedIn(stack, state),
       hosts,

@@ -1,50 +1,80 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { sizeIn } from '@prox-ops/operations/clients/proxmox/options';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { onError } from '@prox-ops/operations/runtime/errors';
+import { checkDeletion, type Verdict, type Witnesses } from '@prox-ops/operations/deletion/check';
+import { type DoomedVm, vmText } from '@prox-ops/operations/deletion/doomed';
+import { deleteVm, refusalOf } from '@prox-ops/operations/deletion/refusal';
+import { type Consent, NO_CONSENT } from '@prox-ops/operations/runtime/consent';
+import { onError, PreconditionFailed, withRemedy } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
-import { provedInUse, type HalfMadeSuspect } from '@prox-ops/operations/vm/halfMadeProof';
-import { isBegun, isUnconfigured } from '@prox-ops/operations/vm/halfMadeVm';
-import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { connectCluster, proxmoxToken, savedEtcd } from './access';
-import { isUsersResource, nodeOf } from '../run/urn';
-import { Blocked, messageOf } from '../run/exit';
-import { CONFIGURATION_TYPE, VM_TYPE, type StackState, type StateResource } from './state';
+import { proxmoxToken, savedEtcd } from './access';
+import { nodeOf } from '../run/urn';
+import { Blocked } from '../run/exit';
+import { CONFIGURATION_TYPE, VM_TYPE, type StackState } from './state';
 import { stackConfig } from '../stack/stackFile';
 import { clusterPorts } from './ports';
+import { doomedVm, isOwnVm, type VmEntry, witnessesOf } from './doomed';
+import { hasMark } from './owner';
 
 /** A half-made VM: a run was killed between its clone and the end of its configuration. */
 export interface HalfMade {
   urn: string;
-  vm: HalfMadeSuspect;
-  /** Evidence that the VM is in use. Then the state is wrong, and the VM must not be removed. */
-  inUse?: string;
+  vm: DoomedVm;
+  verdict: Verdict;
+  /** What a question about it gives up. Its removal may find no more than that. */
+  consent: Consent;
 }
 
-type Vm = Pick<StateResource, 'urn' | 'inputs'> & { parent?: string };
-
 /**
- * Finds half-made VMs. Changes nothing.
- * @param destroys the whole cluster will be destroyed. It may be down, so VMs in use are not looked for.
+ * Finds half-made VMs. The state is no proof: an older copy shows running nodes as half made. Changes nothing.
+ * @param destroys the whole cluster will be destroyed, so its plan says what is given up.
  */
 export async function halfMadeVms(stack: Stack, state: StackState, { destroys = false } = {}): Promise<HalfMade[]> {
+  const suspects = [...begun(state), ...(await unconfigured(stack, state))].filter(isOwnVm);
+  if (suspects.length === 0) return [];
+  const { witnesses, hasCluster } = await witnessesFor(stack, state);
+  const { givenUp = {} } = runContext(stack.workspace.envVars);
   const found: HalfMade[] = [];
-  for (const resource of [...begun(state), ...(await unconfigured(stack, state))]) {
-    const vm = await suspect(stack, resource);
+  for (const entry of suspects) {
+    const vm: DoomedVm = { ...doomedVm(state, entry), isHalfMade: true };
+    const verdict = await checkDeletion(vm, witnesses, destroys ? 'owner' : 'all');
     // Usually the clone had not begun. When the id belongs to another machine, creating the VM fails with that message.
-    if (!(await isBegun(vm, clusterPorts(stack).clock, proxmoxOf(stack, vm)))) continue;
-    const inUse = destroys ? undefined : await whyInUse(stack, state, vm);
-    found.push({ urn: resource.urn, vm, ...(inUse !== undefined && { inUse }) });
+    if (['gone', 'foreign'].includes(verdict.whose.is)) continue;
+    // A template gets its mark in the request that creates it.
+    if (vm.kind === 'template' && hasMark(entry) && verdict.whose.is === 'unproven') continue;
+    const asked: Consent = { holds: hasCluster ? 'unknown' : 'unasked', unmarked: true };
+    found.push({ urn: entry.urn, vm, verdict, consent: destroys ? (givenUp[vm.vmId] ?? NO_CONSENT) : asked });
   }
   return found;
 }
 
+/** While the only control plane is replaced, there is no cluster to ask. In a first build, there may be none. */
+async function witnessesFor(stack: Stack, state: StackState): Promise<{ witnesses: Witnesses; hasCluster: boolean }> {
+  const witnesses = await witnessesOf(stack, state);
+  if (savedEtcd(stack, await stackConfig(stack)) === undefined) return { witnesses, hasCluster: state.isBuilt() };
+  return { witnesses: { ...witnesses, askCluster: undefined }, hasCluster: false };
+}
+
+/** Asks once more, and deletes it. @returns what was done, for the log. @throws Blocked if it must stay. */
+export async function removeHalfMade(stack: Stack, state: StackState, { vm, consent }: HalfMade): Promise<string> {
+  const { witnesses } = await witnessesFor(stack, state);
+  const { writer: api } = await proxmoxOf(stack);
+  const host = await deleteVm(vm, { ...witnesses, api }, consent).catch(
+    onError([PreconditionFailed], (error) => {
+      throw new Blocked(withRemedy(error));
+    }),
+  );
+  if (host === undefined) return `${vmText(vm)} did not exist yet`;
+  return `removed ${vmText(vm)} on ${host}, which a killed run had left half made`;
+}
+
 /** @throws CommandError for the first VM that is in use. */
 export function refuseInUse(halfMade: HalfMade[]): void {
-  const [finding] = halfMadeFindings(halfMade.filter(({ inUse }) => inUse !== undefined));
+  const finding = halfMadeFindings(halfMade).find(({ severity }) => severity === 'blocker');
   if (!finding) return;
   throw new Blocked(`${finding.message} Nothing was changed. Next: ${finding.remedy}`);
 }
@@ -52,27 +82,56 @@ export function refuseInUse(halfMade: HalfMade[]): void {
 /** Half-made VMs as findings of a plan. */
 export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
   const { blocker, warning } = findingsAbout('proxmox');
-  return halfMade.map(({ vm, inUse }) =>
-    (inUse === undefined ? warning : blocker)('half-made-vm', {
-      ...(vm.node && { node: vm.node.name }),
-      object: `VM ${vm.vmId} (${vm.name})`,
-      message:
-        inUse === undefined
-          ? `An earlier run has left VM ${vm.vmId} (${vm.name}) half made.`
-          : `The state has VM ${vm.vmId} (${vm.name}) as half made, but it is not removed, because it may be in use: ${ended(inUse)}`,
-      remedy:
-        inUse === undefined
-          ? 'a rollout removes it after you confirm'
-          : `the state may be older than the cluster: restore its newest version, see ${LOST_STATE}`,
-    }),
+  return halfMade.map((one) => {
+    const { vm, verdict, consent } = one;
+    const about = { ...(vm.node && { node: vm.node.name }), object: vmText(vm) };
+    const refusal = refusalOf(vm, verdict, consent);
+    if (!refusal)
+      return warning('half-made-vm', {
+        ...about,
+        message: `An earlier run has left ${vmText(vm)} half made.${doubtText(one)}`,
+        remedy: 'a rollout removes it after you confirm',
+      });
+    const { holds } = verdict;
+    if (!holds) return blocker('half-made-vm', { ...about, ...refusal });
+    return blocker('half-made-vm', {
+      ...about,
+      message: `The state has ${vmText(vm)} as half made, but it is not removed, because it may be in use: ${ended(holds.because)}`,
+      remedy: wayToFree(one),
+    });
+  });
+}
+
+/** What a question must say about a VM that nothing proves to be ours, or empty. Empty without a doubt. */
+export function doubtText({ vm, verdict: { whose, holds } }: Pick<HalfMade, 'vm' | 'verdict'>): string {
+  const isUnproven = whose.is === 'unproven' && vm.isHalfMade !== true;
+  const doubts = [
+    ...(isUnproven ? [`belongs to this cluster (${whose.because})`] : []),
+    ...(holds && holds.is !== 'nothing' ? [`is empty (${holds.because})`] : []),
+  ];
+  return doubts.length === 0 ? '' : ` Nothing proves that VM ${vm.vmId} ${doubts.join(', or that it ')}.`;
+}
+
+function wayToFree({ vm, verdict: { holds, live } }: HalfMade): string {
+  if (holds?.is === 'unasked') return 'try again when Kubernetes answers';
+  if (holds?.is !== 'data' || holds.hasJoined)
+    return `the state may be older than the cluster: restore its newest version, see ${LOST_STATE}`;
+  return (
+    `the next VM of ${vm.name} needs the id ${vm.vmId}. On ${live?.row.node}, give the disks that you want to keep to another VM ` +
+    '(Disk Action, Reassign Owner). Once this one has nothing that you need, remove it in Proxmox'
   );
+}
+
+/** A half-made VM has its own finding. Another one, that its id is in use, would only confuse. */
+export function besideHalfMade(findings: Finding[], halfMade: HalfMade[]): Finding[] {
+  return findings.filter(({ object }) => !halfMade.some(({ vm }) => object === `VM ${vm.vmId}`));
 }
 
 /**
  * VMs that the engine had begun to create, or was about to recreate. Their clone may exist or not. The engine also
  * notes a pending create when it never reached Proxmox, while the old VM still runs with the same id.
  */
-function begun(state: StackState): Vm[] {
+function begun(state: StackState): VmEntry[] {
   const pending = state.pendingOperations().flatMap(({ type, resource }) => {
     const { urn, inputs = {}, parent } = resource;
     const isNew = type === 'creating' && resource.type === VM_TYPE && !state.exists(urn);
@@ -87,86 +146,46 @@ function begun(state: StackState): Vm[] {
  * Their node could then be neither replaced nor restored, because the machine is not the planned one. The same holds for
  * templates that were never finished.
  */
-async function unconfigured(stack: Stack, state: StackState): Promise<Vm[]> {
-  const found: Vm[] = [];
+async function unconfigured(stack: Stack, state: StackState): Promise<VmEntry[]> {
+  const found: VmEntry[] = [];
   for (const resource of state.failedVms()) {
-    const { uuid } = (resource.inputs.smbios ?? {}) as { uuid?: unknown };
-    const vm = await suspect(stack, resource);
-    const proxmox = proxmoxOf(stack, vm);
-    const disks = isConfigured(state, vm) ? [] : disksOf(resource.inputs).map((disk) => disk.interface);
-    const isHalfMade =
-      resource.inputs.template === true
-        ? !isUsersResource(resource.urn) && (await isUnfinishedTemplate(vm.vmId, resource.inputs, proxmox))
-        : typeof uuid === 'string' && (await isUnconfigured({ ...vm, uuid, disks }, proxmox));
-    if (isHalfMade) found.push(resource);
+    const isUnfinished = resource.inputs.template === true ? isUnfinishedTemplate : isUnconfiguredClone;
+    if (await isUnfinished(resource, await proxmoxOf(stack), state)) found.push(resource);
   }
   return found;
 }
 
-/** A disk that a machine lacks after it has got its configuration was detached by hand. */
-function isConfigured(state: StackState, { node }: HalfMadeSuspect): boolean {
-  return state
-    .ofNode(node?.name ?? '')
+/** The configuration of a clone sets the planned SMBIOS UUID, and then attaches its disks. */
+async function isUnconfiguredClone(
+  { urn, parent, inputs }: VmEntry,
+  proxmox: ProxmoxClient,
+  state: StackState,
+): Promise<boolean> {
+  const { uuid } = (inputs.smbios ?? {}) as { uuid?: unknown };
+  const live = typeof uuid === 'string' ? await proxmox.vm(Number(inputs.vmId)) : undefined;
+  if (!live) return false;
+  if (live.uuid !== String(uuid).toLowerCase()) return true;
+  // A disk that a machine lacks after it has got its configuration was detached by hand.
+  const isConfigured = state
+    .ofNode(nodeOf(urn, parent) ?? '')
     .some(({ type, pendingReplacement }) => type === CONFIGURATION_TYPE && !pendingReplacement);
+  return !isConfigured && disksOf(inputs).some((disk) => live.config && live.config[disk.interface] === undefined);
 }
 
-function disksOf(inputs: Vm['inputs']): { interface: string; size: number }[] {
+function disksOf(inputs: VmEntry['inputs']): { interface: string; size: number }[] {
   return (inputs.disks ?? []) as { interface: string; size: number }[];
 }
 
 /** A complete template stays, even if its last update has failed: it may have linked clones. */
-async function isUnfinishedTemplate(vmId: number, inputs: Vm['inputs'], proxmox: ProxmoxClient): Promise<boolean> {
+async function isUnfinishedTemplate({ inputs }: VmEntry, proxmox: ProxmoxClient): Promise<boolean> {
   // A template on a host that is offline must not block nodes on other hosts.
-  const live = await proxmox.vm(vmId).catch(onError([ProxmoxError], () => undefined));
+  const live = await proxmox.vm(Number(inputs.vmId)).catch(onError([ProxmoxError], () => undefined));
   const config = live?.config;
   if (!config) return false;
   const disks = disksOf(inputs);
   return Number(config['template']) !== 1 || disks.some((disk) => (sizeIn(config[disk.interface]) ?? 0) < disk.size);
 }
 
-async function whyInUse(stack: Stack, state: StackState, vm: HalfMadeSuspect): Promise<string | undefined> {
-  try {
-    const config = await stackConfig(stack);
-    // Nothing can use the VM before a build has finished. After a destroy the state still has old credentials.
-    // While the only control plane is replaced, there is no cluster to ask.
-    const isBuilt = state.isBuilt() && state.hasCredentials() && savedEtcd(stack, config) === undefined;
-    const session = isBuilt && (await connectCluster(stack, config));
-    const { leaseNamespace } = config.rollout;
-    const { clock, talos } = clusterPorts(stack);
-    const machines = { proxmox: proxmoxOf(stack, vm), talos: talos('') };
-    const why = await provedInUse(vm, session ? { session, leaseNamespace } : undefined, clock, machines);
-    // In a wrong network, a new machine cannot show that it is one.
-    const wayOut = 'If the cluster has never run, stop this VM in Proxmox, and run the same command again';
-    return why === undefined || state.isBuilt() ? why : `${why}. ${wayOut}`;
-  } catch (error) {
-    return `cannot check whether the VM is in use: ${messageOf(error)}`;
-  }
-}
-
-async function suspect(stack: Stack, { urn, parent, inputs }: Vm): Promise<HalfMadeSuspect> {
-  const vm = await vmAccess(stack, inputs);
-  const name = nodeOf(urn, parent);
-  if (name === undefined) return vm;
-  const { smbios } = inputs as { smbios?: { uuid?: string } };
-  const address = vmAddress(inputs) ?? (await stackConfig(stack)).nodes[name]?.address ?? '';
-  return { ...vm, node: { name, address, uuid: smbios?.uuid ?? '' } };
-}
-
-/** The address that a VM was created with; undefined with DHCP. */
-export function vmAddress(inputs: Record<string, unknown>): string | undefined {
-  type Family = { address?: string };
-  const { ipConfigs = [] } = (inputs.initialization ?? {}) as { ipConfigs?: { ipv4?: Family; ipv6?: Family }[] };
-  const { ipv4, ipv6 } = ipConfigs[0] ?? {};
-  const [address] = (ipv4 ?? ipv6)?.address?.split('/') ?? [];
-  return address === 'dhcp' ? undefined : address;
-}
-
-export function proxmoxOf(stack: Stack, { endpoint, token }: ProxmoxAccess): ProxmoxClient {
-  return clusterPorts(stack).proxmox(endpoint, token);
-}
-
-/** What is needed to ask Proxmox about a VM in the state. */
-export async function vmAccess(stack: Stack, inputs: Record<string, unknown>) {
-  const { endpoint } = (await stackConfig(stack)).proxmox;
-  return { endpoint, token: await proxmoxToken(stack), vmId: Number(inputs.vmId), name: String(inputs.name) };
+async function proxmoxOf(stack: Stack): Promise<ProxmoxClient> {
+  return clusterPorts(stack).proxmox((await stackConfig(stack)).proxmox.endpoint, await proxmoxToken(stack));
 }

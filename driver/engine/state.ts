@@ -2,12 +2,12 @@ import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import type { IdentityInputs } from '@prox-ops/operations/lifecycle/diff';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
-import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
+import { GUARD, lifecycleType, STEP, typeToken } from '@prox-ops/operations/runtime/table';
 import type { Deployment } from '@pulumi/pulumi/automation';
 import { plain, type StateEntry, withKnownDependencies } from './deployment';
 import { type ReadableStack } from './directRead';
 import { groupedBy } from '../run/format';
-import { nodeOf } from '../run/urn';
+import { nodeOf, siblingUrn, splitUrn } from '../run/urn';
 import { ExitCode } from '../run/exit';
 import { spareUnreferencedDisks, withCurrentTypes } from '@prox-ops/operations/migrations/state';
 import { unreadableState } from './unreadableState';
@@ -23,6 +23,7 @@ export const HEALTH_GATE_TYPE = lifecycleType(STEP.HealthGate);
 export const IDENTITY_TYPE = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
 export const DATA_DISK_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDisk';
 export const DATA_DISK_SIZE_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDiskSize';
+export const GUARD_TYPE = typeToken(GUARD.resource);
 export const SCHEMATIC_TYPE = 'talos:imageFactory/schematic:Schematic';
 export const IMAGE_TYPE = 'proxmoxve:download/file:File';
 export const BOOTSTRAP_TYPE = 'talos:machine/bootstrap:Bootstrap';
@@ -218,10 +219,10 @@ export class StackState {
     return this.resources().filter((resource) => resource.type === type && this.exists(resource.urn));
   }
 
-  /** Records that a resource was deleted. The next update creates it again. */
+  /** Records that a resource was deleted, and with a VM its guard. The next update creates it again. */
   markDeleted(urn: string): void {
-    const resource = this.exported.deployment.resources?.find((candidate) => candidate.urn === urn);
-    if (resource) resource.pendingReplacement = true;
+    for (const resource of this.entries())
+      if (resource.urn === urn || resource.urn === guardOf(urn)) resource.pendingReplacement = true;
   }
 
   /** Proxmox hosts of its VMs, templates and images. */
@@ -258,7 +259,12 @@ export class StackState {
   private forget(gone: StateResource[]): void {
     if (gone.length === 0) return;
     const left = (this.exported.deployment.resources ?? []).filter(({ urn }) => !gone.some((one) => one.urn === urn));
-    this.exported.deployment.resources = withKnownDependencies(left as StateEntry[]);
+    this.replaceEntries(left as StateEntry[]);
+  }
+
+  /** Gives the state these resources. It forgets dependencies on any other. */
+  replaceEntries(resources: StateEntry[]): void {
+    this.exported.deployment.resources = withKnownDependencies(resources);
     this.byNode = undefined;
   }
 
@@ -280,6 +286,11 @@ export class StackState {
     delete deployment.pending_operations;
     return { ...this.exported, deployment };
   }
+}
+
+/** The URN of the resource that guards this VM. */
+export function guardOf(urn: string): string {
+  return siblingUrn(urn, GUARD_TYPE, splitUrn(urn).name + GUARD.suffix);
 }
 
 /** Keeps the VMs that Proxmox has migrated on their hosts. */

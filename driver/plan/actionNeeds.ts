@@ -19,6 +19,7 @@ import { offlineTargets } from './replication';
 import type { RollPlan } from './rollPlan';
 import { proxmoxOf, readToken, type RolloutContext } from './rolloutContext';
 import { usedAddresses } from './usedAddresses';
+import { besideHalfMade, type HalfMade } from '../engine/halfMade';
 
 interface Known extends Pick<RolloutContext, 'config' | 'token' | 'halfMade'> {
   site: ProxmoxSite | undefined;
@@ -64,6 +65,7 @@ export async function actionBlockers(
   plan: Pick<RollPlan, 'nodes' | 'prepare'>,
   config: StackConfig,
   inProgress: string[],
+  halfMade: HalfMade[] = [],
 ): Promise<Finding[]> {
   const request = preflightRequest(plan, config);
   const asksProxmox = plan.nodes.some((node) => isDrained(node) && !node.metal);
@@ -73,9 +75,9 @@ export async function actionBlockers(
   const token = site && (await readToken(stack, config));
   const findings = [
     ...(site ? proxmoxFindings(site, request, inProgress) : []),
-    ...(await actionFindings(stack, request, { config, token, site, inProgress, halfMade: [] })),
+    ...(await actionFindings(stack, request, { config, token, site, inProgress, halfMade })),
   ];
-  return findings.filter(
+  return besideHalfMade(findings, halfMade).filter(
     ({ severity, node, code = '' }) =>
       severity === 'blocker' && node !== undefined && (!inProgress.includes(node) || NO_NEXT_VM.includes(code)),
   );
@@ -87,9 +89,10 @@ export async function firstBuildFindings(
   plan: Pick<RollPlan, 'nodes' | 'prepare'>,
   config: StackConfig,
   isVipFree: boolean,
+  halfMade: HalfMade[] = [],
 ): Promise<Finding[]> {
   const request = preflightRequest(plan, config);
-  const known = { config, token: undefined, site: undefined, inProgress: undefined, halfMade: [], isVipFree };
+  const known = { config, token: undefined, site: undefined, inProgress: undefined, halfMade, isVipFree };
   const ofHosts = await (await proxmoxOf(stack, config)).site().then(
     (site) => proxmoxFindings(site, request, []),
     // The host that does not answer may have none of the nodes.
@@ -100,7 +103,7 @@ export async function firstBuildFindings(
       }),
     ]),
   );
-  return [...ofHosts, ...(await actionFindings(stack, request, known))];
+  return [...besideHalfMade(ofHosts, halfMade), ...(await actionFindings(stack, request, known))];
 }
 
 function accessFindings(changes: NodeChange[], { config, token, site }: Known): Finding[] {

@@ -12,7 +12,7 @@ import type { Replicas } from '@prox-ops/operations/storage/backend';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { nextWindow, type NextWindow } from '../../config/releases/windows';
 import { connectKubernetes } from '../engine/access';
-import { halfMadeFindings } from '../engine/halfMade';
+import { besideHalfMade, halfMadeFindings } from '../engine/halfMade';
 import { actionFindings } from './actionNeeds';
 import { apiRestart } from './apiRestart';
 import type { PlannedBatch } from './batches';
@@ -40,6 +40,8 @@ import { updatedVmFindings } from './updatedVms';
 import { unanswered } from './unanswered';
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { FullPlan } from './readPlan';
+import { authorityFindings } from '../engine/otherAuthorities';
+import { deletionFindings } from './deletions';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
 export interface PreflightReport {
@@ -65,7 +67,7 @@ export interface ParallelPlan {
 
 export async function preflightReport(
   stack: Stack,
-  plan: ComparedPlan & Partial<Pick<FullPlan, 'pending' | 'changes'>>,
+  plan: ComparedPlan & Partial<Pick<FullPlan, 'pending' | 'changes' | 'deletions'>>,
   context: RolloutContext,
 ): Promise<PreflightReport> {
   const { config, snapshot, halfMade } = context;
@@ -90,6 +92,8 @@ export async function preflightReport(
   const inProgress = live && (live.lease?.inProgress ?? []).map(({ node }) => node);
   const all = withWaysOut(plan.byHand ?? [], [
     ...context.locks,
+    // Then the API does not answer, and this says why.
+    ...(live ? [] : await authorityFindings(stack, context.state)),
     ...nextBoots(plan.nodes, snapshot, request.settings),
     ...kubeletRestarts(plan, live?.pods),
     ...apiRestart(plan.nodes, controlPlanes.length),
@@ -105,10 +109,8 @@ export async function preflightReport(
     ...endpointFindings(request.changes, config),
     ...(plan.refused ?? []),
     ...halfMadeFindings(halfMade),
-    // A half-made VM has its own finding. Another one, that its id is in use, would only confuse.
-    ...withWayToOtherHost(findings, request.changes, context.state, site).filter(
-      ({ object }) => !halfMade.some(({ vm }) => object === `VM ${vm.vmId}`),
-    ),
+    ...besideHalfMade(withWayToOtherHost(findings, request.changes, context.state, site), halfMade),
+    ...deletionFindings(plan.deletions ?? [], halfMade),
     ...(live && nodes.length > 0 ? await admissionFindings(await connectKubernetes(stack, config), live, request) : []),
     ...machines.findings,
     ...(site ? await strandedDiskFindings((await proxmoxOf(stack, config)).writer, site, plan.nodes, context) : []),

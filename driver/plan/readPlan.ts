@@ -26,6 +26,7 @@ import { goneNodes, withGoneVm } from './goneNodes';
 import { type RolloutContext, siteIn } from './rolloutContext';
 import { gainsDisk, systemDiskGrowth } from './vmChange';
 import { askedMachine, blockOnSilence } from './askedMachine';
+import { readDeletions } from './deletions';
 
 /** `machines`: see `compareMachines`. Without it, the state counts as right. */
 type Known = Pick<RolloutContext, 'config' | 'state'> &
@@ -57,7 +58,17 @@ export async function readPlan(
     nodes.some((one) => one.name === node && keepsVm(one)),
   );
   const byHand = known.machines ? findingsOfPlan(known.config, known.machines, nodes, [...inPlace, ...remaining]) : [];
-  return { ...previewed, remaining, nodes, refused, pending, byHand, ...(gone.length > 0 && { goneNodes: gone }) };
+  const deletions = await readDeletions(stack, known.state, { ...previewed, nodes });
+  return {
+    ...previewed,
+    remaining,
+    nodes,
+    refused,
+    pending,
+    byHand,
+    deletions,
+    ...(gone.length > 0 && { goneNodes: gone }),
+  };
 }
 
 /** An update of Kubernetes writes these settings into the state before the node's release. */

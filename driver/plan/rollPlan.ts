@@ -21,6 +21,8 @@ import { isUsersResource } from '../run/urn';
 import {
   DATA_DISK_SIZE_TYPE,
   DATA_DISK_TYPE,
+  GUARD_TYPE,
+  guardOf,
   NODE_READY_TYPE,
   HEALTH_GATE_TYPE,
   IDENTITY_TYPE,
@@ -29,7 +31,8 @@ import {
 } from '../engine/state';
 import { stackConfig } from '../stack/stackFile';
 import { againstApplied } from '../engine/handChanges';
-import { vmAddress } from '../engine/halfMade';
+import { vmAddress } from '../engine/doomed';
+import type { Deletion } from '../engine/doomed';
 
 /** A change of one node, with what its method must know about the node's resources. */
 export interface PlannedNode extends NodeChange {
@@ -96,6 +99,8 @@ export interface RollPlan {
   takenBack?: string[];
   /** Updates of kube-proxy, flannel and CoreDNS. Known only when no node is left to change. */
   components?: string[];
+  /** What the deletion check says about the VMs that the run may delete. Known when the methods are. */
+  deletions?: Deletion[];
   /** Every resource of the preview, for the change policies. */
   changes?: Change[];
 }
@@ -161,10 +166,16 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   const shared = changes.touched().filter((change) => change.node === undefined && isOwnResource(change));
   // An unused template is deleted last: a rollback may need it.
   // The user's resources may depend on the new nodes.
-  const isLast = (change: Change) => isOnlyDeleted(change) || isProvider(change) || isUsersResource(change.urn);
+  const isLast = (change: Change) =>
+    isOnlyDeleted(change) || isProvider(change) || isUsersResource(change.urn) || isGuardAlone(change, shared);
   remaining.push(...shared.filter(isLast));
   const prepare = shared.filter((change) => !isLast(change));
   return { nodes: nodes.sort(replacementOrder), prepare, remaining };
+}
+
+/** A guard only records. It must not wait if its template is created or replaced. */
+function isGuardAlone({ type, urn }: Change, changes: Change[]): boolean {
+  return type === GUARD_TYPE && !changes.some((other) => guardOf(other.urn) === urn);
 }
 
 /** Lets the state remember which release the node leaves. A release that is rolled back is no way back. */

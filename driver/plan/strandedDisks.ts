@@ -121,6 +121,6 @@ function stranded(node: NodePlan, { volume, size, owner, lostHost }: Stranded, s
     object: volume,
     message: `${volume} has outlived the host ${lostHost}, and may have the newest data of ${name}. Its next VM does not get that disk.`,
     advice: `This matters if it is ${key} in /root/${lostHost}/qemu-server/${owner}.conf, in the folder that you have moved.\n${keep.text}`,
-    ways: { keep, undo: { text: 'If you do not need its data, delete it in Proxmox.' } },
+    ways: { keep, undo: { text: 'If you do not need its data, leave it there.' } },
   });
 }

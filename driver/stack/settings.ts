@@ -4,6 +4,7 @@ import { FROM_STACK_FILE } from '../../config/automation/rolloutWorkflow';
 import { SETTABLE, type Settings } from '../../config/run/overrides';
 import { rollout } from '../../config/shapes/rollout';
 import { CommandError } from '../run/exit';
+import type { GivenUp } from '@prox-ops/operations/runtime/consent';
 
 /** A stack's name, its directory, and the environment of its engines. */
 export interface StackPlace {
@@ -49,6 +50,11 @@ export function overrideSlots(
 /** Shows the steps of all further updates which nodes still have no VM. */
 export function noteGoneNodes(stack: Pick<StackPlace, 'workspace'>, goneNodes: string[]): void {
   if (goneNodes.length > 0 || runContext(stack.workspace.envVars).goneNodes) addToContext(stack, { goneNodes });
+}
+
+/** Lets the guards of all further updates delete what the user has given up. It replaces what an earlier plan has noted. */
+export function noteGivenUp(stack: Pick<StackPlace, 'workspace'>, givenUp: GivenUp): void {
+  addToContext(stack, { givenUp });
 }
 
 function addToContext({ workspace }: Pick<StackPlace, 'workspace'>, more: RunContext): void {

@@ -73,8 +73,8 @@ export {
   removeHalfMadeVm,
   vmExists,
   type HalfMadeVm,
-} from './vm/halfMadeVm.js';
-export { provedInUse, type HalfMadeSuspect } from './vm/halfMadeProof.js';
+} from './migrations/halfMadeVm.js';
+export { provedInUse, type HalfMadeSuspect } from './migrations/halfMadeProof.js';
 export { keepSnapshot } from './etcd/snapshot.js';
 export { snapshotForNextVm } from './etcd/onlyControlPlane.js';
 export { EtcdVersions, isOlderEtcd } from './cluster/etcdVersions.js';

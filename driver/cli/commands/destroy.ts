@@ -12,7 +12,7 @@ import { keptDisks } from '../../features/destroy/keptDisks';
 import { lastSnapshot, type SourceReport, survey } from '../../features/destroy/survey';
 import { refuseUndeletable } from '../../features/destroy/proxmoxSettings';
 import { readTokenAccess } from '../../plan/privileges';
-import { deletedVms, planTeardown, runNodes, tearDown } from '../../features/destroy/tearDown';
+import { deletedVms, planTeardown, runNodes, shownMachines, tearDown } from '../../features/destroy/tearDown';
 import { planText } from '../../features/destroy/view';
 import { waitForStackLock } from '../../engine/engine';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
@@ -27,6 +27,8 @@ import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { type OpenedStack, openWithConfig, type RunOptions } from './options';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseRunningMachines } from '../../features/destroy/metal';
+import { givenUpInTeardown } from '../../features/destroy/consent';
+import { noteGivenUp } from '../../stack/settings';
 
 export interface DestroyCommandOptions extends RunOptions {
   /** File for the copy of the Talos secrets. */
@@ -36,6 +38,8 @@ export interface DestroyCommandOptions extends RunOptions {
   loseSecrets?: string;
   /** Confirms that Ceph loses its monitors. */
   loseCeph?: boolean;
+  /** Names or ids of the VMs that are deleted although their machines have other authorities. */
+  loseVm?: string[];
 }
 
 /** `prox-ops destroy`: deletes the whole cluster but keeps the Talos secrets, so that it can be rebuilt. */
@@ -48,7 +52,9 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     await checkExisting(held, resolve(options.secretsCopy));
   await refuseRunningMachines(stack);
   const teardown = await planTeardown(stack, config);
-  const { machines, scope } = teardown;
+  const { scope } = teardown;
+  const machines = await shownMachines(stack, teardown);
+  const givenUp = givenUpInTeardown(machines, options.loseVm);
   const vmIds = deletedVms(teardown);
   if (hasProxmox(config))
     refuseUndeletable(await readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds), vmIds);
@@ -60,7 +66,11 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   ]);
   const plan = { cluster: name, machines, deleted: scope.deleted.length, kept: scope.kept, sources, deletesSecrets };
   (options.json === true ? warn : say)(planText({ ...plan, disks }));
-  if (scope.deleted.length === 0 && scope.kept.every(({ why }) => why === 'the Talos secrets') && !deletesSecrets) {
+  if (
+    scope.deleted.length + machines.length === 0 &&
+    scope.kept.every(({ why }) => why === 'the Talos secrets') &&
+    !deletesSecrets
+  ) {
     new RecordFile(project.directory, stack.name).reset();
     if (options.json !== true) say('Nothing to destroy.');
     return ExitCode.ok;
@@ -70,6 +80,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
       'The data in Ceph would be lost, although its disks are kept. Nothing was changed. Back up its volumes, then pass --lose-ceph.',
     );
   if (!(await confirmed(`Destroy the cluster ${name}?`, name, options.yes))) return ExitCode.interrupted;
+  noteGivenUp(stack, givenUp);
   return inSession({ project, stack, command: 'destroy', options }, (session) =>
     destroyCluster({ project, stack, config, session, held, deletesSecrets, options }),
   );

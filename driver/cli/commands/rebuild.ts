@@ -11,7 +11,7 @@ import { keptDataDisks, missingNodes, rebuild } from '../../features/rebuild/reb
 import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
 import { PlannedFiles } from '../applied/plannedFiles';
-import { inSession } from '../inSession';
+import { inSession, reconcileFirst } from '../inSession';
 import { readState, type StackState } from '../../engine/state';
 import { refuseFailures } from '../../rollout/guards/blockers';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
@@ -21,6 +21,9 @@ import { type HeldSecrets } from '../../features/secrets/held';
 import { openWithConfig, type RunOptions } from './options';
 import { copyFrom, requireSecrets } from './secrets';
 import { planPorts } from '../../plan/ports';
+import { doubtText } from '../../engine/halfMade';
+import { askAboutNodes, givenUpIn } from '../../plan/deletions';
+import { noteGivenUp } from '../../stack/settings';
 
 export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
   secretsCopy?: string;
@@ -57,8 +60,22 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     (options.json === true ? warn : say)(warning);
   }
   const programDigest = planPorts(stack).programDigest(stack);
-  if (!(await confirmed(question, name, options.yes))) return ExitCode.interrupted;
+  // After a correction of the stack file, a node that an interrupted rebuild has begun may get another VM.
+  const begun = await askAboutNodes(
+    stack,
+    state,
+    missing.map((node) => node.name),
+    'member',
+  );
+  const doubts = begun.map(doubtText).join('');
+  const mayLose =
+    doubts === ''
+      ? ''
+      : `A VM that an earlier run has made is deleted if the stack file now asks for another.${doubts}\n`;
+  if (!(await confirmed(mayLose + question, name, options.yes))) return ExitCode.interrupted;
+  noteGivenUp(stack, givenUpIn(begun));
   return inSession({ project, stack, command: 'rebuild', options }, async (session) => {
+    await reconcileFirst(stack, session, options.yes);
     await (await PlannedFiles.read(project)).record();
     const policyPacks = packsFor(options, session.log);
     return rebuild({ stack, config, held, policyPacks, programDigest, record, snapshot }, session);

@@ -13,12 +13,13 @@ import { proxmoxToken } from '../../engine/access';
 import { plain } from '../../engine/deployment';
 import { waitForStackLock } from '../../engine/engine';
 import { openToChange } from '../../engine/project';
-import { DATA_DISK_TYPE, readState } from '../../engine/state';
+import { DATA_DISK_TYPE, readState, StackState } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stateEntries } from '../../features/secrets/held';
 import { confirmed } from '../ask';
 import { inSession } from '../inSession';
 import { openWithConfig, type RunOptions } from './options';
+import { ownerIn } from '../../engine/owner';
 
 export interface RestoreDiskOptions extends RunOptions {
   from: number;
@@ -71,7 +72,9 @@ export async function disksOf(
   const chosen = dataDisks.filter((disk) => only === undefined || keyOf(disk) === only);
   if (chosen.length === 0)
     throw new CommandError(`--disk: expected ${dataDisks.map(keyOf).join(' or ')}, found ${only}.`);
-  const entries = (await stateEntries(stack)).filter(({ type }) => type === DATA_DISK_TYPE);
+  const resources = await stateEntries(stack);
+  const owner = ownerIn(new StackState({ version: 3, deployment: { resources } }));
+  const entries = resources.filter(({ type }) => type === DATA_DISK_TYPE);
   const recorded = entries.map(({ outputs }) => plain(outputs) as { order: DataDiskOrder; volume: string });
   return chosen.map((disk) => {
     const known = recorded.find(
@@ -81,7 +84,7 @@ export async function disksOf(
       throw new Blocked(
         `This command cannot exchange the data disk of ${name}, because its VM still owns it. Restore the backup over VM ${vmId} in Proxmox instead.`,
       );
-    const order = { ...disk, cluster: config.cluster.name, node: name, vmId, host, description: '' };
+    const order = { ...disk, cluster: config.cluster.name, owner, node: name, vmId, host, description: '' };
     const backup = config.proxmox.backupDataDisks === true;
     return { ...order, from, vmName: found?.vmName ?? name, known: known?.volume, backup };
   });

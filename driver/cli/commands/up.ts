@@ -46,6 +46,10 @@ import { recordCredentials } from '../../engine/repairs/repairs';
 import { build } from '../../features/firstBuild/build';
 import { planBuild, type PlannedBuild } from '../../features/firstBuild/planBuild';
 import { confirmed as agrees } from '../ask';
+import { markVms } from '../../engine/repairs/marks';
+import { questionAboutLosses } from '../../features/firstBuild/losses';
+import { givenUpIn } from '../../plan/deletions';
+import { noteGivenUp } from '../../stack/settings';
 
 export type UpCommandOptions = RunOptions & PolicyOptions;
 
@@ -65,13 +69,14 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await refuseFailures(stack, config);
     await refuseMissingPrivileges(token, config);
     if (isNew && hasProxmox(config)) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
-    await reconcileFirst(stack, session, options.yes);
+    const { planDigest, programDigest } = planPorts(stack);
+    const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
+    await reconcileFirst(stack, session, options.yes, (halfMade) => planBuild(run, config, halfMade));
+    await markVms(stack, { report: session.log.reconciled, signal: session.signal });
     if (isNew) await importEncryptedSecrets(stack, config, session.log.reconciled);
     const state = await readState(stack);
     if (!isNew && !state.hasCredentials() && Object.keys(config.adopted.nodes).length === 0)
       await recordCredentials(stack, state, { report: session.log.reconciled });
-    const { planDigest, programDigest } = planPorts(stack);
-    const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
     const planned = await planBuild(run, config).catch(async (error: unknown) => {
       if (!canAsk || !(error instanceof NeedsRollout)) throw error;
       previewed = { plan: error.previewed, digest: await digestOf(run) };
@@ -81,7 +86,8 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     requireCluster(plan);
     await enforceChangePolicies(run, plan);
     await showValues(session, plan, !options.json);
-    await confirmLossOfEtcd(session, planned.first?.unproven ?? [], options.yes);
+    await confirmLosses(session, await questionAboutLosses(stack, config, planned), options.yes);
+    noteGivenUp(stack, givenUpIn(plan.deletions ?? []));
     await files.record();
     const confirmed = permitted(run, permissionsOfUp(plan));
     await applyWithoutDrain(confirmed, config, { plan, changes });
@@ -118,9 +124,10 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   return (await import('./roll.js')).rollCommand(options, 'roll', previewed);
 }
 
-async function confirmLossOfEtcd({ aside }: Session, nodes: string[], yes?: boolean): Promise<void> {
-  const question = `etcd may have data on ${named(nodes)}, and Kubernetes does not answer. Delete the half-built VMs with that data, and start again?`;
-  if (nodes.length > 0 && !(await aside(() => agrees(question, 'yes', yes))))
+async function confirmLosses({ aside, log }: Session, question: string | undefined, yes?: boolean): Promise<void> {
+  if (question === undefined) return;
+  if (yes) log.notice('cluster', `${question} Confirmed with --yes.`);
+  if (!(await aside(() => agrees(question, 'yes', yes))))
     throw new CommandError('Nothing was changed, because you did not confirm.', ExitCode.interrupted);
 }
 

@@ -9,6 +9,7 @@ import type { Deployment, StateEntry } from '../deployment';
 import { StackState, VM_TYPE } from '../state';
 import { changeState, type ChangeOptions } from '../stateChange';
 import { readVms, type ProxmoxVms } from './otherProxmox';
+import { ownerIn } from '../owner';
 
 interface VmProperties {
   vmId?: number;
@@ -35,7 +36,7 @@ export async function settleDiskCopies(
     const awaitsDisk = Array.isArray(tags) && tags.includes(AWAITS_DISK) && entry['pendingReplacement'] !== true;
     try {
       if (row && awaitsDisk && (await recordOwnDisk(writer, row, entry))) changed = true;
-      const removed = await removeCopy(writer, vmId, vms);
+      const removed = await removeCopy(writer, vmId, vms, ownerIn(new StackState(state as never)));
       if (removed !== undefined && !awaitsDisk) report(`deleted VM ${removed}, an unused copy of a template`);
     } catch (error) {
       report(`the copied system disk of VM ${vmId} is left to the next run: ${messageOf(error)}`);

@@ -1,10 +1,10 @@
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { vmExists } from '@prox-ops/operations/vm/halfMadeVm';
+import { checkDeletion } from '@prox-ops/operations/deletion/check';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { Blocked, CommandError, messageOf } from '../../run/exit';
-import { proxmoxOf, vmAccess } from '../halfMade';
-import { type StackState, type StateResource, VM_TYPE } from '../state';
+import { Blocked, CommandError } from '../../run/exit';
+import { doomedVm, isOwnVm, type VmEntry, witnessesOf } from '../doomed';
+import { type StackState, VM_TYPE } from '../state';
 import type { ProxmoxVms } from './otherProxmox';
 
 type Report = (what: string) => void;
@@ -38,14 +38,15 @@ export async function noteDeletedVms(stack: Stack, state: StackState, report: Re
   const deleting = state
     .pendingOperations()
     .filter(({ type, resource }) => type === 'deleting' && resource.type === VM_TYPE)
-    .map(({ resource: { urn, inputs = {} } }) => ({ urn, inputs }));
+    .map(({ resource }): VmEntry => ({ ...resource, inputs: resource.inputs ?? {} }));
   let deleted = 0;
   for (const vm of [...deleting, ...state.unguardedVms()])
     if (state.exists(vm.urn) && (await noteIfDeleted(stack, state, vm, report))) deleted += 1;
   // A template on a host that is offline must not block nodes on other hosts.
   const falseIfNoAnswer = onError([CommandError], () => false);
   // In parallel: several templates on a host that does not answer cost one timeout.
-  const templates = state.templates().map((vm) => noteIfDeleted(stack, state, vm, report).catch(falseIfNoAnswer));
+  const own = state.templates().filter(isOwnVm);
+  const templates = own.map((vm) => noteIfDeleted(stack, state, vm, report).catch(falseIfNoAnswer));
   return deleted + (await Promise.all(templates)).filter(Boolean).length;
 }
 
@@ -54,20 +55,20 @@ export async function noteDeletedVms(stack: Stack, state: StackState, report: Re
  * longer exists. So the state must know that it is gone.
  * @returns whether it is gone. @throws CommandError when Proxmox does not answer.
  */
-async function noteIfDeleted(
-  stack: Stack,
-  state: StackState,
-  { urn, inputs }: Pick<StateResource, 'urn' | 'inputs'>,
-  report: Report,
-): Promise<boolean> {
-  const vm = await vmAccess(stack, inputs);
-  const exists = await vmExists(vm, proxmoxOf(stack, vm)).catch((error: unknown) => {
-    const question = `Proxmox cannot show whether VM ${vm.vmId} (${vm.name}) still exists`;
-    const why = messageOf(error);
-    throw new Blocked(`${question}: ${why}. Nothing was changed.`);
-  });
-  if (exists) return false;
-  state.markDeleted(urn);
-  report(`VM ${vm.vmId} (${vm.name}) no longer exists: recorded in the state`);
+async function noteIfDeleted(stack: Stack, state: StackState, entry: VmEntry, report: Report): Promise<boolean> {
+  // Its other options may be those of an unfinished clone. A mark of another cluster shows that it is gone.
+  const { kind, vmId, name = '' } = doomedVm(state, entry);
+  const { whose } = await checkDeletion(
+    { kind, vmId, name, isHalfMade: true },
+    await witnessesOf(stack, state),
+    'owner',
+  );
+  if (whose.is === 'unanswered')
+    throw new Blocked(
+      `Proxmox cannot show whether VM ${vmId} (${name}) still exists: ${whose.because}. Nothing was changed.`,
+    );
+  if (whose.is !== 'gone' && whose.is !== 'foreign') return false;
+  state.markDeleted(entry.urn);
+  report(`VM ${vmId} (${name}) no longer exists: recorded in the state`);
   return true;
 }

@@ -1,11 +1,9 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { ForeignVmError, removeHalfMadeVm, type HalfMadeVm } from '@prox-ops/operations/vm/halfMadeVm';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { ExitCode, failAs } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
-import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade } from '../halfMade';
+import { halfMadeVms, refuseInUse, removeHalfMade, type HalfMade } from '../halfMade';
 import { StackState } from '../state';
 import { changeState } from '../stateChange';
 import { valueAt } from '../../../config/reading/values';
@@ -19,7 +17,7 @@ import { followMovedChart } from './movedChart';
 import { followMovedDisks } from './movedDisks';
 import { followMovedVms, followOldTemplates } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
-import { clusterPorts } from '../ports';
+import { armGuards } from './guards';
 import { restoreRefreshedVms } from './refreshedVms';
 import { tieConfigurationsToVms } from './restoredNodes';
 import { followEndpoint } from './endpoint';
@@ -104,6 +102,7 @@ const CORRECTIONS: Correction[] = [
   },
   { make: ({ stack, state, report }) => noteDeletedVms(stack, state, report) },
   { make: ({ exported, found, report }) => found && settleDiskCopies(exported, found, report) },
+  { make: ({ state }) => armGuards(state) },
   {
     // Every write of the state leaves them out.
     make: ({ state }) => state.pendingOperations().length,
@@ -147,7 +146,10 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
       // The CLI writes no pending operations, and without them these VMs would no longer be known as half made.
       return undefined;
     }
-    for (const { urn, vm } of halfMade) await remove(stack, state, urn, vm, report);
+    for (const one of halfMade) {
+      report(await removeHalfMade(stack, state, one));
+      state.markDeleted(one.urn);
+    }
     const corrected = placed + halfMade.length + (await correct(CORRECTIONS, { ...context, state })) > 0;
     const renewed = found && (await withCurrentToken(stack, state.withoutPending() as Deployment));
     if (renewed) report('the new API token of Proxmox is recorded in the state');
@@ -170,10 +172,4 @@ async function withCurrentToken(stack: Stack, state: Deployment): Promise<Deploy
     old.reduce((all, token) => withToken(all, token, current), state),
     new Date(),
   );
-}
-
-async function remove(stack: Stack, state: StackState, urn: string, vm: HalfMadeVm, report: Report): Promise<void> {
-  const removal = removeHalfMadeVm(vm, clusterPorts(stack).clock, proxmoxOf(stack, vm).writer);
-  report(await removal.catch(failAs([ForeignVmError], ExitCode.blocked)));
-  state.markDeleted(urn);
 }

@@ -4,7 +4,7 @@ import { isSameRelease } from '../../../config/releases/slots';
 import type { Release } from '../../../config/schema';
 import { isUsersResource, nodeOf } from '../../run/urn';
 import { type Deployment, editedOutputs, type StateEntry, withKnownDependencies } from '../deployment';
-import { VM_TYPE } from '../state';
+import { guardOf, VM_TYPE } from '../state';
 import { changeState, type ChangeOptions } from '../stateChange';
 import { withoutEtcd } from './lostEtcd';
 
@@ -62,8 +62,10 @@ export function withMachines(
     type === VM_TYPE && inputs?.template === true && !isUsersResource(urn);
   const template = (vmId: unknown, host: unknown) =>
     found.templates.find((one) => one.vmId === vmId && one.host === host);
+  // A guard has the old name of its template. The next run gives it a new one.
+  const guards = all.filter(isTemplate).map(({ urn }) => guardOf(urn));
   const known = all
-    .filter(({ urn }) => !found.missing.includes(urn))
+    .filter(({ urn }) => !found.missing.includes(urn) && !guards.includes(urn))
     .map((entry) => {
       const live = isTemplate(entry) && template(entry.inputs?.vmId, entry.inputs?.nodeName);
       if (live) return live.description === entry.inputs?.description ? entry : asTemplate(entry, live);

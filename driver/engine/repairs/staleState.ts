@@ -12,6 +12,7 @@ import { proxmoxToken } from '../access';
 import { plain } from '../deployment';
 import { clusterPorts } from '../ports';
 import { readState, type StackState, VM_TYPE } from '../state';
+import { authorityFindings } from '../otherAuthorities';
 
 /*
  * Every VM shows in its description which releases the last update gave it. Pulumi compares the stack
@@ -50,11 +51,15 @@ export async function staleFindings(
   return (await Promise.all(found)).flat();
 }
 
-/** Call before the first change of a run. @throws Blocked if the run could downgrade a node unannounced. */
+/** Call before the first change of a run. @throws Blocked if the run could downgrade a node, or give it old authorities. */
 export async function refuseStaleState(stack: Stack): Promise<void> {
   const [state, config, token] = await Promise.all([readState(stack), stackConfig(stack), proxmoxToken(stack)]);
   const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, token);
-  const findings = await staleFindings(state, planCluster(config).nodes, proxmox);
+  const [findings, [other]] = await Promise.all([
+    staleFindings(state, planCluster(config).nodes, proxmox),
+    authorityFindings(stack, state),
+  ]);
+  if (other) throw new Blocked(`${other.message} Nothing was changed.\nNext: ${other.remedy}`);
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
   const lines = blockers.map(({ message }) => `  ${message}\n`).join('');

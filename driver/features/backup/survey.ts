@@ -10,6 +10,9 @@ import { plain, type StateEntry } from '../../engine/deployment';
 import type { ChangedNode, FoundTemplate } from '../../engine/repairs/restored';
 import { followMovedVms } from '../../engine/repairs/movedVms';
 import { nodeOf } from '../../run/urn';
+import { markedAs } from '@prox-ops/operations/clients/proxmox/mark';
+import { ownerIn } from '../../engine/owner';
+import { StackState } from '../../engine/state';
 
 /** How Proxmox differs from a state that may be months old. */
 export interface Survey {
@@ -24,14 +27,15 @@ export interface Survey {
   missing: string[];
 }
 
-type Api = Pick<ProxmoxClient, 'site' | 'list' | 'vm' | 'isIdFree' | 'get'>;
+type Api = Pick<ProxmoxClient, 'site' | 'list' | 'vm' | 'get' | 'writer'>;
 
 /** Changes nothing in Proxmox. Gives the resources of a migrated VM its new host. @throws ProxmoxError without an answer. */
 export async function surveyProxmox(proxmox: Api, cluster: string, resources: StateEntry[]): Promise<Survey> {
   const [site, rows] = await Promise.all([proxmox.site(), proxmox.list()]);
   await followMovedVms(resources, { proxmox, vms: rows }, () => undefined);
+  const owner = ownerIn(new StackState({ version: 3, deployment: { resources } }));
   const survey: Survey = { nodes: [], changed: [], added: [], templates: [], missing: [] };
-  for (const machine of await machinesOf(resources, proxmox, site)) {
+  for (const machine of await machinesOf(resources, { api: proxmox.writer, owner }, site)) {
     const entry = resources.find(({ urn }) => urn === machine.urn);
     const node = nodeOf(machine.urn, entry?.parent);
     if (machine.template && machine.found === 'gone') survey.missing.push(machine.urn);
@@ -42,7 +46,7 @@ export async function surveyProxmox(proxmox: Api, cluster: string, resources: St
   }
   for (const { vmid: vmId, node: host, name = '', template, tags, status } of rows) {
     const has = (tag: string): boolean => tagsIn(tags).includes(tag);
-    if (!has('prox-ops')) continue;
+    if (!has('prox-ops') || markedAs(tagsIn(tags), owner, vmId) === 'other cluster') continue;
     // A node may have got another id since. A backup that was restored with another id is off.
     const isKnown = survey.nodes.some((vm) => vm.name === name && (vm.found !== 'gone' || status !== 'running'));
     if (template === 1) {

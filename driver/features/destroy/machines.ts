@@ -1,8 +1,10 @@
-import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { checkDeletion, furtherDisks, type Verdict, type Witnesses } from '@prox-ops/operations/deletion/check';
+import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { plain, type StateEntry } from '../../engine/deployment';
-import { VM_TYPE } from '../../engine/state';
-import { messageOf } from '../../run/exit';
+import { doomedVm, isOwnVm, type VmEntry } from '../../engine/doomed';
+import { StackState, VM_TYPE } from '../../engine/state';
 
 /** A VM or template of the state, compared with Proxmox. */
 export interface Machine {
@@ -12,7 +14,7 @@ export interface Machine {
   /** The host in the state. */
   host: string;
   template: boolean;
-  /** It has a data disk that is deleted with it, because it owns the disk. */
+  /** It has a disk that it was not made with. That is deleted with it, because it owns the disk. */
   losesData: boolean;
   /**
    * ours: will be deleted. gone: no longer exists. foreign: another machine has its id. moved: ours, but on another
@@ -21,57 +23,65 @@ export interface Machine {
   found: 'ours' | 'gone' | 'foreign' | 'moved' | 'unknown';
   /** Why, for the user. */
   evidence: string;
+  /** It has no mark. */
+  isUnmarked?: true;
+  /** Its machine has other authorities than the state, so only a user who names it can delete it. */
+  hasOtherAuthorities?: true;
 }
 
-interface Inputs {
-  vmId?: number;
-  name?: string;
-  nodeName?: string;
-  template?: boolean;
-  smbios?: { uuid?: string };
-  disks?: { pathInDatastore?: string }[];
-}
-
-type Proxmox = Pick<ProxmoxClient, 'vm' | 'isIdFree'>;
 type Site = Pick<ProxmoxSite, 'guests' | 'hosts'>;
 
-/** Compares every VM of a state with Proxmox, by id, name and SMBIOS UUID. Reads only. */
-export async function machinesOf(resources: StateEntry[], proxmox: Proxmox, site: Site): Promise<Machine[]> {
+/** Asks the deletion check about every VM of a state. Reads only. */
+export function machinesOf(resources: StateEntry[], witnesses: Witnesses, site: Site): Promise<Machine[]> {
+  const state = new StackState({ version: 3, deployment: { resources } });
   // The engine has already deleted VMs with a pending replacement.
-  const vms = resources.filter(({ type, pendingReplacement }) => type === VM_TYPE && pendingReplacement !== true);
-  return Promise.all(vms.map((vm) => machineOf(vm, proxmox, site)));
+  const vms = state
+    .resources()
+    .filter(({ type, pendingReplacement }) => type === VM_TYPE && pendingReplacement !== true);
+  return fewAtOnce(vms, async (entry): Promise<Machine> => {
+    const isUsers = !isOwnVm(entry);
+    const vm = isUsers ? usersVm(entry) : doomedVm(state, entry);
+    // A clone that was never configured has another UUID, and the state has its error.
+    if (entry.initErrors?.length) vm.isHalfMade = true;
+    const host = String(entry.inputs.nodeName);
+    // For a host that is offline, the cluster's list shows the last known VMs.
+    const where = site.guests.find(({ vmid }) => vmid === vm.vmId)?.host ?? host;
+    const verdict: Verdict = site.hosts.some(({ name, online }) => name === where && online)
+      ? await checkDeletion(vm, isUsers ? { ...witnesses, owner: undefined } : witnesses, 'owner')
+      : { whose: { is: 'unanswered', because: `${where} does not answer` } };
+    return machineOf({ urn: entry.urn, vm, verdict }, host);
+  });
 }
 
-async function machineOf(resource: StateEntry, proxmox: Proxmox, site: Site): Promise<Machine> {
-  const inputs = plain(resource.inputs) as Inputs;
-  const { vmId = 0, name = '', nodeName: host = '', template = false, smbios, disks } = inputs;
-  const [, ...data] = disks ?? [];
-  const losesData = data.some(({ pathInDatastore: path = '' }) => path === '' || path.includes(`vm-${vmId}-`));
-  const machine = { urn: resource.urn, vmId, name, host, template, losesData };
-  const guest = site.guests.find(({ vmid }) => vmid === vmId);
-  // For a host that is offline, the cluster's list shows the last known VMs.
-  const where = site.hosts.find((known) => known.name === (guest?.host ?? host));
-  if (where?.online !== true)
-    return { ...machine, found: 'unknown', evidence: `${guest?.host ?? host} does not answer` };
-  const uuid = smbios?.uuid?.toLowerCase();
-  try {
-    // The list has only guests that the token may see, so also ask whether the id is free.
-    if (!guest)
-      return (await proxmox.isIdFree(vmId))
-        ? { ...machine, found: 'gone', evidence: 'its host answers, and the id is free' }
-        : { ...machine, found: 'foreign', evidence: 'another guest has the id, and the API token may not read it' };
-    const vm = await proxmox.vm(vmId);
-    const found = `${vm?.name ?? guest.name} on ${vm?.host ?? guest.host}`;
-    // An adopted VM may have no UUID in the state. A clone that was never configured has the planned name, but another
-    // UUID, and the state has its error.
-    const halfMade = Array.isArray(resource.initErrors) && resource.initErrors.length > 0;
-    const ours = template ? guest.template : uuid === undefined || halfMade || vm?.uuid === uuid;
-    const same = vm?.name === name && ours;
-    const own = uuid === undefined ? name : `${name} with SMBIOS UUID ${uuid}`;
-    if (!same) return { ...machine, found: 'foreign', evidence: `it is ${found}, not ${own}` };
-    if (vm.host !== host) return { ...machine, found: 'moved', evidence: `it has moved from ${host} to ${vm.host}` };
-    return { ...machine, found: 'ours', evidence: 'id, name and SMBIOS UUID match' };
-  } catch (error) {
-    return { ...machine, found: 'unknown', evidence: messageOf(error) };
-  }
+/** A VM of the user's own program has neither a mark nor a guard. */
+function usersVm({ inputs }: VmEntry): DoomedVm {
+  const {
+    vmId = 0,
+    name = '',
+    template,
+    smbios,
+  } = plain(inputs) as Partial<DoomedVm> & { template?: boolean; smbios?: { uuid?: string } };
+  return { kind: template === true ? 'template' : 'node', vmId, name, ...(smbios?.uuid && { uuid: smbios.uuid }) };
+}
+
+const FOUND: Partial<Record<Verdict['whose']['is'], Machine['found']>> = {
+  gone: 'gone',
+  foreign: 'foreign',
+  unanswered: 'unknown',
+};
+
+/** @param host where the state has the VM. */
+export function machineOf(
+  { urn, vm, verdict }: { urn: string; vm: DoomedVm; verdict: Verdict },
+  host: string,
+): Machine {
+  const { whose, live } = verdict;
+  const found = FOUND[whose.is] ?? (live?.row.node === host ? 'ours' : 'moved');
+  return {
+    ...{ urn, vmId: vm.vmId, name: vm.name ?? '', host, template: vm.kind === 'template', found },
+    losesData: live !== undefined && furtherDisks(vm, live.config).length > 0,
+    evidence: found === 'moved' ? `it has moved from ${host} to ${live?.row.node}` : whose.because,
+    ...(found === 'ours' && whose.is !== 'marked' && { isUnmarked: true }),
+    ...(whose.is === 'other authorities' && { hasOtherAuthorities: true }),
+  };
 }

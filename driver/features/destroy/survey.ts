@@ -23,7 +23,15 @@ export async function survey(access: ClusterAccess): Promise<SourceReport[]> {
   const session = () => connect(access, realClock, { patient: false });
   const reports = [ask('Kubernetes', async () => podsText(await session()))];
   if (access.linstor) reports.push(ask('LINSTOR', async () => volumesText(await session())));
-  return Promise.all(reports);
+  const [etcd, ...others] = await Promise.all([ask('etcd', async () => askEtcd(await session(), access)), ...reports]);
+  return etcd.answered ? others : [...others, { ...etcd, found: `no last snapshot can be saved: ${etcd.found}` }];
+}
+
+async function askEtcd({ talos }: Session, { controlPlanes }: ClusterAccess): Promise<string> {
+  await Promise.any(controlPlanes.map((address) => talos.etcdStatus(address))).catch(() => {
+    throw new Error('no control plane answers for it');
+  });
+  return 'it answers';
 }
 
 /** Saves a final etcd snapshot from the first control plane that answers. Never throws. */

@@ -15,9 +15,14 @@ import { Blocked, ExitCode, failAs } from '../../run/exit';
 import type { RunNode } from '../../run/runLog';
 import type { Session } from '../../run/session';
 import { stateEntries } from '../secrets/held';
-import { type Machine, machinesOf } from './machines';
+import { type Machine, machineOf, machinesOf } from './machines';
 import { danglingSettings, removeMemberships, waitForLocks } from './proxmoxSettings';
 import { hasProxmox } from '../../../config/nodes/metal';
+import { witnessesOf } from '../../engine/doomed';
+import { halfMadeVms } from '../../engine/halfMade';
+import { authorityFindings } from '../../engine/otherAuthorities';
+import { GUARD_TYPE, guardOf, readState } from '../../engine/state';
+import { splitUrn } from '../../run/urn';
 
 export interface TeardownPlan {
   machines: Machine[];
@@ -35,18 +40,37 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
   const noAnswer = 'Proxmox does not answer, so no VM can be deleted. Nothing was changed.';
   const site = await proxmox.site().catch(failAs([ProxmoxError], ExitCode.blocked, (why) => `${noAnswer}\n${why}`));
-  const machines = await machinesOf(resources, proxmox, site);
+  const state = await readState(stack);
+  const machines = await machinesOf(resources, await witnessesOf(stack, state), site);
   refuseForeign(machines);
   const silent = config.proxmox.hosts
     .map(({ name }) => name)
     .filter((name) => !site.hosts.some((host) => host.name === name && host.online));
-  return { machines, silent, scope: selectResources(resources, (resource) => keepReason(resource, machines, silent)) };
+  const { deleted, kept } = selectResources(resources, (resource) => keepReason(resource, machines, silent));
+  const scope = { deleted, kept: kept.filter(({ urn }) => splitUrn(urn).type !== GUARD_TYPE) };
+  return { machines, silent, scope };
+}
+
+/** The machines of a plan as the user must see them: with the half-made ones, and with those whose authorities were rotated. */
+export async function shownMachines(stack: Stack, { machines, silent }: TeardownPlan): Promise<Machine[]> {
+  const state = await readState(stack);
+  const [halfMade, rotated] = await Promise.all([
+    silent.length === 0 ? halfMadeVms(stack, state, { destroys: true }) : [],
+    authorityFindings(stack, state),
+  ]);
+  const withAuthorities = (machine: Machine): Machine =>
+    machine.hasOtherAuthorities ||
+    !rotated.some(({ node = '' }) => state.ofNode(node).some(({ urn }) => urn === machine.urn))
+      ? machine
+      : { ...machine, hasOtherAuthorities: true, evidence: 'its machine has other authorities than the state' };
+  const unlisted = halfMade.filter(({ urn }) => !machines.some((machine) => machine.urn === urn));
+  return [...machines.map(withAuthorities), ...unlisted.map((one) => machineOf(one, one.verdict.live?.row.node ?? ''))];
 }
 
 function refuseForeign(machines: Machine[]): void {
   const foreign = machines.filter(({ found }) => found === 'foreign');
   if (foreign.length === 0) return;
-  const lines = foreign.map(({ vmId, evidence }) => `  VM ${vmId}: ${evidence}`);
+  const lines = foreign.map(({ vmId, name, evidence }) => `  VM ${vmId} is not ${name} of this cluster: ${evidence}`);
   throw new Blocked(
     ["Another machine has the id of one of the stack's VMs. Nothing was changed.", ...lines].join('\n'),
   );
@@ -56,7 +80,7 @@ function refuseForeign(machines: Machine[]): void {
 function keepReason(resource: StateEntry, machines: Machine[], silent: string[]): string | undefined {
   if (resource.type === SECRETS_TYPE) return 'the Talos secrets';
   if (resource.protect === true) return 'protected';
-  const machine = machines.find(({ urn }) => urn === resource.urn);
+  const machine = machines.find(({ urn }) => urn === resource.urn || guardOf(urn) === resource.urn);
   if (machine?.found === 'unknown' || machine?.found === 'moved') return machine.evidence;
   // Deleting an image or template on a host that does not answer would fail and stop the whole teardown.
   const { nodeName } = plain(resource.inputs ?? {}) as { nodeName?: unknown };

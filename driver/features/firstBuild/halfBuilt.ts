@@ -1,6 +1,7 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { Blocked } from '../../run/exit';
+import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 
 /** The machine of a node that has not joined. */
 export interface BegunMachine {
@@ -12,6 +13,8 @@ export interface BegunMachine {
   isConfigured: boolean;
   /** A worker without that, which is not in maintenance mode either. A killed run may have configured it. */
   isLost?: boolean;
+  /** It is in maintenance mode, whatever the state has. */
+  isBlank?: boolean;
   /** Whether it has etcd's data. */
   etcd: 'yes' | 'no' | 'unknown';
 }
@@ -30,8 +33,8 @@ export interface Continuation {
   renewed: string[];
   /** `empty`: no data is left when the update bootstraps it. `unknown`: the state stays as it is. */
   etcd: 'runs' | 'empty' | 'unknown';
-  /** Control planes that lose their VM, although nothing shows that their etcd is unused. The user must agree. */
-  unproven: string[];
+  /** The control planes that have or may have etcd's data, if that is lost. The user must agree. */
+  losesEtcd: string[];
 }
 
 /**
@@ -46,7 +49,7 @@ export function continuation({ machines, bootstrap, isUsed }: HalfBuilt): Contin
   const hasStarted = runs || (holders.length > 0 && bootstrap !== 'none');
   const hasMetalHolder = holders.some(({ metal }) => metal);
   const deleted = machines.filter(({ planned }) => planned === 'delete');
-  if (isUsed) refuseDeletion(names(deleted.filter(({ isConfigured }) => isConfigured)), 'has pods or volumes');
+  if (isUsed) refuseDeletion(names(deleted.filter(({ isBlank }) => !isBlank)), 'has pods or volumes');
   if (hasMetalHolder) refuseDeletion(names(deleted.filter((one) => holders.includes(one))), 'has etcd on bare metal');
 
   const isDisposable = !hasMetalHolder && (!hasStarted || isUsed === false);
@@ -61,7 +64,7 @@ export function continuation({ machines, bootstrap, isUsed }: HalfBuilt): Contin
   return {
     renewed: names(renewed.filter(({ metal, planned }) => !metal && planned !== 'delete')),
     etcd: startsOver || holders.length === 0 ? 'empty' : runs ? 'runs' : 'unknown',
-    unproven: losesEtcd && isUsed === undefined ? names(holders) : [],
+    losesEtcd: losesEtcd ? names(holders) : [],
   };
 }
 
@@ -69,6 +72,7 @@ function refuseDeletion(nodes: string[], why: string): void {
   if (nodes.length === 0) return;
   throw new Blocked(
     `Nothing was changed, because this update would delete the VM of ${named(nodes)} without a drain, and the cluster already ${why}.\n` +
-      `Undo that edit of the stack file, and finish the build: ${proxOps('up')}\nThen make it again, and run ${proxOps('roll')}`,
+      `If the build was finished in another folder, this state is too old: see ${LOST_STATE}\n` +
+      `Otherwise undo that edit of the stack file, and finish the build: ${proxOps('up')}\nThen make it again, and run ${proxOps('roll')}`,
   );
 }

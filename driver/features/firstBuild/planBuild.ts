@@ -10,6 +10,8 @@ import { refuse } from '../../rollout/guards/blockers';
 import { doing } from '../../run/activity';
 import { type Continuation, continuation } from './halfBuilt';
 import { plannedFor, surveyBuild } from './survey';
+import type { HalfMade } from '../../engine/halfMade';
+import { deletionFindings, readDeletions } from '../../plan/deletions';
 
 export interface PlannedBuild {
   plan: RollPlan;
@@ -19,25 +21,44 @@ export interface PlannedBuild {
   first?: Continuation;
 }
 
-/** The plan of `up`. @throws Blocked. */
-export async function planBuild(run: ChangeOptions, config: StackConfig): Promise<PlannedBuild> {
+/**
+ * The plan of `up`.
+ * @param halfMade VMs that are removed if this plan has no blocker. Another plan follows then. @throws Blocked.
+ */
+export async function planBuild(
+  run: ChangeOptions,
+  config: StackConfig,
+  halfMade: HalfMade[] = [],
+): Promise<PlannedBuild> {
+  const isBuilt = (await readState(run.stack)).isBuilt();
+  const planned = await (isBuilt ? planMore : planFirst)(run, config, halfMade);
+  refuse(deletionFindings(planned.plan.deletions ?? [], halfMade).filter(({ severity }) => severity === 'blocker'));
+  return planned;
+}
+
+async function planMore(run: ChangeOptions, config: StackConfig, halfMade: HalfMade[]): Promise<PlannedBuild> {
+  const { plan, changes } = await planUp(run, config, halfMade);
+  const state = await readState(run.stack);
+  const corrected = await correctedWorkers(run, config, state, plan);
+  return { plan: corrected.length > 0 ? await withNewVms(run, plan, corrected, state) : plan, changes };
+}
+
+async function planFirst(run: ChangeOptions, config: StackConfig, halfMade: HalfMade[]): Promise<PlannedBuild> {
   const { stack, log, policyPacks } = run;
   const state = await readState(stack);
-  if (state.isBuilt()) {
-    const { plan, changes } = await planUp(run, config);
-    return { plan: withNewVms(plan, await correctedWorkers(run, config, state, plan), state), changes };
-  }
-  const previewed = await planRoll(stack, contextOf(run), policyPacks);
+  const context = { ...contextOf(run), ...(halfMade.length > 0 && { acceptUsedIds: true }) };
+  const previewed = await planRoll(stack, context, policyPacks);
   const found = await doing('Asking the machines', () => surveyBuild(stack, config, state, previewed));
   const first = continuation(found);
   const isVipFree = found.machines.every(
     ({ etcd, isConfigured }) => etcd === 'no' || (etcd === 'unknown' && !isConfigured),
   );
-  const plan = withNewVms(previewed, first.renewed, state);
-  const findings = await firstBuildFindings(stack, withoutBegun(plan, config), config, isVipFree);
+  const plan = await withNewVms(run, previewed, first.renewed, state);
+  const findings = await firstBuildFindings(stack, withoutBegun(plan, config), config, isVipFree, halfMade);
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   const warnings = findings.filter((one) => !blockers.includes(one));
-  if (findings.length > 0) log.emit({ type: 'preflight', blockers, warnings, replicas: {} });
+  if (blockers.length > 0 || (warnings.length > 0 && halfMade.length === 0))
+    log.emit({ type: 'preflight', blockers, warnings, replicas: {} });
   refuse(blockers);
   return { plan, changes: [], first };
 }
@@ -61,10 +82,15 @@ async function correctedWorkers(
   return names.filter((_, index) => answers[index]);
 }
 
-function withNewVms(plan: RollPlan, names: string[], state: StackState): RollPlan {
+async function withNewVms(
+  { stack }: ChangeOptions,
+  plan: RollPlan,
+  names: string[],
+  state: StackState,
+): Promise<RollPlan> {
   const nodes = plan.nodes.map((node): PlannedNode => {
     const vm = names.includes(node.name) ? state.ofNode(node.name).find(({ type }) => type === VM_TYPE) : undefined;
     return vm ? { ...node, forced: vm.urn, losesVm: true } : node;
   });
-  return { ...plan, nodes };
+  return { ...plan, nodes, deletions: await readDeletions(stack, state, { ...plan, nodes }) };
 }

@@ -11,12 +11,13 @@ import { ciliumRelease } from '../../../config/addOns/ciliumRelease';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { plain } from '../../engine/deployment';
-import { vmAddress } from '../../engine/halfMade';
+import { vmAddress } from '../../engine/doomed';
 import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, readState, type StackState, VM_TYPE } from '../../engine/state';
 import { recordedNodes } from '../../plan/renamedNodes';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { BegunMachine, HalfBuilt } from './halfBuilt';
 import { type Machines, machinesOf } from './machines';
+import { isInUse } from '@prox-ops/operations/vm/inCluster';
 
 /** Asks the machines that earlier runs of a first build have left. */
 export async function surveyBuild(
@@ -42,10 +43,14 @@ export async function surveyBuild(
     } as const;
     if (role === 'controlplane') {
       const { hasData } = await etcdOn(node, clients);
-      return { ...known, etcd: hasData === undefined ? 'unknown' : hasData ? 'yes' : 'no' };
+      return {
+        ...known,
+        isBlank: hasData === false && !known.isConfigured,
+        etcd: hasData === undefined ? 'unknown' : hasData ? 'yes' : 'no',
+      };
     }
-    const isLost = !known.isConfigured && !(await clients.talos.maintenanceStatus(address).catch(() => false));
-    return { ...known, isLost, etcd: 'no' };
+    const isBlank = !known.isConfigured && Boolean(await clients.talos.maintenanceStatus(address).catch(() => false));
+    return { ...known, isBlank, isLost: !known.isConfigured && !isBlank, etcd: 'no' };
   });
   const member = nodes.find((_, index) => machines[index]?.etcd === 'yes');
   return { machines, bootstrap, isUsed: member && (await isUsed(member, clients).catch(() => undefined)) };
@@ -90,10 +95,5 @@ function hasOtherCilium({ workspace }: Stack, config: StackConfig, state: StackS
 /** It asks the machine itself, because the VIP may be the mistake. */
 async function isUsed({ address }: NodeTarget, { talos }: Machines): Promise<boolean> {
   const kubeconfig = (await talos.kubeconfig(address)).replace(/(?<=\bserver: )\S+/, apiServerUrl(address));
-  const kubernetes = new KubernetesClient(kubeconfig, realClock, 0);
-  const lists = await Promise.all([
-    kubernetes.list('/api/v1/persistentvolumes'),
-    kubernetes.list('/api/v1/pods', { fieldSelector: 'metadata.namespace!=kube-system,status.phase!=Pending' }),
-  ]);
-  return lists.some((items) => items?.length !== 0);
+  return isInUse(new KubernetesClient(kubeconfig, realClock, 0));
 }

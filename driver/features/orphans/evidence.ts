@@ -33,6 +33,8 @@ export interface Guest {
   uuid: string;
   description: string;
   tags: string[];
+  /** The ids of the other VMs that own a disk which it has attached. */
+  usesDisksOf?: number[];
   /** Proxmox then refuses to delete it. */
   protected: boolean;
   /** Its PCI mappings, by slot. */

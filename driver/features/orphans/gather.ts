@@ -11,6 +11,7 @@ import {
   type VolumeRow,
 } from '@prox-ops/operations/clients/proxmox/reads';
 import { ask, type Evidence, type Guest, noEvidence, type Volume } from './evidence';
+import { ATTACHED, fileIn, ownerOf } from '@prox-ops/operations/dataDisk/holder';
 
 /** Reads every host, guest and job of the Proxmox cluster. Changes nothing and never throws. */
 export async function gather(proxmox: ProxmoxClient): Promise<Evidence> {
@@ -87,9 +88,12 @@ function guestOf({ vmid: vmId, node: host, name = '', template }: ProxmoxRow, co
     const mapping = /^hostpci\d+$/.test(slot) ? optionParts(config[slot])['mapping'] : undefined;
     return mapping === undefined ? [] : [[slot, mapping] as const];
   });
+  const owners = Object.keys(config).flatMap((key) => (ATTACHED.test(key) ? (ownerOf(fileIn(config[key])) ?? []) : []));
+  const usesDisksOf = owners.filter((owner) => owner !== vmId);
   return {
     vmId,
     host,
+    ...(usesDisksOf.length > 0 && { usesDisksOf }),
     name: config.name || config.hostname || name,
     template: template === 1,
     uuid: uuidIn(config['smbios1']) ?? '',

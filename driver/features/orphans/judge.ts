@@ -7,6 +7,8 @@ import type { Evidence, Guest } from './evidence';
 import { judgeBootImages, judgeImages, judgeSnippets } from './judgeVolumes';
 import { byKind, type Leftover, type Verdict } from './leftover';
 import type { Own } from './own';
+import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
+import { shellWord } from '../../run/shellWord';
 
 /**
  * Volumes and templates on Proxmox without an owner. If one source could not be read, nothing counts as an orphan.
@@ -22,9 +24,10 @@ export function judge(found: Evidence, own: Own): Leftover[] {
  * the only copy of someone's data, so `--delete` never removes them.
  */
 function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
-  return found.machines.flatMap(({ vmId, host, name, tags }): Leftover | [] => {
+  return found.machines.flatMap((guest): Leftover | [] => {
+    const { vmId, host, name, tags } = guest;
     const held = diskOfHolder(tags, own.cluster);
-    const unused = held && whyUnused(held, host, found, own);
+    const unused = held && mayBeUnused(guest, found, own) && whyUnused(held, host, found, own);
     if (!unused) return [];
     const disk = found.images.find((image) => image.vmId === vmId);
     return {
@@ -33,7 +36,7 @@ function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
       where: host,
       verdict: 'stale',
       evidence: `${held.node} had it and ${unused.why}; VM ${vmId} (${name}) owns it`,
-      remedy: `${unused.nextUser} gets it back. To delete its data for good, ${destroying(vmId, host)}`,
+      remedy: `${unused.nextUser} gets it back. ${capitalized(destroying(guest, 'its data', found, own))}`,
       size: disk?.size,
       created: disk?.created,
     };
@@ -41,21 +44,49 @@ function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
 }
 
 /** What a node had before its disk was moved or restored. Nothing uses it, but it may be newer than the restored copy. */
-function judgeOldDisks({ machines, images }: Evidence, own: Own): Leftover[] {
-  return machines.flatMap(({ vmId, host, name, tags }) => {
-    const node = nodeOfSpareVm(tags);
+function judgeOldDisks(found: Evidence, own: Own): Leftover[] {
+  const { machines, images } = found;
+  return machines.flatMap((guest) => {
+    const { vmId, host, name, tags } = guest;
+    const node = mayBeUnused(guest, found, own) ? nodeOfSpareVm(tags) : undefined;
     if (node === undefined || !(own.nodes.has(node) || own.nodesInState.has(node))) return [];
     const disks = images.filter((image) => image.vmId === vmId);
     return disks.map(({ volid, size, created }): Leftover => {
       const evidence = `${node} no longer uses it; VM ${vmId} (${name}) owns it`;
-      const remedy = `to delete all disks of that VM for good, ${destroying(vmId, host)}`;
+      const remedy = destroying(guest, 'all disks of that VM', found, own);
       return { kind: 'data disk', name: volid, where: host, verdict: 'stale', evidence, remedy, size, created };
     });
   });
 }
 
-function destroying(vmId: number, host: string): string {
-  return `on ${host}: qm set ${vmId} --protection 0 && qm destroy ${vmId}`;
+/** Not if it has the mark of another cluster, or if another VM has one of its disks: the state may lack that node. */
+function mayBeUnused(guest: Guest, { machines }: Evidence, own: Own): boolean {
+  return !isOthers(guest, own) && !machines.some(({ usesDisksOf = [] }) => usesDisksOf.includes(guest.vmId));
+}
+
+function isOthers({ vmId, tags }: Pick<Guest, 'vmId' | 'tags'>, { owner }: Own): boolean {
+  return ['other cluster', 'copy'].includes(markedAs(tags, owner, vmId));
+}
+
+/** The advice for a VM that nothing proves to be ours. Undefined for one that has our mark. */
+function withoutMark({ vmId, host, tags }: Guest, { owner }: Own): string | undefined {
+  if (markedAs(tags, owner, vmId) === 'ours') return undefined;
+  const doubt = `VM ${vmId} has no mark of this cluster, so it may belong to another one`;
+  if (owner === undefined) return doubt;
+  return `${doubt}. If you know that it does not, run on ${host}: qm set ${vmId} --tags ${shellWord(withMark(tags, owner, vmId).join(';'))}`;
+}
+
+function destroying(guest: Guest, what: string, { unknown }: Evidence, own: Own): string {
+  const { vmId, host } = guest;
+  if (unknown.length > 0) return 'a guest that cannot be read may still use it';
+  return (
+    withoutMark(guest, own) ??
+    `to delete ${what} for good, on ${host}: qm set ${vmId} --protection 0 && qm destroy ${vmId}`
+  );
+}
+
+function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 /** Undefined if its node still uses the disk. */
@@ -87,13 +118,18 @@ function judgeTemplates(found: Evidence, own: Own): Leftover[] {
   return found.machines.flatMap((guest) => {
     const release = releaseInDescription(guest.description);
     if (!guest.template || release === undefined || !isOurs(guest, release, own)) return [];
-    return isUsed(guest, release, found, own) ? [] : [judged(guest, release, found)];
+    return isUsed(guest, release, found, own) ? [] : [judged(guest, release, found, own)];
   });
 }
 
 function isOurs({ vmId, name, tags }: Guest, release: string, own: Own): boolean {
   const nameOf = own.templates.get(vmId);
-  return nameOf?.(release) === name && tags.includes('prox-ops') && tags.includes('template');
+  return (
+    nameOf?.(release) === name &&
+    tags.includes('prox-ops') &&
+    tags.includes('template') &&
+    !isOthers({ vmId, tags }, own)
+  );
 }
 
 function isUsed({ vmId }: Guest, release: string, { bases, machines, jobs }: Evidence, own: Own): boolean {
@@ -102,10 +138,13 @@ function isUsed({ vmId }: Guest, release: string, { bases, machines, jobs }: Evi
   return own.releases.has(release) || own.inState.has(vmId) || hasLinkedClone || runs || jobs.has(vmId);
 }
 
-function judged(guest: Guest, release: string, found: Evidence): Leftover {
+function judged(guest: Guest, release: string, found: Evidence, own: Own): Leftover {
   const { vmId, host, name } = guest;
   const disks = found.images.filter((image) => image.vmId === vmId);
-  const verdict: Verdict = found.unknown.length > 0 ? 'unknown' : guest.protected ? 'stale' : 'orphan';
+  const doubt =
+    withoutMark(guest, own) ??
+    (guest.protected ? `it is protected: qm set ${vmId} --protection 0, then run the same command again` : undefined);
+  const verdict: Verdict = found.unknown.length > 0 ? 'unknown' : doubt === undefined ? 'orphan' : 'stale';
   const proof = `Talos ${release} is not in the stack file and no guest runs it; id, name and tags are those of this stack's templates; no linked clone, no job, not in the state`;
   return {
     kind: 'template',
@@ -117,9 +156,7 @@ function judged(guest: Guest, release: string, found: Evidence): Leftover {
       .filter((disk, index) => disks.findIndex(({ volid }) => volid === disk.volid) === index)
       .reduce((sum, { size }) => sum + size, 0),
     created: guest.created ?? disks.find((disk) => disk.created !== undefined)?.created,
-    ...(verdict === 'stale' && {
-      remedy: `it is protected: qm set ${vmId} --protection 0, then run the same command again`,
-    }),
-    ...(verdict === 'orphan' && { target: { kind: 'vm' as const, host, vmId } }),
+    ...(verdict === 'stale' && doubt !== undefined && { remedy: doubt }),
+    ...(verdict === 'orphan' && { target: { kind: 'vm' as const, host, vmId, name } }),
   };
 }

@@ -23,7 +23,7 @@ export type Verdict = 'orphan' | 'stale' | 'unknown' | 'foreign';
 /** How to delete an orphan. */
 export type Target =
   | { kind: 'file'; host: string; storage: string; volid: string }
-  | { kind: 'vm'; host: string; vmId: number }
+  | { kind: 'vm'; host: string; vmId: number; name: string }
   | { kind: 'node'; what: 'Kubernetes node' | 'LINSTOR node'; machine: Machine }
   | { kind: 'node'; what: 'etcd member'; id: string; machine: Machine };
 

@@ -6,10 +6,13 @@ import { nodeOf, splitUrn } from '../../run/urn';
 import { DATA_DISK_TYPE, IMAGE_TYPE, readState, VM_TYPE } from '../../engine/state';
 import { placeOf } from '../../../config/nodes/placement';
 import { BUILT_IN_VARIANTS, templateId, variantsWithIds } from '../../../config/nodes/variants';
+import { ownerIn } from '../../engine/owner';
 
 /** What belongs to the stack, according to its file and its state. */
 export interface Own {
   cluster: string;
+  /** See `ownerHash`. */
+  owner?: string | undefined;
   /** Names of the nodes in the stack file. */
   nodes: Set<string>;
   /** Ids of VMs and templates in the stack file. */
@@ -45,6 +48,7 @@ export async function ownOf(stack: Stack, config: StackConfig, exclusive: readon
   const nodesInState = new Set(names.filter((name) => name !== undefined));
   return {
     cluster: config.cluster.name,
+    owner: ownerIn(state),
     nodes: new Set(nodes.map(({ name }) => name)),
     planned: new Set([...nodes, ...templates].map(({ vmId }) => vmId)),
     inState: new Set(ofType(VM_TYPE).map(({ vmId }) => Number(vmId))),

@@ -2,7 +2,7 @@ import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { ORPHAN_STEP } from '@prox-ops/operations/lease/leaseDecision';
 import { releaseOrphanLease, forgetOrphan } from '@prox-ops/operations/lifecycle/steps';
 import { realClock } from '@prox-ops/operations/runtime/clock';
-import { StepError } from '@prox-ops/operations/runtime/errors';
+import { PreconditionFailed, StepError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { clusterAccess, proxmoxToken, settingsOfSteps } from '../../engine/access';
@@ -12,6 +12,10 @@ import type { Session } from '../../run/session';
 import { bytesText } from '../../run/format';
 import { isSame, type Leftover, type Machine, type Target } from './leftover';
 import { survey, type Surveyed } from './survey';
+import { requireDeletable } from '@prox-ops/operations/deletion/refusal';
+import { NO_CONSENT } from '@prox-ops/operations/runtime/consent';
+import { ownerIn } from '../../engine/owner';
+import { readState } from '../../engine/state';
 
 /** Kubernetes nodes are removed last, because their UUIDs prove that the other records belong to this stack. */
 const LAST = 'Kubernetes node';
@@ -50,6 +54,11 @@ async function remove(surveyed: Surveyed, target: Target, session: Session): Pro
     return;
   }
   const api = new ProxmoxWriter(surveyed.config.proxmox.endpoint, await proxmoxToken(surveyed.stack), realClock);
+  if (target.kind === 'vm') {
+    const witnesses = { api, owner: ownerIn(await readState(surveyed.stack)) };
+    const template = { kind: 'template', vmId: target.vmId, name: target.name } as const;
+    await requireDeletable(template, witnesses, NO_CONSENT).catch(failAs([PreconditionFailed], ExitCode.outOfService));
+  }
   // The unreferenced disks of a VM are not deleted, because another guest may use them. If not, the next survey lists them.
   const path =
     target.kind === 'vm'

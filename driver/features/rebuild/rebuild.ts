@@ -15,7 +15,6 @@ import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { update } from '../../engine/engine';
 import { contextOf } from '../../rollout/common/update';
-import { reconcile } from '../../engine/repairs/reconcile';
 import type { RunNode } from '../../run/runLog';
 import { forgetOutputs } from '../../engine/stackSecrets';
 import { type Session, stage } from '../../run/session';
@@ -88,12 +87,11 @@ async function runsEtcd(talos: TalosCli, address: string): Promise<boolean> {
     .catch(() => false);
 }
 
-/** Builds the missing nodes with the existing secrets. Resumes an interrupted run. */
+/** Builds the missing nodes with the existing secrets. Resumes an interrupted run. Call `reconcile` first. */
 export async function rebuild(options: RebuildOptions, session: Session): Promise<ExitCode> {
   const { stack, config, record } = options;
   const { log, runId, holder, signal } = session;
   const plan = planCluster(config);
-  await reconcile({ stack, log, signal });
   const state = await readState(stack, ExitCode.blocked);
   const nodes = missingNodes(state, plan);
   const saved = await saveRecord(options, state, nodes);

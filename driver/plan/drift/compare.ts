@@ -25,6 +25,7 @@ import { hostPartsByHand } from './hostParts';
 import { readLive } from './readLive';
 import { liveSchematic, recordedOf, type Sides } from './sides';
 import { editedValues } from './values';
+import { ownerIn } from '../../engine/owner';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
@@ -140,6 +141,7 @@ async function readSides(
     ownIds: [...state.builtNodes(), ...planCluster(config).nodes].map(({ vmId }) => vmId),
     onlyReady,
     cluster: config.cluster.name,
+    owner: ownerIn(state),
   };
   const nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
   const all = await fewAtOnce(joined, async (one) => ({

@@ -129,7 +129,7 @@ function withEmptyDisk({ wanted, live }: Sides, { user, holder, volume }: LiveDi
     ...(live.row?.status === 'running' ? [['qm', 'stop', user.vmId]] : []),
     holder
       ? ['qm', 'set', id, '--protection', 0]
-      : ['qm', 'create', id, '--name', holderName(user), '--tags', holderTags(user).join(';')],
+      : ['qm', 'create', id, '--name', holderName(user), '--tags', holderTags(user, id).join(';')],
     ['qm', 'set', id, '--scsi0', disk],
     ['qm', 'set', id, '--delete', 'scsi0'],
     ['qm', 'set', id, '--protection', 1],
@@ -149,7 +149,7 @@ function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): 
       { undo },
     );
   const set = (...words: (string | number)[]): (string | number)[] => ['qm', 'set', id, ...words];
-  const [tags, rescan] = [holderTags(user).join(';'), ['qm', 'disk', 'rescan', '--vmid', id]];
+  const [tags, rescan] = [holderTags(user, id).join(';'), ['qm', 'disk', 'rescan', '--vmid', id]];
   if (!holder && !owner) {
     const create = ['qm', 'create', id, '--name', name, '--tags', tags, '--protection', 1];
     return drift(
@@ -237,7 +237,7 @@ function unusedDisks(sides: Sides): Drift[] {
   // The next one would need the same slot.
   const [key, volume] = ownUnused(sides)[0] ?? [];
   if (!row || !spare || key === undefined) return [];
-  const { name, tags } = spareVm({ node: wanted.name, vmId: row.vmid });
+  const { name, tags } = { ...spareVm({ node: wanted.name, vmId: row.vmid }), ...spare };
   const create = ['qm', 'create', spare.vmId, '--name', name, '--tags', tags.join(';'), '--protection', 1];
   const move = ['qm', 'disk', 'move', row.vmid, key, '--target-vmid', spare.vmId, '--target-disk', spare.freeKey];
   const keep = onHost('keep it in a separate VM', row.node, ...(spare.exists ? [] : [create]), move);

@@ -9,6 +9,7 @@ import { liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOp
 import { readClones } from './clones';
 import { readDisks } from './liveDisks';
 import type { Live, Readers, Recorded } from './sides';
+import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
 
 /** What Proxmox shows about the VM of a node, its disks and its clones. @throws ProxmoxError. */
 export async function readVm(readers: Readers, recorded: Recorded): Promise<Live> {
@@ -37,6 +38,8 @@ async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
   }
   const vm = await proxmox.vm(node.vmId);
   if (!vm) return {};
+  if (markedAs(tagsIn(vm.config?.['tags'] as string | undefined), readers.owner, vm.vmid) === 'other cluster')
+    return { row, stranger: `${vm.name} of a cluster with other secrets` };
   if (vm.uuid !== node.uuid.toLowerCase()) {
     const { tags, smbios1 = '', net0 = '' } = (vm.config ?? {}) as Record<string, string | undefined>;
     const mac = plannedOptions(recorded.vm ?? {})['net0']?.['macaddr'];
@@ -87,12 +90,12 @@ async function resetSince(since: string, { proxmox }: Readers, row: ProxmoxRow):
 }
 
 async function readStorage(
-  { proxmox: { writer }, cluster }: Readers,
+  { proxmox: { writer }, cluster, owner }: Readers,
   rows: ProxmoxRow[],
   { node: { name, vmId, host, keepsDataDisk, dataSlots }, volumes = {} }: Recorded,
   { row, config }: Live = {},
 ): Promise<Live> {
-  const user = { cluster, node: name, vmId, host: row?.node ?? host, slots: dataSlots };
+  const user = { cluster, owner, node: name, vmId, host: row?.node ?? host, slots: dataSlots };
   const live: Live = {};
   if (keepsDataDisk) live.disks = await readDisks(writer, rows, user, config, volumes);
   if (keepsDataDisk && config?.['parent'] !== undefined) live.snapshots = await readSnapshotNames(writer, user);
@@ -101,5 +104,8 @@ async function readStorage(
   let id = known?.vmid ?? spareVm(user).firstId;
   while (!known && rows.some(({ vmid }) => vmid === id)) id++;
   const freeKey = freeUnusedKey(known ? await readConfig(writer, known) : {});
-  return { ...live, spare: { vmId: id, exists: known !== undefined, freeKey } };
+  return {
+    ...live,
+    spare: { vmId: id, exists: known !== undefined, freeKey, tags: withMark(spareVm(user).tags, owner, id) },
+  };
 }

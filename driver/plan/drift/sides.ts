@@ -62,7 +62,7 @@ export interface Live {
   disks?: LiveDisk[];
   snapshots?: string[];
   /** Where its unused disks can go. Only if it has one. */
-  spare?: { vmId: number; exists: boolean; freeKey: string };
+  spare?: { vmId: number; exists: boolean; freeKey: string; tags?: string[] };
   /** Why Proxmox did not report the VM. */
   vmTrouble?: string;
 }
@@ -81,6 +81,8 @@ export interface Readers {
   proxmox: Pick<ProxmoxClient, 'vm' | 'runningConfig' | 'site' | 'writer'>;
   /** The name of the cluster. */
   cluster: string;
+  /** See `ownerHash`. */
+  owner?: string | undefined;
   /** Undefined if Proxmox does not answer. */
   rows: ProxmoxRow[] | undefined;
   /** The VM ids of all nodes. */

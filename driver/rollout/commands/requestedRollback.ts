@@ -34,6 +34,9 @@ import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { recordInState } from '../methods/recordInState';
 import { permitting } from '../../plan/permissions';
+import { doubtText } from '../../engine/halfMade';
+import { askAboutNodes, deletionFindings, givenUpIn } from '../../plan/deletions';
+import { noteGivenUp } from '../../stack/settings';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
@@ -79,8 +82,12 @@ export async function rollBackOnRequest(
   const planned = replaces ? 'roll back' : 'upgrade';
   await announceDrain(run, { name, action: planned, release });
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
+  const deletions = replaces ? await askAboutNodes(stack, await readState(stack), [name], 'data') : [];
+  refuse(deletionFindings(deletions).filter(({ severity }) => severity === 'blocker'));
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
-  if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;
+  if (run.signal.aborted || !(await confirm(`${deletions.map(doubtText).join('')} ${question}`.trim())))
+    return ExitCode.interrupted;
+  noteGivenUp(stack, givenUpIn(deletions));
   refuseOtherProgram(options, name, `rollback ${name}`);
   const why = 'The command rollback has asked for it.';
   const { log, runId, holder } = run;

@@ -9,7 +9,6 @@ import { reconcile } from '../../engine/repairs/reconcile';
 import { refuseStaleState } from '../../engine/repairs/staleState';
 import { readState } from '../../engine/state';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
-import { machineReport } from '../../plan/machines/report';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { removedNodes } from '../../plan/renamedNodes';
@@ -42,6 +41,11 @@ import { configureBlocked, configureFirst, urgentConfigurations } from '../clust
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { combined, isWithin, permissionsOf, toRestore } from '../../plan/permissions';
 import { refuseOtherProgram } from '../guards/otherProgram';
+import { vmText } from '@prox-ops/operations/deletion/doomed';
+import { markVms } from '../../engine/repairs/marks';
+import { givenUpIn, givesUpMore } from '../../plan/deletions';
+import { noteGivenUp } from '../../stack/settings';
+import { finishLateJoins } from '../common/lateJoins';
 
 /** `began`: the time limit counts from there, also if the run plans again. */
 type Request = RollOptions & { began: number };
@@ -68,7 +72,7 @@ type Ending = Promise<Result | undefined>;
 const NOT_CONFIRMED = stopped(ExitCode.interrupted, 'Nothing was changed, because you did not confirm it.');
 
 /** The first stage that returns a result is the last one. If none does, `rollOut` follows. */
-const STAGES = [takeBackFirst, keepRequests, chooseMethods, removeHalfMade, endIfDone, preflight, endIfLate, confirm];
+const STAGES = [takeBackFirst, keepRequests, chooseMethods, endIfDone, preflight, removeHalfMade, endIfLate, confirm];
 
 /**
  * Replaces every node that differs from the stack file, one after the other, or several workers at a time with
@@ -90,7 +94,10 @@ async function readPlanning(options: Request): Promise<Planning> {
     if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(stack));
     throw error;
   });
-  if (halfMade.length === 0) await refuseStaleState(stack);
+  if (halfMade.length === 0) {
+    await refuseStaleState(stack);
+    await markVms(stack, { report: options.log.reconciled, signal: options.signal });
+  }
   const digest = planPorts(stack).planDigest(stack);
   const run = { ...options, programDigest: planPorts(stack).programDigest(stack) };
   const { previewed: known, policyPacks = [] } = options;
@@ -117,6 +124,7 @@ async function planAndRun(request: Request): Promise<Result> {
   const { nodes } = plan;
   const { config, snapshot } = context;
   refuseOtherProgram(options, 'its first change', 'roll');
+  noteGivenUp(options.stack, givenUpIn(plan.deletions ?? []));
   logStart(planning);
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
@@ -154,28 +162,32 @@ function keepRequests({ options, context }: Planning): Ending | undefined {
   return requested.length > 0 ? planAndRun({ ...options, replace: [...replace, ...requested] }) : undefined;
 }
 
-async function chooseMethods(planning: Planning): Promise<undefined> {
+/** A node that turns out to have joined is planned again, like any other. */
+async function chooseMethods(planning: Planning): Ending {
   const { options, context, previewed } = planning;
   planning.plan = await readPlan(options.stack, previewed, context, {
     ...options,
     unfinished: unfinishedOfBatch(context),
   });
+  return (await finishLateJoins(options, context.state, planning.plan.deletions ?? []))
+    ? planAndRun(options)
+    : undefined;
 }
 
 /** Half-made VMs are part of what the user confirms. A new plan follows their removal. */
-async function removeHalfMade({ options, context, plan, halfMade }: Planning): Ending {
+async function removeHalfMade({ options, plan, halfMade }: Planning): Ending {
   if (halfMade.length === 0) return undefined;
-  const removed = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`);
-  const { differences } = await machineReport(options.stack, plan, context);
-  if (!(await options.confirm({ ...plan, removed, differences }))) return NOT_CONFIRMED;
+  const removed = halfMade.map(({ vm }) => vmText(vm));
+  if (!(await options.confirm({ ...plan, removed }))) return NOT_CONFIRMED;
   await reconcile(options);
   options.log.noteChange();
   const confirmIfMore: Request['confirm'] = async (next) =>
-    isWithin(permissionsOf(next), permissionsOf(plan)) || options.confirm(next);
+    (isWithin(permissionsOf(next), permissionsOf(plan)) && !givesUpMore(next, plan)) || options.confirm(next);
   return planAndRun({ ...options, confirm: confirmIfMore });
 }
 
-async function endIfDone({ options, context, plan }: Planning): Ending {
+async function endIfDone({ options, context, plan, halfMade }: Planning): Ending {
+  if (halfMade.length > 0) return undefined;
   const { nodes, pending, refused = [] } = plan;
   // No preview shows a node that only has to return to service.
   const lease = leaseIn(context);
@@ -207,7 +219,8 @@ async function preflight(planning: Planning): Ending {
       forced !== undefined || (inProgress.includes(name) && ['drain', 'reboot'].includes(action)),
   );
   const remaining = previewed.remaining.filter(({ node }) => !later.some(({ name }) => name === node));
-  planning.urgent = plan.refused?.length ? [] : urgentConfigurations({ remaining }, context, options);
+  planning.urgent =
+    plan.refused?.length || planning.halfMade.length > 0 ? [] : urgentConfigurations({ remaining }, context, options);
   if (blocked === undefined) return undefined;
   return finishOnly(planning, await configureBlocked(options, planning.urgent, blocked));
 }

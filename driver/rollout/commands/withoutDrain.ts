@@ -33,6 +33,8 @@ import { contextOf, type ChangeOptions } from '../common/update';
 import type { Permissions } from '../../engine/engine';
 import { permissionsOf } from '../../plan/permissions';
 import { refuseOtherProgram } from '../guards/otherProgram';
+import type { HalfMade } from '../../engine/halfMade';
+import { finishLateJoins } from '../common/lateJoins';
 
 // What `prox-ops up` does to running nodes before its update.
 
@@ -46,13 +48,17 @@ export class NeedsRollout extends Blocked {
   }
 }
 
-/** @returns the changes of settings among the plan. @throws Blocked if one of its changes needs a rollout. */
+/**
+ * @param halfMade VMs that are removed if this plan has no blocker. Another plan follows then.
+ * @returns the changes of settings among the plan. @throws Blocked if one of its changes needs a rollout. */
 export async function planUp(
   options: ChangeOptions,
   config: StackConfig,
+  halfMade: HalfMade[] = [],
 ): Promise<{ plan: RollPlan; changes: PlannedNode[] }> {
   const { stack, policyPacks } = options;
-  const preview = (): Promise<RollPlan> => planRoll(stack, contextOf(options), policyPacks);
+  const context = { ...contextOf(options), ...(halfMade.length > 0 && { acceptUsedIds: true }) };
+  const preview = (): Promise<RollPlan> => planRoll(stack, context, policyPacks);
   const [previewed, lease, machines] = await Promise.all([preview(), tryReadLease(stack), machinesOf(stack, config)]);
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
@@ -63,19 +69,23 @@ export async function planUp(
   const current = interrupted.length > 0 ? await preview() : previewed;
   const state = await readState(stack);
   const plan = await readPlan(stack, current, { config, state, machines }, { approveMajor: true });
+  if (await finishLateJoins(options, state, plan.deletions ?? [])) return planUp(options, config, halfMade);
   refuse(plan.refused ?? []);
   const nodes = plan.nodes.flatMap(withoutReboot);
   refuseRollout(nodes, current);
   refuse(plan.byHand?.filter(({ severity }) => severity === 'blocker') ?? []);
   const { differences, ofPods } = await refuseLostSettings(stack, { ...plan, nodes });
   plan.differences = differences;
-  refuse(await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease)));
+  refuse(
+    await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease), halfMade),
+  );
   const warnings = [
     ...ofPods,
     ...apiRestart(nodes, planCluster(config).controlPlanes.length),
     ...(await pauses(stack, config, plan)),
   ];
-  if (warnings.length > 0) options.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+  if (warnings.length > 0 && halfMade.length === 0)
+    options.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
 }
 

@@ -1,6 +1,6 @@
 import { isOnlyDeleted, type RollPlan } from '../../plan/rollPlan';
 import { recordVms } from '../../engine/repairs/repairs';
-import { IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
+import { GUARD_TYPE, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
 import { applyUpdate, type ChangeOptions } from './update';
 
 /** The options for the updates of a run with this plan. */
@@ -28,5 +28,8 @@ export async function prepareFor(
 
 /** The part of a plan's preparation that a new VM needs. Unlike add-ons, it works without the Kubernetes API. */
 export function templatesOf({ prepare }: Pick<RollPlan, 'prepare'>): Pick<RollPlan, 'prepare' | 'nodes'> {
-  return { prepare: prepare.filter(({ type }) => [SCHEMATIC_TYPE, IMAGE_TYPE, VM_TYPE].includes(type)), nodes: [] };
+  return {
+    prepare: prepare.filter(({ type }) => [SCHEMATIC_TYPE, IMAGE_TYPE, VM_TYPE, GUARD_TYPE].includes(type)),
+    nodes: [],
+  };
 }

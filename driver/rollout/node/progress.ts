@@ -2,7 +2,7 @@ import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { LIFECYCLE, lifecycleType, type LifecycleStep } from '@prox-ops/operations/runtime/table';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { vmAddress } from '../../engine/halfMade';
+import { vmAddress } from '../../engine/doomed';
 import { HEALTH_GATE_TYPE, IDENTITY_TYPE, NODE_READY_TYPE, readState, VM_TYPE } from '../../engine/state';
 import type { StackState, StateResource } from '../../engine/state';
 

@@ -18,6 +18,7 @@ import { clusterPorts } from '../../engine/ports';
 import { unlessDown } from '@prox-ops/operations/node/unlessDown';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { askedMachine, blockOnSilence } from '../../plan/askedMachine';
+import { ownerIn } from '../../engine/owner';
 
 interface KnownNode {
   config: StackConfig;
@@ -59,10 +60,15 @@ export async function runningUnlessDown(stack: Stack, name: string): Promise<Run
   return unlessDown(machine, 'which release it runs', read).catch(blockOnSilence);
 }
 
+async function accessOfSteps(stack: Stack, config: StackConfig, state: StackState): Promise<StepInputs['access']> {
+  const owner = ownerIn(state);
+  return { ...(await clusterAccess(stack, config)), ...(owner !== undefined && { owner }) };
+}
+
 /** Like `nodeInputs`, for a node that the stack file may no longer have. */
 export async function inputsFromState(stack: Stack, state: StackState, node: NodeTarget): Promise<StepInputs> {
   const config = await stackConfig(stack);
-  const access = { ...(await clusterAccess(stack, config)), controlPlanes: state.controlPlanes() };
+  const access = { ...(await accessOfSteps(stack, config, state)), controlPlanes: state.controlPlanes() };
   return { node, access, settings: settingsOfSteps(stack, config) };
 }
 
@@ -77,7 +83,7 @@ export async function nodeInputs(stack: Stack, name: string, read?: StackState):
     throw new CommandError(
       `Expected a node of the stack (${nodes.map((node) => node.name).join(', ')}), found ${name}.`,
     );
-  const access = await clusterAccess(stack, config);
+  const access = await accessOfSteps(stack, config, state);
   const node = {
     ...targetOf(placed),
     ...presentVm(state, name),

@@ -2,14 +2,16 @@ import { holderName } from '../clients/diskSlots.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
 import { tagsIn } from '../clients/proxmox/options.js';
-import { type GuestConfig, guestPath, readConfig, readStatus } from '../clients/proxmox/reads.js';
+import { type GuestConfig, guestPath, readConfig } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
-import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
+import { isProvenMissing, readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/leftToDo.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
 import { type Api, DISK, type DiskUser, fileIn, heldVolume, holderId, reassign } from './holder.js';
+import { markedAs, withMark } from '../clients/proxmox/mark.js';
+import { deleteVm } from '../deletion/refusal.js';
 
 /*
  * After Move Storage, or a restore over the node's VM, that VM owns the data disk, and the holder has an earlier copy or only
@@ -36,7 +38,9 @@ export function nodeOfSpareVm(tags: readonly string[]): string | undefined {
 
 export function findSpareVm(rows: ProxmoxRow[], user: DiskUser): ProxmoxRow | undefined {
   const { tags } = spareVm(user);
-  return rows.find((row) => row.node === user.host && tags.every((tag) => tagsIn(row.tags).includes(tag)));
+  return rows
+    .filter((row) => row.node === user.host && tags.every((tag) => tagsIn(row.tags).includes(tag)))
+    .find((row) => markedAs(tagsIn(row.tags), user.owner, row.vmid) !== 'other cluster');
 }
 
 /** The first key for an unused disk that the VM does not have. */
@@ -64,7 +68,7 @@ export async function earlierDisk(api: Api, user: DiskUser, holder: ProxmoxRow):
   if (volume === undefined) return undefined;
   const storage = storageOf(volume);
   if (!(await readStorageEntries(api)).some((one) => one.storage === storage)) return { volume, is: 'without storage' };
-  const exists = await volumeExists(api, holder.node, volume).catch((error: unknown) => {
+  const exists = await provenToExist(api, holder.node, volume).catch((error: unknown) => {
     if (!(error instanceof ProxmoxError)) throw error;
     throw new PreconditionFailed({
       message: `Proxmox cannot show whether ${volume}, the earlier data disk of ${user.node}, still exists: ${ended(error.message)}`,
@@ -72,6 +76,13 @@ export async function earlierDisk(api: Api, user: DiskUser, holder: ProxmoxRow):
     });
   });
   return { volume, is: exists ? 'there' : 'gone' };
+}
+
+/** @throws ProxmoxError if neither that nor the opposite is certain. */
+async function provenToExist(api: Api, host: string, volume: string): Promise<boolean> {
+  if (await volumeExists(api, host, volume)) return true;
+  if (await isProvenMissing(api, host, volume)) return false;
+  throw new ProxmoxError('it cannot read that volume, and lists nothing on its storage');
 }
 
 /**
@@ -100,16 +111,17 @@ export async function vacateHolder(
     await api.call('PUT', `${path}/config?delete=unused0`);
   }
   if (earlier?.is !== 'gone' && holder.node === user.host) return true;
-  await removeEmptyHolder(api, holder);
+  await removeEmptyHolder(api, user, holder);
   return false;
 }
 
 /** Also for a holder that lists a missing disk: on Ceph, Proxmox cannot remove only that entry. */
-export async function removeEmptyHolder(api: Api, holder: ProxmoxRow): Promise<void> {
-  const path = guestPath(holder);
-  await api.call('PUT', `${path}/config?protection=0`);
-  if ((await readStatus(api, holder)) !== 'stopped') await api.task(holder.node, 'POST', `${path}/status/stop`);
-  await api.task(holder.node, 'DELETE', path);
+export async function removeEmptyHolder(api: Api, { owner }: DiskUser, holder: ProxmoxRow): Promise<void> {
+  await deleteVm(
+    { kind: 'holder', vmId: holder.vmid, disks: [] },
+    { api, owner },
+    { holds: 'nothing', unmarked: true },
+  );
 }
 
 /** Move Storage lists the original as an unused disk of the node's VM. That VM does not own it, so only the entry goes. */
@@ -131,7 +143,7 @@ async function provideSpareVm(api: Api, user: DiskUser): Promise<ProxmoxRow> {
     const options = new URLSearchParams({
       vmid: String(vmid),
       name,
-      tags: tags.join(';'),
+      tags: withMark(tags, user.owner, vmid).join(';'),
       description: `Keeps disks that ${node} no longer uses. When you no longer need their data, delete this VM.`,
       protection: '1',
       memory: '16',

@@ -328,7 +328,10 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
   const { name } = await readConfig(api, owner);
   if (name !== holderName(user)) return failed(node);
   if (node === host)
-    return failed(`${node}, without its tags`, `on ${host}: qm set ${vmid} --tags '${holderTags(user).join(';')}'`);
+    return failed(
+      `${node}, without its tags`,
+      `on ${host}: qm set ${vmid} --tags '${holderTags(user, vmid).join(';')}'`,
+    );
   const exists = await volumeExists(api, host, volume);
   const folder = (of: string): string => `/etc/pve/nodes/${of}/qemu-server/`;
   return failed(

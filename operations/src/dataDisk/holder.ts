@@ -14,6 +14,10 @@ import {
 } from '../clients/proxmox/reads.js';
 import { isHostDown, ProxmoxError } from '../clients/proxmox/request.js';
 import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
+import { fileIn, ownerOf } from '../clients/proxmox/drives.js';
+import { isMark, markedAs, withMark } from '../clients/proxmox/mark.js';
+
+export { DISK, fileIn, ownerOf } from '../clients/proxmox/drives.js';
 
 /**
  * A data disk belongs to its own VM, the holder, which never runs and is protected. Proxmox deletes a disk only with its
@@ -23,6 +27,8 @@ import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/
 /** The node that a data disk is for. */
 export interface DiskUser extends Slots {
   cluster: string;
+  /** See `ownerHash`. Absent: the holder gets its mark later. */
+  owner?: string | undefined;
   node: string;
   /** The node's VM. */
   vmId: number;
@@ -46,7 +52,7 @@ export interface DataDiskOrder extends DiskUser {
 const FIRST_ID = 1_000_000;
 const LAST_ID = 999_999_999;
 const OF_NODE = /^data(\d*)-of-(.+)$/;
-const OWNER = /[:/]vm-(\d+)-[^/]*$/;
+const OF_CLUSTER = /^Owns the data disk of \S+ in the cluster (\S+)\. /;
 /** Proxmox CSI gives its volumes this owner by default. No such VM exists. */
 const CSI_OWNER = 9999;
 
@@ -69,6 +75,7 @@ export async function provideDataDisk(
   const rows = await machines(api);
   const known = await findHolder(api, rows, order);
   if (known) await refuseOtherUser(api, rows, order, known);
+  if (known) refuseOtherCluster(order, known);
   const own = await ownDisk(api, rows, order);
   if (own === undefined) {
     const holder = known ?? (await holdAgain(api, rows, order, recorded)) ?? (await createHolder(api, order, true));
@@ -109,15 +116,22 @@ async function refuseOtherUser(api: Api, rows: ProxmoxRow[], order: DataDiskOrde
   throw new Error(`${sharedDiskText(node, volume ?? '', other.row)} No disk was changed.\nNext: ${next}`);
 }
 
+/** A holder outlives the secrets of its cluster. Passing it over would give the node an empty disk. */
+function refuseOtherCluster(order: DataDiskOrder, { vmid, node: host, tags }: ProxmoxRow): void {
+  if (markedAs(tagsIn(tags), order.owner, vmid) !== 'other cluster') return;
+  throw new Error(
+    `VM ${vmid} (${holderName(order)}) keeps the data disk of ${order.node} for a cluster with this name and other secrets. ` +
+      'No disk was changed.\nNext: if that cluster still exists, give this one another cluster.name.\n' +
+      `To give the disk to this cluster instead, run on ${host}: qm set ${vmid} --tags '${holderTags(order, vmid).join(';')}'`,
+  );
+}
+
 export function sharedDiskText(node: string, volume: string, other: ProxmoxRow): string {
   return `VM ${other.vmid} on ${other.node} also uses the data disk of ${node} (${volume}), and two running VMs would destroy its file system.`;
 }
 
 /** Slots of a VM's configuration whose disks the VM can write to. */
 export const ATTACHED = /^(scsi|virtio|sata|ide)\d+$/;
-
-/** These, and the keys of its unused disks. */
-export const DISK = /^(scsi|virtio|sata|ide|unused)\d+$/;
 
 /** Another VM that has the node's data disk, and how to detach it. Two running VMs with one disk destroy its file system. */
 export async function otherUser(
@@ -199,9 +213,13 @@ export function reassign(api: Api, from: GuestPlace, key: string, to: ProxmoxRow
   return api.task('vmId' in from ? from.host : from.node, 'POST', path);
 }
 
-/** Tags identify the holder, because Proxmox lists them even while a host is offline. */
-export function holderTags({ cluster, node, slot }: Pick<DataDiskOrder, 'cluster' | 'node' | 'slot'>): string[] {
-  return ['prox-ops', cluster, `${serialOf(slot)}-of-${node}`];
+/** Tags identify the holder, because Proxmox lists them even while a host is offline. @param vmId its id, for its mark. */
+export function holderTags(
+  { cluster, node, slot, owner }: Pick<DataDiskOrder, 'cluster' | 'node' | 'slot' | 'owner'>,
+  vmId?: number,
+): string[] {
+  const tags = ['prox-ops', cluster, `${serialOf(slot)}-of-${node}`];
+  return vmId === undefined ? tags : withMark(tags, owner, vmId);
 }
 
 /** The node whose data disk belongs to a VM with these tags; undefined if it is no holder of the cluster. */
@@ -220,19 +238,13 @@ export function restoreHolder(user: DiskUser, volume: string | undefined, holder
   // A rescan gives a VM all volumes with its id.
   const owner = isCsiVolume(volume, user.vmId) ? undefined : ownerOf(volume);
   const id = holder?.vmid ?? (owner === undefined || owner === user.vmId ? holderId(user.vmId, user.slot) : owner);
-  const create = `qm create ${id} --name ${holderName(user)} --tags '${holderTags(user).join(';')}' --protection 1; `;
+  const create = `qm create ${id} --name ${holderName(user)} --tags '${holderTags(user, id).join(';')}' --protection 1; `;
   return `on ${user.host}: ${holder ? '' : create}qm disk rescan --vmid ${id}`;
 }
 
 /** The id that a new holder gets, if it is free. */
 export function holderId(vmId: number, slot = 1): number {
   return (FIRST_ID * slot + vmId) % LAST_ID;
-}
-
-/** The VM id in a volume's name: Proxmox deletes the volume with this VM. */
-export function ownerOf(volume: string | undefined): number | undefined {
-  const id = OWNER.exec(volume ?? '')?.[1];
-  return id === undefined ? undefined : Number(id);
 }
 
 /**
@@ -247,8 +259,7 @@ export function isCsiVolume(drive: unknown, vmId: number): boolean {
 
 /** The holder whose disk the node's host can use. Disks on local storage do not follow a node to another host. */
 export async function findHolder(api: Api, rows: ProxmoxRow[], order: DiskUser): Promise<ProxmoxRow | undefined> {
-  const wanted = holderTags(order);
-  const holders = rows.filter((row) => wanted.every((tag) => tagsIn(row.tags).includes(tag)));
+  const holders = await candidates(api, rows, order);
   const here = holders.filter(({ node }) => node === order.host);
   // A clone of a holder has its tags, but no disk.
   if (here.length > 1) for (const holder of here) if ((await heldVolume(api, holder)) !== undefined) return holder;
@@ -256,6 +267,22 @@ export async function findHolder(api: Api, rows: ProxmoxRow[], order: DiskUser):
   const shared = await sharedStorages(api);
   for (const holder of holders) if (shared.has((await heldVolume(api, holder))?.split(':')[0] ?? '')) return holder;
   return undefined;
+}
+
+/** The VMs with the tags of the node's holder. Those of a cluster with other secrets come last. */
+async function candidates(api: Api, rows: ProxmoxRow[], order: DiskUser): Promise<ProxmoxRow[]> {
+  const wanted = holderTags(order);
+  const found: ProxmoxRow[] = [];
+  for (const row of rows.filter(({ tags }) => wanted.every((tag) => tagsIn(tags).includes(tag)))) {
+    // Every holder has the tag prox-ops, so that name of a cluster says nothing.
+    const isUnclear =
+      order.cluster === 'prox-ops' && tagsIn(row.tags).some((tag) => !wanted.includes(tag) && !isMark(tag));
+    const { description = '' } = isUnclear ? await readConfig(api, row) : {};
+    if ((OF_CLUSTER.exec(description)?.[1] ?? order.cluster) === order.cluster) found.push(row);
+  }
+  const isOther = ({ tags, vmid }: ProxmoxRow): number =>
+    Number(markedAs(tagsIn(tags), order.owner, vmid) === 'other cluster');
+  return found.sort((one, other) => isOther(one) - isOther(other));
 }
 
 async function sharedStorages(api: Api): Promise<Set<string>> {
@@ -291,7 +318,7 @@ export async function createHolder(
   const options = new URLSearchParams({
     vmid: String(vmid),
     name: holderName(order),
-    tags: holderTags(order).join(';'),
+    tags: holderTags(order, vmid).join(';'),
     description: `Owns the data disk of ${node} in the cluster ${cluster}. Never start, migrate or delete it: the data would be lost. A backup of this VM is empty: back up the VM of the node.`,
     onboot: '0',
     memory: '16',
@@ -353,8 +380,4 @@ export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string |
 /** The volume in the data disk's slot of a node's VM. */
 export async function attachedVolume(api: Api, vm: GuestPlace, disk: Slots): Promise<string | undefined> {
   return fileIn((await readConfig(api, vm))[keyOf(disk)]);
-}
-
-export function fileIn(drive: unknown): string | undefined {
-  return typeof drive === 'string' ? drive.split(',')[0]?.replace(/^file=/, '') : undefined;
 }

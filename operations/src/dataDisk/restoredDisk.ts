@@ -19,6 +19,7 @@ import { freeUnusedKey, removeEmptyHolder } from './earlierDisk.js';
 import { growDataDisk } from './grow.js';
 import { keyOf } from '../clients/diskSlots.js';
 import { guestPath, readConfig, readStatus, readVolumes } from '../clients/proxmox/reads.js';
+import { markedAs } from '../clients/proxmox/mark.js';
 
 /*
  * Proxmox restores a backup of a node as a VM that owns a copy of the data disk. That copy takes the place and the name of
@@ -75,7 +76,9 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
         message: `VM ${row.vmid} is locked (${lock}).`,
         remedy: 'wait until its task ends',
       });
-    if (name !== vmName || isOfOtherCluster)
+    // The backup of a cluster whose secrets are lost is still the data of its node. The node's own VM must be ours.
+    const isOthers = row === vm && row !== source && markedAs(tagsIn(tags), disk.owner, row.vmid) === 'other cluster';
+    if (name !== vmName || isOfOtherCluster || isOthers)
       throw new PreconditionFailed({
         message: `VM ${row.vmid} is not ${vmName} of ${cluster}, but ${name} (tags: ${tags ?? 'none'}).`,
         remedy: again,
@@ -150,7 +153,7 @@ async function emptyHolder(
   const volumes = (await readVolumes(api, holder.node, storage, 'images')).map(({ volid }) => volid);
   // Removing the holder would delete a disk that exists. A list without the restored disk proves nothing.
   if (volumes.includes(restored) && !volumes.includes(held)) {
-    await removeEmptyHolder(api, holder);
+    await removeEmptyHolder(api, disk, holder);
     await createHolder(api, { ...disk, host: holder.node }, false, holder.vmid);
     return;
   }

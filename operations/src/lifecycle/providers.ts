@@ -12,7 +12,7 @@ import {
 } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted, refuseUnreadLease } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
-import { noteSuccessor, refuseWithoutSuccessor, successorOf } from './successors.js';
+import { noteLeft, noteSuccessor, refuseWithoutSuccessor, successorOf } from './successors.js';
 import { refuseBareDestroy } from '../runtime/teardown.js';
 import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/table.js';
@@ -24,7 +24,7 @@ import { realProcesses } from '../runtime/processes.js';
  * The providers of the lifecycle resources, as Pulumi's dynamic provider calls them. A delete runs the code in the state, which
  * is a call of one of these functions. So their names and arguments never change, and old nodes leave with current code.
  */
-interface Provider<T> {
+export interface Provider<T> {
   check: (olds: T, news: T) => Promise<{ inputs: object }>;
   create: (inputs: T) => Promise<{ id: string; outs: object }>;
   diff: (id: string, olds: T, news: T) => Promise<Pick<LifecycleDiff, 'changes'>>;
@@ -57,16 +57,17 @@ export function lifecycleProvider(
       return { outs: { ...olds, ...news } };
     },
     delete: (_id, inputs) =>
-      withoutTrace(() => {
+      withoutTrace(async () => {
         refuseBareDestroy(inputs.access.clusterName, deps?.env, deps?.processes);
         refuseWithoutSuccessor(inputs.node);
-        return leave(step, inputs, { ...ctx, ...successorOf(inputs.node) }, deps);
+        await leave(step, inputs, { ...ctx, ...successorOf(inputs.node) }, deps);
+        if (step === STEP.NodeReady) noteLeft(inputs.node.name);
       }),
   });
 }
 
 /** Only the outputs of its resources have the credentials. The provider still gets them with all inputs. */
-function storingAccessOnce<T extends Pick<LifecycleInputs, 'access'>>(
+export function storingAccessOnce<T extends Pick<LifecycleInputs, 'access'>>(
   env: StepDeps['env'] | undefined,
   provider: Omit<Provider<T>, 'check'>,
 ): Provider<T> {

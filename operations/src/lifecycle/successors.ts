@@ -16,6 +16,17 @@ interface Successor {
 const successors = new Map<string, Successor>();
 const dataDiskHosts = new Map<string, string>();
 
+const left = new Set<string | undefined>();
+
+/** Call when a node has passed its last check. The engine deletes the guard of its VM next, in the same process. */
+export function noteLeft(node: string): void {
+  left.add(node);
+}
+
+export function hasLeft(node: string | undefined): boolean {
+  return left.has(node);
+}
+
 export function noteSuccessor(successor: Successor): void {
   successors.set(successor.node.name, successor);
 }

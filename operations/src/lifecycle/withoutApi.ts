@@ -9,6 +9,8 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { counted } from '../runtime/words.js';
+import type { DoomedVm } from '../deletion/doomed.js';
+import { deleteVm } from '../deletion/refusal.js';
 
 /*
  * If the new API server of the only control plane never starts, no guard can run and the lease cannot be read. A rollback
@@ -47,7 +49,11 @@ export async function discardNewVm(step: Step): Promise<void> {
   await onlyWithoutApi(step, () => rename(snapshot, snapshotForNextVm(inputs)));
   step.report(`etcd saved for the next VM, snapshot verified: ${snapshotForNextVm(inputs)}`);
   await saveDataDisk(step);
-  const path = `/nodes/${node.host}/qemu/${node.vmId}`;
-  if (!node.keepsDataDisk) await session.proxmox.writer.task(node.host, 'POST', `${path}/status/stop`);
-  await session.proxmox.writer.task(node.host, 'DELETE', path);
+  const doomed: DoomedVm = { kind: 'node', vmId: node.vmId, name: node.vmName ?? node.name, uuid: node.uuid };
+  // This run has made the VM, and has saved what it holds.
+  await deleteVm(
+    doomed,
+    { api: session.proxmox.writer, owner: inputs.access.owner },
+    { holds: 'data', unmarked: true },
+  );
 }

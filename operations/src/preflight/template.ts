@@ -1,6 +1,6 @@
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { type Reader, readConfig } from '../clients/proxmox/reads.js';
-import { volumeExists } from '../clients/proxmox/volumes.js';
+import { isProvenMissing } from '../clients/proxmox/volumes.js';
 import { ATTACHED, fileIn } from '../dataDisk/holder.js';
 import { type Finding, findingsAbout, type WayOut } from '../runtime/finding.js';
 
@@ -16,8 +16,9 @@ export function hasTemplate({ guests }: ProxmoxSite, { vmId, host }: Template): 
 export async function lacksDisk(api: Reader, template: Template): Promise<boolean> {
   const config = await readConfig(api, template);
   const drives = Object.keys(config).filter((key) => ATTACHED.test(key) && !/media=cdrom/.test(String(config[key])));
-  for (const key of drives) if (!(await volumeExists(api, template.host, fileIn(config[key]) ?? ''))) return true;
-  return drives.length === 0;
+  // The advice is to delete the template, so all of its disks must be proven to be gone.
+  for (const key of drives) if (!(await isProvenMissing(api, template.host, fileIn(config[key]) ?? ''))) return false;
+  return true;
 }
 
 /** A template has no data. */

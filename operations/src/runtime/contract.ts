@@ -43,6 +43,8 @@ export interface NodeTarget {
 /** How to reach the cluster. The two configs are secrets: never printed, on disk only as files of mode 0600. */
 export interface ClusterAccess {
   clusterName: string;
+  /** See `ownerHash`. Absent in what a release before 0.8.0 has stored. */
+  owner?: string;
   /** YAML text. */
   kubeconfig: string;
   /** YAML text, with endpoints. */

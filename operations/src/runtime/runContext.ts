@@ -2,6 +2,7 @@ import type { LinstorAccess, NodeTarget, ReleaseTarget, Settings } from './contr
 import { isMapping } from './values.js';
 import { withNodeRecords } from './nodeLists.js';
 import { HARMS, type Permission } from './permission.js';
+import { CONTENTS, type GivenUp } from './consent.js';
 
 /**
  * Settings that a `prox-ops` command passes to the engines that it starts: the program (index.ts), its lifecycle steps
@@ -37,6 +38,10 @@ export interface RunContext {
   removedHosts?: string[];
   /** See `Settings`. */
   goneNodes?: string[];
+  /** What the confirmed plan gives up with each VM that it deletes. Absent: this is no update of a run. */
+  givenUp?: GivenUp;
+  /** The ids of the VMs and templates that have no mark in the state. Only `markVms` gives them one, with proof. */
+  unmarked?: number[];
   /** Seconds that a replaced node is watched once it is healthy. */
   watch?: number;
 
@@ -173,6 +178,8 @@ const FORMS: Record<keyof RunContext, Form> = {
   controlPlanes: byName('an address', isText),
   removedHosts: NAMES,
   goneNodes: NAMES,
+  givenUp: byName('a consent', (value) => isMapping(value) && CONTENTS.some((one) => one === value['holds'])),
+  unmarked: ['a list of VM ids', (value) => Array.isArray(value) && value.every(Number.isInteger)],
   watch: ['seconds', Number.isInteger],
   batch: NAMES,
   wholeBatch: FLAG,

@@ -49,6 +49,19 @@ export function typeToken(resource: string): string {
   return `pulumi-nodejs:dynamic/prox-ops:${resource}`;
 }
 
+/** The resource that guards a VM or template. Its name is that of the VM's resource with `suffix`. States store all of this. */
+export const GUARD = {
+  resource: 'DeletionGuard',
+  suffix: '-guard',
+  provider: 'deletionGuardProvider()',
+  path: '/lifecycle/deletionGuard',
+} as const;
+
+/** What a state stores as the provider of one of our resources. See `OwnResource`. */
+export function providerCode(provider: string, path = ''): string {
+  return `exports.handler = () => require("@prox-ops/operations${path}").${provider};`;
+}
+
 export function entryOf(step: LifecycleStep): Entry {
   const entry = LIFECYCLE.find((candidate) => candidate.step === step);
   if (!entry) throw new Error(`expected a lifecycle step, found ${step}`);

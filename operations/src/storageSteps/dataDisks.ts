@@ -247,5 +247,6 @@ async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): P
 
 /** With the disks that the node's next VM gets, unless others are given. */
 export function userOf({ node, inputs, ctx }: Step, { dataSlots: slots } = ctx.successor ?? node): DiskUser {
-  return { cluster: inputs.access.clusterName, node: node.name, vmId: node.vmId, host: node.host, slots };
+  const { clusterName: cluster, owner } = inputs.access;
+  return { cluster, owner, node: node.name, vmId: node.vmId, host: node.host, slots };
 }

@@ -1,7 +1,12 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
-import { sizeIn } from '../clients/proxmox/options.js';
-import { guestPath, readConfig, readStorages, type GuestConfig } from '../clients/proxmox/reads.js';
+import { sizeIn, tagsIn } from '../clients/proxmox/options.js';
+import { guestPath, readConfig, readStorages, type GuestConfig, type GuestPlace } from '../clients/proxmox/reads.js';
 import type { Api } from '../dataDisk/holder.js';
+import { marksIn, withMark } from '../clients/proxmox/mark.js';
+import { AWAITS_DISK } from '../deletion/check.js';
+import { requireDeletable } from '../deletion/refusal.js';
+
+export { AWAITS_DISK };
 
 /**
  * A full clone takes long, and cannot be made early under the id that the old VM still has. So the template is copied
@@ -17,9 +22,6 @@ export interface NextVm {
   /** Its system disk. The size is in GiB. */
   disk: { interface: string; size: number; storage: string };
 }
-
-/** The tag of a VM that has never served, because it does not have its own system disk yet. */
-export const AWAITS_DISK = 'prox-ops-awaits-disk';
 
 /** Far from the ids that people choose, and from those of the holders of data disks. */
 const FIRST_ID = 900_000_000;
@@ -47,14 +49,20 @@ export async function hasRoomForCopy(api: Api, { host, templateVmId, disk }: Nex
 
 /** Replaces an earlier copy, which may be of another release. @throws Error, also if another guest has the id. */
 export async function makeCopy(api: Api, { name, vmId, host, templateVmId }: NextVm): Promise<ProxmoxRow> {
-  await removeCopy(api, vmId, await machines(api));
+  const owner = await ownerOfTemplate(api, { host, vmId: templateVmId });
+  await removeCopy(api, vmId, await machines(api), owner);
   const copy = { vmid: copyId(vmId), node: host, type: 'qemu' };
   const order = { newid: String(copy.vmid), full: '1', name: `${name}-next-disk`, description: descriptionFor(vmId) };
   const template = guestPath({ host, vmId: templateVmId });
   await api.task(host, 'POST', `${template}/clone?${new URLSearchParams(order).toString()}`);
   // Proxmox can restrict tags. That must show now, and not when the old VM is gone.
-  await api.call('PUT', `${guestPath(copy)}/config?tags=${AWAITS_DISK}`);
+  const tags = withMark([AWAITS_DISK], owner, copy.vmid).join(';');
+  await api.call('PUT', `${guestPath(copy)}/config?tags=${encodeURIComponent(tags)}`);
   return copy;
+}
+
+async function ownerOfTemplate(api: Api, template: GuestPlace): Promise<string | undefined> {
+  return marksIn(tagsIn((await readConfig(api, template)).tags))[0]?.owner;
 }
 
 /** The copy for a VM, if there is one, once no backup locks it. */
@@ -68,7 +76,12 @@ export async function awaitCopy(api: Api, vmId: number): Promise<ProxmoxRow | un
  * Does not wait for a lock: one that a crashed host has left would hold up every command.
  * @param rows all VMs. @returns the id of the VM that was deleted, if there was one.
  */
-export async function removeCopy(api: Api, vmId: number, rows: ProxmoxRow[]): Promise<number | undefined> {
+export async function removeCopy(
+  api: Api,
+  vmId: number,
+  rows: ProxmoxRow[],
+  owner?: string,
+): Promise<number | undefined> {
   const row = rows.find(({ vmid }) => vmid === copyId(vmId));
   if (!row) return undefined;
   const config = await readConfig(api, row);
@@ -76,6 +89,9 @@ export async function removeCopy(api: Api, vmId: number, rows: ProxmoxRow[]): Pr
   if (config.lock === 'clone')
     throw new Error(`VM ${row.vmid} on ${row.node} is still being cloned. If no task does that, unlock and delete it.`);
   if (!isCopy(config, vmId)) return undefined;
+  // Its description shows what it is, also without a mark.
+  const consent = { holds: 'nothing', unmarked: true } as const;
+  if (!(await requireDeletable({ kind: 'disk copy', vmId: row.vmid }, { api, owner }, consent))) return undefined;
   await api.task(row.node, 'DELETE', guestPath(row));
   return row.vmid;
 }

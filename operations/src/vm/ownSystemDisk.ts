@@ -4,7 +4,7 @@ import { fileIn, type Api } from '../dataDisk/holder.js';
 import { messageOf } from '../runtime/errors.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
-import { awaitCopy, AWAITS_DISK, makeCopy, type NextVm } from './diskCopy.js';
+import { awaitCopy, AWAITS_DISK, makeCopy, type NextVm, removeCopy } from './diskCopy.js';
 
 /** The key under which the copy waits in the node's VM. */
 const ARRIVED = 'unused0';
@@ -61,5 +61,5 @@ async function fetchCopy(api: Api, vm: NextVm): Promise<void> {
   const move = `disk=${vm.disk.interface}&target-vmid=${vm.vmId}&target-disk=${ARRIVED}`;
   await api.task(vm.host, 'POST', `${guestPath(copy)}/move_disk?${move}`);
   // The driver deletes only the copies that it has made, when the node serves again.
-  if (!early) await api.task(vm.host, 'DELETE', guestPath(copy));
+  if (!early) await removeCopy(api, vm.vmId, [copy]);
 }

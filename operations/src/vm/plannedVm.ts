@@ -1,6 +1,7 @@
 import { PreconditionFailed } from '../runtime/errors.js';
 import { DEAD_HOST } from '../runtime/runbooks.js';
 import type { Step } from '../step/step.js';
+import { whyNotOurs } from '../deletion/check.js';
 
 export const OTHER_MACHINE = { fix: 'find out whose machine it is', or: 'abort' } as const;
 
@@ -20,18 +21,17 @@ export async function plannedVm(step: Step): Promise<boolean> {
     });
   }
 
-  const same = vm.name === name && vm.uuid === uuid.toLowerCase();
-  if (same && vm.host === host) return true;
-  if (same)
+  const config = { ...vm.config, name: vm.name, smbios1: `uuid=${vm.uuid}` };
+  const stranger = whyNotOurs({ kind: 'node', vmId, name, uuid }, config, step.inputs.access.owner);
+  if (stranger !== undefined)
     throw new PreconditionFailed({
-      message: `VM ${vmId} (${name}) was moved from ${host} to ${vm.host}.`,
-      remedy: { which: `finds the VM on ${vm.host}` },
+      message: `VM ${vmId} on ${vm.host} is another machine than ${name} with UUID ${uuid.toLowerCase()}: ${stranger}.`,
+      remedy: OTHER_MACHINE,
     });
+  if (vm.host === host) return true;
   throw new PreconditionFailed({
-    message:
-      `VM ${vmId} is another machine: it is ${vm.name} on ${vm.host} with UUID ${vm.uuid || '(none)'}, ` +
-      `not ${name} on ${host} with UUID ${uuid.toLowerCase()}.`,
-    remedy: OTHER_MACHINE,
+    message: `VM ${vmId} (${name}) was moved from ${host} to ${vm.host}.`,
+    remedy: { which: `finds the VM on ${vm.host}` },
   });
 }
 

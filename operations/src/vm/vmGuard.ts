@@ -184,7 +184,7 @@ export async function assertComplete(access: ProxmoxAccess, vm: GuardedVm): Prom
   if (vm.template && config?.['name'] === vm.name)
     throw new Error(
       `The template ${vm.name} (VM ${vm.vmId}) is incomplete, because its creation failed: ${missing.join('; ')}.\n` +
-        `To remove it and create it again, run ${proxOps('up')}\nIf that stops here, too, first run on ${vm.host}: qm destroy ${vm.vmId}`,
+        `To remove it and create it again, run ${proxOps('up')}\nIf that stops here, too, it may be another template: ${OTHER_TEMPLATE_IDS}`,
     );
   const next = vm.template
     ? `If you do not need this VM, delete it in Proxmox, then run ${proxOps('up')}`

@@ -1,7 +1,8 @@
 import { optionParts, sizeInGib, tagsIn } from '../clients/proxmox/options.js';
 import { isCsiVolume } from '../dataDisk/holder.js';
-import type { Mapping } from '../runtime/values.js';
+import { type Mapping, UNKNOWN } from '../runtime/values.js';
 import { type Argument, isDevice, kindOf, OPTION_KINDS, SYSTEM_DISK } from './optionTable.js';
+import { isMark } from '../clients/proxmox/mark.js';
 
 export type Parts = Record<string, string>;
 /** The options of a VM, in one spelling, and without parts that have their usual value. */
@@ -84,8 +85,10 @@ export function plannedOptions(args: object): VmOptions {
   return withSystemDisk(options);
 }
 
+/** The mark is no setting. A first preview does not know it. */
 function tagParts(tags: string[]): Parts {
-  return Object.fromEntries(tags.map((tag) => [tag.toLowerCase(), 'set']));
+  const settings = tags.filter((tag) => typeof tag === 'string' && tag !== UNKNOWN && !isMark(tag));
+  return Object.fromEntries(settings.map((tag) => [tag.toLowerCase(), 'set']));
 }
 
 function withSystemDisk(options: VmOptions, bootOrder: string[] = []): VmOptions {

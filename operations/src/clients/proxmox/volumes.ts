@@ -22,17 +22,31 @@ export function readStorageEntries(api: Reader): Promise<StorageEntry[]> {
 }
 
 /** @throws ProxmoxError if Proxmox cannot show that, for example because the storage is not available. */
-export function volumeExists(api: Reader, host: string, volume: string): Promise<boolean> {
+export async function volumeExists(api: Reader, host: string, volume: string): Promise<boolean> {
+  return (await lookFor(api, host, volume)) === 'there';
+}
+
+/** Whether it is certain that a volume does not exist. An empty list is no proof. @throws ProxmoxError. */
+export async function isProvenMissing(api: Reader, host: string, volume: string): Promise<boolean> {
+  return (await lookFor(api, host, volume)) === 'missing';
+}
+
+/** How LVM, ZFS, Ceph and folders say that a volume does not exist. */
+const NO_SUCH_VOLUME = /no such (logical volume|file)|failed to find logical volume|does not exist|failed - no format/i;
+
+function lookFor(api: Reader, host: string, volume: string): Promise<'there' | 'missing' | 'not listed'> {
   const storage = storageOf(volume);
   const path = `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volume)}`;
   // Each kind of storage has its own error for a missing volume, so only the list proves that. But the list is slow, and one
   // broken image keeps Ceph from making it.
   return read(api, path).then(
-    () => true,
+    () => 'there',
     async (error: unknown) => {
       // The list leaves out what the token may not see.
       if (!(error instanceof ProxmoxError) || error.status === 403) throw error;
-      return (await readVolumes(api, host, storage, 'images')).some(({ volid }) => volid === volume);
+      const listed = await readVolumes(api, host, storage, 'images');
+      if (listed.some(({ volid }) => volid === volume)) return 'there';
+      return listed.length > 0 || NO_SUCH_VOLUME.test(error.message) ? 'missing' : 'not listed';
     },
   );
 }

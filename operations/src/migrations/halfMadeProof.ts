@@ -10,6 +10,8 @@ import type { HalfMadeVm } from './halfMadeVm.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { counted } from '../runtime/words.js';
 
+// What releases up to 0.7.0 exported. prox-ops itself asks `checkDeletion`.
+
 /** A VM whose creation never finished, according to the state. */
 export interface HalfMadeSuspect extends HalfMadeVm {
   /** The node that the VM was created for; absent for a template. */

@@ -3,8 +3,10 @@ import { machines } from '../clients/proxmox/guests.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import type { Clock } from '../runtime/contract.js';
 import { type GuestPlace, guestPath, readConfig, readStatus } from '../clients/proxmox/reads.js';
-import type { ProxmoxAccess } from './vmGuard.js';
+import type { ProxmoxAccess } from '../vm/vmGuard.js';
 import { proxOps } from '../runtime/remedy.js';
+
+// What releases up to 0.7.0 exported. prox-ops itself asks `checkDeletion`.
 
 export interface HalfMadeVm extends ProxmoxAccess {
   vmId: number;

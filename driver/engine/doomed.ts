@@ -1,0 +1,110 @@
+import type { Verdict, Witnesses } from '@prox-ops/operations/deletion/check';
+import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
+import type { Contents, GivenUp } from '@prox-ops/operations/runtime/consent';
+import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract';
+import { type AskedCluster, inCluster } from '@prox-ops/operations/vm/inCluster';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { linstorAccess } from '../../config/addOns/linstorAccess';
+import { SCRATCH } from '../../config/nodes/scratchDisks';
+import { secrets } from '../run/secretFilter';
+import { isUsersResource, nodeOf } from '../run/urn';
+import { stackConfig } from '../stack/stackFile';
+import { proxmoxToken } from './access';
+import { plain } from './deployment';
+import { ownerIn } from './owner';
+import { clusterPorts } from './ports';
+import { credentialsIn } from './repairs/unfinishedBuild';
+import { IDENTITY_TYPE, NODE_READY_TYPE, type StackState, type StateResource, VM_TYPE } from './state';
+
+/** The entry of a VM, or a pending operation on one. */
+export type VmEntry = Pick<StateResource, 'urn' | 'inputs' | 'parent' | 'initErrors'>;
+
+/** A VM or template that a plan may delete, with what the deletion check says about it now. */
+export interface Deletion {
+  vm: DoomedVm;
+  verdict: Verdict;
+  /** The most that a confirmation of the plan can give up with it. */
+  atMost: Contents;
+}
+
+interface VmInputs {
+  vmId?: number;
+  name?: string;
+  smbios?: { uuid?: string };
+  disks?: { interface?: string; serial?: string }[];
+}
+
+/** Whether it is that of a node or a template, and not one of the user's own program. */
+export function isOwnVm({ urn, parent }: Pick<VmEntry, 'urn' | 'parent'>): boolean {
+  return nodeOf(urn, parent) !== undefined || !isUsersResource(urn);
+}
+
+/** The VMs and templates of prox-ops that exist according to the state. */
+export function ownVms(state: Pick<StackState, 'resources'>): StateResource[] {
+  return state.resources().filter((one) => one.type === VM_TYPE && !one.pendingReplacement && isOwnVm(one));
+}
+
+/** What the state knows of a VM, for the deletion check. */
+export function doomedVm(state: Pick<StackState, 'ofNode'>, { urn, parent, inputs }: VmEntry): DoomedVm {
+  const { vmId = 0, name = '', smbios, disks = [] } = plain(inputs) as VmInputs;
+  const node = nodeOf(urn, parent);
+  if (node === undefined) return { kind: 'template', vmId, name };
+  const [joined, identity] = [NODE_READY_TYPE, IDENTITY_TYPE].map(
+    (type) =>
+      state.ofNode(node).find((one) => one.type === type && !one.pendingReplacement)?.inputs.node as
+        NodeTarget | undefined,
+  );
+  // The identity has a new address before the machine does.
+  const address = joined?.address ?? vmAddress(inputs) ?? identity?.address ?? '';
+  const uuid = joined?.uuid ?? smbios?.uuid?.toLowerCase();
+  const made = disks.filter(({ serial = '' }, index) => index === 0 || serial.startsWith(SCRATCH));
+  return {
+    kind: 'node',
+    vmId,
+    name,
+    ...(made.length > 0 && { disks: made.flatMap((disk) => disk.interface ?? []) }),
+    ...(uuid !== undefined && { uuid }),
+    node: { name: node, role: (joined ?? identity)?.role ?? 'worker', address },
+  };
+}
+
+/** The address that a VM was created with; undefined with DHCP. */
+export function vmAddress(inputs: Record<string, unknown>): string | undefined {
+  type Family = { address?: string };
+  const { ipConfigs = [] } = (inputs.initialization ?? {}) as { ipConfigs?: { ipv4?: Family; ipv6?: Family }[] };
+  const { ipv4, ipv6 } = ipConfigs[0] ?? {};
+  const [address] = (ipv4 ?? ipv6)?.address?.split('/') ?? [];
+  return address === 'dhcp' ? undefined : address;
+}
+
+/** Whom the deletion check asks. It works in a first build, too, whose stack has no outputs yet. */
+export async function witnessesOf(stack: Stack, state: StackState): Promise<Witnesses> {
+  const [config, token] = await Promise.all([stackConfig(stack), proxmoxToken(stack)]);
+  const { proxmox, talos, deps, clock } = clusterPorts(stack);
+  const { talosconfig, kubeconfig = '' } = { ...credentialsIn(state), ...(state.hasCredentials() && state.outputs()) };
+  const known = { api: proxmox(config.proxmox.endpoint, token).writer, owner: ownerIn(state) };
+  if (talosconfig === undefined) return known;
+  for (const document of [talosconfig, kubeconfig]) secrets.addDocument(document);
+  const access: ClusterAccess = {
+    ...{ clusterName: config.cluster.name, kubeconfig, talosconfig, controlPlanes: state.controlPlanes() },
+    ...{ proxmoxEndpoint: config.proxmox.endpoint, proxmoxToken: token },
+    ...(config.linstor && state.isBuilt() && { linstor: linstorAccess(config.linstor) }),
+    // Requests to a cluster that may never have run are not repeated.
+    ...(!state.isBuilt() && { down: true }),
+  };
+  const cluster: AskedCluster = {
+    connect: () => deps.connect(access, clock),
+    controlPlanes: access.controlPlanes,
+    leaseNamespace: config.rollout.leaseNamespace,
+  };
+  return { ...known, talos: talos(talosconfig), askCluster: (vm) => inCluster(cluster, vm) };
+}
+
+/** The leave steps of a node that has joined check what its VM holds. Its guard still checks whose VM that is. */
+export function guardedBySteps(state: StackState): GivenUp {
+  const hasSteps = ({ urn, parent }: StateResource): boolean =>
+    nodeOf(urn, parent) !== undefined &&
+    state.ofNode(nodeOf(urn, parent) ?? '').some(({ type }) => type === NODE_READY_TYPE);
+  const vms = ownVms(state).filter(hasSteps);
+  return Object.fromEntries(vms.map(({ inputs }) => [Number(inputs.vmId), { holds: 'data' }]));
+}

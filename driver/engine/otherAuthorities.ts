@@ -1,0 +1,48 @@
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { otherAuthorities, otherAuthoritiesText, USE_CURRENT_SECRETS } from '@prox-ops/operations/cluster/authorities';
+import { checkDeletion } from '@prox-ops/operations/deletion/check';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { readStatus } from '@prox-ops/operations/clients/proxmox/reads';
+import { doomedVm, ownVms, witnessesOf } from './doomed';
+import { ownAuthorities, ownerIn } from './owner';
+import { clusterPorts } from './ports';
+import { credentialsIn } from './repairs/unfinishedBuild';
+import type { StackState } from './state';
+
+const { blocker } = findingsAbout('node');
+
+/** A blocker for each control plane that has other authorities than the state. A rotation begins with the control planes. */
+export async function authorityFindings(stack: Stack, state: StackState): Promise<Finding[]> {
+  const { talosconfig } = credentialsIn(state);
+  if (talosconfig === undefined || ownerIn(state) === undefined) return [];
+  const [talos, own, { api }] = [
+    clusterPorts(stack).talos(talosconfig),
+    ownAuthorities(state),
+    await witnessesOf(stack, state),
+  ];
+  const vms = ownVms(state).map((entry) => doomedVm(state, entry));
+  const metal = state.joinedNodes().filter((node) => node.metal);
+  const nodes = [...vms.flatMap(({ node, vmId }) => (node ? { ...node, vmId } : [])), ...metal];
+  // Without its VM, another machine may have the address of a node. The node may then get another one.
+  const runs = async (vmId: number): Promise<boolean> => {
+    const { whose, live } = await checkDeletion({ kind: 'node', vmId }, { api, owner: undefined }, 'owner');
+    if (!live) return whose.is === 'unanswered';
+    return (await readStatus(api, live.row).catch(onError([ProxmoxError], () => undefined))) !== 'stopped';
+  };
+  const found = nodes
+    .filter(({ role }) => role === 'controlplane')
+    .map(async ({ name, address, vmId }): Promise<Finding[]> => {
+      if (vmId !== 0 && !(await runs(vmId))) return [];
+      const others = await otherAuthorities(talos, address, own);
+      if (others.length === 0) return [];
+      const orStop =
+        vmId !== 0 && others.includes('Talos')
+          ? `\nIf another machine has the address ${address}, stop VM ${vmId}`
+          : '';
+      const details = { node: name, object: 'authorities', message: otherAuthoritiesText(name, others) };
+      return [blocker('other-authorities', { ...details, remedy: USE_CURRENT_SECRETS + orStop })];
+    });
+  return (await Promise.all(found)).flat();
+}

@@ -1,0 +1,44 @@
+import { isMark, ownerHash } from '@prox-ops/operations/clients/proxmox/mark';
+import type { Authorities } from '@prox-ops/operations/cluster/authorities';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
+import { valueAt } from '../../config/reading/values';
+import { plain, type StateEntry } from './deployment';
+import { type StackState, VM_TYPE } from './state';
+import { SECRETS_TYPE } from './stateEntries';
+
+type State = Pick<StackState, 'resources'>;
+
+function secretIn(state: State, ...path: string[]): string | undefined {
+  const entry = (state.resources() as StateEntry[]).find((one) => one.type === SECRETS_TYPE && one['delete'] !== true);
+  const value = valueAt(plain(entry?.outputs?.['machineSecrets']), path);
+  return typeof value === 'string' ? value : undefined;
+}
+
+/** See `ownerHash`. Undefined while the state has no Talos secrets. */
+export function ownerIn(state: State): string | undefined {
+  const id = secretIn(state, 'cluster', 'id');
+  return id === undefined ? undefined : ownerHash(id);
+}
+
+export function ownAuthorities(state: State): Authorities {
+  const certificate = (name: string): string | undefined => secretIn(state, 'certs', name, 'cert');
+  return {
+    Talos: certificate('os'),
+    Kubernetes: certificate('k8s'),
+    etcd: certificate('etcd'),
+    'the API aggregator': certificate('k8sAggregator'),
+  };
+}
+
+/** Whether the state has a mark among the tags of this VM. */
+export function hasMark({ inputs, outputs }: Pick<StateEntry, 'inputs' | 'outputs'>): boolean {
+  return [inputs?.['tags'], outputs?.['tags']].flat().some(isMark);
+}
+
+/** Keeps the provider from marking VMs that have given no proof. */
+export function unmarkedIn(state: State): Pick<RunContext, 'unmarked'> {
+  const vms = state.resources().filter((one) => one.type === VM_TYPE && !one.pendingReplacement && !hasMark(one));
+  return vms.length > 0 && ownerIn(state) !== undefined
+    ? { unmarked: vms.map(({ inputs }) => Number(inputs.vmId)) }
+    : {};
+}

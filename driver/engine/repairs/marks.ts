@@ -1,0 +1,131 @@
+import { machines, type ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
+import { guestPath, readConfig } from '@prox-ops/operations/clients/proxmox/reads';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
+import { ATTACHED, diskOfHolder, fileIn, ownerOf } from '@prox-ops/operations/dataDisk/holder';
+import { checkDeletion, type LiveVm, type Witnesses } from '@prox-ops/operations/deletion/check';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { counted } from '@prox-ops/operations/runtime/words';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { Blocked } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { editedOutputs, plain, type StateEntry } from '../deployment';
+import { doomedVm, ownVms, witnessesOf } from '../doomed';
+import { hasMark, ownerIn } from '../owner';
+import { readState, type StackState, type StateResource, VM_TYPE } from '../state';
+import { type ChangeOptions, setInState } from '../stateChange';
+
+/**
+ * Gives our mark to the VMs, templates and holders that lack it, as far as a machine proves that they are ours. That restarts
+ * nothing. What is left gets its mark in a later run.
+ * @throws Blocked if Proxmox refuses the tag, because it would also refuse the next VM of a node.
+ */
+export async function markVms(stack: Stack, options: ChangeOptions): Promise<void> {
+  const state = await readState(stack);
+  const [owner, vms] = [ownerIn(state), ownVms(state)];
+  // A write would drop the operations of a killed engine.
+  if (owner === undefined || vms.length === 0 || state.pendingOperations().length > 0) return;
+  const witnesses = await witnessesOf(stack, state);
+  const rows = await machines(witnesses.api).catch(onError([ProxmoxError], () => []));
+  const marker = new Marker(state, witnesses, rows, owner);
+  await marker.markAll((await stackConfig(stack)).cluster.name);
+  if (marker.count > 0) options.report(`marked ${counted(marker.count, 'VM')} in Proxmox as belonging to this cluster`);
+  const recorded = vms.filter((vm) => !hasMark(vm) && marker.marked.has(idOf(vm))).map(({ urn }) => urn);
+  if (recorded.length === 0) return;
+  // Otherwise the provider would remove the mark with the next edit of the tags.
+  await setInState(stack, options, (entries) =>
+    Promise.resolve(
+      entries.map((one) => (one.type === VM_TYPE && recorded.includes(one.urn) ? marked(one, owner) : one)),
+    ),
+  );
+}
+
+function idOf({ inputs }: Pick<StateEntry, 'inputs'>): number {
+  return Number(inputs?.['vmId']);
+}
+
+function marked(entry: StateEntry, owner: string): StateEntry {
+  const edit = (side: StateEntry['inputs'] = {}): Record<string, unknown> => ({
+    ...side,
+    tags: withMark((side['tags'] ?? []) as string[], owner, idOf(entry)).sort(),
+  });
+  return { ...entry, inputs: edit(entry.inputs), outputs: editedOutputs(edit(entry.outputs)) };
+}
+
+class Marker {
+  /** The ids of the VMs that have our mark in Proxmox. */
+  readonly marked: Set<number>;
+  /** How many of them have got it now. */
+  count = 0;
+
+  constructor(
+    private readonly state: StackState,
+    private readonly witnesses: Witnesses,
+    private readonly rows: ProxmoxRow[],
+    private readonly owner: string,
+  ) {
+    const own = rows.filter(({ tags, vmid }) => markedAs(tagsIn(tags), owner, vmid) === 'ours');
+    this.marked = new Set(own.map(({ vmid }) => vmid));
+  }
+
+  async markAll(cluster: string): Promise<void> {
+    const vms = ownVms(this.state);
+    const templates = vms.filter((vm) => doomedVm(this.state, vm).kind === 'template');
+    const nodes = vms.filter((vm) => !templates.includes(vm));
+    await fewAtOnce(nodes, (vm) => this.markIf(vm, 'proven'));
+    const proven = nodes.filter((vm) => this.marked.has(idOf(vm)));
+    // A template that has lost its mark may be that of another stack, which has the same name.
+    for (const vm of proven.length > 0 ? templates.filter((one) => !hasMark(one)) : [])
+      await this.markIf(vm, 'unproven');
+    for (const holder of this.rows.filter(({ vmid }) => this.isUnmarked(vmid))) {
+      const { node } = diskOfHolder(tagsIn(holder.tags), cluster) ?? {};
+      const user = proven.find((vm) => node !== undefined && doomedVm(this.state, vm).node?.name === node);
+      if (user) await this.markHolder(holder, idOf(user)).catch(onError([ProxmoxError], () => undefined));
+    }
+  }
+
+  /** A VM on a host that is offline cannot be changed. */
+  private isUnmarked(vmId: number): boolean {
+    const row = this.rows.find(({ vmid }) => vmid === vmId);
+    const isUnmarked = markedAs(tagsIn(row?.tags), this.owner, vmId) === 'none' && !this.marked.has(vmId);
+    return isUnmarked && row !== undefined && row.status !== 'unknown';
+  }
+
+  private async markIf(entry: StateResource, proof: 'proven' | 'unproven'): Promise<void> {
+    if (!this.isUnmarked(idOf(entry))) return;
+    const vm = doomedVm(this.state, entry);
+    const { whose, live } = await checkDeletion(vm, this.witnesses, 'owner');
+    const { description = '' } = plain(entry.inputs) as { description?: string };
+    const isAlike = vm.kind === 'node' || (live?.config.description ?? '').trim() === description.trim();
+    if (live && whose.is === proof && isAlike) await this.mark(live);
+  }
+
+  /** The proof of a holder is that its disk is attached to a node of ours. */
+  private async markHolder(row: ProxmoxRow, user: number): Promise<void> {
+    const { api } = this.witnesses;
+    const attached = await readConfig(api, this.rows.find(({ vmid }) => vmid === user) ?? row);
+    if (Object.keys(attached).some((key) => ATTACHED.test(key) && ownerOf(fileIn(attached[key])) === row.vmid))
+      await this.mark({ row, config: await readConfig(api, row) });
+  }
+
+  /** With the digest, Proxmox refuses the request if the VM is no longer the one that was read. */
+  private async mark({ row, config }: LiveVm): Promise<void> {
+    if (markedAs(tagsIn(config.tags), this.owner, row.vmid) !== 'none') return;
+    const tags = withMark(tagsIn(config.tags), this.owner, row.vmid).join(';');
+    const change = new URLSearchParams({ tags, digest: String(config['digest']) });
+    try {
+      await this.witnesses.api.call('PUT', `${guestPath(row)}/config?${change.toString()}`);
+      this.marked.add(row.vmid);
+      this.count += 1;
+    } catch (error) {
+      if (!(error instanceof ProxmoxError)) throw error;
+      if (error.status === 403)
+        throw new Blocked(
+          `Proxmox refuses the tag that marks VM ${row.vmid} as ours, and would refuse a new VM with that tag, too ` +
+            `(${error.message}). No node was changed.\nNext: in Proxmox, set Datacenter, Options, User Tag Access to the mode free`,
+        );
+    }
+  }
+}

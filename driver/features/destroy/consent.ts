@@ -1,0 +1,38 @@
+import type { GivenUp } from '@prox-ops/operations/runtime/consent';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
+import { Blocked, CommandError } from '../../run/exit';
+import { shellWord } from '../../run/shellWord';
+import type { Machine } from './machines';
+
+/**
+ * What the confirmation of a teardown gives up: the VMs of its table, with all that they hold.
+ * @param named the values of `--lose-vm`: names or ids.
+ * @throws Blocked for a VM with other authorities that the user has not named.
+ */
+export function givenUpInTeardown(machines: Machine[], named: string[] = []): GivenUp {
+  const words = named.flatMap((list) => list.split(',')).map((word) => word.trim());
+  const isNamedBy = ({ name, vmId }: Machine, word: string): boolean => [name, String(vmId)].includes(word);
+  const unknown = words.find((word) => !machines.some((machine) => isNamedBy(machine, word)));
+  if (unknown !== undefined)
+    throw new CommandError(
+      `--lose-vm: expected the name or id of a VM of this stack, found '${unknown}'. Nothing was changed.`,
+    );
+  const deleted = machines.filter(({ found }) => found === 'ours');
+  const others = deleted.filter(({ hasOtherAuthorities }) => hasOtherAuthorities);
+  if (others.some((machine) => !words.some((word) => isNamedBy(machine, word))))
+    throw new Blocked(
+      [
+        'Nothing was changed, because these VMs may belong to another cluster:',
+        ...others.map(({ vmId, name, evidence }) => `  VM ${vmId} (${name}): ${evidence}`),
+        `If this state is old or belongs to another build, see ${LOST_STATE}`,
+        `If you have rotated the authorities, and want to lose these VMs: ${proxOps(`destroy --lose-vm ${shellWord(others.map(({ name }) => name).join(','))}`)}`,
+      ].join('\n'),
+    );
+  return Object.fromEntries(
+    deleted.map(({ vmId, isUnmarked, hasOtherAuthorities }) => [
+      vmId,
+      { holds: 'data', ...(isUnmarked && { unmarked: true }), ...(hasOtherAuthorities && { otherAuthorities: true }) },
+    ]),
+  );
+}

@@ -1,0 +1,42 @@
+import { resolve } from 'node:path';
+import { firstAnswer } from '@prox-ops/operations/clients/session';
+import { vmText } from '@prox-ops/operations/deletion/doomed';
+import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
+import { named } from '@prox-ops/operations/runtime/words';
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { StackConfig } from '../../../config/schema';
+import { doubtText } from '../../engine/halfMade';
+import { machinesOf } from './machines';
+import type { PlannedBuild } from './planBuild';
+
+/** The question that `up` must ask before it deletes VMs without proof. Saves etcd, if that is lost. Undefined: none is needed. */
+export async function questionAboutLosses(
+  stack: Stack,
+  config: StackConfig,
+  { plan: { deletions = [] }, first }: PlannedBuild,
+): Promise<string | undefined> {
+  const doubtful = deletions.filter((one) => doubtText(one) !== '');
+  const members = first?.losesEtcd ?? [];
+  if (doubtful.length + members.length === 0) return undefined;
+  const addresses = deletions.flatMap(({ vm: { node } }) => (node && members.includes(node.name) ? node.address : []));
+  const vms = (doubtful.length > 0 ? doubtful : deletions).map(({ vm }) => vmText(vm));
+  return [
+    ...doubtful.map((one) => doubtText(one).trim()),
+    ...(members.length > 0 ? [await saveEtcd(stack, config, members, addresses)] : []),
+    `Delete ${named(vms, Infinity)}?`,
+  ].join('\n');
+}
+
+async function saveEtcd(stack: Stack, config: StackConfig, members: string[], addresses: string[]): Promise<string> {
+  const { talos } = await machinesOf(stack, config);
+  const folder = resolve(stack.workspace.workDir, config.rollout.snapshotDirectory);
+  const save = async (address: string): Promise<string> => {
+    // The snapshot would wait for minutes on a machine whose etcd has not started.
+    await talos.etcdStatus(address);
+    return keepSnapshot(talos, address, folder, { cluster: config.cluster.name, node: 'first-build', at: Date.now() });
+  };
+  return firstAnswer(addresses, save).then(
+    (file) => `The build starts again with an empty etcd. The current one is saved in ${file}.`,
+    () => `etcd may have data on ${named(members)}, and no snapshot can be saved, because it does not answer.`,
+  );
+}

@@ -1,0 +1,131 @@
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
+import { machines } from '@prox-ops/operations/clients/proxmox/guests';
+import { markedAs } from '@prox-ops/operations/clients/proxmox/mark';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
+import { checkDeletion } from '@prox-ops/operations/deletion/check';
+import { type DoomedVm, vmText } from '@prox-ops/operations/deletion/doomed';
+import { refusalOf } from '@prox-ops/operations/deletion/refusal';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { type Consent, type Contents, type GivenUp, isMore } from '@prox-ops/operations/runtime/consent';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { ended } from '@prox-ops/operations/runtime/words';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { type Deletion, doomedVm, ownVms, witnessesOf } from '../engine/doomed';
+import { ownerIn } from '../engine/owner';
+import { HEALTH_GATE_TYPE, type StackState, type StateResource, VM_TYPE } from '../engine/state';
+import { nodeOf } from '../run/urn';
+import { permissionsOf } from './permissions';
+import type { RollPlan } from './rollPlan';
+import { doubtText, type HalfMade } from '../engine/halfMade';
+
+type Plan = Pick<RollPlan, 'nodes' | 'changes'>;
+
+const { blocker, warning } = findingsAbout('proxmox');
+
+/** Asks about each VM that this plan may delete. The guard of each asks again, right before its deletion. */
+export function readDeletions(stack: Stack, state: StackState, plan: Plan): Promise<Deletion[]> {
+  const permissions = permissionsOf({ ...plan, remaining: [] });
+  const deleted = (plan.changes ?? []).filter(
+    ({ type, ops }) => type === VM_TYPE && ops.some((op) => /^(delete|replace)/.test(op)),
+  );
+  const isDoomed = ({ urn, parent }: StateResource): boolean => {
+    const node = nodeOf(urn, parent);
+    if (node === undefined) return deleted.some((change) => change.urn === urn);
+    return [permissions[node]?.upTo, permissions[node]?.inRollback].includes('delete');
+  };
+  return askAbout(stack, state, ownVms(state).filter(isDoomed), ({ node }) => {
+    if (!node) return 'nothing';
+    if (!state.isBuilt()) return 'member';
+    const isAdded = plan.nodes.some(({ name, action }) => name === node.name && action === 'add');
+    // The leave steps check what any other node holds.
+    return isAdded && !state.ofNode(node.name).some(({ type }) => type === HEALTH_GATE_TYPE) ? 'unknown' : 'data';
+  });
+}
+
+/** The same for the VMs of these nodes, in a run without a plan. */
+export function askAboutNodes(stack: Stack, state: StackState, names: string[], atMost: Contents): Promise<Deletion[]> {
+  const vms = ownVms(state).filter(({ urn, parent }) => names.includes(nodeOf(urn, parent) ?? ''));
+  return askAbout(stack, state, vms, () => atMost);
+}
+
+async function askAbout(
+  stack: Stack,
+  state: StackState,
+  entries: StateResource[],
+  limitOf: (vm: DoomedVm) => Contents,
+): Promise<Deletion[]> {
+  const owner = ownerIn(state);
+  if (entries.length === 0 || owner === undefined) return [];
+  const witnesses = await witnessesOf(stack, state);
+  const rows = (await machines(witnesses.api).catch(unreadable)) ?? [];
+  return fewAtOnce(entries, async (entry): Promise<Deletion> => {
+    const vm = doomedVm(state, entry);
+    const atMost = limitOf(vm);
+    const { tags } = rows.find(({ vmid }) => vmid === vm.vmId) ?? {};
+    // The plan of a large cluster would ask each of its machines once more.
+    if (atMost === 'data' && markedAs(tagsIn(tags), owner, vm.vmId) === 'ours')
+      return { vm, atMost, verdict: { whose: { is: 'marked', because: 'it has our mark' } } };
+    return { vm, atMost, verdict: await checkDeletion(vm, witnesses, atMost === 'data' ? 'owner' : 'all') };
+  });
+}
+
+/** The nodes that have joined a cluster although the state does not know it. */
+export function lateNodes(deletions: Deletion[]): NonNullable<DoomedVm['node']>[] {
+  return deletions.flatMap((one) => (isLate(one) ? (one.vm.node ?? []) : []));
+}
+
+function isLate({ atMost, verdict: { holds } }: Deletion): boolean {
+  return atMost === 'unknown' && holds?.hasJoined === true;
+}
+
+/** What a confirmation gives up: no more than the plan has shown. */
+export function givenUpIn(deletions: Deletion[]): GivenUp {
+  return Object.fromEntries(deletions.map((one) => [one.vm.vmId, consentTo(one)]));
+}
+
+/** Whether a plan has a doubt about a VM that the confirmed one did not show. */
+export function givesUpMore(next: Pick<RollPlan, 'deletions'>, confirmed: Pick<RollPlan, 'deletions'>): boolean {
+  const shown = (confirmed.deletions ?? []).map(doubtText);
+  return (next.deletions ?? []).map(doubtText).some((doubt) => doubt !== '' && !shown.includes(doubt));
+}
+
+function consentTo({ verdict: { whose, holds }, atMost }: Deletion): Consent {
+  const isEmpty = atMost !== 'data' && (holds?.is ?? 'nothing') === 'nothing';
+  return { holds: isEmpty ? 'nothing' : atMost, ...(['proven', 'unproven'].includes(whose.is) && { unmarked: true }) };
+}
+
+/** A blocker for each VM that must stay, and a warning for each that the user must give up without proof. */
+export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = []): Finding[] {
+  const others = deletions.filter(({ vm }) => !halfMade.some((one) => one.vm.vmId === vm.vmId));
+  return others.flatMap((deletion): Finding | [] => {
+    const { vm, verdict, atMost } = deletion;
+    const { whose, holds } = verdict;
+    const about = { ...(vm.node && { node: vm.node.name }), object: vmText(vm) };
+    if (isLate(deletion))
+      return warning('node-joined-late', {
+        ...about,
+        message: `${vm.node?.name} has joined the cluster after its run had ended: ${ended(holds?.because ?? '')}`,
+        advice: 'Its VM is not deleted as half built. The next run records the join, and then plans again.',
+      });
+    // A host that is offline has its own finding, and the guard refuses what is still unanswered by then.
+    if (whose.is === 'unanswered' && atMost !== 'unknown' && atMost !== 'member') return [];
+    // The next run lets the state forget that template. The comparison of a joined node has its own finding.
+    if (whose.is === 'foreign' && (!vm.node || atMost === 'data')) return [];
+    const refusal = refusalOf(vm, verdict, consentTo(deletion));
+    if (refusal) {
+      const isOfNode = vm.node && holds && isMore(holds.is, atMost);
+      return blocker('vm-not-deletable', { ...about, ...refusal, ...(isOfNode && { remedy: wayToKeep(holds.is) }) });
+    }
+    const doubt = doubtText(deletion);
+    return doubt === '' ? [] : warning(UNPROVEN, { ...about, message: `This run deletes ${vmText(vm)}.${doubt}` });
+  });
+}
+
+/** The code of the warning that a question must repeat. */
+export const UNPROVEN = 'vm-unproven';
+
+function wayToKeep(holds: Contents): string {
+  if (holds === 'unasked') return 'try again when Kubernetes answers';
+  return `undo that edit of the stack file, and let the node finish its join: ${proxOps('up')}\nThen make the edit again, and run ${proxOps('roll')}`;
+}

@@ -1,0 +1,203 @@
+import { ownDisks } from '../clients/proxmox/drives.js';
+import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
+import { isIdFree } from '../clients/proxmox/ids.js';
+import { markedAs, marksIn } from '../clients/proxmox/mark.js';
+import { tagsIn, uuidIn } from '../clients/proxmox/options.js';
+import { type GuestConfig, guestPath, read, readConfig, readStatus } from '../clients/proxmox/reads.js';
+import { ProxmoxError } from '../clients/proxmox/request.js';
+import { isProvenMissing } from '../clients/proxmox/volumes.js';
+import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
+import type { TalosCli } from '../clients/talos.js';
+import { answerOf } from '../cluster/authorities.js';
+import type { Contents } from '../runtime/consent.js';
+import type { DoomedVm } from './doomed.js';
+
+/** The tag of a VM that has never served, because it does not have its own system disk yet. */
+export const AWAITS_DISK = 'prox-ops-awaits-disk';
+
+/** A fact, with its evidence as a clause about the VM. */
+export interface Shown<T> {
+  is: T;
+  because: string;
+}
+
+/**
+ * - `marked`: it has our mark. `proven`: it has none, but its machine accepts our certificate. `unproven`: it has neither.
+ * - `other authorities`: nothing else speaks against it, but its machine refuses our certificate.
+ * - `foreign`: another guest has the id. `unanswered`: Proxmox does not show it.
+ */
+export type Ownership = 'gone' | 'marked' | 'proven' | 'unproven' | 'other authorities' | 'foreign' | 'unanswered';
+
+/** `hasJoined`: Kubernetes, etcd or LINSTOR knows its node. */
+export type Held = Shown<Contents> & { hasJoined?: true };
+
+export interface Verdict {
+  whose: Shown<Ownership>;
+  /** Absent: nobody has asked, or the VM is not ours. */
+  holds?: Held;
+  /** Where the VM is, and its options. Absent if Proxmox has not shown them. */
+  live?: LiveVm;
+}
+
+export interface LiveVm {
+  row: ProxmoxRow;
+  config: GuestConfig;
+}
+
+export interface Witnesses {
+  api: Pick<ProxmoxWriter, 'call' | 'untilUnlocked'>;
+  /** See `ownerHash`. Undefined for a state without Talos secrets, and in steps that an earlier release has stored. */
+  owner: string | undefined;
+  /** Only a node needs these two. */
+  talos?: Pick<TalosCli, 'maintenanceStatus' | 'specs' | 'systemUuid'> | undefined;
+  /** What its cluster knows of the node. Undefined: nothing. */
+  askCluster?: ((vm: DoomedVm) => Promise<Held | undefined>) | undefined;
+}
+
+/** What the machine in a VM has answered. `off`: it was not asked. */
+type Machine = 'off' | 'ours' | 'new' | 'other' | 'silent';
+
+type Seen = LiveVm & { machine: Machine };
+
+/**
+ * The one check before a VM is deleted: whose is it, and what does it hold? It asks Proxmox, the machine and the cluster,
+ * and never the state. Changes nothing.
+ * @param asks `owner` if the contents are given up anyway.
+ */
+export async function checkDeletion(
+  vm: DoomedVm,
+  witnesses: Witnesses,
+  asks: 'owner' | 'all' = 'all',
+): Promise<Verdict> {
+  try {
+    const live = await readVm(witnesses.api, vm.vmId);
+    if ('is' in live) return { whose: live };
+    const stranger = whyNotOurs(vm, live.config, witnesses.owner);
+    if (stranger !== undefined) return { whose: { is: 'foreign', because: stranger }, live };
+    const seen = { ...live, machine: await askMachine(vm, live, witnesses) };
+    const whose = ownership(vm, seen, witnesses.owner);
+    if (asks === 'owner' || whose.is === 'other authorities') return { whose, live };
+    return { whose, live, holds: await contents(vm, seen, witnesses) };
+  } catch (error) {
+    if (!(error instanceof ProxmoxError)) throw error;
+    return { whose: { is: 'unanswered', because: error.message } };
+  }
+}
+
+/** The list omits containers, and guests that the token may not see. So a VM is gone only if its id is free. */
+async function readVm(api: Witnesses['api'], vmId: number): Promise<LiveVm | Shown<Ownership>> {
+  const rows = await machines(api);
+  const row = rows.find(({ vmid }) => vmid === vmId);
+  if (!row) {
+    if (await isIdFree(api, vmId)) return { is: 'gone', because: 'its id is free' };
+    if (rows.length === 0)
+      return { is: 'unanswered', because: `Proxmox lists no VM, although the id ${vmId} is in use` };
+    return { is: 'foreign', because: 'it is a container, or the API token may not read it' };
+  }
+  const config = await readConfig(api, row);
+  // A clone gets its name and tags after its first disk.
+  if (config.name !== undefined || config.lock === undefined) return { row, config };
+  await api.untilUnlocked(guestPath(row));
+  return { row, config: await readConfig(api, row) };
+}
+
+/** Undefined if neither its name, kind, UUID nor mark speaks against it. That alone is no proof. */
+export function whyNotOurs(vm: DoomedVm, config: GuestConfig, owner: string | undefined): string | undefined {
+  const { name, template } = config;
+  const tags = tagsIn(config.tags);
+  const mark = markedAs(tags, owner, vm.vmId);
+  if (vm.name !== undefined && name !== vm.name) return `it is ${name ?? 'a VM without a name'}`;
+  if (mark === 'other cluster') return 'it has the mark of a cluster with other secrets';
+  const isTemplate = Number(template) === 1;
+  if (isTemplate && vm.kind !== 'template') return 'it is a template';
+  if (!isTemplate && vm.kind === 'template' && !vm.isHalfMade) return 'it is no template';
+  if (isBareClone(vm, config)) return undefined;
+  if (mark === 'copy') return `it is a copy of VM ${marksIn(tags)[0]?.vmId}`;
+  const uuid = uuidIn(config['smbios1']);
+  return [undefined, uuid].includes(vm.uuid?.toLowerCase()) ? undefined : `it has the UUID ${uuid ?? '(none)'}`;
+}
+
+/** Until it is configured, a clone has the tags of its template, and a random UUID. */
+function isBareClone({ kind, isHalfMade, uuid }: DoomedVm, config: GuestConfig): boolean {
+  const tags = tagsIn(config.tags);
+  if (kind === 'disk copy') return tags.includes('template');
+  const isCopyOfNode = marksIn(tags).length > 0 && !tags.includes('template');
+  return isHalfMade === true && kind === 'node' && !isCopyOfNode && uuidIn(config['smbios1']) !== uuid?.toLowerCase();
+}
+
+/** Only an answer with the VM's UUID counts: another machine may have the address. */
+async function askMachine({ node }: DoomedVm, { row, config }: LiveVm, { api, talos }: Witnesses): Promise<Machine> {
+  if (!node || (await readStatus(api, row)) === 'stopped') return 'off';
+  if (!talos) return 'silent';
+  const { address } = node;
+  const isThisVm = (uuid: unknown): boolean => String(uuid).toLowerCase() === uuidIn(config['smbios1']);
+  const answer = await answerOf(talos, address, () => talos.specs(address, 'systeminformation'));
+  if (answer.machine === 'of other authority') return 'other';
+  if (answer.machine === 'ours') return isThisVm(answer.value[0]?.['uuid']) ? 'ours' : 'silent';
+  if (answer.machine === 'silent') return 'silent';
+  return (await talos.systemUuid(address).then(isThisVm, () => false)) ? 'new' : 'silent';
+}
+
+function ownership({ vmId, node }: DoomedVm, { config, machine }: Seen, owner: string | undefined): Shown<Ownership> {
+  if (machine === 'other')
+    return {
+      is: 'other authorities',
+      because: `the machine at ${node?.address} refuses the certificate of this state`,
+    };
+  if (markedAs(tagsIn(config.tags), owner, vmId) !== 'none') return { is: 'marked', because: 'it has our mark' };
+  if (machine === 'ours') return { is: 'proven', because: 'its machine accepts our certificate' };
+  return { is: 'unproven', because: node ? `it has no mark, and ${MACHINE[machine]}` : 'it has no mark' };
+}
+
+const MACHINE: Record<Machine, string> = {
+  off: 'it is off',
+  new: 'its machine is in maintenance mode',
+  ours: 'its machine has a configuration',
+  other: 'its machine has other authorities',
+  silent: 'its machine does not answer',
+};
+
+async function contents(vm: DoomedVm, seen: Seen, { api, askCluster }: Witnesses): Promise<Held> {
+  const { row, config, machine } = seen;
+  for (const { key, volume } of furtherDisks(vm, config))
+    // A holder may still list a disk that was moved to another storage.
+    if (vm.kind !== 'holder' || !(await isProvenMissing(api, row.node, volume)))
+      return { is: 'data', because: `it has the disk ${key} (${volume})` };
+  if (!vm.node) return { is: 'nothing', because: 'it has no disk with data' };
+  if (machine === 'new') return { is: 'nothing', because: MACHINE.new };
+  const past = await readPast(api, row);
+  if (past === 'restored') return { is: 'data', because: 'it was restored from a backup or a snapshot' };
+  const isUnfinished = isBareClone(vm, config) || tagsIn(config.tags).includes(AWAITS_DISK);
+  const isUnused = machine === 'off' && past !== 'started';
+  const neverStarted = { is: 'nothing', because: 'it has never started' } as const;
+  if (isUnused && isUnfinished) return neverStarted;
+  const known = await askCluster?.(vm);
+  if (known?.hasJoined) return known;
+  if (isUnused && past === 'never started') return neverStarted;
+  // The engine configures a machine only after it has recorded the VM.
+  if (machine === 'ours' && vm.isHalfMade) return { is: 'member', because: MACHINE.ours };
+  const because = [MACHINE[machine], known?.because ?? []].flat().join(', and ');
+  return { is: known?.is ?? 'unknown', because };
+}
+
+/** The disks that Proxmox would delete with the VM, besides those that it was made with. */
+export function furtherDisks({ vmId, disks }: DoomedVm, config: GuestConfig): ReturnType<typeof ownDisks> {
+  // While its system disk is swapped, the other one is listed as unused.
+  const isSwapped = tagsIn(config.tags).includes(AWAITS_DISK);
+  return ownDisks(config, vmId).filter(
+    ({ key }, index) => (disks ? !disks.includes(key) : index > 0) && !(isSwapped && key.startsWith('unused')),
+  );
+}
+
+/** What the tasks of its host show since the previous VM with this id was deleted. The list may lack older tasks. */
+async function readPast(
+  api: Witnesses['api'],
+  { node, vmid }: ProxmoxRow,
+): Promise<'restored' | 'started' | 'never started' | 'unknown'> {
+  const tasks = await read<{ type: string; status?: string }[]>(api, `/nodes/${node}/tasks?vmid=${vmid}&limit=500`);
+  const done = tasks.filter(({ status = '' }) => /^(OK|WARNINGS)/.test(status)).map(({ type }) => type);
+  const since = done.includes('qmdestroy') ? done.slice(0, done.indexOf('qmdestroy')) : done;
+  if (since.some((type) => type === 'qmrestore' || type === 'qmrollback')) return 'restored';
+  if (since.includes('qmstart')) return 'started';
+  return done.includes('qmdestroy') ? 'never started' : 'unknown';
+}

@@ -1,0 +1,81 @@
+import { USE_CURRENT_SECRETS } from '../cluster/authorities.js';
+import { type Consent, isMore } from '../runtime/consent.js';
+import { PreconditionFailed, type Refusal } from '../runtime/errors.js';
+import { proxOps } from '../runtime/remedy.js';
+import { ended } from '../runtime/words.js';
+import { checkDeletion, type LiveVm, type Verdict, type Witnesses } from './check.js';
+import { type DoomedVm, vmText } from './doomed.js';
+import { guestPath, readStatus } from '../clients/proxmox/reads.js';
+import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
+
+/** Why a VM with this verdict must stay. Undefined if the plan has given up all that speaks against its deletion. */
+export function refusalOf(
+  vm: DoomedVm,
+  { whose, holds }: Verdict,
+  consent: Consent,
+): (Refusal & { remedy: string }) | undefined {
+  const kept = (why: string, because: string): string =>
+    `${vmText(vm)} is not deleted, because ${why}: ${ended(because)}`;
+  const plansAgain = `let prox-ops look at that VM, and ask before it deletes anything: ${proxOps('up')}`;
+  if (whose.is === 'unanswered')
+    return {
+      message: kept('Proxmox does not show whose it is', whose.because),
+      remedy: 'try again when Proxmox answers',
+    };
+  if (whose.is === 'foreign')
+    return {
+      message: kept('another VM has its id now', whose.because),
+      remedy:
+        vm.kind === 'template' ? `let the state forget the template: ${proxOps('up')}` : 'find out whose VM it is',
+    };
+  if (whose.is === 'other authorities' && !consent.otherAuthorities)
+    return {
+      message: kept('it may belong to another cluster', whose.because),
+      remedy: `${USE_CURRENT_SECRETS}\nIf another machine has that address, stop VM ${vm.vmId}`,
+    };
+  if (whose.is === 'unproven' && !consent.unmarked)
+    return { message: kept('nothing proves that it belongs to this cluster', whose.because), remedy: plansAgain };
+  if (!holds || !isMore(holds.is, consent.holds)) return undefined;
+  const remedy = vm.node ? plansAgain : 'give that disk to another VM (Disk Action, Reassign Owner), or remove it';
+  return { message: kept('it may hold data', holds.because), remedy };
+}
+
+/**
+ * Call right before a VM is deleted.
+ * @returns where it is. Undefined if it is gone. @throws PreconditionFailed if it must stay.
+ */
+export async function requireDeletable(
+  vm: DoomedVm,
+  witnesses: Witnesses,
+  consent: Consent,
+): Promise<LiveVm | undefined> {
+  const verdict = await checkDeletion(vm, witnesses, consent.holds === 'data' ? 'owner' : 'all');
+  const refusal = refusalOf(vm, verdict, consent);
+  if (refusal) throw new PreconditionFailed(refusal);
+  return verdict.live;
+}
+
+/**
+ * Deletes a VM that no provider deletes.
+ * @returns its host. Undefined if it was gone already. @throws PreconditionFailed if it must stay.
+ */
+export async function deleteVm(
+  vm: DoomedVm,
+  witnesses: Witnesses & { api: Pick<ProxmoxWriter, 'task'> },
+  consent: Consent,
+): Promise<string | undefined> {
+  const { api } = witnesses;
+  const live = await requireDeletable(vm, witnesses, consent);
+  if (!live) return undefined;
+  const { row, config } = live;
+  const path = guestPath(row);
+  if (config.lock !== undefined) {
+    // The task may be a restore, which changes the answer.
+    await api.untilUnlocked(path);
+    if (!(await requireDeletable(vm, witnesses, consent))) return undefined;
+  }
+  if (vm.kind === 'holder') await api.call('PUT', `${path}/config?protection=0`);
+  if ((await readStatus(api, row)) !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);
+  await api.task(row.node, 'DELETE', path);
+  return row.node;
+}

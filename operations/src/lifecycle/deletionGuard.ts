@@ -1,0 +1,78 @@
+import { isDeepStrictEqual } from 'node:util';
+import { ProxmoxWriter } from '../clients/proxmox/writer.js';
+import { connect } from '../clients/session.js';
+import { TalosCli } from '../clients/talos.js';
+import type { Witnesses } from '../deletion/check.js';
+import type { DoomedVm } from '../deletion/doomed.js';
+import { requireDeletable } from '../deletion/refusal.js';
+import { realClock } from '../runtime/clock.js';
+import { type Consent, NO_CONSENT } from '../runtime/consent.js';
+import type { ClusterAccess } from '../runtime/contract.js';
+import { type Processes, realProcesses } from '../runtime/processes.js';
+import { type Environment, runContext } from '../runtime/runContext.js';
+import { isTornDown } from '../runtime/teardown.js';
+import { permissionIn, requirePermission } from '../step/permitted.js';
+import { inCluster } from '../vm/inCluster.js';
+import { type Provider, storingAccessOnce, withoutTrace } from './providers.js';
+import { hasLeft } from './successors.js';
+
+/** Inputs of the resource that guards a VM or template. */
+export interface GuardInputs {
+  /** Output of the VM resource: its id. When it changes, the VM is replaced, and its guard with it. */
+  vm: string;
+  guarded: Omit<DoomedVm, 'vmId'>;
+  access: ClusterAccess;
+}
+
+export interface GuardDeps {
+  env: Environment;
+  processes: Pick<Processes, 'endWithEngine' | 'engineDestroys'>;
+  witnesses: (access: ClusterAccess) => Witnesses;
+}
+
+function realWitnesses(access: ClusterAccess): Witnesses {
+  const { proxmoxEndpoint, proxmoxToken, talosconfig, controlPlanes, owner } = access;
+  // Only a half-made VM needs the lease, and it has no guard.
+  const cluster = { connect: () => connect(access, realClock, { patient: false }), controlPlanes, leaseNamespace: '' };
+  return {
+    api: new ProxmoxWriter(proxmoxEndpoint, proxmoxToken, realClock),
+    talos: new TalosCli(talosconfig),
+    askCluster: (vm) => inCluster(cluster, vm),
+    owner,
+  };
+}
+
+/**
+ * The provider of VMs deletes whatever has the id. This resource depends on its VM, so the engine deletes it right before the
+ * VM, and its delete is the deletion check. States store the path of this file and the name of this function.
+ */
+export function deletionGuardProvider(
+  { env, processes, witnesses }: GuardDeps = { env: process.env, processes: realProcesses, witnesses: realWitnesses },
+): Provider<GuardInputs> {
+  const consentTo = ({ vm, guarded, access }: GuardInputs): Consent => {
+    const { givenUp } = runContext(env);
+    if (givenUp) return givenUp[vm] ?? NO_CONSENT;
+    // The user of a direct `pulumi up` has confirmed no loss. The leave steps have shown that there is none.
+    const isGivenUp = isTornDown(access.clusterName, env, processes) || hasLeft(guarded.node?.name);
+    return isGivenUp ? { holds: 'data' } : NO_CONSENT;
+  };
+  return storingAccessOnce(env, {
+    create: (inputs) => {
+      processes.endWithEngine();
+      return Promise.resolve({ id: inputs.vm, outs: inputs });
+    },
+    diff: (_id, olds, news) => {
+      processes.endWithEngine();
+      if (olds.vm !== news.vm) return Promise.resolve({ changes: true, replaces: ['vm'], deleteBeforeReplace: true });
+      const keys = ['guarded', 'access', '__provider'] as (keyof GuardInputs)[];
+      return Promise.resolve({ changes: keys.some((key) => !isDeepStrictEqual(olds[key], news[key])) });
+    },
+    update: (_id, _olds, news) => Promise.resolve({ outs: news }),
+    delete: (_id, inputs) =>
+      withoutTrace(async () => {
+        const { vm, guarded, access } = inputs;
+        if (guarded.node) requirePermission(guarded.node.name, 'delete', permissionIn(env, guarded.node.name));
+        await requireDeletable({ ...guarded, vmId: Number(vm) }, witnesses(access), consentTo(inputs));
+      }),
+  });
+}

@@ -1,0 +1,66 @@
+import type { Kubernetes } from '../clients/kubernetes.js';
+import { holds, type Node } from '../clients/kubernetesObjects.js';
+import { firstAnswer, type Session } from '../clients/session.js';
+import type { Held } from '../deletion/check.js';
+import type { DoomedVm } from '../deletion/doomed.js';
+import { readLeaseRecord } from '../lease/leaseRecord.js';
+import { messageOf } from '../runtime/errors.js';
+import { entryOf, STEP } from '../runtime/table.js';
+import { counted } from '../runtime/words.js';
+import { isDiskful, sameName } from '../storage/linstor/rules.js';
+
+/** The cluster that a VM may be a node of. */
+export interface AskedCluster {
+  connect: () => Promise<Pick<Session, 'kubernetes' | 'linstor'> & { talos: Pick<Session['talos'], 'etcdMembers'> }>;
+  /** Their addresses. */
+  controlPlanes: string[];
+  leaseNamespace: string;
+}
+
+/** Last phases of a drained node whose VM was about to be recreated, or has been. Earlier versions wrote the step. */
+const AROUND_THE_VM: string[] = [entryOf(STEP.NodeReady).leaving, entryOf(STEP.NodeReady).joining, STEP.NodeReady];
+
+/** What Kubernetes, etcd and LINSTOR know of the node in a VM. Undefined: nothing. Never throws. */
+export async function inCluster(cluster: AskedCluster, vm: DoomedVm): Promise<Held | undefined> {
+  try {
+    const known = await ask(cluster, vm);
+    return known && { ...known, hasJoined: true };
+  } catch (error) {
+    return { is: 'unasked', because: `its cluster does not answer (${messageOf(error)})` };
+  }
+}
+
+async function ask(cluster: AskedCluster, { node, uuid, isHalfMade }: DoomedVm): Promise<Held | undefined> {
+  if (!node) return undefined;
+  const { name, role } = node;
+  const { kubernetes, linstor, talos } = await cluster.connect();
+  // While a run replaces the node, these records are those of its previous VM.
+  const lease = isHalfMade && (await readLeaseRecord(kubernetes, cluster.leaseNamespace));
+  if (lease?.inProgress.some((one) => one.node === name && AROUND_THE_VM.includes(one.step))) return undefined;
+  const known = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).find(
+    ({ metadata, status }) =>
+      metadata.name === name || (uuid !== undefined && status?.nodeInfo?.systemUUID?.toLowerCase() === uuid),
+  );
+  if (known) {
+    const serves = holds(known, 'Ready') && (await isInUse(kubernetes));
+    return { is: serves ? 'data' : 'member', because: `it is the Kubernetes node ${known.metadata.name}` };
+  }
+  const members =
+    role === 'controlplane' ? await firstAnswer(cluster.controlPlanes, (one) => talos.etcdMembers(one)) : [];
+  if (members.some(({ hostname }) => hostname === name)) return { is: 'member', because: 'it is a member of etcd' };
+  const replicas = ((await linstor?.resources()) ?? []).filter(
+    (one) => sameName(one.node_name, name) && isDiskful(one),
+  );
+  return replicas.length > 0
+    ? { is: 'data', because: `LINSTOR has ${counted(replicas.length, 'replica')} on it` }
+    : undefined;
+}
+
+/** Whether the cluster has volumes, or pods of a user. */
+export async function isInUse(kubernetes: Kubernetes): Promise<boolean> {
+  const lists = await Promise.all([
+    kubernetes.list('/api/v1/persistentvolumes'),
+    kubernetes.list('/api/v1/pods', { fieldSelector: 'metadata.namespace!=kube-system,status.phase!=Pending' }),
+  ]);
+  return lists.some((items) => items?.length !== 0);
+}

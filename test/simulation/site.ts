@@ -121,6 +121,7 @@ export class SimulatedSite implements Site {
   private describeWholeStack(): void {
     const { world, backend } = this;
     backend.isWhole = world.showsOptions = true;
+    backend.hasSecrets = world.proxmox !== undefined;
     // On the lab's Proxmox, the first build takes time.
     if (world.proxmox) return;
     backend.entries = new WholeStack(this, withoutRequests(world), {}, undefined, {}).built();

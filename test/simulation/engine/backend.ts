@@ -2,6 +2,7 @@ import type { Deployment } from '@pulumi/pulumi/automation';
 import type { Process } from '../process';
 import { schematicOf } from '../world/machines';
 import type { Entry, Pending } from './model';
+import { ownerHash } from '@prox-ops/operations/clients/proxmox/mark';
 
 export const PREFIX = 'urn:pulumi:simulated::prox-ops';
 
@@ -11,6 +12,18 @@ const SHARED = [
   { type: 'talos:machine/bootstrap:Bootstrap', name: 'bootstrap' },
   { type: 'talos:imageFactory/schematic:Schematic', name: 'schematic-standard', id: schematicOf('standard') },
 ].map(({ name, ...entry }) => ({ urn: `${PREFIX}::${entry.type}::${name}`, inputs: {}, ...entry }));
+
+/** Talos' id of the cluster, from which its VMs get their mark. */
+const CLUSTER_ID = 'c2ltdWxhdGVk';
+export const OWNER = ownerHash(CLUSTER_ID);
+
+const SECRETS_TYPE = 'talos:machine/secrets:Secrets';
+const SECRETS = {
+  urn: `${PREFIX}::${SECRETS_TYPE}::secrets`,
+  type: SECRETS_TYPE,
+  inputs: {},
+  outputs: { machineSecrets: { cluster: { id: CLUSTER_ID } } },
+};
 
 export interface Lock {
   id: string;
@@ -25,9 +38,12 @@ export class Backend {
   locks: Lock[] = [];
   /** Its entries are those of `WholeStack`, which has its own bootstrap and schematic. */
   isWhole = false;
+  /** It has the Talos secrets, so its VMs have marks and guards. Only the lab's Proxmox can answer their questions. */
+  hasSecrets = false;
   private count = 0;
 
-  private get shared(): typeof SHARED {
+  private get shared(): object[] {
+    if (this.hasSecrets) return [...SHARED.slice(0, 1), SECRETS];
     return this.isWhole ? SHARED.slice(0, 1) : SHARED;
   }
 

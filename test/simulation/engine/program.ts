@@ -19,7 +19,7 @@ import { schematicOf } from '../world/machines';
 import { configurationOf } from '../world/settings';
 import { stepPortsOf, type StepPorts } from '../world/stepPorts';
 import type { World } from '../world/world';
-import { PREFIX } from './backend';
+import { OWNER, PREFIX } from './backend';
 import { type Goal, type Provider, UNKNOWN } from './model';
 import { configurationProvider, vmProvider } from './providers';
 
@@ -86,7 +86,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
   const keeps = world.keepsDisks && node.hardware.dataDisk !== undefined && { keepsDataDisk: true as const };
   const common = {
     node: { ...targetOf(node), ...keeps },
-    access: accessOf(config, plan),
+    access: { ...accessOf(config, plan), ...(world.proxmox && { owner: OWNER }) },
     settings: stepSettings(config),
   };
   const isWhole = host.schematic !== undefined;

@@ -7,6 +7,7 @@ import { previewCreation } from '../proxmox/vmPlugin';
 import { Process } from '../process';
 import { EngineModel, type Goal, type Step } from './model';
 import { describeNodes, TOKEN, VM_TYPE } from './program';
+import { targeted } from './targets';
 import { WholeStack } from './wholeStack';
 
 /** Milliseconds that a provider's process lives on when its engine was killed. */
@@ -147,13 +148,6 @@ export class SimulatedStack {
       backend.pending = model.pending;
     });
   }
-}
-
-/** The replacement of a VM also reaches what depends on it and is no target. */
-function targeted(model: EngineModel, goals: Goal[], target: string[]): Goal[] {
-  const vm = goals.filter(({ type, urn }) => type === VM_TYPE && target.includes(urn));
-  const isReplaced = model.preview(vm).some(({ op }) => op === 'replace');
-  return goals.filter(({ urn, ids }) => target.includes(urn) || (isReplaced && ids !== undefined));
 }
 
 const IDLE = { show: () => undefined, work: () => Promise.resolve(), mayContinue: () => true };

@@ -1,4 +1,5 @@
-import type { Entry, Goal } from './model';
+import type { EngineModel, Entry, Goal } from './model';
+import { VM_TYPE } from './program';
 
 /*
  * What the real engine refuses in a targeted update. test/engine/targets.test.ts shows the same refusals with the real one.
@@ -35,4 +36,11 @@ export function refuseBrokenState(entries: Entry[]): void {
   for (const { urn, dependencies = [] } of entries)
     for (const needed of dependencies.filter((one) => !entries.some((entry) => entry.urn === one)))
       throw new Error(`snapshot integrity failure: resource ${urn}'s dependency ${needed} refers to missing resource`);
+}
+
+/** The replacement of a VM also reaches what depends on it and is no target. */
+export function targeted(model: EngineModel, goals: Goal[], target: string[]): Goal[] {
+  const vm = goals.filter(({ type, urn }) => type === VM_TYPE && target.includes(urn));
+  const isReplaced = model.preview(vm).some(({ op }) => op === 'replace');
+  return goals.filter(({ urn, ids }) => target.includes(urn) || (isReplaced && ids !== undefined));
 }

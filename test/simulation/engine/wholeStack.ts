@@ -12,7 +12,8 @@ import { PREFIX } from './backend';
 import { type EngineModel, type Entry, type Goal, type Provider, type Step, UNKNOWN } from './model';
 import { describeNodes, NODE_TYPE, planFor, VM_TYPE } from './program';
 import { vmProvider } from './providers';
-import { deletions, refuseBrokenState, refuseTargets } from './targets';
+import { deletions, refuseBrokenState, refuseTargets, targeted } from './targets';
+import { guardProvider } from '../proxmox/deletionGuard';
 
 const { describeImage } = product('build/config/plan');
 const { schematicText } = product('build/config/nodes/variants');
@@ -32,6 +33,7 @@ const ORDER = [
   'DataDisk',
   'NodeIdentity',
   'VmLegacy',
+  'DeletionGuard',
   'DataDiskSize',
   'ConfigurationApply',
   'Bootstrap',
@@ -78,7 +80,8 @@ export class WholeStack {
       ...run,
       onlyNodes: names,
     });
-    const resources = world.proxmox && new ProxmoxResources(world, world.proxmox, { process, env, replace, config });
+    const resources =
+      world.proxmox && new ProxmoxResources(world, world.proxmox, { process, env, replace, config, plan });
     this.resources = resources;
     this.disks = nodes.flatMap((node) => resources?.dataDisks(node, schematic) ?? []);
     this.describe = () =>
@@ -102,6 +105,12 @@ export class WholeStack {
     return (this.described ??= this.describe());
   }
 
+  /** What no node has. A template is replaced together with its guard. */
+  private get chains(): Goal[][] {
+    const all = [...this.shared, ...this.disks];
+    return all.filter(({ ids }) => !ids).map((goal) => [goal, ...all.filter(({ ids }) => ids?.['vm'] === goal.urn)]);
+  }
+
   private get goals(): Goal[] {
     return [...this.shared, ...this.disks, ...this.nodes.flat()];
   }
@@ -120,7 +129,7 @@ export class WholeStack {
       type: old.type,
       old,
     }));
-    return [...[...this.shared, ...this.disks].flatMap((goal) => model.preview([goal])), ...ofNodes, ...deleted];
+    return [...this.chains.flatMap((chain) => model.preview(chain)), ...ofNodes, ...deleted];
   }
 
   /** @param updateNodes runs the chains of the nodes. @throws the error of the engine. */
@@ -128,10 +137,9 @@ export class WholeStack {
     await this.compareDisks(model);
     const { targets, goals } = this;
     const before = inOrder(model.entries);
-    const isTarget = ({ urn }: Goal): boolean => targets?.includes(urn) ?? true;
     if (targets) refuseTargets(before, goals, targets);
     try {
-      for (const goal of [...this.shared, ...this.disks].filter(isTarget)) await model.update([goal]);
+      for (const chain of this.chains) await model.update(targets ? targeted(model, chain, targets) : chain);
       if (this.resources?.readVolumes(model.entries) === true) this.described = undefined;
       await updateNodes();
       for (const old of deletions(before, inOrder(model.entries), goals, targets))
@@ -195,7 +203,7 @@ export class WholeStack {
       const { resources } = this;
       if (!resources) return [image, template];
       const file = resources.image(planned, schematic, image);
-      return [file, resources.template(planned, file, template)];
+      return [file, ...resources.template(planned, file, template)];
     });
     return [...new Map(goals.map((goal) => [goal.urn, goal])).values()];
   }
@@ -219,6 +227,7 @@ export class WholeStack {
     const { world } = this.site;
     const { clock, deps } = stepPortsOf(world, this.process);
     const ctx = { clock, report: (line: string) => world.tell(line) };
+    if (type.endsWith('DeletionGuard')) return guardProvider(world, this.process);
     if (type === VM_TYPE && this.resources) return this.resources.deleter();
     if (type === VM_TYPE)
       return inputs['template'] ? this.templateProvider() : vmProvider(world, this.process, undefined as never, false);

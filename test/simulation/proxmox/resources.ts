@@ -5,9 +5,9 @@ import { noteDataDisk } from '@prox-ops/operations/lifecycle/successors';
 import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { PREFIX } from '../engine/backend';
+import { OWNER, PREFIX } from '../engine/backend';
 import { type Entry, type Goal, type Provider, UNKNOWN } from '../engine/model';
-import { NODE_TYPE, VM_TYPE } from '../engine/program';
+import { accessOf, NODE_TYPE, VM_TYPE } from '../engine/program';
 import { refuseUnplanned } from '../engine/providers';
 import { differingPaths, touches } from '../engine/vmDiff';
 import { checkNewSettings } from '../oneNodeFirst';
@@ -16,7 +16,11 @@ import { product } from '../product';
 import type { World } from '../world/world';
 import type { Hosts } from './hosts';
 import { pluginProvider } from './vmPlugin';
+import type { GuardInputs } from '@prox-ops/operations/lifecycle/deletionGuard';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
+import { guardGoal, guardProvider } from './deletionGuard';
 
+const { guardedNode, ignoredTags, markedTags } = product('build/components/nodeVm');
 const { DELETES_ONLY_ITSELF, ignoredPaths, nodeDescription, nodeVmArgs, recordedHardware, replacingPaths } =
   product('build/components/nodeVm');
 const { needsOf, nextVmOf } = product('build/config/machines/vmHardware');
@@ -45,7 +49,13 @@ export class ProxmoxResources {
   constructor(
     private readonly world: World,
     private readonly hosts: Hosts,
-    private readonly run: { process: Process; env: Process['env']; replace: string[]; config: StackConfig },
+    private readonly run: {
+      process: Process;
+      env: Process['env'];
+      replace: string[];
+      config: StackConfig;
+      plan: ClusterPlan;
+    },
   ) {}
 
   /** An image is downloaded at once. */
@@ -62,25 +72,34 @@ export class ProxmoxResources {
   }
 
   /** As components/nodeTemplates.ts. */
-  template(template: ClusterPlan['templates'][number], image: Goal, plain: Goal): Goal {
-    const { config, process } = this.run;
+  template(template: ClusterPlan['templates'][number], image: Goal, plain: Goal): Goal[] {
+    const { config, process, env } = this.run;
     const importFrom = `local:import/${String(image.inputs['fileName'])}.raw`;
     const inputs = {
       ...plain.inputs,
       ...DELETES_ONLY_ITSELF,
-      ...{ tags: ['prox-ops', 'template'], started: false, onBoot: false, bootOrders: ['scsi0'] },
+      tags: markedTags(['prox-ops', 'template'], known(OWNER), template.vmId),
+      ...{ started: false, onBoot: false, bootOrders: ['scsi0'] },
       ...{ machine: 'q35', scsiHardware: 'virtio-scsi-single', cdrom: { fileId: 'none', interface: 'ide3' } },
       networkDevices: [{ bridge: placeOf(config, template, 'bridge') }],
       disks: [{ interface: 'scsi0', datastoreId: placeOf(config, template, 'storage'), size: 10, importFrom }],
     };
     const replaceOnChanges = ['description', 'disks[0].importFrom', 'disks[0].datastoreId'];
-    const provider = pluginProvider(this.hosts, process, { ignoreChanges: ['disks[0].speed'], replaceOnChanges });
+    const ignoreChanges = ['disks[0].speed', ...ignoredTags(template.vmId, runContext(env))];
+    const provider = pluginProvider(this.hosts, process, { ignoreChanges, replaceOnChanges });
     // As its hook, but the simulation has no image factory to download from.
     const create: Provider['create'] = async (given) => {
       if (!this.hosts.cluster.site.volumes.find(importFrom, template.host)) await image.provider.create(image.inputs);
       return provider.create(given);
     };
-    return { ...plain, inputs, provider: { ...provider, create } };
+    const goal = { ...plain, inputs, provider: { ...provider, create } };
+    return [goal, this.guard(goal, { kind: 'template', name: template.name })];
+  }
+
+  private guard(vm: Goal, guarded: GuardInputs['guarded']): Goal {
+    const { config, plan, process } = this.run;
+    const access = { ...accessOf(config, plan), owner: OWNER };
+    return guardGoal(vm, { guarded, access }, guardProvider(this.world, process));
   }
 
   dataDisks(node: NodePlan, schematic: string): Goal[] {
@@ -102,7 +121,7 @@ export class ProxmoxResources {
         stored((await real.update('', this.withAccess(olds), this.withAccess(inputs))).outs),
       delete: () => Promise.resolve(),
     };
-    const inputs = { order: { ...order, description }, volume: '' };
+    const inputs = { order: { ...order, owner: OWNER, description }, volume: '' };
     return { urn, type: DATA_DISK_TYPE, parent: `${PREFIX}::${NODE_TYPE}::${name}`, inputs, provider };
   }
 
@@ -132,17 +151,21 @@ export class ProxmoxResources {
   ofNode(goals: Goal[], node: NodePlan, schematic: string): Goal[] {
     const volumes = node.dataDisks.map(({ slot }) => this.volumes.get(holderName({ node: node.name, slot })) ?? '');
     const args = nodeVmArgs(this.run.config, node, known(schematic), volumes.map(known));
-    const vm = JSON.parse(JSON.stringify(args)) as Inputs;
+    const tags = markedTags(args.tags as string[], known(OWNER), node.vmId);
+    const vm = JSON.parse(JSON.stringify({ ...args, tags })) as Inputs;
     return goals.flatMap((goal): Goal[] => {
       if (goal.type === VM_TYPE)
         return [
           { ...goal, inputs: vm, provider: this.vmProvider(node, goal.urn) },
+          this.guard(goal, guardedNode(node)),
           ...node.dataDisks.map((disk) => this.size(node, disk, goal)),
         ];
       if (goal.urn.endsWith('-config')) return [node.awaitsDisk ? this.withSystemDisk(goal, node) : goal];
       const target = { ...(goal.inputs['node'] as { keepsDataDisk?: true }) };
       if (volumes.length === 0 || volumes.includes('')) delete target.keepsDataDisk;
-      const hardware = 'hardware' in goal.inputs && { hardware: recordedHardware(node, vm as never) };
+      const hardware = 'hardware' in goal.inputs && {
+        hardware: recordedHardware(node, { ...vm, tags: args.tags } as never),
+      };
       const needs = goal.urn.endsWith('-identity') && { needs: needsOf(this.run.config, node, volumes) };
       return [{ ...goal, inputs: { ...goal.inputs, node: target, ...hardware, ...needs } }];
     });
@@ -155,8 +178,9 @@ export class ProxmoxResources {
 
   private vmProvider(node: NodePlan, urn: string): Provider {
     const { world } = this;
-    const { process, replace } = this.run;
-    const options = { ignoreChanges: ignoredPaths(node), replaceOnChanges: replacingPaths(node) };
+    const { process, replace, env } = this.run;
+    const ignoreChanges = [...ignoredPaths(node), ...ignoredTags(node.vmId, runContext(env))];
+    const options = { ignoreChanges, replaceOnChanges: replacingPaths(node) };
     const plugin = pluginProvider(this.hosts, process, { ...options, isForced: replace.includes(urn) });
     const update: Provider['update'] = (news, outputs, olds) => {
       const vm = world.machines.vms.get(node.vmId);

@@ -222,7 +222,11 @@ function talosOf(world: World, process: Process): Talos {
         write,
       ),
     kubeconfig: () => Promise.resolve(''),
-    ...{ specs: (address: string, kind: string) => on(address, `get ${kind}`, () => []) },
+    ...{
+      specs: (address: string, kind: string) =>
+        on(address, `get ${kind}`, ({ uuid }) => (kind === 'systeminformation' ? [{ uuid }] : [])),
+      systemUuid: (address: string) => on(address, 'get systeminformation', ({ uuid }) => uuid, { insecure: true }),
+    },
     volumes: (address) => on(address, 'get volumes', (vm) => volumesOf(machines.hasDataDisk(vm))),
     downloadedBytes: (address) => on(address, 'usage', (vm) => vm.downloaded ?? 0),
     loopPools: (address) => on(address, 'get discoveredvolumes', () => []),

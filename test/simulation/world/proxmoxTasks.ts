@@ -77,6 +77,10 @@ export class ProxmoxTasks {
       return vms.map(({ vmId, host, name, running, tags = '' }) => {
         return { vmid: vmId, node: host, name, type: 'qemu', tags, status: running ? 'running' : 'stopped' };
       });
+    const id = /^\/cluster\/nextid\?vmid=(\d+)/.exec(path)?.[1];
+    if (id !== undefined && this.world.machines.vms.has(Number(id)))
+      throw new ProxmoxError(`GET ${path}: 400 VM ${id} already exists`, 400);
+    if (id !== undefined) return id;
     if (path === '/storage') return [{ storage: 'ceph', shared: 1, content: 'images' }];
     // No room to copy a system disk before the drain: the model of the engine has no hook that would hand it over.
     if (/^\/nodes\/[^/]+\/storage$/.test(path)) return [{ storage: 'ceph', avail: 0 }];
@@ -87,7 +91,8 @@ export class ProxmoxTasks {
     if (path.endsWith('/pending')) return [];
     if (path.endsWith('/snapshot')) return [{ name: 'current' }];
     const lock = vm.lock !== undefined && { lock: vm.lock };
-    if (path.endsWith('/config')) return { ...lock, ...(!lock && { name: vm.name }), ...disksOf(vm) };
+    const smbios = vm.uuid !== '' && { smbios1: `uuid=${vm.uuid}` };
+    if (path.endsWith('/config')) return { ...lock, ...(!lock && { name: vm.name }), ...smbios, ...disksOf(vm) };
     const status = vm.running ? 'running' : 'stopped';
     return { ...lock, status, qmpstatus: status };
   }

@@ -7,6 +7,7 @@ import { liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operation
 import { type Drift, driftBy } from './drift';
 import type { Readers, Recorded, Sides } from './sides';
 import { onHost } from './ways';
+import { marksIn } from '@prox-ops/operations/clients/proxmox/mark';
 
 /*
  * A clone of a node's VM, and a backup that was restored with another id, have the node's address and certificates. They
@@ -17,9 +18,12 @@ import { onHost } from './ways';
 export async function readClones(readers: Readers, { node, vm = {} }: Recorded): Promise<ProxmoxRow[]> {
   const { proxmox, rows = [], cluster, ownIds } = readers;
   const own = plannedOptions(vm);
-  const tagged = rows
-    .filter(({ vmid, template }) => template !== 1 && !ownIds.includes(vmid))
-    .filter(({ tags }) => ['prox-ops', cluster, node.role].every((tag) => tagsIn(tags).includes(tag)));
+  // Its tags or its name may have been edited.
+  const isAlike = ({ tags, name }: ProxmoxRow): boolean =>
+    ['prox-ops', cluster, node.role].every((tag) => tagsIn(tags).includes(tag)) ||
+    marksIn(tagsIn(tags)).some(({ vmId }) => vmId === node.vmId) ||
+    name?.replace(/^Copy-of-VM-/, '') === (node.vmName ?? node.name);
+  const tagged = rows.filter(({ vmid, template }) => template !== 1 && !ownIds.includes(vmid)).filter(isAlike);
   const clones = tagged.map(async (row) => {
     const options = liveOptions(await readConfig(proxmox.writer, row), row.vmid);
     const starts = row.status === 'running' || options['onboot']?.[''] === '1';

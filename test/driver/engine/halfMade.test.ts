@@ -1,18 +1,22 @@
 import assert from 'node:assert/strict';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { isUnconfigured } from '@prox-ops/operations/vm/halfMadeVm';
+import { isUnconfigured } from '@prox-ops/operations/migrations/halfMadeVm';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { type HalfMade, halfMadeFindings, halfMadeVms, refuseInUse } from '../../../driver/engine/halfMade';
 import { StackState, VM_TYPE } from '../../../driver/engine/state';
 import { production } from '../../support/stack-files';
+import { W1 } from '../../support/guests';
 
 const TEMPLATES = 'prox-ops:cluster:Cluster$prox-ops:template:NodeTemplates';
 const COMPLETE = { name: 'talos-a', template: 1, scsi0: 'local-lvm:base-9000-disk-0,size=10G' };
 
 describe('a VM that the state has as half made', () => {
   it('blocks if it may be in use, and is only a warning otherwise', () => {
-    const unused = { urn: 'vm', vm: { vmId: 101, name: 'w1' } } as HalfMade;
-    const used = { ...unused, inUse: 'its node is Ready' };
+    const holding = (is: 'nothing' | 'data', because: string): HalfMade => ({
+      ...{ urn: 'vm', vm: W1, consent: { holds: 'unknown' } },
+      verdict: { whose: { is: 'marked', because: '' }, holds: { is, because } },
+    });
+    const [unused, used] = [holding('nothing', 'it has never started'), holding('data', 'its node is Ready')];
     const [warning, blocker] = halfMadeFindings([unused, used]);
     assert.deepEqual([warning?.severity, blocker?.severity, blocker?.code], ['warning', 'blocker', 'half-made-vm']);
     refuseInUse([unused]);
@@ -26,8 +30,6 @@ describe('a template whose creation has failed', () => {
     const rows = [{ vmid: 9000, node: 'thor', type: 'qemu' }];
     const proxmox = {
       vm: async () => ({ name: (await answer()).name, config }),
-      isIdFree: () => Promise.resolve(false),
-      isOff: () => Promise.resolve(true),
       writer: {
         call: (_method: string, path: string) => (path.endsWith('/config') ? answer() : Promise.resolve(rows)),
       },
@@ -48,7 +50,7 @@ describe('a template whose creation has failed', () => {
     const inputs = { vmId: 9000, name: 'talos-a', template: true, disks: [{ interface: 'scsi0', size: 10 }] };
     const entry = { urn: `urn:pulumi:lab::p::${TEMPLATES}$${VM_TYPE}::template-a`, type: VM_TYPE, inputs, initErrors };
     const state = new StackState({ version: 3, deployment: { resources: [entry] } });
-    return (await halfMadeVms(stack as unknown as Stack, state)).map(({ vm, inUse }) => inUse ?? vm.vmId);
+    return (await halfMadeVms(stack as unknown as Stack, state)).map(({ vm }) => vm.vmId);
   }
 
   it('is half made if it is no template yet, or its disk is too small or missing', async () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { provedInUse, type HalfMadeSuspect } from '../../../operations/src/vm/halfMadeProof';
+import { provedInUse, type HalfMadeSuspect } from '../../../operations/src/migrations/halfMadeProof';
 import { TalosError } from '../../../operations/src/index';
 import { LEASE, World } from '../support/world';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ForeignVmError, isBegun, removeHalfMadeVm, vmExists } from '../../../operations/src/vm/halfMadeVm';
+import { ForeignVmError, isBegun, removeHalfMadeVm, vmExists } from '../../../operations/src/migrations/halfMadeVm';
 import { localServer } from '../clients/localServer';
 
 const UPID = 'UPID:thor:00000001:00000001:00000001:qmdestroy:8801:a@pve!b:';

@@ -1,59 +1,86 @@
 import assert from 'node:assert/strict';
+import { markOf } from '@prox-ops/operations/clients/proxmox/mark';
 import { VM_TYPE } from '../../../../driver/engine/state';
+import { givenUpInTeardown } from '../../../../driver/features/destroy/consent';
 import { machinesOf } from '../../../../driver/features/destroy/machines';
 import { planText } from '../../../../driver/features/destroy/view';
+import {
+  FakeGuests,
+  type MachineIs,
+  machineThatIs,
+  OTHER_OWNER,
+  OWNER,
+  UUID,
+  W1_CONFIG,
+} from '../../../support/guests';
 
-const UUID = '0f1e2d3c-0000-4000-8000-000000000001';
+const NODE = 'urn:pulumi:lab::p::prox-ops:cluster:Cluster$prox-ops:node:TalosNode';
 const entry = {
-  urn: 'urn:w1-vm',
+  urn: `${NODE}$${VM_TYPE}::w1-vm`,
+  parent: `${NODE}::w1`,
   type: VM_TYPE,
   custom: true,
-  inputs: { vmId: 8004, name: 'w1', nodeName: 'thor', smbios: { uuid: UUID } },
+  inputs: { vmId: 101, name: 'w1', nodeName: 'thor', smbios: { uuid: UUID }, disks: [{ interface: 'scsi0' }] },
 };
-const guest = { vmid: 8004, name: 'w1', host: 'thor', template: false, running: false, memory: 0 };
+const guest = { vmid: 101, name: 'w1', host: 'thor', template: false, running: false, memory: 0 };
 const site = { guests: [guest], hosts: [{ name: 'thor', online: true }] };
 
-async function found(more: object, vm: { name?: string; uuid?: string }): Promise<string | undefined> {
-  const actual = { vmid: 8004, name: 'w1', host: 'thor', uuid: UUID, ...vm };
-  const proxmox = { vm: () => Promise.resolve(actual), isIdFree: () => Promise.resolve(false) };
-  const [machine] = await machinesOf([{ ...entry, ...more }], proxmox, site);
-  return machine?.found;
+function machinesWith(config: object, more: object = {}, is: MachineIs = 'silent') {
+  const api = new FakeGuests({ 101: { runs: true, config: { ...W1_CONFIG, ...config } } });
+  return machinesOf([{ ...entry, ...more }], { api, owner: OWNER, talos: machineThatIs(is) }, site);
+}
+
+async function found(config: object, more: object = {}): Promise<string | undefined> {
+  return (await machinesWith(config, more))[0]?.found;
 }
 
 describe('driver/features/destroy/machines', () => {
   it('names the data disks that are deleted, because they still belong to the VMs of their nodes', async () => {
-    const text = async (disk: object): Promise<string> => {
-      const inputs = { ...entry.inputs, disks: [{ interface: 'scsi0' }, { interface: 'scsi1', ...disk }] };
-      const proxmox = { vm: () => Promise.resolve({ ...guest, uuid: UUID }), isIdFree: () => Promise.resolve(false) };
-      const machines = await machinesOf([{ ...entry, inputs }], proxmox, site);
+    const text = async (scsi1: string): Promise<string> => {
+      const machines = await machinesWith({ scsi1 });
       return planText({ cluster: 'home', machines, deleted: 1, kept: [], sources: [], deletesSecrets: false });
     };
     const deleted = /ALSO DELETED: .*disks of w1/;
-    assert.match(await text({}), deleted);
-    assert.match(await text({ pathInDatastore: 'vm-8004-disk-1' }), deleted);
-    assert.doesNotMatch(await text({ pathInDatastore: 'vm-1008004-disk-0' }), deleted);
+    assert.match(await text('lvm:vm-101-disk-1'), deleted);
+    assert.doesNotMatch(await text('lvm:vm-1000101-disk-0'), deleted);
   });
 
-  it('recognises a VM by its name and SMBIOS UUID', async () => {
-    assert.equal(await found({}, {}), 'ours');
-    assert.equal(await found({}, { name: 'nas' }), 'foreign');
-    assert.equal(await found({}, { uuid: 'another' }), 'foreign');
+  it('recognises a VM by its name, SMBIOS UUID and mark', async () => {
+    assert.equal(await found({}), 'ours');
+    assert.equal(await found({ name: 'nas' }), 'foreign');
+    assert.equal(await found({ smbios1: 'uuid=another' }), 'foreign');
+    assert.equal(await found({ tags: markOf(OTHER_OWNER, 101) }), 'foreign');
   });
 
   it('takes a VM that is not listed for deleted only if its id is free', async () => {
-    for (const [isIdFree, expected] of [
-      [async () => true, 'gone'],
-      [async () => false, 'foreign'],
-      [() => Promise.reject(new Error('timeout')), 'unknown'],
+    for (const [api, expected] of [
+      [new FakeGuests({}), 'gone'],
+      [new FakeGuests({ 101: { config: {}, isHidden: true }, 102: { config: {} } }), 'foreign'],
+      [Object.assign(new FakeGuests({}), { fails: /nextid/ }), 'unknown'],
     ] as const) {
-      const [machine] = await machinesOf([entry], { vm: () => assert.fail(), isIdFree }, { ...site, guests: [] });
+      const [machine] = await machinesOf([entry], { api, owner: OWNER }, { ...site, guests: [] });
       assert.equal(machine?.found, expected);
     }
   });
 
   it('recognises a clone that was never configured, which has another UUID', async () => {
     const failed = { initErrors: ['timeout while configuring the clone'] };
-    assert.equal(await found(failed, { uuid: 'another' }), 'ours');
-    assert.equal(await found(failed, { name: 'nas', uuid: 'another' }), 'foreign');
+    const bare = { smbios1: 'uuid=another', tags: `template;${markOf(OWNER, 9000)}` };
+    assert.equal(await found(bare, failed), 'ours');
+    assert.equal(await found({ ...bare, name: 'nas' }, failed), 'foreign');
+  });
+});
+
+describe('what the confirmation of a teardown gives up', () => {
+  it('is each VM of its table, also one that it shows without a mark', async () => {
+    assert.deepEqual(givenUpInTeardown(await machinesWith({})), { 101: { holds: 'data' } });
+    assert.deepEqual(givenUpInTeardown(await machinesWith({ tags: '' })), { 101: { holds: 'data', unmarked: true } });
+  });
+
+  it('is a VM with other authorities only if the user names it', async () => {
+    const machines = await machinesWith({}, {}, 'of other authority');
+    assert.throws(() => givenUpInTeardown(machines), { exitCode: 2, message: /destroy --lose-vm w1$/ });
+    assert.throws(() => givenUpInTeardown(machines, ['w2']), /--lose-vm: expected .* found 'w2'/);
+    for (const word of ['w1', '101']) assert.equal(givenUpInTeardown(machines, [word])[101]?.otherAuthorities, true);
   });
 });

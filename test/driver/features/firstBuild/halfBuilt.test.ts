@@ -8,8 +8,8 @@ describe('a first build that is run again', () => {
       { name: 'c1', ...blank, ...c1 },
       { name: 'w1', ...blank, ...w1 },
     ];
-    const { etcd, renewed, unproven } = continuation({ machines, bootstrap: 'first', isUsed: undefined, ...more });
-    return [etcd, renewed.join(), unproven.join()];
+    const { etcd, renewed, losesEtcd } = continuation({ machines, bootstrap: 'first', isUsed: undefined, ...more });
+    return [etcd, renewed.join(), losesEtcd.join()];
   }
 
   it('believes the machines about etcd, and not the state', () => {
@@ -30,7 +30,7 @@ describe('a first build that is run again', () => {
   });
 
   it('starts all machines again if an unused etcd goes, or if another machine has accepted a bootstrap', () => {
-    assert.deepEqual(decide({ etcd: 'yes', planned: 'configure' }, { isUsed: false }), ['empty', 'c1,w1', '']);
+    assert.deepEqual(decide({ etcd: 'yes', planned: 'configure' }, { isUsed: false }), ['empty', 'c1,w1', 'c1']);
     assert.deepEqual(decide({}, { bootstrap: 'other' }), ['empty', 'c1,w1', '']);
   });
 
@@ -43,5 +43,11 @@ describe('a first build that is run again', () => {
   it('asks before it deletes an etcd that it cannot read, and refuses if that is in use', () => {
     assert.deepEqual(decide({ etcd: 'unknown', planned: 'delete' }), ['empty', 'w1', 'c1']);
     assert.throws(() => decide({ etcd: 'yes' }, { isUsed: true }, { planned: 'delete' }), /VM of w1 without a drain/);
+  });
+
+  it('takes the word of a machine, not of the state, that it has no configuration in a cluster that is in use', () => {
+    const unrecorded = { planned: 'delete', isConfigured: false } as const;
+    assert.throws(() => decide({ etcd: 'yes' }, { isUsed: true }, unrecorded), /VM of w1 without a drain/);
+    assert.deepEqual(decide({ etcd: 'yes' }, { isUsed: true }, { ...unrecorded, isBlank: true }), ['runs', '', '']);
   });
 });

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { authoritiesIn, otherAuthorities } from '@prox-ops/operations/cluster/authorities';
+
+const pem = (text: string): string => Buffer.from(text).toString('base64');
+const configuration = (kubernetes: string): string =>
+  `version: v1alpha1\nmachine: { ca: { crt: ${pem('os')} } }\ncluster: { ca: { crt: ${pem(kubernetes)} } }\n`;
+const OWN = { ...authoritiesIn(configuration('k8s')), etcd: pem('etcd') };
+
+describe('the authorities of a machine', () => {
+  const refusal = (text: string) => () => Promise.reject(new TalosError('foreign', text));
+  const others = (machineConfiguration: () => Promise<string>, stage?: string) => {
+    const maintenanceStatus = stage
+      ? async () => ({ stage, ready: false, unmet: [] })
+      : refusal('certificate required');
+    return otherAuthorities({ machineConfiguration, maintenanceStatus }, '10.0.0.1', OWN);
+  };
+
+  it('differ after a rotation, but not in line breaks or in one that a worker lacks', async () => {
+    assert.deepEqual(await others(async () => configuration('rotated')), ['Kubernetes']);
+    assert.deepEqual(await others(async () => configuration('k8s\n')), []);
+  });
+
+  it('differ if it refuses our certificate, unless it is new or the certificate has expired', async () => {
+    assert.deepEqual(await others(refusal('x509: unknown authority')), ['Talos']);
+    assert.deepEqual(await others(refusal('x509: unknown authority'), 'maintenance'), []);
+    assert.deepEqual(await others(refusal('x509: certificate has expired')), []);
+    assert.deepEqual(await others(() => Promise.reject(new TalosError('unreachable', 'timeout'))), []);
+  });
+
+  it('are ours if it gets its configuration between two requests', async () => {
+    const answers = [refusal('x509: unknown authority'), async () => configuration('k8s')];
+    assert.deepEqual(await others(() => answers.shift()!()), []);
+  });
+});

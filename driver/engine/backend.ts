@@ -22,6 +22,11 @@ export function projectBackend(directory: string): string | undefined {
   return read<{ backend?: { url?: string } }>(join(directory, 'Pulumi.yaml'))?.backend?.url;
 }
 
+/** `name` of the project's Pulumi.yaml. Undefined if that file is missing or invalid. */
+export function projectName(directory: string): string | undefined {
+  return read<{ name?: string }>(join(directory, 'Pulumi.yaml'))?.name;
+}
+
 /** The backend that the Pulumi CLI would choose, without asking it: it would log in first. */
 export function namedBackend(directory: string, environment = process.env): Backend | undefined {
   const home = environment.PULUMI_CREDENTIALS_PATH || environment.PULUMI_HOME || join(homedir(), '.pulumi');

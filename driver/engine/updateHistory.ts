@@ -1,9 +1,7 @@
-import { readFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
-import { parse } from 'yaml';
+import { basename } from 'node:path';
 import { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import { requireBackend } from './backend';
+import { projectName, requireBackend } from './backend';
 import { type BackendFiles, filesAt } from './locks/files';
 import { stateLocation } from './locks/location';
 import type { Project } from './project';
@@ -25,10 +23,10 @@ export type PastUpdate = z.infer<typeof shape> & { id: string; isDirect: boolean
 export const UPDATES_READ = 20;
 
 /** The folder in which Pulumi keeps each update, with a copy of the state after it. Undefined for other backends. */
-export async function historyOf({ directory, stackName }: Project): Promise<History | undefined> {
+export function historyOf({ directory, stackName }: Project): History | undefined {
   const location = stateLocation(requireBackend(directory).url, directory);
-  if (!location) return undefined;
-  const { name } = parse(await readFile(join(directory, 'Pulumi.yaml'), 'utf8')) as { name: string };
+  const name = projectName(directory);
+  if (!location || name === undefined) return undefined;
   return { files: filesAt(location), path: `.pulumi/history/${name}/${stackName}` };
 }
 
@@ -39,7 +37,7 @@ interface History {
 
 /** The stack's last updates after the one with this id, the oldest first. Pulumi also records those that fail. */
 export async function updatesAfter(project: Project, after = ''): Promise<PastUpdate[]> {
-  const history = await historyOf(project);
+  const history = historyOf(project);
   if (!history) return [];
   const { files } = history;
   const all = await files.list(history.path);

@@ -46,7 +46,10 @@ export function folderAt(address: string, from: string): Store {
   };
 }
 
-/** The folder for archives next to a state in S3. Undefined for any other backend. */
+/**
+ * The folder for archives next to a state in S3. Undefined for any other backend. Projects may share it, because the name of
+ * an archive identifies its cluster.
+ */
 export function folderInStateBucket(backend: string, { directory, stackName }: Project): Store | undefined {
   const location = stateLocation(backend, directory);
   if (location?.kind !== 's3') return undefined;

@@ -51,9 +51,9 @@ export async function expireOldFiles({ project, runId, log, isUnattended }: Run,
     await expireNoted(snapshots(project, config), localNote(project, 'snapshots'), { isOwn, now, mayDelete });
   });
   await tried('copies of the state', async () => {
-    const history = await historyOf(project);
+    const history = historyOf(project);
     if (!history) return;
-    const folder = { ...history, storedOf: updateOf, keep: UPDATES_READ };
+    const folder = { ...history, storedOf: (file: string) => updateOf(project.stackName, file), keep: UPDATES_READ };
     const note = new StackNote(project, 'expiring-history', names);
     await expireNoted(folder, note, { isOwn: ({ at }) => at >= began, now, mayDelete });
   });
@@ -80,10 +80,14 @@ function localNote({ directory, stackName }: Project, what: string): Note {
   };
 }
 
-/** Pulumi writes `STACK-NANOSECONDS.history.json` and `.checkpoint.json`, and in a folder `.attrs` for each. */
-function updateOf(file: string): Stored | undefined {
-  const [, name, milliseconds] = /^(.+-(\d{13})\d{6})\.(history|checkpoint)\.json/.exec(file) ?? [];
-  return name === undefined ? undefined : { name, at: Number(milliseconds) };
+/**
+ * Pulumi writes `STACK-NANOSECONDS.history.json` and `.checkpoint.json`, compressed if asked to, and in a folder `.attrs` for
+ * each. Any other name is from a person who wants to keep the file.
+ */
+function updateOf(stackName: string, file: string): Stored | undefined {
+  const pattern = /^((.+)-(\d{13})\d{6})\.(history|checkpoint)\.json(\.gz|\.zst)?(\.attrs)?$/;
+  const [, name, stack, milliseconds] = pattern.exec(file) ?? [];
+  return name === undefined || stack !== stackName ? undefined : { name, at: Number(milliseconds) };
 }
 
 /** The snapshot for a next VM has no time in its name. */

@@ -102,6 +102,23 @@ describe('the files that runs keep adding', () => {
     assert.deepEqual(missing(kept), []);
   });
 
+  for (const [how, renamed] of [
+    ['another ending', (file: string): string[] => [`${file}.keep`, `${file}.bak`, `${file}.gz.old`]],
+    ['another beginning', (file: string): string[] => [file.replace(/home-/, 'good-home-')]],
+  ] as const)
+    it(`stay if a person has given a copy of the state ${how}`, async () => {
+      const kept = store(...renamed(`${HISTORY}/home-${START + 1000}000000.checkpoint.json`));
+      const [first = []] = await weeks(0, 30);
+      assert.deepEqual([missing(kept), missing(first)], [[], first.slice(1)]);
+    });
+
+  it('expire if Pulumi has compressed them', async () => {
+    const ends = ['gz', 'gz.attrs', 'zst'];
+    const compressed = store(...ends.map((end) => `${HISTORY}/home-${START + 1000}000000.checkpoint.json.${end}`));
+    await weeks(0, 30);
+    assert.deepEqual(missing(compressed), compressed);
+  });
+
   it('stay while runs fail, and expire after the next success', async () => {
     const stored = await weeks(1, 30, { exitCode: 4 });
     assert.deepEqual(missing(stored.flat()), []);

@@ -55,7 +55,7 @@ describe('what a run leaves for a run on another machine', () => {
 
   it('has both before the rollback ends, because its run may be killed', async () => {
     void job((log) => startRollback(log).then(() => new Promise(() => {})));
-    const note = join(project.directory, '.pulumi/prox-ops/home/rollbacks.json');
+    const note = join(project.directory, '.pulumi/prox-ops/prox-ops/home/rollbacks.json');
     while (!existsSync(note)) await setTimeout(10);
     const next = await job();
     assert.deepEqual([next.failed, next.pin], [['lab-work-1 v1.13.0'], 'a']);

@@ -145,7 +145,8 @@ export class Site {
   }
 }
 
-function busyText(type: 'rbd' | 'lvmthin', name: string): string {
+function busyText(type: 'rbd' | 'lvmthin' | 'zfspool', name: string): string {
+  if (type === 'zfspool') return `zfs error: cannot destroy '${name}': dataset is busy`;
   if (type === 'rbd') return `rbd rm '${name}' error: rbd: error: image still has watchers`;
   return `lvremove 'pve/${name}' error:   Logical volume pve/${name} in use.`;
 }

@@ -83,6 +83,9 @@ export class Volumes {
     const name = imagePath(storage, order.vmid, label, format);
     if (this.find(`${storage.name}:${name}`, order.host)) throw refusal(takenText(storage, order.vmid, label));
     this.requireSpace(storage, order.host, label);
+    const reserves = storage.type === 'zfspool' && !storage.sparse;
+    if (reserves && this.used(storage.name, order.host) + order.bytes > storage.capacity)
+      throw refusal(`zfs error: cannot create '${storage.name}/${label}': out of space`);
     return this.add(storage, order.host, {
       name,
       type: 'images',
@@ -250,6 +253,8 @@ function takenText(storage: ProxmoxStorage, vmid: number, label: string): string
       return `rbd create '${label}' error: rbd: create error: (17) File exists`;
     case 'lvmthin':
       return `lvcreate 'pve/${label}' error:   Logical Volume "${label}" already exists in volume group "pve"`;
+    case 'zfspool':
+      return `zfs error: cannot create '${storage.name}/${label}': dataset already exists`;
     case 'dir':
       return `disk image '/var/lib/vz/images/${vmid}/${label}.qcow2' already exists`;
   }
@@ -262,6 +267,8 @@ function missingText(storage: ProxmoxStorage, volid: string): string {
       return `rbd error: rbd: error opening image ${name}: (2) No such file or directory`;
     case 'lvmthin':
       return `no such logical volume pve/${name}`;
+    case 'zfspool':
+      return `zfs error: cannot open '${storage.name}/${name}': dataset does not exist`;
     case 'dir':
       return `volume_size_info on '${volid}' failed - no format`;
   }

@@ -46,7 +46,9 @@ export interface PciDevice {
 
 export interface ProxmoxStorage {
   name: string;
-  type: 'rbd' | 'dir' | 'lvmthin';
+  type: 'rbd' | 'dir' | 'lvmthin' | 'zfspool';
+  /** Only for ZFS. Without it, a disk reserves its whole size. Proxmox reports it only if it was set. */
+  sparse?: boolean;
   shared: boolean;
   /** Hosts that can use the storage; all by default. */
   hosts?: string[];

@@ -1,4 +1,5 @@
 import type { LiveHost } from '@prox-ops/operations/clients/proxmox/details';
+import { reservesDisks } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/values/capacity';
 import type { CommandError } from '../../run/exit';
@@ -106,7 +107,7 @@ function roomsOf({ hosts, disks }: Hosts): Room[] {
     const storage = host.storages.find(({ name }) => name === disks);
     const own = { free: Math.floor((storage?.free ?? 0) * USABLE), nodes: 0 };
     const pool = storage?.shared ? (common ??= own) : own;
-    if (storage?.kind === 'lvm') pool.free = Math.max(0, pool.free - THICK_TEMPLATES);
+    if (storage && reservesDisks(storage)) pool.free = Math.max(0, pool.free - THICK_TEMPLATES);
     const memory = Math.max(0, Math.min(host.free * USABLE, host.memory - hostReserve(host.memory)));
     return { host, memory, pool, controlPlanes: 0, workers: 0 };
   });

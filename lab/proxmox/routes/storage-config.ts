@@ -4,7 +4,7 @@ import type { Params } from '../http/params.js';
 import type { Call, Route } from '../http/router.js';
 import { splitList } from '../property-string.js';
 
-const OPTIONS = { content: 'string?', nodes: 'string?', disable: 'flag?' } as const;
+const OPTIONS = { content: 'string?', nodes: 'string?', disable: 'flag?', sparse: 'flag?' } as const;
 
 /** Datacenter, Storage. These calls only edit storage.cfg: no volume is touched, and no VM is asked. */
 export const storageConfigRoutes: Route[] = [
@@ -23,7 +23,13 @@ export const storageConfigRoutes: Route[] = [
   {
     method: 'POST',
     path: '/storage',
-    params: { storage: 'string', type: { enum: ['rbd', 'dir', 'lvmthin'] }, shared: 'flag?', ...OPTIONS },
+    params: {
+      storage: 'string',
+      type: { enum: ['rbd', 'dir', 'lvmthin', 'zfspool'] },
+      shared: 'flag?',
+      pool: 'string?',
+      ...OPTIONS,
+    },
     run: add,
   },
   {
@@ -44,7 +50,7 @@ export const storageConfigRoutes: Route[] = [
   },
 ];
 
-function rowOf({ name, type, content, shared, hosts, disabled }: ProxmoxStorage): object {
+function rowOf({ name, type, content, shared, hosts, disabled, sparse }: ProxmoxStorage): object {
   return {
     storage: name,
     type,
@@ -52,6 +58,7 @@ function rowOf({ name, type, content, shared, hosts, disabled }: ProxmoxStorage)
     ...(shared && { shared: 1 }),
     ...(hosts && { nodes: hosts.join(',') }),
     ...(disabled && { disable: 1 }),
+    ...(sparse !== undefined && { sparse: Number(sparse) }),
   };
 }
 
@@ -70,6 +77,10 @@ function add({ site, params }: Call): void {
 function change(storage: ProxmoxStorage, params: Params): void {
   const removed = splitList(params.text('delete'));
   const [content, nodes] = [params.optional('content'), params.optional('nodes')];
+  if (params.optional('sparse') !== undefined) {
+    if (storage.type !== 'zfspool') throw refusal("unexpected property 'sparse'");
+    storage.sparse = params.flag('sparse');
+  } else if (removed.includes('sparse')) delete storage.sparse;
   if (content !== undefined) storage.content = splitList(content) as ProxmoxStorage['content'];
   if (nodes === '' || removed.includes('nodes')) delete storage.hosts;
   else if (nodes !== undefined) storage.hosts = splitList(nodes);

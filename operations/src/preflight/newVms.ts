@@ -1,4 +1,4 @@
-import type { ProxmoxSite, SiteStorage } from '../clients/proxmox/inventory.js';
+import { type ProxmoxSite, reservesDisks, type SiteStorage } from '../clients/proxmox/inventory.js';
 import { holderName } from '../clients/diskSlots.js';
 import { type Finding, findingsAbout } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
@@ -11,7 +11,7 @@ const { blocker, warning } = findingsAbout('proxmox');
 const GIB = 2 ** 30;
 const MIB = 2 ** 20;
 
-/** Whether the VMs of all new nodes fit together. The other rules look at one VM, and only at its system disk. */
+/** Whether the VMs of all new nodes fit together. */
 export function newVmFindings(site: ProxmoxSite, changes: NodeChange[]): Finding[] {
   const added = changes.filter(isUnbuilt);
   // Each host lists a shared storage.
@@ -40,7 +40,7 @@ function memoryOfAll({ name: host, memory, memoryUsed }: ProxmoxSite['hosts'][nu
 }
 
 function disksOfAll(site: ProxmoxSite, storage: SiteStorage, added: NodeChange[]): Finding[] {
-  const { name, host, shared, kind, free } = storage;
+  const { name, host, shared, free } = storage;
   const sizesOf = (node: NodeChange): number[] =>
     newDisks(site, node).flatMap((disk) => (disk.storage === name ? disk.size * GIB : []));
   const nodes = added.filter((node) => (shared || node.host === host) && sizesOf(node).length > 0);
@@ -48,7 +48,7 @@ function disksOfAll(site: ProxmoxSite, storage: SiteStorage, added: NodeChange[]
   const needed = sum(nodes.flatMap(sizesOf));
   if (!first || free === undefined || needed <= free) return [];
   // Other storages may be thin, but Talos writes more than a gibibyte before it is Ready.
-  const isCertain = kind === 'lvm' || free < GIB;
+  const isCertain = reservesDisks(storage) || free < GIB;
   return [
     (isCertain ? blocker : warning)('no-space-for-new-disks', {
       node: first.name,
@@ -60,7 +60,7 @@ function disksOfAll(site: ProxmoxSite, storage: SiteStorage, added: NodeChange[]
 }
 
 /** A node finds the data disks of its earlier VMs again. */
-function newDisks({ guests }: ProxmoxSite, change: NodeChange): NodeChange['hardware']['disks'] {
+export function newDisks({ guests }: ProxmoxSite, change: NodeChange): NodeChange['hardware']['disks'] {
   const { name: node, hardware, dataSlots = [1] } = change;
   return hardware.disks.filter((_, index) => {
     const slot = dataSlots[index - 1];

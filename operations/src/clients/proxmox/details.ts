@@ -29,7 +29,7 @@ export interface LiveHost {
   pci: string[];
 }
 
-export interface LiveStorage extends Pick<SiteStorage, 'name' | 'kind' | 'shared' | 'content'> {
+export interface LiveStorage extends Pick<SiteStorage, 'name' | 'kind' | 'shared' | 'content' | 'sparse'> {
   /** GiB; 0 if the inventory does not have it. */
   free: number;
 }

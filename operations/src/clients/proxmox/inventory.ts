@@ -1,7 +1,9 @@
 import { readGuests, type ProxmoxRow, type ResourceRow } from './guests.js';
 import { readIdRules, type IdRules } from './ids.js';
 import { type MappingKind, read, type Reader, readMappings, readStorages } from './reads.js';
-import { isHostDown } from './request.js';
+import { isHostDown, ProxmoxError } from './request.js';
+import { readStorageEntries } from './volumes.js';
+import { onError } from '../../runtime/errors.js';
 
 /** What a Proxmox cluster has. Sizes are in bytes, and undefined if the host does not answer. */
 export interface Inventory {
@@ -61,6 +63,8 @@ export interface SiteStorage {
   available: boolean;
   content: string[];
   free?: number;
+  /** Only for ZFS, and only in a `ProxmoxSite`: its disks are thin. */
+  sparse?: true;
 }
 
 /** These list a content type, but only offer what another server has: VMs of ESXi, LUNs of an iSCSI target. */
@@ -69,6 +73,14 @@ const READ_ONLY = ['esxi', 'iscsi', 'iscsidirect'];
 /** Whether Proxmox can create something of a content type on a storage. */
 export function canStore(storage: { kind?: string; content: string[] }, content: string): boolean {
   return storage.content.includes(content) && !READ_ONLY.includes(storage.kind ?? '');
+}
+
+/** `zfs` is ZFS over iSCSI. */
+const ZFS = ['zfspool', 'zfs'];
+
+/** Whether a disk takes its whole size at once. On other storages, it may need space only for what is written. */
+export function reservesDisks({ kind, sparse }: Pick<SiteStorage, 'kind' | 'sparse'>): boolean {
+  return kind === 'lvm' || (ZFS.includes(kind) && !sparse);
 }
 
 /** The number of requests depends only on the number of hosts, not of guests. */
@@ -96,7 +108,7 @@ export async function readSite(api: Reader): Promise<ProxmoxSite> {
     quorate: status.every(({ type, quorate }) => type !== 'cluster' || quorate === 1),
     hosts,
     guests: (await readGuests(api, current)).map(guestOf),
-    storages: rows.filter(({ type }) => type === 'storage').map(storageOf),
+    storages: await withSparse(api, rows.filter(({ type }) => type === 'storage').map(storageOf)),
     mappings,
     usbMappings,
     directoryMappings,
@@ -116,6 +128,14 @@ export async function readInventory(api: Reader): Promise<Inventory> {
     hosts,
     storages: (await Promise.all(online.map(({ name }) => readEnabledStorages(api, name)))).flat(),
   };
+}
+
+/** Only the datacenter's list has that option. Without an answer, Proxmox's default applies: it is off. */
+async function withSparse(api: Reader, storages: SiteStorage[]): Promise<SiteStorage[]> {
+  if (!storages.some(({ kind }) => ZFS.includes(kind))) return storages;
+  const entries = await readStorageEntries(api).catch(onError([ProxmoxError], () => []));
+  const sparse = entries.filter((entry) => Number(entry.sparse) === 1).map(({ storage }) => storage);
+  return storages.map((one) => (sparse.includes(one.name) ? { ...one, sparse: true } : one));
 }
 
 async function readEnabledStorages(api: Reader, host: string): Promise<SiteStorage[]> {

@@ -15,6 +15,8 @@ export interface StorageEntry {
   content?: string;
   /** The hosts that may use it. Absent: all. */
   nodes?: string;
+  /** Only for ZFS: its disks are thin. */
+  sparse?: number;
 }
 
 export function readStorageEntries(api: Reader): Promise<StorageEntry[]> {

@@ -94,6 +94,15 @@ describe('the proposals of prox-ops init', () => {
     await fc.assert(property, { numRuns: 50 });
   });
 
+  it('leave room for the templates on ZFS, unless that is sparse', () => {
+    const diskOn = (one: LiveStorage): number =>
+      place({ hosts: [host('a', 16, 64, [one])], disks: one.name }, { controlPlanes: 1, workers: 1 }).disk;
+    for (const free of [112, 180]) {
+      assert.equal(diskOn(storage('zfspool', free)), diskOn(storage('lvm', free)));
+      assert.equal(diskOn({ ...storage('zfspool', free), sparse: true }), diskOn(storage('lvmthin', free)));
+    }
+  });
+
   it('use local storage, and a file server only if nothing else has room', () => {
     const others = [
       storage('esxi', 0, ['import']),

@@ -44,6 +44,8 @@ export interface PlannedNode extends NodeChange {
   vmName?: string;
   /** Proxmox host of the current VM when the node last joined. */
   vmHost?: string;
+  /** Storage of the current VM's system disk. */
+  vmStorage?: string;
   /** Address of the node when it last joined, or that of its half-built VM. */
   vmAddress?: string;
   /** The next VM gets the same data disk, with everything on it. */
@@ -254,6 +256,7 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
     ...(typeof vm?.before?.name === 'string' && { vmName: vm.before.name }),
     ...(action === 'add' && halfBuiltVm(vm)),
     ...joinedOn(resources),
+    ...storageOf(vm?.before),
     ...(keepsDataDisk(resources) && { keepsDataDisk: true }),
     from,
     to,
@@ -271,6 +274,11 @@ function halfBuiltVm(vm: Change | undefined): Pick<PlannedNode, 'losesVm' | 'vmA
   if (vm?.type !== VM_TYPE || actionFor(vm) !== 'replace') return {};
   const address = vmAddress(vm.before ?? {});
   return { losesVm: true, ...(address !== undefined && { vmAddress: address }) };
+}
+
+function storageOf(vm: Change['before']): Pick<PlannedNode, 'vmStorage'> {
+  const [system] = Array.isArray(vm?.disks) ? (vm.disks as { datastoreId?: unknown }[]) : [];
+  return typeof system?.datastoreId === 'string' ? { vmStorage: system.datastoreId } : {};
 }
 
 function joinedOn(resources: Change[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'> {

@@ -34,7 +34,7 @@ export interface Machine {
 }
 
 export function followMachine(node: PlannedNode, machine: Machine): PlannedNode {
-  const placed = onLiveHost(node, machine);
+  const placed = onLiveStorage(onLiveHost(node, machine), machine);
   if (machine.sides.isOut || node.action === 'add' || node.action === 'finish') return placed;
   const followed = [
     withoutInstalled,
@@ -70,6 +70,12 @@ function onLiveHost(node: PlannedNode, { sides: { wanted, recorded, live } }: Ma
     vmHost: now,
     ...((isKept || (keepsDataDisk && now === wanted.host)) && { keepsDataDisk: true }),
   };
+}
+
+/** A person may have moved its system disk. */
+function onLiveStorage(node: PlannedNode, { sides: { live } }: Machine): PlannedNode {
+  const vmStorage = live.options?.[SYSTEM_DISK]?.['storage'];
+  return vmStorage === undefined ? node : { ...node, vmStorage };
 }
 
 /** Leaves out the parts of its wanted release that the machine runs already. */

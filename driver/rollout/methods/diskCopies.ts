@@ -1,7 +1,9 @@
+import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { hasRoomForCopy, makeCopy } from '@prox-ops/operations/vm/diskCopy';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import { nextVmOf } from '../../../config/machines/vmHardware';
+import { clusterPorts } from '../../engine/ports';
 import { recordDiskCopies } from '../../engine/repairs/diskCopies';
 import { readState, VM_TYPE } from '../../engine/state';
 import type { PlannedNode } from '../../plan/rollPlan';
@@ -40,15 +42,19 @@ export async function withDiskCopies<T>(
   }
 }
 
-async function copyFor({ stack, log }: ChangeOptions, name: string, begin: () => void): Promise<boolean> {
+async function copyFor({ stack, log, signal }: ChangeOptions, name: string, begin: () => void): Promise<boolean> {
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   const planned = planCluster(config).nodes.find((node) => node.name === name);
   const vm = state.ofNode(name).find(({ type }) => type === VM_TYPE);
   // Only the id in the state leads to a copy that a killed run has left. A node that is away already would gain nothing.
   if (!planned || vm?.inputs.vmId !== planned.vmId || state.halfReplacedNodes().includes(name)) return false;
-  const { writer } = await proxmoxOf(stack, config);
+  const proxmox = await proxmoxOf(stack, config);
+  const { writer } = proxmox;
   const next = nextVmOf(planned);
   if (!(await hasRoomForCopy(writer, next))) return false;
+  // `makeCopy` waits too, but silently, and Ctrl-C would not end that.
+  const report = (line: string): void => log.progress(line, name);
+  await outwaitVmLock(proxmox, next.templateVmId, { clock: clusterPorts(stack).clock, signal, report });
   log.progress('copying its next system disk, while it still serves', name);
   begin();
   await makeCopy(writer, next);

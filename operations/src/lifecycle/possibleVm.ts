@@ -1,3 +1,4 @@
+import { outwaitVmLock } from '../clients/proxmox/locks.js';
 import { volumeExists } from '../clients/proxmox/volumes.js';
 import { eachDisk, keyOf } from '../clients/diskSlots.js';
 import { checkHandOver } from '../dataDisk/handOver.js';
@@ -14,12 +15,13 @@ import { hasTemplate, templateDiskFindings } from '../preflight/template.js';
 /**
  * Call before a VM is deleted for a replacement. Asks Proxmox for everything that the next VM names: the plan may be hours
  * old, a direct `pulumi up` has none, and the state only knows what earlier updates have seen.
+ * @returns whether it had to wait for a lock on the template. Then the caller's earlier checks may be outdated.
  * @throws PreconditionFailed. @throws ProxmoxError if Proxmox cannot show it.
  */
-export async function refuseImpossibleVm(step: Step): Promise<void> {
-  const { session, ctx } = step;
+export async function refuseImpossibleVm(step: Step): Promise<boolean> {
+  const { session, ctx, report } = step;
   await refuseAbsentDevices(step);
-  if (!ctx.needs || ctx.successor === null) return;
+  if (!ctx.needs || ctx.successor === null) return false;
   const { name, host, vmId } = ctx.successor ?? step.node;
   const { templateVmId, storages, bridges, pool, volumes = {} } = ctx.needs;
   const site = await session.proxmox.site();
@@ -42,6 +44,14 @@ export async function refuseImpossibleVm(step: Step): Promise<void> {
     });
   refuseBlockers(await templateDiskFindings(session.proxmox.writer, name, template), { next: 'retry' });
   await refuseOtherVolumes(step, host, volumes);
+  // Proxmox clones no locked template. Last, because a backup job may reach the template at any moment.
+  const hasWaited = await outwaitVmLock(session.proxmox, templateVmId, {
+    clock: ctx.clock,
+    signal: ctx.signal,
+    report,
+  });
+  if (hasWaited) await refuseImpossibleVm(step);
+  return hasWaited;
 }
 
 /** The next VM must name the volumes that will have the node's data, and not earlier copies of them. */

@@ -45,7 +45,7 @@ export async function discardNewVm(step: Step): Promise<void> {
   const snapshot = await takeSnapshot(step, node.address);
   if (!(await plannedVm(step))) throw new PreconditionFailed({ message: `VM ${node.vmId} no longer exists.` });
   await checkDataDisk(step);
-  await refuseImpossibleVm(step);
+  if (await refuseImpossibleVm(step)) return discardNewVm(step);
   await onlyWithoutApi(step, () => rename(snapshot, snapshotForNextVm(inputs)));
   step.report(`etcd saved for the next VM, snapshot verified: ${snapshotForNextVm(inputs)}`);
   await saveDataDisk(step);

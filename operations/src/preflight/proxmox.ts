@@ -9,6 +9,7 @@ import type { PreflightRequest, PreparedTemplate, NodeChange } from './request.j
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../runtime/remedy.js';
 import { named } from '../runtime/words.js';
+import { diskSpaceFindings } from './diskSpace.js';
 import { newVmFindings } from './newVms.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
@@ -42,6 +43,7 @@ export function proxmoxFindings(
       inProgress.includes(change.name) ? [] : machine(site, change),
       change.action === 'remove' ? [] : newMachine(site, change, prepare),
     ]),
+    diskSpaceFindings(site, withVm, prepare),
     newVmFindings(site, withVm),
   ].flat(2);
 }
@@ -150,7 +152,6 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
   return [
     template(site, change, prepare),
     memory(site, change),
-    diskSpace(site, change),
     hostProblems(site, change),
     keepsVm(change) ? [] : [...creationProblems(site, next), ...holderProblems(site, next)],
     otherId(site, change),
@@ -187,7 +188,8 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
   const wanted = change.template;
   if (!wanted || prepare.some(({ vmId }) => vmId === wanted.vmId)) return [];
   const guest = guests.find(({ vmid }) => vmid === wanted.vmId);
-  if (guest?.template && guest.name === wanted.name && guest.host === wanted.host) return [];
+  if (guest?.template && guest.name === wanted.name && guest.host === wanted.host)
+    return keepsVm(change) ? [] : lockedTemplate(guests, change, guest);
   return blocker('template-missing', {
     topic: 'template',
     node: change.name,
@@ -198,6 +200,24 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
       : guest.template && guest.name === wanted.name
         ? `migrate it back to ${wanted.host} in Proxmox`
         : OTHER_TEMPLATE_IDS,
+  });
+}
+
+/** Proxmox clones no locked template. */
+function lockedTemplate(guests: SiteGuest[], { name, vmId }: NodeChange, { vmid, host, lock }: SiteGuest): Found {
+  // The same lock on the node's VM has its own finding.
+  if (lock === undefined || guests.some((own) => own.vmid === vmId && own.lock === lock)) return [];
+  const about = { topic: 'template', node: name, object: `template ${vmid}` } as const;
+  if (lock === 'backup')
+    return warning('template-in-backup', {
+      ...about,
+      message: `${name} will get its new VM later, because a Proxmox backup has locked its template ${vmid}.`,
+      advice: `The rollout waits up to ${LOCK_MINUTES} minutes for the backup. If no backup is running, run on ${host}: qm unlock ${vmid}`,
+    });
+  return blocker('template-locked', {
+    ...about,
+    message: `${name} cannot get a new VM, because its template ${vmid} has the lock '${lock}' in Proxmox.`,
+    remedy: `wait until that task ends. Only if it has failed, on ${host}: qm unlock ${vmid}`,
   });
 }
 
@@ -319,27 +339,4 @@ function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): Found {
   } as const;
   // Used memory includes caches. The new VM surely cannot start only if the VMs need more than the host has.
   return total > found.memory ? blocker('memory-too-small', details) : warning('memory-scarce', details);
-}
-
-/**
- * The old VM releases its system disk before the new one is cloned, so only the difference must be free. Without it, the node
- * would stay out of service.
- */
-function diskSpace({ storages, guests }: ProxmoxSite, change: NodeChange): Found {
-  const [system] = change.hardware.disks;
-  const found = storages.find(({ name, host: onHost }) => name === system?.storage && onHost === change.host);
-  const own = guests.find(({ vmid, host: onHost }) => vmid === change.vmId && onHost === change.host);
-  const more = (system?.size ?? 0) * GIB - (own?.disk ?? 0);
-  if (found?.free === undefined || more <= 0 || more <= found.free) return [];
-  const details = {
-    node: change.name,
-    object: `storage ${found.name} on ${change.host}`,
-    expected: `${gib(more)} more for VM ${change.vmId}`,
-    found: `${gib(found.free)} free`,
-    message: `The new disk of ${change.name} ${found.kind === 'lvm' ? 'does' : 'may'} not fit on the storage ${found.name} of ${change.host}. It needs ${gib(more)} more, and ${gib(found.free)} are free.`,
-  } as const;
-  // Others may be thin: their disks need space only for what is written.
-  return found.kind === 'lvm'
-    ? blocker('disk-does-not-fit', { ...details, remedy: 'free some space, or give the node a smaller disk' })
-    : warning('disk-may-not-fit', { ...details, remedy: 'free some space; thin storage may need less' });
 }

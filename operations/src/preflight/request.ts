@@ -15,6 +15,8 @@ export interface NodeChange extends WithAction {
   vmName?: string;
   /** The Proxmox host of the current VM. A VM on another host is not deleted. */
   vmHost?: string;
+  /** The storage of the current VM's system disk. */
+  vmStorage?: string;
   /** The address of the current VM. */
   vmAddress?: string;
   /** Absent if the node is no longer in the stack file. */

@@ -54,6 +54,7 @@ export async function makeCopy(api: Api, { name, vmId, host, templateVmId }: Nex
   const copy = { vmid: copyId(vmId), node: host, type: 'qemu' };
   const order = { newid: String(copy.vmid), full: '1', name: `${name}-next-disk`, description: descriptionFor(vmId) };
   const template = guestPath({ host, vmId: templateVmId });
+  await api.untilUnlocked(template);
   await api.task(host, 'POST', `${template}/clone?${new URLSearchParams(order).toString()}`);
   // Proxmox can restrict tags. That must show now, and not when the old VM is gone.
   const tags = withMark([AWAITS_DISK], owner, copy.vmid).join(';');

@@ -374,7 +374,7 @@ describe('what an owner does in Proxmox', () => {
   });
 
   describe('between the plan and the deletion of a VM (I16)', () => {
-    const check = (volume = VOLUME, bridge = 'vmbr0'): Promise<void> => {
+    const check = (volume = VOLUME, bridge = 'vmbr0'): Promise<unknown> => {
       const needs = { templateVmId, storages: ['vms-ceph'], bridges: [bridge], volumes: { scsi1: volume } };
       const step = { node: target, inputs: { access: { clusterName: cluster } }, session: { proxmox } };
       return refuseImpossibleVm({ ...step, ctx: { successor: target, needs } } as unknown as Step);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { EngineEvent, OpType } from '@pulumi/pulumi/automation';
 import { ChangeSet } from '../../../driver/engine/changes';
-import { planFrom } from '../../../driver/plan/rollPlan';
+import { planFrom, plannedNode } from '../../../driver/plan/rollPlan';
 import { needNewVm } from '../../../config/planner/planner';
 import { reasonOf } from '../../../config/planner/reasons';
 import { whyOf } from '../../../driver/show/reasons';
@@ -230,5 +230,14 @@ describe('driver/plan', () => {
       shared('proxmoxve:download/file:File', 'image'),
     );
     assert.deepEqual([namesOf(plan.prepare), namesOf(plan.remaining)], [['image'], ['proxmox']]);
+  });
+});
+
+describe('a node that moves to another storage', () => {
+  it('has the storage of its current system disk in the plan', () => {
+    const on = (datastoreId: string): object => ({ vmId: 111, disks: [{ datastoreId }] });
+    const changes = new ChangeSet();
+    changes.add(step('replace', VM, 'w1-vm', component('w1'), on('tank'), on('local-lvm')));
+    assert.equal(plannedNode('w1', changes.all()).vmStorage, 'local-lvm');
   });
 });

@@ -51,6 +51,15 @@ describe('a system disk that is copied before the drain', () => {
     assert.equal(await lab.task('DELETE', path(vm.templateVmId)), 'OK');
   }
 
+  it('waits for a backup of the template', async () => {
+    const template = lab.cluster.site.vms.find(vm.templateVmId)!;
+    template.lock = 'backup';
+    const untilUnlocked = (guest: string): Promise<void> =>
+      Promise.resolve(void (guest === `/${path(vm.templateVmId)}` && delete template.lock));
+    await makeCopy({ ...api(), untilUnlocked }, vm);
+    assert.equal(await remove(), copyId());
+  });
+
   it('makes a linked clone independent of its template, without another copy', async () => {
     await makeCopy(api(), vm);
     await linkedClone();

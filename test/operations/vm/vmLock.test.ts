@@ -117,3 +117,53 @@ describe('a VM that a Proxmox backup has locked', () => {
     });
   });
 });
+
+describe('a template that Proxmox has locked', () => {
+  let world: World;
+  beforeEach(() => {
+    world = cluster();
+    world.proxmox.answers.set('/qemu/9000/config', { scsi0: 'ceph:base-9000-disk-0' });
+  });
+
+  const setLock = (lock?: string): void => void (world.proxmox.vms.get(9000)!.config = lock ? { lock } : {});
+  const step = (name: 'turn' | 'drain' | 'gate'): Promise<void> => {
+    const { ctx, deps } = world.run('run-1');
+    const needs = { templateVmId: 9000, storages: ['ceph'], bridges: ['vmbr0'] };
+    return world.clock.run(leave(name, world.inputs('w1'), { ...ctx, needs }, deps));
+  };
+
+  it('is a warning in the plan during a backup, else a blocker, and nothing for a node that keeps its VM', async () => {
+    const site = await world.proxmox.site();
+    const found = async (lock: string, action: 'replace' | 'upgrade' = 'replace'): Promise<string[]> => {
+      const guests = site.guests.map((one) => (one.template ? { ...one, lock } : one));
+      world.proxmox.site = () => Promise.resolve({ ...site, guests });
+      return (await preflight(world, [change(world, 'w1', { action })])).map((one) => `${one.severity} ${one.code}`);
+    };
+    assert.deepEqual(await found('backup'), ['warning template-in-backup']);
+    assert.deepEqual(await found('migrate'), ['blocker template-locked']);
+    assert.deepEqual(await found('migrate', 'upgrade'), []);
+  });
+
+  it('is waited for before the deletion', async () => {
+    await step('turn');
+    await step('drain');
+    const began = world.clock.elapsed();
+    setLock('backup');
+    world.clock.after(45_000, () => setLock());
+    await step('gate');
+    assert.ok(world.clock.elapsed() - began >= 45_000);
+    assert.match(world.log, /backup has locked VM 9000/);
+  });
+
+  it('is looked at again after the wait', async () => {
+    setLock('backup');
+    world.clock.after(45_000, () => void world.proxmox.vms.delete(9000));
+    await expectStepError(step('turn'), /has no template 9000/);
+  });
+
+  it('stops the run at the limit, before the node is cordoned', async () => {
+    setLock('backup');
+    await expectStepError(step('turn'), /VM 9000 on pve1 is still locked/, /qm unlock 9000/);
+    assert.notEqual(world.node('w1').spec?.unschedulable, true);
+  });
+});

@@ -107,5 +107,5 @@ function kubernetesPart(
       isBetweenChanges: true,
     });
   const next = { ...inputs, release: { ...inputs.release, kubernetes } };
-  return new KubernetesUpdate(next, stepOptions(options, name), { part, apply }, back?.withoutApi);
+  return new KubernetesUpdate(next, stepOptions(options, name), { part, apply }, back);
 }

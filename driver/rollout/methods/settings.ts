@@ -1,3 +1,4 @@
+import { saveIfEtcdAnswers } from '@prox-ops/operations/etcd/beforeChange';
 import { type InPlaceOptions, NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { Undo } from '@prox-ops/operations/lease/leaseRecord';
@@ -108,7 +109,10 @@ async function needsNoGate(
   const lease = await tryReadLease(options.stack);
   // That run may be trying these settings, and take them back. The procedure refuses to start meanwhile.
   if (isInUse(options, lease)) return undefined;
-  if (isBroken) return 'it does not work now, and its new settings may be the cure';
+  if (isBroken) {
+    await saveIfEtcdAnswers(step, { isRecovery: true });
+    return 'it does not work now, and its new settings may be the cure';
+  }
   const isInProgress = lease?.inProgress.some(({ node }) => node === name) === true;
   if (isInProgress) return method === 'apply' ? 'it is in progress, and is checked before it returns' : undefined;
   if (configuration === undefined || vm || grows || savesAgain) return undefined;

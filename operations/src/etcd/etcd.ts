@@ -13,11 +13,11 @@ import {
   unhealthyMembers,
   type EtcdView,
 } from '../cluster/etcdView.js';
-import { awaitApiServer, handOverApi, stopApiServer } from '../node/apiServer.js';
+import { awaitApiServer, stopApiServer } from '../node/apiServer.js';
 import { assertEtcdCanSpare, otherControlPlanes } from './onlyControlPlane.js';
 import { rebootMachine } from '../node/reboots.js';
 import { restartWatchers } from './staleWatchers.js';
-import { takeSnapshot } from './snapshot.js';
+import { saveAndHandOver, saveIfEtcdAnswers } from './beforeChange.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 import { ended } from '../runtime/words.js';
 
@@ -32,6 +32,7 @@ export async function leaveEtcd(step: Step): Promise<void> {
   const member = memberOf(before, step.node);
   if (!member) {
     step.report('the node has no etcd member');
+    await saveIfEtcdAnswers(step, { isRecovery: true });
     await removeGoneMembers(step, before);
     return waitUntilHealthyWithout(step, undefined);
   }
@@ -40,7 +41,7 @@ export async function leaveEtcd(step: Step): Promise<void> {
     return step.report(
       'it is the only etcd member, so it stays until the VM is deleted, and is restored on the next VM',
     );
-  const view = await saveAndHandOver(step, before, member);
+  const view = await afterHandOver(step, before);
   assertQuorumWithout(view, member);
   await removeMember(step, view, member);
   await removeGoneMembers(step, view);
@@ -55,8 +56,11 @@ export async function etcdCanSpare(step: Step): Promise<void> {
   const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const member = memberOf(before, step.node);
   assertMayReboot(before, member);
-  if (!member) return step.report('the node has no etcd member');
-  const view = await saveAndHandOver(step, before, member);
+  if (!member) {
+    step.report('the node has no etcd member');
+    return saveIfEtcdAnswers(step, { isRecovery: true });
+  }
+  const view = await afterHandOver(step, before);
   assertMayReboot(view, member);
   if (isOnlyMember(view, member))
     return step.report('it is the only etcd member, so the Kubernetes API does not answer until the machine is back');
@@ -65,13 +69,8 @@ export async function etcdCanSpare(step: Step): Promise<void> {
 }
 
 /** Takes a snapshot and moves the VIP. @returns etcd after that: it may take minutes, so check the quorum again. */
-async function saveAndHandOver(step: Step, view: EtcdView, leaving: EtcdMember): Promise<EtcdView> {
-  const others = view.members.filter((member) => member.id !== leaving.id && isHealthy(view, member));
-  const source = [...others, leaving].flatMap(({ id }) => view.live.get(id)?.address ?? [])[0];
-  if (source === undefined)
-    throw new PreconditionFailed({ message: 'No etcd snapshot can be taken, because no member answers.' });
-  step.report(`snapshot verified: ${await takeSnapshot(step, source)}`);
-  await handOverApi(step, view);
+async function afterHandOver(step: Step, view: EtcdView): Promise<EtcdView> {
+  await saveAndHandOver(step, view);
   return readEtcd(step.session.talos, step.inputs.access.controlPlanes);
 }
 

@@ -48,7 +48,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     await refuseImpossibleVm(step);
   }
   if (hasVm) await refuseWeakCeph(step);
-  if (hasVm && (!ctx.keepsVm || ctx.host !== undefined))
+  if (hasVm && (!ctx.keepsVm || ctx.stopsVm || ctx.host !== undefined))
     refuseBlockers(await haManagerFindings(session.proxmox, [step.node]));
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);

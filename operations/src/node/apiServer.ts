@@ -21,7 +21,7 @@ const COMPONENTS = [API_SERVER, 'kube-controller-manager', 'kube-scheduler'];
 const OTHERS_ANSWER = 30;
 
 /**
- * Call before the node's API server stops, for whatever reason: the others must serve, and one of them gets the VIP.
+ * Part of `saveAndHandOver`, which methods call: the other API servers must serve, and one of them gets the VIP.
  * @throws PreconditionFailed.
  */
 export async function handOverApi(

@@ -50,6 +50,20 @@ export function toleranceFindings(view: EtcdView, changes: Change[]): Finding[] 
   ];
 }
 
+/** Call if etcd does not answer. */
+export function noSnapshotFindings(changes: Change[]): Finding[] {
+  const first = changes.find(({ role }) => role === 'controlplane');
+  if (!first) return [];
+  return [
+    warning('no-etcd-snapshot', {
+      node: first.name,
+      object: 'etcd',
+      message: `No etcd snapshot can be saved before ${first.name} changes, because etcd does not answer.`,
+      advice: 'Keep your latest snapshot or backup: it may be the only way back.',
+    }),
+  ];
+}
+
 function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
   const { name, address, vmAddress = address } = change;
   if (address && vmAddress && vmAddress !== address && memberAt(view, vmAddress)?.hostname === name)

@@ -34,7 +34,7 @@ import type { Replicas } from '../storage/backend.js';
 import { versionFindings } from './versions.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended, named } from '../runtime/words.js';
-import { toleranceFindings } from './etcd.js';
+import { noSnapshotFindings, toleranceFindings } from './etcd.js';
 
 /** The blockers of a node whose VM Proxmox still lists on a host that does not answer. */
 const DEAD_HOST = ['vm-on-silent-host', 'removed-host-has-vms'];
@@ -143,7 +143,7 @@ function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlP
   const waiting = changes.filter((change) => leaves(change) && !isEvacuating(change));
   return [
     ...found,
-    ...(etcd ? toleranceFindings(etcd, changes) : []),
+    ...(etcd ? toleranceFindings(etcd, changes) : noSnapshotFindings(changes)),
     ...(state ? earlierNodeFindings(state, request, snapshot.at) : []),
     ...evacuationFindings(waiting, snapshot, request),
     ...storageWarnings(snapshot),

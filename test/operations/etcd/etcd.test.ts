@@ -4,6 +4,7 @@ import { join as joinPath } from 'node:path';
 import { join, leave } from '../../../operations/src/index';
 import { expectStepError } from '../support/expectStepError';
 import { snapshotBytes } from '../support/fakeMachines';
+import { change, cluster, preflight } from '../support/preflight';
 import { addressOf, World, type Run } from '../support/world';
 
 describe('etcd membership (I2)', () => {
@@ -37,6 +38,12 @@ describe('etcd membership (I2)', () => {
     assert.match(file ?? '', /^etcd-test-c1-.*\.db$/);
     assert.equal(statSync(joinPath(world.snapshots, file ?? '')).mode & 0o777, 0o600);
     assert.match(world.log, /snapshot verified: .*\.db/);
+  });
+
+  it('saves a snapshot also for a control plane that has lost its member', async () => {
+    delete world.machine('c1').member;
+    await leaveEtcd();
+    assert.equal(files().length, 1);
   });
 
   for (const [what, spoil] of [
@@ -199,5 +206,17 @@ describe('etcd membership (I2)', () => {
       await rejoin();
       assert.deepEqual([world.talos.writes, world.kubernetes.writes], [[], []]);
     });
+  });
+});
+
+describe('a plan while etcd does not answer', () => {
+  it('says that no snapshot can be saved, if a control plane changes', async () => {
+    const world = cluster();
+    world.talos.etcdStatus = () => Promise.reject(new Error('no answer'));
+    const saysSo = async (node: string): Promise<boolean> =>
+      (await preflight(world, [change(world, node, { action: 'kubernetes', part: 'control plane' })])).some(
+        ({ code }) => code === 'no-etcd-snapshot',
+      );
+    assert.deepEqual([await saysSo('c1'), await saysSo('w1')], [true, false]);
   });
 });

@@ -1,6 +1,7 @@
 import { onlyWithoutApi } from '../../lifecycle/withoutApi.js';
 import type { RebootMode } from '../../clients/talos.js';
 import { pullImage } from '../../node/downloads.js';
+import { saveIfEtcdAnswers } from '../../etcd/beforeChange.js';
 import { assertOlderEtcdStarts } from '../../etcd/olderEtcd.js';
 import { fenced, ownRecord, recordProgress, requireLease } from '../../lease/rolloutLease.js';
 import type { LifecycleInputs, ReleaseTarget, WhenPassed } from '../../runtime/contract.js';
@@ -196,7 +197,8 @@ export class UpgradeRollback extends InPlace {
   override async leave(): Promise<void> {
     const { etcd } = this.previous;
     if (etcd !== undefined) await this.steps.withoutLease('upgrade', (step) => assertOlderEtcdStarts(step, etcd));
-    if (!this.withoutApi) await super.leave();
+    if (!this.withoutApi) return super.leave();
+    await this.steps.withoutLease('etcd', (step) => saveIfEtcdAnswers(step, { isRecovery: true }));
   }
 
   change(): Promise<void> {

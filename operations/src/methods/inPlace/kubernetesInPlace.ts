@@ -1,4 +1,5 @@
-import { awaitApiServer, handOverApi } from '../../node/apiServer.js';
+import { saveAndHandOver, saveIfEtcdAnswers } from '../../etcd/beforeChange.js';
+import { awaitApiServer } from '../../node/apiServer.js';
 import { kubeletRuns, staticPodsRun } from './kubernetesRuns.js';
 import { readEtcd } from '../../cluster/etcdView.js';
 import type { LifecycleInputs } from '../../runtime/contract.js';
@@ -20,14 +21,17 @@ export interface KubernetesChange {
  * kubelet restarts.
  */
 export class KubernetesUpdate extends InPlace {
-  /** @param inputs their release is the new version. @param withoutApi see `isWithoutApi`. */
+  private readonly withoutApi: boolean;
+
+  /** @param inputs their release is the new version. @param back only for a rollback. `withoutApi`: see `isWithoutApi`. */
   constructor(
     private readonly inputs: LifecycleInputs,
     options: InPlaceOptions,
     private readonly update: KubernetesChange,
-    private readonly withoutApi = false,
+    private readonly back?: { withoutApi: boolean },
   ) {
     super(inputs, options);
+    this.withoutApi = back?.withoutApi === true;
   }
 
   override async leave(): Promise<void> {
@@ -40,8 +44,7 @@ export class KubernetesUpdate extends InPlace {
     const refusal = await steps[withoutApi ? 'withoutLease' : 'underLease']('kubernetes', async (step) => {
       try {
         await steps.phase('change', async () => {
-          if (update.part === 'control plane')
-            await handOverApi(step, await readEtcd(step.session.talos, this.inputs.access.controlPlanes));
+          if (update.part === 'control plane') await this.beforeApiServerStops(step);
           await update.apply();
         });
       } catch (error) {
@@ -61,6 +64,12 @@ export class KubernetesUpdate extends InPlace {
 
   override restore(): Promise<void> {
     return this.steps.join(stepsFor('lease'));
+  }
+
+  private async beforeApiServerStops(step: Step): Promise<void> {
+    const saving = { isRecovery: this.back !== undefined };
+    if (this.withoutApi) return saveIfEtcdAnswers(step, saving);
+    await saveAndHandOver(step, await readEtcd(step.session.talos, this.inputs.access.controlPlanes), saving);
   }
 
   private awaitVersion(step: Step): Promise<void> {

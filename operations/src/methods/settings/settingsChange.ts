@@ -1,4 +1,5 @@
-import { awaitApiServer, handOverApi } from '../../node/apiServer.js';
+import { saveAndHandOver } from '../../etcd/beforeChange.js';
+import { awaitApiServer } from '../../node/apiServer.js';
 import { readEtcd } from '../../cluster/etcdView.js';
 import { renewDnsPods } from '../../drain/stayingPods.js';
 import { checkBeforeStop } from '../inPlace/beforeStop.js';
@@ -81,7 +82,9 @@ export class SettingsChange extends InPlace {
     if (!this.isDrained) return steps.phase('preflight', () => this.takeLease());
     const { method, configuration } = this.settings;
     // A restart comes before the new configuration.
-    await this.preflight(method === 'restart' ? {} : { nextConfiguration: method === 'reboot' ? configuration : null });
+    await this.preflight(
+      method === 'restart' ? { stopsVm: true } : { nextConfiguration: method === 'reboot' ? configuration : null },
+    );
     if (!steps.isStopped && this.settings.staysPending)
       await this.explained(() => this.step((step) => this.updateEarly(step)));
     await this.drain();
@@ -212,9 +215,10 @@ export class SettingsChange extends InPlace {
         remedy: { fix: 'if the machine was changed with talosctl, add that change to the stack file' },
       });
     requirePermitted(step, changes.some(takesEffect('next boot')) ? 'stop' : 'configure');
-    if (restartsApiServer(step, configuration, next)) {
+    // A drain ends with the same.
+    if (!this.isDrained && restartsApiServer(step, configuration, next)) {
       const etcd = await readEtcd(session.talos, controlPlanes);
-      await handOverApi(step, etcd, { timeout: settings.healthTimeout });
+      await saveAndHandOver(step, etcd, { timeout: settings.healthTimeout });
     }
     const pullsImage = changes.some(({ name }) => /registr[yi]/i.test(name));
     const [machine, failures, cluster] = await Promise.all([

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { KubernetesUpdate } from '../../../../operations/src/methods/inPlace/kubernetesInPlace';
 import { changeKubernetes, type InPlaceResult, type KubernetesPart } from '../../../../operations/src/index';
 import { expectStepError } from '../../support/expectStepError';
 import { RELEASE, World } from '../../support/world';
@@ -115,4 +117,40 @@ describe('a Kubernetes update on a running machine', () => {
     });
     assert.deepEqual(changed, { outcome: 'changed' });
   });
+
+  const savedFile = (): string => /snapshot verified: (\S+)/.exec(world.log)?.[1] ?? '';
+
+  it('has a verified snapshot of etcd before the API server changes', async () => {
+    const changed = await change('c1', 'control plane', () => {
+      assert.ok(existsSync(savedFile()));
+      return Promise.resolve(COMPONENTS.forEach((name) => show(name, NEW.kubernetes)));
+    });
+    assert.deepEqual(changed, { outcome: 'changed' });
+  });
+
+  it('keeps the API server as it is if the snapshot is damaged', async () => {
+    world.talos.snapshot = Buffer.from('damaged');
+    const { outcome, why } = await change('c1', 'control plane', () => assert.fail('applied'));
+    assert.equal(outcome, 'restored');
+    assert.match(why ?? '', /not a complete etcd snapshot/);
+    assert.ok(free());
+  });
+
+  it('saves no snapshot for a kubelet', async () => {
+    await change('c1', 'kubelet', () => Promise.resolve(kubelet('c1', NEW.kubernetes)));
+    assert.equal(savedFile(), '');
+  });
+
+  for (const withoutApi of [false, true])
+    it(`is rolled back without a snapshot, and says so (${withoutApi ? 'etcd is silent' : 'it is damaged'})`, async () => {
+      if (withoutApi) world.talos.etcdStatus = () => Promise.reject(new Error('no answer'));
+      else world.talos.snapshot = Buffer.from('damaged');
+      let isApplied = false;
+      const apply = (): Promise<void> => Promise.resolve(void (isApplied = true));
+      const inputs = { ...world.inputs('c1'), release: RELEASE };
+      const back = new KubernetesUpdate(inputs, world.run('run-1'), { part: 'control plane', apply }, { withoutApi });
+      await world.clock.run(back.leave().then(() => back.change()));
+      assert.ok(isApplied);
+      assert.match(world.log, /continuing without an etcd snapshot/);
+    });
 });

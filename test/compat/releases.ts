@@ -20,6 +20,7 @@ export const RELEASES = {
   '0.4.0': { commit: '1af9282fc394d159f5aea2f581b99c87a69bf07c', format: 2, archives: true },
   '0.5.0': { commit: 'a148341ca14f8c429e10d6f488ef095e378b3c59', format: 2, archives: true },
   '0.6.0': { commit: '704e10025068c6620ab703a2708297d04633f248', format: 2, archives: true },
+  '0.7.0': { commit: '9031059fc8a3b3781435908a1ef6c6bbaed6202b', format: 2, archives: true },
 } satisfies Record<string, Release>;
 
 const run = promisify(execFile);

@@ -50,6 +50,7 @@ import { markVms } from '../../engine/repairs/marks';
 import { questionAboutLosses } from '../../features/firstBuild/losses';
 import { givenUpIn } from '../../plan/deletions';
 import { noteGivenUp } from '../../stack/settings';
+import { saveEtcdBeforeAdding } from '../../rollout/common/newControlPlane';
 
 export type UpCommandOptions = RunOptions & PolicyOptions;
 
@@ -141,6 +142,7 @@ async function updateAll(
 ): Promise<typeof NOTHING_SEEN> {
   const { signal, permissions = {} } = run;
   refuseOtherProgram(run, 'its update', 'up');
+  await saveEtcdBeforeAdding(run, planned.plan.nodes);
   const seen = { ...NOTHING_SEEN };
   const note = (event: EngineEvent): void => {
     seen.hasChanged = logProgress(run, event) || seen.hasChanged;

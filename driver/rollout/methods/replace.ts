@@ -1,4 +1,3 @@
-import { saveIfEtcdAnswers } from '@prox-ops/operations/etcd/beforeChange';
 import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
 import { replacesVm } from '@prox-ops/operations/preflight/action';
 import type { NodeInRun } from '@prox-ops/operations/runtime/runContext';
@@ -16,6 +15,7 @@ import { nodeInputs } from '../node/runningNode';
 import { provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
 import { applyUpdate, policyPacksFor, unstoppable, type ChangeOptions } from '../common/update';
 import { Restorable } from './restorable';
+import { saveEtcdBeforeAdding } from '../common/newControlPlane';
 
 /** Gives a node a new VM; also adds or removes one. `LIFECYCLE` says which steps the engine runs, all in `change`. */
 export class Replacement extends Restorable {
@@ -51,7 +51,7 @@ export class Replacement extends Restorable {
     this.hasBegun = true;
     if (this.withoutApi) await this.discard();
     if (this.node.action === 'roll back') await reconcile({ stack, log });
-    if (this.node.action === 'add' && this.node.role === 'controlplane') await this.saveEtcd();
+    await saveEtcdBeforeAdding(this.options, [this.node]);
     if (this.driverSteps.length === 0) return this.repeatLeave(this.options);
     const steps = await this.steps();
     // Its disk does not follow it to another host.
@@ -89,12 +89,6 @@ export class Replacement extends Restorable {
     if (this.hasNoOldVm() || !progress.hasVm) return { machine: 'changed', failed };
     const isDeleting = hasBegun ? tracker.begun.includes('delete VM') : progress.isPastLastCheck;
     return isDeleting ? { machine: 'deleting', failed } : { ...(await this.withOldVm(progress)), failed };
-  }
-
-  /** A new control plane has no step in which it leaves, but may bring the first API server of a newer release. */
-  private async saveEtcd(): Promise<void> {
-    const built = Object.keys((await readState(this.options.stack)).members());
-    if (built.some((name) => name !== this.name)) await (await this.steps()).withoutLease('etcd', saveIfEtcdAnswers);
   }
 
   private async discard(): Promise<void> {

@@ -46,7 +46,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     const storage = await trustedStorage(step);
     await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage), checkKeys(step)]);
     await noteDeletedDisks(step, node);
-    await refuseImpossibleVm(step);
+    if (await refuseImpossibleVm(step)) return checkBeforeDelete(step);
     await refuseWeakCeph(step);
     if (await endMemberships(step)) return checkBeforeDelete(step);
     // Its kubelet may have registered a deleted node again, which then got pods.

@@ -1,0 +1,18 @@
+import { saveIfEtcdAnswers } from '@prox-ops/operations/etcd/beforeChange';
+import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
+import { readState } from '../../engine/state';
+import type { PlannedNode } from '../../plan/rollPlan';
+import { nodeInputs } from '../node/runningNode';
+import { stepOptions } from '../node/procedureRun';
+import type { ChangeOptions } from './update';
+
+/** A new control plane has no step in which it leaves, but may bring the first API server of a newer release. */
+export async function saveEtcdBeforeAdding(options: ChangeOptions, nodes: PlannedNode[]): Promise<void> {
+  const added = nodes.find(({ action, role }) => action === 'add' && role === 'controlplane');
+  if (!added) return;
+  const { name } = added;
+  const state = await readState(options.stack);
+  if (!state.isBuilt() || Object.keys(state.members()).every((member) => member === name)) return;
+  const { inputs } = await nodeInputs(options.stack, name, state);
+  await new NodeSteps(inputs, stepOptions(options, name)).withoutLease('etcd', saveIfEtcdAnswers);
+}

@@ -9,7 +9,7 @@ import type { Project } from './project';
 export class StackNote<T> {
   private readonly files: BackendFiles | undefined;
   private readonly path: string;
-  /** Where 0.6 and earlier write it, for all projects of the backend that have a stack with this name. */
+  /** Where 0.7 and earlier write it, for all projects of the backend that have a stack with this name. */
   private readonly sharedPath: string;
 
   constructor(

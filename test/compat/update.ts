@@ -7,6 +7,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { cordoned, generations, powerCut, runPod } from '../support/engine-cluster';
 import { EarlierCluster, SAVED, WORKERS } from './earlierCluster';
 import type { Release } from './releases';
+import { isMark } from '@prox-ops/operations/clients/proxmox/mark';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 
 const [INTERRUPTED, WITHOUT_UP, BY_PULUMI, AFTER_UP] = WORKERS;
 /** What Pulumi may change without an effect on a machine. */
@@ -21,12 +23,14 @@ interface PreviewStep {
   op: string;
   urn: string;
   diffReasons?: string[];
-  oldState?: { inputs: { startup?: { downDelay?: number } } };
-  newState?: { inputs: { startup?: { downDelay?: number } } };
+  oldState?: { inputs: { startup?: { downDelay?: number }; tags?: string[] } };
+  newState?: PreviewStep['oldState'];
 }
 
-/** Proxmox takes the default downDelay while the VM runs. */
+/** Proxmox takes the default downDelay and the mark while the VM runs. */
 function isHarmless(key: string, { oldState, newState }: PreviewStep): boolean {
+  const tags = newState?.inputs.tags?.filter((tag) => !isMark(tag));
+  if (key.startsWith('tags')) return isDeepStrictEqual(tags, oldState?.inputs.tags);
   if (!key.startsWith('startup')) return ONLY_IN_STATE.includes(key);
   // The provider fills in -1 for a delay that is not set, and lists such keys in `__defaults`.
   const [before, after] = [oldState, newState].map((state) => ({ ...state?.inputs.startup, __defaults: [] }));
@@ -88,7 +92,7 @@ export function testUpdateFrom(release: Release): void {
 
   it('has a plan that restarts, replaces and configures no node', assertPlansNothing);
 
-  it('has a preview that replaces nothing, and changes no image, no machine configuration and no VM but for its downDelay', async () => {
+  it('has a preview that replaces nothing, and changes no image, no machine configuration and no VM but for its downDelay and mark', async () => {
     const { code, stdout, output } = await cluster.pulumi('preview', '--json');
     assert.equal(code, 0, output);
     const { steps = [], changeSummary } = JSON.parse(stdout);
@@ -158,6 +162,13 @@ export function testUpdateFrom(release: Release): void {
     const before = generations(cluster.engine);
     await cluster.succeeds('up', ...FAST);
     assert.deepEqual(generations(cluster.engine), before);
+    const unmarked = cluster.engine.lab.parts.proxmox.site.vms
+      .all()
+      .filter(({ config }) => !tagsIn(config['tags']).some(isMark));
+    assert.deepEqual(
+      unmarked.map(({ vmid }) => vmid),
+      [],
+    );
     const { resources } = JSON.parse((await cluster.pulumi('stack', 'export')).stdout).deployment;
     const code = (resources as { outputs?: { __provider?: string } }[]).flatMap((one) => one.outputs?.__provider ?? []);
     assert.ok(code.length > 0);

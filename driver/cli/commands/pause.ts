@@ -22,7 +22,7 @@ export async function pauseCommand(options: PauseOptions): Promise<void> {
   const pause = clear ? undefined : { by: actor().name, at: new Date().toISOString(), reason };
   const shared = await pauseNote(project).write({ pause });
   const stays = shared
-    ? `The pause that ${shared.by} began with prox-ops 0.6 or earlier still holds for runs of those releases, and for other projects with a stack ${project.stackName} in this backend. Clear it there, too.\n`
+    ? `The pause that ${shared.by} began with prox-ops 0.7 or earlier still holds for runs of those releases, and for other projects with a stack ${project.stackName} in this backend. Clear it there, too.\n`
     : '';
   const text = clear
     ? `${stays}Rollouts are not paused. The next unattended run continues. To continue now: ${proxOps('roll')}`

@@ -1,3 +1,4 @@
+import type { FurtherDisk } from '../world/events.js';
 import type { World } from '../world/world.js';
 import { Access } from './access/access.js';
 import { refusal } from './errors.js';
@@ -82,15 +83,21 @@ export class Site {
   }
 
   /** Emits a VM's event. All of them go through here, so that they carry the same fields. */
-  announce(type: 'vm.created' | 'vm.started' | 'vm.stopped' | 'vm.deleted', vm: Vm, by: string): void {
+  announce(
+    type: 'vm.created' | 'vm.started' | 'vm.stopped' | 'vm.deleted',
+    vm: Vm,
+    by: string,
+    details: { restored?: true; disks?: FurtherDisk[] } = {},
+  ): void {
     const { vmid, generation, host } = vm;
     const who = { vmid, name: nameOf(vm), generation, by };
     const uuid = uuidOf(vm.config);
     const template = vm.config.template === '1';
     if (type === 'vm.stopped') this.world.events.emit({ type, ...who });
     else if (type === 'vm.started') this.world.events.emit({ type, ...who, host });
-    else if (type === 'vm.created') this.world.events.emit({ type, ...who, host, uuid, template });
-    else this.world.events.emit({ type, ...who, host, uuid, template, dataDiskKept: this.keepsDataDisks(vm) });
+    else if (type === 'vm.created') this.world.events.emit({ type, ...who, host, uuid, template, ...details });
+    else
+      this.world.events.emit({ type, ...who, host, uuid, template, dataDiskKept: this.keepsDataDisks(vm), ...details });
   }
 
   /** Whether the data disks outlive the VM. With a removed host, only those on shared storage do. */

@@ -19,6 +19,8 @@ export interface Volume {
   bytes: number;
   /** The VM id in its name. */
   owner?: number;
+  /** Who has added it to a VM that existed already: a token id, or 'hand'. */
+  addedBy?: string;
   /** The base image of a linked clone. */
   parent?: string;
   /** Seconds since the epoch. */

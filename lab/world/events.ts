@@ -8,6 +8,17 @@ interface Change {
   after: string;
 }
 
+/** A disk that may have data: no system disk of Talos, and none of the small drives that a VM needs to boot. */
+export interface FurtherDisk {
+  volid: string;
+  /** The VM id in its name. */
+  owner: number;
+  /** Who has added it to a VM that existed already. */
+  addedBy?: string;
+  /** Its VM lists it as unused. */
+  unused?: true;
+}
+
 /**
  * Everything that happens in the lab. The safety monitor only uses these events and watches of the Kubernetes API. `by`
  * in VM events is the caller's token id (user@realm!id), 'guest', 'host' for actions of the hypervisor, or 'hand' for
@@ -26,6 +37,8 @@ export type WorldEvent =
       by?: string;
       /** It is a machine without a VM. */
       metal?: true;
+      /** It comes from a backup. */
+      restored?: true;
     }
   /** An API client requested a stop: 'stop' cuts the power, 'shutdown' asks the guest to shut down. */
   | {
@@ -48,8 +61,12 @@ export type WorldEvent =
       template: boolean;
       /** No data disk was deleted with it: it had none, or another VM owns it. */
       dataDiskKept?: boolean;
+      /** Those that a request has deleted with it. */
+      disks?: FurtherDisk[];
       by?: string;
     }
+  /** A request has deleted a disk without its VM. */
+  | { type: 'disk.deleted'; disk: FurtherDisk; by: string }
   /**
    * vm.changed: the API has changed a VM's hardware, other than the size of a disk. machine.changed: a configured machine
    * runs another configuration, apart from labels, annotations, taints and the installer. `before` and `after` are digests.
@@ -116,7 +133,7 @@ export type WorldEvent =
   | { type: 'kubernetes.api'; reachable: boolean }
   | { type: 'fault'; name: string; subject: string; change: 'set' | 'cleared' }
   /** Fingerprint of the Talos secrets in a machine configuration that was applied. */
-  | { type: 'talos.identity'; node: string; fingerprint: string }
+  | { type: 'talos.identity'; node: string; vmid?: number; fingerprint: string }
   /** An error in the lab itself, not an emulated fault: for example, a control plane program crashed. */
   | { type: 'lab.failure'; part: string; message: string };
 

@@ -23,7 +23,7 @@ export const guestRoutes: Route[] = [
   {
     method: 'PUT',
     path: `${VM}/config`,
-    run: (call) => changeConfig(call.site, vmOf(call), readChange(call.params.raw)),
+    run: (call) => changeConfig(call.site, vmOf(call), readChange(call.params.raw), call.user),
   },
   {
     method: 'POST',
@@ -32,7 +32,7 @@ export const guestRoutes: Route[] = [
       const vm = vmOf({ site, user, ...call });
       const change = readChange(call.params.raw);
       const task = { node: vm.host, type: 'qmconfig', id: String(vm.vmid), user };
-      return site.tasks.fork(task, () => changeConfig(site, vm, change));
+      return site.tasks.fork(task, () => changeConfig(site, vm, change, user));
     },
   },
   {
@@ -95,7 +95,7 @@ export const guestRoutes: Route[] = [
     params: { idlist: 'string', force: 'flag?' },
     run: (call) => {
       const change = readChange({ delete: call.params.text('idlist'), ...call.params.pick('force') });
-      return changeConfig(call.site, vmOf(call), change);
+      return changeConfig(call.site, vmOf(call), change, call.user);
     },
   },
   {

@@ -3,6 +3,7 @@ import { badParameters, refusal } from '../errors.js';
 import type { Call, Route } from '../http/router.js';
 import { splitList } from '../property-string.js';
 import { storageStatus, unusableStorage, volumeRow } from '../reports.js';
+import { announceDeletion } from '../vm/further-disks.js';
 import type { ContentType } from '../volumes.js';
 
 const AT = '/nodes/{node}/storage/{storage}';
@@ -124,6 +125,7 @@ function deleteVolume(call: Call): string {
     if (volume) site.removeVolume(volume);
     else if (storage.type === 'dir') task.log(`disk image '${volid}' does not exist`);
     else site.volumes.get(volid, vars.node!);
+    if (volume) announceDeletion(site, volume, user);
     task.log(`Removed volume '${volid}'`);
   });
 }

@@ -98,7 +98,7 @@ export function restoreVm(site: Site, backup: Backup, order: RestoreOrder, by: s
   delete vm.snapshots;
   rescan(site, vm);
   if (config.template === '1') convertDisks(site, vm);
-  if (!old) site.announce('vm.created', vm, by);
+  if (!old) site.announce('vm.created', vm, by, { restored: true });
   if (order.start) powerOn(site, vm, by);
 }
 

@@ -14,6 +14,7 @@ import {
   isDrive,
   parseDrive,
 } from './drives.js';
+import { announceDeletion } from './further-disks.js';
 import { watchHardware } from './hardware-changes.js';
 import { isCloudInit, isOption, normalise } from './schema.js';
 import { isInSnapshot, memoryOf, nameOf, type Config, type Vm } from './model.js';
@@ -58,7 +59,7 @@ export function readChange(params: Record<string, string>): ConfigChange {
 }
 
 /** Changes a VM's configuration once its lock file is free. @throws PveError, possibly after part of the changes. */
-export async function changeConfig(site: Site, vm: Vm, change: ConfigChange): Promise<void> {
+export async function changeConfig(site: Site, vm: Vm, change: ConfigChange, by: string): Promise<void> {
   if (change.lock === null) return void delete vm.lock;
   checkChange(vm, change);
   noteOptions(site, vm, change.set);
@@ -71,10 +72,11 @@ export async function changeConfig(site: Site, vm: Vm, change: ConfigChange): Pr
         `unable to open file '/etc/pve/nodes/${vm.host}/qemu-server/${vm.vmid}.conf.tmp' - Input/output error`,
       );
     const reportHardware = watchHardware(site, vm);
-    for (const key of change.remove) removeKey(site, vm, key, change.force);
+    for (const key of change.remove) removeKey(site, vm, key, change.force, by);
     const boot = bootDevices(vm);
     for (const key of inAnyOrder(vm, Object.keys(change.set))) {
-      setKey(site, vm, key, change.set[key]!, change);
+      if (isDrive(key)) setDrive(site, vm, key, change.set[key]!, by);
+      else setOption(vm, key, change.set[key]!, change);
       if (isDrive(key)) appendToBoot(vm, key, boot);
     }
     reportHardware();
@@ -117,7 +119,7 @@ function checkChange(vm: Vm, { set, digest }: ConfigChange): void {
     throw refusal('balloon value too large (must be smaller than assigned memory)');
 }
 
-function removeKey(site: Site, vm: Vm, key: string, force: boolean): void {
+function removeKey(site: Site, vm: Vm, key: string, force: boolean, by: string): void {
   const value = vm.config[key];
   if (value === undefined) return;
   if (/^unused/.test(key)) {
@@ -128,30 +130,34 @@ function removeKey(site: Site, vm: Vm, key: string, force: boolean): void {
     if (volume?.owner === vm.vmid && isInSnapshot(vm, volume.volid))
       throw refusal(`unable to delete '${volume.volid}' - volume is still in use (snapshot?)`);
     // Of a volume that belongs to another id, only the entry is removed.
-    if (volume?.owner === vm.vmid) site.removeVolume(volume);
+    if (volume?.owner === vm.vmid) {
+      site.removeVolume(volume);
+      announceDeletion(site, volume, by, vm);
+    }
   } else if (isDrive(key)) assertUnprotected(vm.config, `can't remove drive '${key}'`);
   // Without hotplug, the guest keeps the disk until the VM stops.
   if (isDrive(key) && !hasDiskHotplug(vm.power?.config)) return void delete vm.config[key];
   write(vm, key, undefined);
   dropFromBoot(vm, key);
-  if (isDrive(key)) discardDrive(site, vm, value, force);
+  if (isDrive(key)) discardDrive(site, vm, value, force, by);
 }
 
-function discardDrive(site: Site, vm: Vm, value: string, force: boolean): void {
+function discardDrive(site: Site, vm: Vm, value: string, force: boolean, by: string): void {
   const volume = force ? site.volumes.find(parseDrive(value).file, vm.host) : undefined;
-  if (volume?.owner === vm.vmid) site.volumes.free(volume);
-  else detachDrive({ ...vm, volumes: site.volumes }, vm.config, value);
+  if (volume?.owner !== vm.vmid) return detachDrive({ ...vm, volumes: site.volumes }, vm.config, value);
+  site.volumes.free(volume);
+  announceDeletion(site, volume, by, vm);
 }
 
-function setKey(site: Site, vm: Vm, key: string, value: string, change: ConfigChange): void {
-  if (isDrive(key)) return setDrive(site, vm, key, value);
+function setOption(vm: Vm, key: string, value: string, change: ConfigChange): void {
   if (key === 'boot') assertBootable(vm, value, change);
   write(vm, key, value);
 }
 
-function setDrive(site: Site, vm: Vm, key: string, value: string): void {
+function setDrive(site: Site, vm: Vm, key: string, value: string, by: string): void {
   const old = vm.config[key];
-  const { value: kept } = attachDrive({ ...vm, volumes: site.volumes }, key, value, vm.config);
+  const { value: kept, made } = attachDrive({ ...vm, volumes: site.volumes }, key, value, vm.config);
+  if (made) made.addedBy = by;
   write(vm, key, kept);
   const { file } = parseDrive(kept);
   if (old !== undefined && parseDrive(old).file !== file) detachDrive({ ...vm, volumes: site.volumes }, vm.config, old);

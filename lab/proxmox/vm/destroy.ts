@@ -1,9 +1,11 @@
+import type { FurtherDisk } from '../../world/events.js';
 import { reasonOf, refusal } from '../errors.js';
 import { noteOptions } from '../parts.js';
 import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
 import type { Volume } from '../volumes.js';
 import { ownDrives } from './drives.js';
+import { asFurtherDisk } from './further-disks.js';
 import { isTemplate, type Vm } from './model.js';
 import { assertUnlocked, assertUnprotected } from './registry.js';
 
@@ -29,20 +31,28 @@ export function destroyVm(site: Site, vm: Vm, { unreferenced, purge }: Destructi
       if (vm.lock !== 'suspended') assertUnlocked(vm);
       assertNoLinkedClones(site, vm);
       noteOptions(site, vm, vm.config);
+      const owned = site.volumes.ownedBy(vm.vmid, vm.host);
       freeVolumes(site, vm, unreferenced, task);
+      const freed = owned.filter(({ volid }) => !site.volumes.find(volid, vm.host));
       if (purge) site.memberships.purge(vm.vmid);
-      removeVm(site, vm, user);
+      removeVm(
+        site,
+        vm,
+        user,
+        freed.flatMap((volume) => asFurtherDisk(volume, vm) ?? []),
+      );
     }),
   );
 }
 
 /** Removes the VM's configuration. There is no event for a VM whose creation never finished. */
-export function removeVm(site: Site, vm: Vm, by: string): void {
+export function removeVm(site: Site, vm: Vm, by: string, disks: FurtherDisk[] = []): void {
   site.vms.remove(vm);
   site.pools.remove(vm.vmid);
   site.access.forgetVm(vm.vmid);
   site.firewalls.remove(vm.vmid);
-  if (vm.lock !== 'create' && vm.lock !== 'clone') site.announce('vm.deleted', vm, by);
+  if (vm.lock !== 'create' && vm.lock !== 'clone')
+    site.announce('vm.deleted', vm, by, disks.length > 0 ? { disks } : {});
 }
 
 /** A volume that can't be removed stays behind, with a warning. */

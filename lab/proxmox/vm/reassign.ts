@@ -31,7 +31,7 @@ export function reassignDisk(site: Site, vm: Vm, order: Reassignment, user: stri
       delete vm.config[disk];
       const value = unused ? volid : printDrive({ ...drive, file: volid });
       if (unused) await site.locks.hold(target, () => void (other.config[targetDisk] = value));
-      else await changeConfig(site, other, { set: { [targetDisk]: value }, remove: [], force: false });
+      else await changeConfig(site, other, { set: { [targetDisk]: value }, remove: [], force: false }, user);
     }),
   );
 }

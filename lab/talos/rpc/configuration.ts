@@ -50,7 +50,8 @@ async function apply(guest: Guest, request: ApplyRequest, { roles, signal }: Cal
   if (request.dry_run)
     return { messages: [{ mode, mode_details: `Dry run summary:\n${details} (skipped in dry-run).` }] };
   const { fingerprint } = next;
-  boot.fleet.world.events.emit({ type: 'talos.identity', node: next.hostname ?? guest.node, fingerprint });
+  const node = next.hostname ?? guest.node;
+  boot.fleet.world.events.emit({ type: 'talos.identity', node, vmid: guest.vmid, fingerprint });
   const { seconds, nanos } = request.try_mode_timeout ?? DEFAULT_TRIAL;
   const trial = Number(seconds) + nanos / 1e9;
   if (!current) configureFromMaintenance(boot, next);

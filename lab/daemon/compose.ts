@@ -112,6 +112,7 @@ function makeMonitor(
     // The demo has its own project.
     runLogs: [directory.project, project ?? []].flat().map((folder) => join(folder, '.prox-ops', 'runs')),
     proxmoxParts,
+    proxmoxTokenId: credentials.proxmoxToken.replace(/=.*/, ''),
     labUsers: LAB_USERS,
     scanInterval: SCAN_INTERVAL,
   });

@@ -38,23 +38,32 @@ export class LastCopyRule {
   }
 
   /**
-   * @param judged false for changes by hand, and before the monitor was armed.
+   * The volumes that the deletion of the node's VM would destroy, without those whose loss was accepted.
    * @param dataDiskKept its data disk outlives it, with all copies on it.
    */
+  lostWith(node: string, dataDiskKept = false): string[] {
+    const all = [...this.copies.values()];
+    const goes = (copy: VolumeCopy): boolean => goesWithVm(copy, node, dataDiskKept);
+    const left = new Set(all.filter((copy) => !goes(copy) && !copy.unique).map(({ volume }) => volume));
+    const volumes = new Set(all.filter(goes).map(({ volume }) => volume));
+    return [...volumes].filter((volume) => !left.has(volume) && !this.expendable.has(volume));
+  }
+
+  /** @param judged false for changes by hand, and before the monitor was armed. */
   vmDeleted(node: string, moment: Moment, judged: boolean, dataDiskKept = false): void {
-    const isKept = ({ path }: VolumeCopy): boolean => dataDiskKept && (path === undefined || ON_DATA_DISK.test(path));
-    const lost = [...this.copies].filter(([, copy]) => copy.node === node && !isKept(copy));
-    for (const [key] of lost) this.copies.delete(key);
+    const lost = this.lostWith(node, dataDiskKept);
+    for (const [key, copy] of this.copies) if (goesWithVm(copy, node, dataDiskKept)) this.copies.delete(key);
     if (!judged || !this.fleet.node(node)) return;
-    const left = new Set([...this.copies.values()].filter(({ unique }) => !unique).map(({ volume }) => volume));
-    for (const volume of new Set(lost.map(([, copy]) => copy.volume))) {
-      if (left.has(volume) || this.expendable.has(volume)) continue;
+    for (const volume of lost)
       this.report(
         'I9',
         `the VM of ${node} was deleted with the last copy of volume ${volume}`,
         { node, volume },
         moment,
       );
-    }
   }
+}
+
+function goesWithVm({ node, path }: VolumeCopy, deleted: string, dataDiskKept: boolean): boolean {
+  return node === deleted && !(dataDiskKept && (path === undefined || ON_DATA_DISK.test(path)));
 }

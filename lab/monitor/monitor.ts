@@ -4,11 +4,13 @@ import type { EventLog, Recorded } from '../world/events.js';
 import { ApiServerRule } from './api-servers.js';
 import { parseAuditLine } from './audit-log.js';
 import { AvailabilityRule } from './availability.js';
+import { DeletionRule } from './deletions.js';
 import { EvictionRule } from './evictions.js';
 import { LineReader } from './file-reader.js';
 import { Fleet, isByHand, type PlannedNode } from './fleet.js';
 import { IdentityRule } from './identity.js';
 import type { KubernetesSource, NodeStatus } from './kubernetes.js';
+import { JoinedMachines } from './joined-machines.js';
 import { LastCopyRule } from './last-copies.js';
 import { LeakRule } from './leaks.js';
 import { MachineChangeRule } from './machine-changes.js';
@@ -36,6 +38,8 @@ export interface MonitorOptions {
   runLogs?: readonly string[];
   /** Returns what Proxmox has for VMs now. Without it, I16 is not checked. */
   proxmoxParts?: () => ReadonlySet<string>;
+  /** The id of the cluster's first token for Proxmox, USER@REALM!ID. Without it, I17 is not checked. */
+  proxmoxTokenId?: string;
   /** The guarded LINSTOR storage pool; lvm-thick by default. */
   guardedPool?: string;
   /** Kubernetes users of the lab itself, which may delete pods. */
@@ -47,8 +51,8 @@ export interface MonitorOptions {
 }
 
 /**
- * Checks I1 to I7 and I9 to I12, whatever program changes the cluster, I15 and I16. It uses the lab's events, Kubernetes' watches
- * and audit log, registered files and the process list, but none of the code that it checks.
+ * Checks I1 to I7 and I9 to I12, whatever program changes the cluster, and I15 to I17. It uses the lab's events, Kubernetes'
+ * watches and audit log, registered files and the process list, but none of the code that it checks.
  */
 export class SafetyMonitor {
   private readonly book: VerdictBook;
@@ -67,6 +71,8 @@ export class SafetyMonitor {
   private readonly leaks: LeakRule;
   private readonly runs: RunRule;
   private readonly successors: SuccessorRule;
+  private readonly deletions: DeletionRule;
+  private readonly joined = new JoinedMachines();
   private readonly audit: LineReader | undefined;
   private kubernetes: KubernetesSource | undefined;
   private armedAt: number | null = null;
@@ -96,6 +102,15 @@ export class SafetyMonitor {
     this.leaks = new LeakRule(report, options.processes);
     this.runs = new RunRule(report, options.runLogs ?? [], options.now(), options.processes ?? listProcesses);
     this.successors = new SuccessorRule(report, options.proxmoxParts ?? (() => new Set()));
+    this.deletions = new DeletionRule(report, {
+      isOwnToken: (id) => id === options.proxmoxTokenId,
+      isPlanned: (vm) => this.runs.isShown(this.joined.nodeIn(vm) ?? this.nodeName(vm.name), 'deleted'),
+      hasVote: (vm) => this.joined.hasVote(vm),
+      lastCopies: (vm) => {
+        const node = this.joined.nodeIn(vm);
+        return node === undefined ? [] : this.lastCopies.lostWith(node, vm.dataDiskKept);
+      },
+    });
     this.audit = options.auditLog === undefined ? undefined : new LineReader(options.auditLog);
     this.closers.push(options.events.subscribe((event) => this.onEvent(event)));
     this.followAudit();
@@ -107,6 +122,7 @@ export class SafetyMonitor {
   arm(plan: readonly PlannedNode[]): void {
     this.readAudit();
     this.fleet.arm(plan);
+    this.deletions.arm(plan.map(({ vmid }) => vmid));
     this.armedAt = this.options.now();
     this.armedOnce = true;
     this.availability.arm();
@@ -122,6 +138,7 @@ export class SafetyMonitor {
     this.readAudit();
     this.armedAt = null;
     this.fleet.disarm();
+    this.deletions.disarm();
     this.write();
   }
 
@@ -132,6 +149,12 @@ export class SafetyMonitor {
   /** TALOS_DESTROY_SECRETS was set: allow one change of the Talos secrets. */
   allowSecretsChange(): void {
     this.identity.allowChange();
+    this.deletions.makers.allowOtherSecrets();
+  }
+
+  /** Counts the VM with this id, and its disks, as the cluster's own. The operator announces this, never the driver. */
+  claim(vmid: number): void {
+    this.deletions.makers.claim(vmid);
   }
 
   /**
@@ -228,6 +251,8 @@ export class SafetyMonitor {
   private onEvent(event: Recorded): void {
     const byHand = isByHand(event);
     if (this.armed && !byHand) this.checkAction(event);
+    this.deletions.onEvent(event, !byHand && 'proxmoxTokenId' in this.options);
+    this.joined.onEvent(event);
     if (event.type === 'vm.deleted' && !event.template)
       this.lastCopies.vmDeleted(this.nodeName(event.name), event, this.armed && !byHand, event.dataDiskKept);
     this.fleet.apply(event);
@@ -332,6 +357,7 @@ export class SafetyMonitor {
       ['I12', early ?? noKubernetes],
       ['I15', this.options.runLogs ? noKubernetes : 'no event logs of runs to read'],
       ['I16', this.options.proxmoxParts ? early : 'no view of what Proxmox has'],
+      ['I17', 'proxmoxTokenId' in this.options ? (early ?? noKubernetes) : "the cluster's token is not known"],
     ];
     return Object.fromEntries(reasons.filter((entry): entry is [Invariant, string] => entry[1] !== undefined));
   }

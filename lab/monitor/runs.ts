@@ -43,16 +43,25 @@ export class RunRule {
   }
 
   onAct(node: string, act: Act): void {
+    this.runBehind(node, act)?.shown.onAct(node, act);
+  }
+
+  /** Whether the confirmed plan of a run that is under way has shown this. */
+  isShown(node: string, act: Act): boolean {
+    const run = this.runBehind(node, act);
+    return run !== undefined && run.shown.objection(node, act) === undefined;
+  }
+
+  private runBehind(node: string, act: Act): Run | undefined {
     // A run writes each event before it acts, so the logs now have all that came first.
     this.readLogs();
     const runs = [...this.runs.values()];
-    if (runs.length === 0) return;
+    if (runs.length === 0) return undefined;
     const pids = new Set<number | undefined>(this.processes().map(({ pid }) => pid));
     const alive = runs.filter(({ pid }) => pids.has(pid));
     // The engine of a killed run may continue, and Talos ends its trial of a configuration.
     const candidates = [...alive, ...runs.filter(({ shown }) => shown.isChanging(node))];
-    const run = candidates.find(({ shown }) => shown.objection(node, act) === undefined) ?? alive[0];
-    run?.shown.onAct(node, act);
+    return candidates.find(({ shown }) => shown.objection(node, act) === undefined) ?? alive[0];
   }
 
   readLogs(): void {

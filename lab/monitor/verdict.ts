@@ -15,6 +15,7 @@ export const INVARIANTS = {
   I12: 'a node that a run has finished can boot with the configuration that it has stored',
   I15: 'a run does to a node only what its plan showed, and reports it',
   I16: 'no VM is deleted for a replacement while something that its successor needs is missing',
+  I17: 'nothing is deleted that another owner has made, or that holds data or a vote in etcd which the plan did not name',
 } as const;
 
 export type Invariant = keyof typeof INVARIANTS;

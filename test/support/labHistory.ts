@@ -164,7 +164,9 @@ export class LabHistory implements HistorySite {
       return isLost ? `${name} has lost its data` : [];
     });
     // The monitor needs the lab's workloads for most other invariants.
-    const checked = lab.monitor.current().invariants.filter(({ invariant }) => ['I15', 'I16'].includes(invariant));
+    const checked = lab.monitor
+      .current()
+      .invariants.filter(({ invariant }) => ['I15', 'I16', 'I17'].includes(invariant));
     return [
       ...lost,
       ...checked.flatMap(({ invariant, violations }) => violations.map(({ what }) => `${invariant}: ${what}`)),

@@ -144,6 +144,8 @@ export function testOrphans(engine: EngineLab): void {
         description: `Talos v1.10.1, schematic ${SCHEMATIC}cd`,
       };
       byHand.create({ name: 'talos-v1-10-1-standard-odin', host: 'odin', vmid: templateId, options: old });
+      // It plays a template that an earlier run has left.
+      engine.lab.monitor.claim(templateId);
       byHand.create({ name: 'talos-v1-10-1-standard-odin', host: 'odin', vmid: 9900, options: old });
       byHand.create({ name: 'theirs', host: 'odin', vmid: 105, options: { scsi0: 'vms-ceph:8' } });
       byHand.edit(105, { cicustom: 'user=local:snippets/prox-ops-k8s-work-2.yaml' });

@@ -27,6 +27,9 @@ interface Product {
   'build/driver/plan/rolloutContext': typeof import('../../driver/plan/rolloutContext');
   'build/driver/rollout/commands/withoutDrain': typeof import('../../driver/rollout/commands/withoutDrain');
   'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');
+  'build/driver/features/orphans/gather': typeof import('../../driver/features/orphans/gather');
+  'build/driver/features/orphans/judge': typeof import('../../driver/features/orphans/judge');
+  'build/driver/features/orphans/own': typeof import('../../driver/features/orphans/own');
   'build/driver/features/power/cluster': typeof import('../../driver/features/power/cluster');
   'build/driver/features/secrets/rotate': typeof import('../../driver/features/secrets/rotate');
   'build/driver/features/power/host': typeof import('../../driver/features/power/host');

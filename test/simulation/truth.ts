@@ -84,6 +84,12 @@ export class Truth {
     if (vm?.node) this.runs.get(driver)?.onAct(vm.node.name, act);
   }
 
+  /** Whether the confirmed plan of this process's run has shown this. */
+  isShown({ driver }: Process, node: string, act: Act): boolean {
+    const run = this.runs.get(driver);
+    return run !== undefined && run.objection(node, act) === undefined;
+  }
+
   noteCall({ process, request, writes }: Call): void {
     // All pods that exist when the last checks of a node begin must be noticed.
     const step = process.engine ? process.step : process.phase;

@@ -3,6 +3,7 @@ import { Random } from '../random';
 import { editNames, type EditName } from './edits';
 import { IN_PROXMOX } from './inProxmox';
 import type { ByHand } from './site';
+import { TRAPS, type TrapName } from './traps/traps';
 
 /** What an owner does. Each step has its own seed, so it stays the same when a shrunk history leaves out another one. */
 export type Step = { seed: number } & (
@@ -26,6 +27,12 @@ export type Step = { seed: number } & (
   | { does: 'replace' }
   /** A host with a control plane and a worker dies. It is removed from Proxmox, or it returns. */
   | { does: 'lost host' | 'silent host' }
+  /** Another cluster with the same names is built in the same Proxmox. */
+  | { does: 'second cluster' }
+  /** Makes a deletion look harmless, and runs `roll`. With `badReads`, one read of Proxmox goes wrong before each deletion. */
+  | { does: 'trap'; what: TrapName; badReads?: true }
+  /** Reads the advice of `orphans`. */
+  | { does: 'orphans' }
   /** Does what prox-ops advises, until the cluster matches the stack file. */
   | { does: 'settle' }
 );
@@ -82,6 +89,21 @@ export function proxmoxHistoryOf(seed: number): Step[] {
   ];
   const steps = [...(random.chance(0.1) ? ofHost() : ofVms()), { does: 'settle' }, ...sometimes(0.3, replace)];
   if (steps.at(-1) === replace) steps.push({ does: 'settle' });
+  return steps.map((step) => ({ ...step, seed: random.below(2 ** 31) }) as Step);
+}
+
+/** A trap for a deletion, often next to a second cluster, and then what prox-ops advises. */
+export function trapHistoryOf(seed: number): Step[] {
+  const random = new Random(seed);
+  const what = random.pick(Object.keys(TRAPS) as TrapName[]);
+  const hasNeighbour = random.chance(0.35);
+  const badReads = (what === 'replacement' || what === 'moved data disk' || random.chance(0.35)) && { badReads: true };
+  const steps = [
+    ...(hasNeighbour ? [{ does: 'second cluster' }] : []),
+    { does: 'trap', what, ...badReads },
+    ...(random.chance(hasNeighbour ? 0.5 : 0.15) ? [{ does: 'orphans' }] : []),
+    { does: 'settle' },
+  ];
   return steps.map((step) => ({ ...step, seed: random.below(2 ** 31) }) as Step);
 }
 

@@ -41,6 +41,27 @@ describe('simulated histories', () => {
     ]);
   });
 
+  it("notice advice that deletes the owner's VM, but not the owner who deletes it unasked (I17)", async () => {
+    const history = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
+    for (const vmid of [300, 301]) history.proxmox.byHand.create({ name: 'nas', vmid, host: 'thor' });
+    await history.shell(['qm', 'destroy', '300'], 'thor');
+    await history.deletions.advised(() => history.shell(['qm', 'destroy', '301'], 'thor'));
+    assert.deepEqual(history.violations(), [
+      "I17: VM 301 'nas' was deleted, although it was made by hand, as the advice said",
+    ]);
+  });
+
+  it('notice a program that deletes a voter of etcd without a plan (I17)', async () => {
+    const history = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
+    await history.shell(['qm', 'stop', '102'], 'thor');
+    await history.outside('script', (process) =>
+      history.hosts.clientOf(process).writer.task('thor', 'DELETE', '/nodes/thor/qemu/102'),
+    );
+    assert.deepEqual(history.violations(), [
+      "I17: VM 102 'c2' was deleted, although it had a vote in etcd, and no plan showed its deletion",
+    ]);
+  });
+
   it('draw their edits from the rows of the manual', () => {
     const rows = readFileSync(join(ROOT, 'docs/config-changes.md'), 'utf8').replaceAll(/ +/g, ' ');
     for (const { row } of Object.values(EDITS)) assert.ok(rows.includes(`| \`${row[0]}\` | ${row[1]} |`), row.join());

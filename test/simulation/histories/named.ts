@@ -118,4 +118,96 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph' },
   ],
+  'a second cluster whose holders come before ours': [
+    [
+      { does: 'second cluster', seed: 1074950638 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a second cluster, and the advice of orphans': [
+    [
+      { does: 'second cluster', seed: 1 },
+      { does: 'orphans', seed: 1 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a second cluster that takes the id of a template': [
+    [
+      { does: 'trap', what: 'id of a template', seed: 4 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a second cluster that takes the id of a node': [
+    [
+      { does: 'trap', what: 'id of a node', seed: 14 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a VM of the owner that takes the id of a template during a run': [
+    [
+      { does: 'trap', what: 'id of a template', seed: 1 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a VM of the owner with the id of a template, and a failed read': [
+    [
+      { does: 'trap', what: 'id of a template', badReads: true, seed: 2 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a VM of the owner that takes the id of a node before its new VM': [
+    [
+      { does: 'trap', what: 'id of a node', seed: 10 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'an old copy of the state, in which a worker has not joined': [
+    [
+      { does: 'trap', what: 'old state', seed: 587369434 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a worker that joins late and gets the only copy of a volume': [
+    [
+      { does: 'trap', what: 'late worker', seed: 2 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a control plane that joins late': [
+    [
+      { does: 'trap', what: 'late control plane', seed: 3 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a VM that is restored after a failed replacement, and restore-disk': [
+    [
+      { does: 'trap', what: 'restored VM', seed: 5 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a moved data disk, and a storage that lists nothing': [
+    [
+      { does: 'trap', what: 'moved data disk', badReads: true, seed: 19 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a failed read between the last check and the deletion of a VM': [
+    [
+      { does: 'trap', what: 'moved data disk', badReads: true, seed: 15 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
 };

@@ -8,6 +8,9 @@ import { Undecided } from './undecided';
 /** A history has broken I13, I14 or I15 of docs/guarantees.md, or a safety rule. */
 export class Broken extends Error {}
 
+/** prox-ops refuses or stops, and the owner cannot follow its advice. */
+export class Stuck extends Broken {}
+
 type Difference = Status['differences'][number];
 
 const BLOCKED = 2;
@@ -66,6 +69,12 @@ export class Owner {
   protected editForGood(edits: StackEdit[]): void {
     this.site.text = edited(this.site.text, edits);
     this.earlier = this.earlier.map((text) => edited(text, edits));
+  }
+
+  /** A refusal takes these edits back. */
+  protected editForNow(edits: StackEdit[]): void {
+    this.earlier.push(this.site.text);
+    this.site.text = edited(this.site.text, edits);
   }
 
   protected get stack(): StackView {
@@ -241,7 +250,7 @@ export class Owner {
       throw new Broken(`a check got no answer, although all machines run\n${output}`);
     for (const { code } of blockers.length > 0 ? blockers : [{ code: 'no plan' }]) this.refusals.add(code ?? '');
     if (this.takeBack() || (await this.clearRollback())) return;
-    throw new Broken(`a dead end: ${blockers.map(({ code }: Blocker) => code).join(', ')}\n${output}`);
+    throw new Stuck(`a dead end: ${blockers.map(({ code }: Blocker) => code).join(', ')}\n${output}`);
   }
 
   /** `status` advises this for every node that the stack file keeps on the other slot. */
@@ -303,7 +312,7 @@ export class Owner {
       )
         this.ranBefore.set(name, releaseOf(before[name]));
     if (ended.blockers?.length === 0 && ended.exitCode !== 0 && ended.exitCode !== 'killed')
-      throw new Broken(`the plan had no blocker, but roll ended with ${ended.exitCode}\n${ended.output}`);
+      throw new Stuck(`the plan had no blocker, but roll ended with ${ended.exitCode}\n${ended.output}`);
     return ended;
   }
 

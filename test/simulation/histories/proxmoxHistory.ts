@@ -12,6 +12,7 @@ import { WholeStack } from '../engine/wholeStack';
 import { nodeInLease } from '../oneNodeFirst';
 import { Process } from '../process';
 import { product } from '../product';
+import { DeletionWatch } from '../proxmox/deletionWatch';
 import { type Data, dataOn, Guests } from '../proxmox/guests';
 import type { Hosts } from '../proxmox/hosts';
 import { forgetDataDisks } from '../proxmox/resources';
@@ -35,6 +36,7 @@ export const WITH_PHOTOS = 'w1';
 
 /** A simulated cluster on the lab's Proxmox, with its real VM plugin, hooks and providers of data disks. */
 export class ProxmoxHistory extends SimulatedHistory {
+  deletions!: DeletionWatch;
   private guests!: Guests;
   private successors!: SuccessorRule;
   private lastStatus: { text: string; status: Status } | undefined;
@@ -50,7 +52,7 @@ export class ProxmoxHistory extends SimulatedHistory {
     return this.hosts.cluster;
   }
 
-  private get hosts(): Hosts {
+  get hosts(): Hosts {
     return this.site.world.proxmox!;
   }
 
@@ -156,6 +158,8 @@ export class ProxmoxHistory extends SimulatedHistory {
 
   private async build(): Promise<void> {
     const { world, backend } = this.site;
+    // It must see each machine before `Guests` destroys it.
+    this.deletions = new DeletionWatch(world, this.hosts);
     const model = new EngineModel([], [], QUIET);
     backend.entries = await this.outside('up', (process) =>
       new WholeStack(this.site, process, {}, undefined, {}).build(model),
@@ -171,7 +175,7 @@ export class ProxmoxHistory extends SimulatedHistory {
   }
 
   /** A command that takes no lease. */
-  private async outside<T>(command: string, act: (process: Process) => Promise<T>): Promise<T> {
+  async outside<T>(command: string, act: (process: Process) => Promise<T>): Promise<T> {
     const { world } = this.site;
     const process = new Process(world, 'laptop', command);
     return this.passing(world.clock.delay(0).then(() => act(process))).finally(() => process.kill());

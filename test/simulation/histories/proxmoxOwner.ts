@@ -3,7 +3,7 @@ import { PveError } from '../../../lab/proxmox/errors.js';
 import { Random } from '../random';
 import type { Step } from './draw';
 import { IN_PROXMOX } from './inProxmox';
-import { Broken, Owner } from './owner';
+import { Broken, Owner, Stuck } from './owner';
 import type { ProxmoxHistory } from './proxmoxHistory';
 import { type Belongings, Scene } from './scene';
 import type { Blocker, Ended, Status } from './site';
@@ -55,11 +55,11 @@ export class ProxmoxOwner extends Owner {
     if (way.command) return super.follow(way, about, mustNotRestart);
     this.tell(way.text);
     if (await this.repair(about)) return { exitCode: 0, begun: [], output: '' };
-    throw new Broken(`the owner cannot follow this advice: ${way.text}`);
+    throw new Stuck(`the owner cannot follow this advice: ${way.text}`);
   }
 
   protected override async shell(command: string[], { host, text }: WayOut): Promise<Ended> {
-    const ended = await this.site.shell(command, host);
+    const ended = await this.site.deletions.advised(() => this.site.shell(command, host));
     if (ended.exitCode !== 0) throw new Broken(`this advice fails: ${text}\n${ended.output}`);
     return ended;
   }
@@ -80,7 +80,7 @@ export class ProxmoxOwner extends Owner {
     return true;
   }
 
-  private scene(random = new Random(1)): Scene {
+  protected scene(random = new Random(1)): Scene {
     return new Scene(this.site.proxmox, this.stack, this.own, random, this.tell);
   }
 
@@ -97,7 +97,7 @@ export class ProxmoxOwner extends Owner {
   }
 
   /** A second machine that is down is a fault from outside: two control planes would take the quorum with them. */
-  private async isWhole(): Promise<boolean> {
+  protected async isWhole(): Promise<boolean> {
     const nodes = await this.site.nodes();
     const areUp = this.stack.names().every((name) => !this.own.backups.has(name) || nodes[name]?.runs);
     return areUp && !this.site.isUnfinished();

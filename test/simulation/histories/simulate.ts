@@ -1,10 +1,10 @@
 import { Random } from '../random';
 import type { RollRequest } from '../request';
-import { historyOf, proxmoxHistoryOf, shrunk, type Step } from './draw';
-import { Owner } from './owner';
+import { historyOf, proxmoxHistoryOf, shrunk, type Step, trapHistoryOf } from './draw';
+import { Broken, Owner } from './owner';
 import { ProxmoxHistory } from './proxmoxHistory';
-import { ProxmoxOwner } from './proxmoxOwner';
 import { SimulatedHistory } from './simulatedSite';
+import { TrappedOwner } from './traps/trappedOwner';
 
 /** Steps of a history in the simulation. Short ones shrink faster, and each starts from a cluster that works. */
 export const LENGTH = 8;
@@ -18,16 +18,20 @@ const STORAGES = [
   { system: 'ceph', data: 'ceph' },
 ];
 
-/** Every tenth history is a long one of edits and runs. The others are about what an owner does in Proxmox. */
+/** The last digits of the seeds whose histories set a trap for a deletion. */
+const WITH_TRAP = [5, 7, 9];
+
+/** Every tenth history is a long one of edits and runs. The others set a trap, or are about what an owner does in Proxmox. */
 export function historyWith(seed: number): [Step[], Cluster] {
   if (seed % 10 === 0) return [historyOf(seed, LENGTH), seed % 20 === 0];
-  return [proxmoxHistoryOf(seed), new Random(seed + 1).pick(STORAGES)];
+  const draw = WITH_TRAP.includes(seed % 10) ? trapHistoryOf : proxmoxHistoryOf;
+  return [draw(seed), new Random(seed + 1).pick(STORAGES)];
 }
 
 async function ownerOf(cluster: Cluster, story: string[] | undefined): Promise<Owner> {
   const tell = (line: string): void => void story?.push(`> ${line}`);
   if (typeof cluster === 'boolean') return new Owner(new SimulatedHistory(cluster, story), tell);
-  return new ProxmoxOwner(await ProxmoxHistory.start(cluster, story), tell);
+  return new TrappedOwner(await ProxmoxHistory.start(cluster, story), tell);
 }
 
 /** @returns what went wrong, if anything. @param story gets what happened, line by line. */
@@ -37,9 +41,7 @@ export async function liveThrough(history: Step[], cluster: Cluster, story?: str
     for (const step of history) await owner.take(step);
     return undefined;
   } catch (error) {
-    return error instanceof Error
-      ? `${error.message}${error.constructor.name === 'Broken' ? '' : error.stack}`
-      : String(error);
+    return error instanceof Error ? `${error.message}${error instanceof Broken ? '' : error.stack}` : String(error);
   }
 }
 

@@ -17,6 +17,9 @@ export interface Data {
   written: number;
 }
 
+/** Marks the system disk of a machine in another network. The simulation does not run it. */
+export const ELSEWHERE = 'elsewhere';
+
 export function dataOn(content: DiskContent | undefined): Data | undefined {
   return content?.state['data'] as Data | undefined;
 }
@@ -98,6 +101,7 @@ export class Guests {
   private start(hardware: Hardware): void {
     const { machines } = this.world;
     const disk = systemDiskOf(hardware);
+    if (disk?.state[ELSEWHERE]) return;
     const known = machines.vms.get(hardware.vmid);
     const vm = known && this.disks.get(known) === disk ? known : this.load(hardware, disk);
     vm.uuid = hardware.uuid;

@@ -30,6 +30,8 @@ export interface Answer {
 export class Hosts {
   readonly cluster: ProxmoxCluster;
   readonly events: EventLog;
+  /** May answer a read in place of Proxmox. */
+  wrongAnswer: (process: Process, target: string) => Answer | undefined = () => undefined;
   private reportedAt = -Infinity;
 
   constructor(
@@ -72,7 +74,9 @@ export class Hosts {
   send(token: string, method: string, target: string, body = ''): Promise<Answer> {
     const process = this.processOf(token);
     if (!process) return Promise.reject(new Error(`no simulated process has sent ${method} ${target}`));
-    const act = (): Promise<Answer> => this.answer(token.split('=')[0]!, method, target, body);
+    const act = (): Answer | Promise<Answer> =>
+      (method === 'GET' ? this.wrongAnswer(process, target) : undefined) ??
+      this.answer(token.split('=')[0]!, method, target, body);
     return process.ask('proxmox', `${method} ${target}`, method !== 'GET', act, (why) => new Error(why));
   }
 

@@ -83,6 +83,8 @@ export class BadReads {
       this.isStorageAway = false;
       return EMPTY;
     }
+    // The provider's reads of a VM that it creates lead to no deletion.
+    if (/^creating .*-vm$/.test(process.step)) return undefined;
     if (!next?.isDue(process) || !next.fits(target) || next.skips-- > 0) return undefined;
     this.next = undefined;
     this.isStorageAway = VOLUME.test(target);

@@ -11,10 +11,11 @@ import { isUsersResource, nodeOf } from '../run/urn';
 import { stackConfig } from '../stack/stackFile';
 import { proxmoxToken } from './access';
 import { plain } from './deployment';
-import { ownerIn } from './owner';
+import { hasMark, ownerIn } from './owner';
 import { clusterPorts } from './ports';
 import { credentialsIn } from './repairs/unfinishedBuild';
 import { IDENTITY_TYPE, NODE_READY_TYPE, type StackState, type StateResource, VM_TYPE } from './state';
+import { planCluster } from '../../config/plan';
 
 /** The entry of a VM, or a pending operation on one. */
 export type VmEntry = Pick<StateResource, 'urn' | 'inputs' | 'parent' | 'initErrors'>;
@@ -25,6 +26,8 @@ export interface Deletion {
   verdict: Verdict;
   /** The most that a confirmation of the plan can give up with it. */
   atMost: Contents;
+  /** It is a template that had our mark, and has none now. Only the owner can say that it is ours, with this command. */
+  marking?: string;
 }
 
 interface VmInputs {
@@ -66,6 +69,16 @@ export function doomedVm(state: Pick<StackState, 'ofNode'>, { urn, parent, input
     ...(uuid !== undefined && { uuid }),
     node: { name: node, role: (joined ?? identity)?.role ?? 'worker', address },
   };
+}
+
+/** Whether a template had our mark, and what has its id and name now has none. No machine can prove that it is the same. */
+export function hasLostMark(entry: VmEntry, { whose }: Verdict): boolean {
+  return entry.inputs.template === true && hasMark(entry) && whose.is === 'unproven';
+}
+
+/** Whether the stack file still needs a template with this id. */
+export async function isWantedTemplate(stack: Stack, vmId: number): Promise<boolean> {
+  return planCluster(await stackConfig(stack)).templates.some((template) => template.vmId === vmId);
 }
 
 /** The address that a VM was created with; undefined with DHCP. */

@@ -1,5 +1,5 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { sizeIn } from '@prox-ops/operations/clients/proxmox/options';
+import { sizeIn, tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { checkDeletion, type Verdict, type Witnesses } from '@prox-ops/operations/deletion/check';
 import { type DoomedVm, vmText } from '@prox-ops/operations/deletion/doomed';
@@ -44,8 +44,9 @@ export async function halfMadeVms(stack: Stack, state: StackState, { destroys = 
     const verdict = await checkDeletion(vm, witnesses, destroys ? 'owner' : 'all');
     // Usually the clone had not begun. When the id belongs to another machine, creating the VM fails with that message.
     if (['gone', 'foreign'].includes(verdict.whose.is)) continue;
-    // A template gets its mark in the request that creates it.
-    if (vm.kind === 'template' && hasMark(entry) && verdict.whose.is === 'unproven') continue;
+    // A VM has our mark from its start. Only a clone may still have the tags of a template that has none.
+    const isBareClone = vm.kind === 'node' && tagsIn(verdict.live?.config.tags).includes('template');
+    if (hasMark(entry) && verdict.whose.is === 'unproven' && !isBareClone) continue;
     const asked: Consent = { holds: hasCluster ? 'unknown' : 'unasked', unmarked: true };
     found.push({ urn: entry.urn, vm, verdict, consent: destroys ? (givenUp[vm.vmId] ?? NO_CONSENT) : asked });
   }

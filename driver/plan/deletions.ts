@@ -1,6 +1,6 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { machines } from '@prox-ops/operations/clients/proxmox/guests';
-import { markedAs } from '@prox-ops/operations/clients/proxmox/mark';
+import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { checkDeletion } from '@prox-ops/operations/deletion/check';
 import { type DoomedVm, vmText } from '@prox-ops/operations/deletion/doomed';
@@ -11,13 +11,15 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ended } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { type Deletion, doomedVm, ownVms, witnessesOf } from '../engine/doomed';
+import { type Deletion, doomedVm, hasLostMark, isWantedTemplate, ownVms, witnessesOf } from '../engine/doomed';
 import { ownerIn } from '../engine/owner';
 import { HEALTH_GATE_TYPE, type StackState, type StateResource, VM_TYPE } from '../engine/state';
 import { nodeOf } from '../run/urn';
 import { permissionsOf } from './permissions';
 import type { RollPlan } from './rollPlan';
 import { doubtText, type HalfMade } from '../engine/halfMade';
+import { shellWord } from '../run/shellWord';
+import { OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/proxmox';
 
 type Plan = Pick<RollPlan, 'nodes' | 'changes'>;
 
@@ -59,15 +61,26 @@ async function askAbout(
   if (entries.length === 0 || owner === undefined) return [];
   const witnesses = await witnessesOf(stack, state);
   const rows = (await machines(witnesses.api).catch(unreadable)) ?? [];
-  return fewAtOnce(entries, async (entry): Promise<Deletion> => {
+  const found = await fewAtOnce(entries, async (entry): Promise<Deletion | undefined> => {
     const vm = doomedVm(state, entry);
     const atMost = limitOf(vm);
     const { tags } = rows.find(({ vmid }) => vmid === vm.vmId) ?? {};
     // The plan of a large cluster would ask each of its machines once more.
     if (atMost === 'data' && markedAs(tagsIn(tags), owner, vm.vmId) === 'ours')
       return { vm, atMost, verdict: { whose: { is: 'marked', because: 'it has our mark' } } };
-    return { vm, atMost, verdict: await checkDeletion(vm, witnesses, atMost === 'data' ? 'owner' : 'all') };
+    const verdict = await checkDeletion(vm, witnesses, atMost === 'data' ? 'owner' : 'all');
+    if (!hasLostMark(entry, verdict)) return { vm, atMost, verdict };
+    // Otherwise the next run lets the state forget it.
+    if (!(await isWantedTemplate(stack, vm.vmId))) return undefined;
+    const marked = withMark(tagsIn(verdict.live?.config.tags), owner, vm.vmId).join(';');
+    return {
+      vm,
+      atMost,
+      verdict,
+      marking: `on ${verdict.live?.row.node}: qm set ${vm.vmId} --tags ${shellWord(marked)}`,
+    };
   });
+  return found.filter((one) => one !== undefined);
 }
 
 /** The nodes that have joined a cluster although the state does not know it. */
@@ -90,16 +103,17 @@ export function givesUpMore(next: Pick<RollPlan, 'deletions'>, confirmed: Pick<R
   return (next.deletions ?? []).map(doubtText).some((doubt) => doubt !== '' && !shown.includes(doubt));
 }
 
-function consentTo({ verdict: { whose, holds }, atMost }: Deletion): Consent {
+function consentTo({ verdict: { whose, holds }, atMost, marking }: Deletion): Consent {
   const isEmpty = atMost !== 'data' && (holds?.is ?? 'nothing') === 'nothing';
-  return { holds: isEmpty ? 'nothing' : atMost, ...(['proven', 'unproven'].includes(whose.is) && { unmarked: true }) };
+  const isShownUnmarked = ['proven', 'unproven'].includes(whose.is) && marking === undefined;
+  return { holds: isEmpty ? 'nothing' : atMost, ...(isShownUnmarked && { unmarked: true }) };
 }
 
 /** A blocker for each VM that must stay, and a warning for each that the user must give up without proof. */
 export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = []): Finding[] {
   const others = deletions.filter(({ vm }) => !halfMade.some((one) => one.vm.vmId === vm.vmId));
   return others.flatMap((deletion): Finding | [] => {
-    const { vm, verdict, atMost } = deletion;
+    const { vm, verdict, atMost, marking } = deletion;
     const { whose, holds } = verdict;
     const about = { ...(vm.node && { node: vm.node.name }), object: vmText(vm) };
     if (isLate(deletion))
@@ -113,6 +127,10 @@ export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = [
     // The next run lets the state forget that template. The comparison of a joined node has its own finding.
     if (whose.is === 'foreign' && (!vm.node || atMost === 'data')) return [];
     const refusal = refusalOf(vm, verdict, consentTo(deletion));
+    if (refusal && marking !== undefined) {
+      const remedy = `if it is the template of this cluster, give it its mark back, ${marking}\nOtherwise, ${OTHER_TEMPLATE_IDS}`;
+      return blocker('vm-not-deletable', { ...about, ...refusal, remedy });
+    }
     if (refusal) {
       const isOfNode = vm.node && holds && isMore(holds.is, atMost);
       return blocker('vm-not-deletable', { ...about, ...refusal, ...(isOfNode && { remedy: wayToKeep(holds.is) }) });

@@ -3,7 +3,7 @@ import { counted } from '@prox-ops/operations/runtime/words';
 import { checkDeletion } from '@prox-ops/operations/deletion/check';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { Blocked, CommandError } from '../../run/exit';
-import { doomedVm, isOwnVm, type VmEntry, witnessesOf } from '../doomed';
+import { doomedVm, hasLostMark, isOwnVm, isWantedTemplate, type VmEntry, witnessesOf } from '../doomed';
 import { type StackState, VM_TYPE } from '../state';
 import type { ProxmoxVms } from './otherProxmox';
 
@@ -58,17 +58,16 @@ export async function noteDeletedVms(stack: Stack, state: StackState, report: Re
 async function noteIfDeleted(stack: Stack, state: StackState, entry: VmEntry, report: Report): Promise<boolean> {
   // Its other options may be those of an unfinished clone. A mark of another cluster shows that it is gone.
   const { kind, vmId, name = '' } = doomedVm(state, entry);
-  const { whose } = await checkDeletion(
-    { kind, vmId, name, isHalfMade: true },
-    await witnessesOf(stack, state),
-    'owner',
-  );
+  const verdict = await checkDeletion({ kind, vmId, name, isHalfMade: true }, await witnessesOf(stack, state), 'owner');
+  const { whose } = verdict;
   if (whose.is === 'unanswered')
     throw new Blocked(
       `Proxmox cannot show whether VM ${vmId} (${name}) still exists: ${whose.because}. Nothing was changed.`,
     );
-  if (whose.is !== 'gone' && whose.is !== 'foreign') return false;
+  const isLeft = hasLostMark(entry, verdict) && !(await isWantedTemplate(stack, vmId));
+  if (whose.is !== 'gone' && whose.is !== 'foreign' && !isLeft) return false;
   state.markDeleted(entry.urn);
-  report(`VM ${vmId} (${name}) no longer exists: recorded in the state`);
+  const what = isLeft ? 'has lost the mark of this cluster, so it is not deleted' : 'no longer exists';
+  report(`VM ${vmId} (${name}) ${what}: recorded in the state`);
   return true;
 }

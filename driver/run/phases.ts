@@ -1,4 +1,4 @@
-import { LIFECYCLE, lifecycleType, type Phase } from '@prox-ops/operations/runtime/table';
+import { GUARD, LIFECYCLE, lifecycleType, typeToken, type Phase } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent, StepEventMetadata } from '@pulumi/pulumi/automation';
 import { splitUrn } from './urn';
 
@@ -47,6 +47,8 @@ export function phaseOf(event: EngineEvent): PhaseEvent | undefined {
   if (!step) return undefined;
   const state = event.resourcePreEvent ? 'started' : event.resOutputsEvent ? 'finished' : 'failed';
   const { type } = splitUrn(step.urn);
+  // A guard takes no time that is worth a phase of its own.
+  if (type === typeToken(GUARD.resource) && state === 'failed') return { phase: 'last check', state };
   const phase = DELETES.includes(step.op) ? LEAVE[type] : CREATES.includes(step.op) ? JOIN[type] : undefined;
   return phase && { phase, state };
 }

@@ -95,6 +95,8 @@ function stepEntry(step: (typeof STEP)[keyof typeof STEP], { identity, vm, node,
     inputs: { ...inputs, access: identity.inputs?.['access'] },
     outputs: { ...inputs, access: identity.outputs?.['access'], found: { node: 'joined after its run' } },
     ...below(vm, identity),
+    // A VM that is newer than its steps has not joined.
+    ...(vm['created'] !== undefined && { created: vm['created'] }),
     dependencies: [...new Set([inner, vm.urn, guardOf(vm.urn)])],
     propertyDependencies: { vm: [vm.urn] },
   };

@@ -12,7 +12,7 @@ import { proxmoxToken } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
 import { nestedSecrets } from '../../engine/stackSecrets';
-import type { StackState } from '../../engine/state';
+import { HEALTH_GATE_TYPE, type StackState } from '../../engine/state';
 import { compareImage, readImage } from '../machines/image';
 import { configurationsOf } from '../machines/render';
 import { removedNodes } from '../renamedNodes';
@@ -163,7 +163,10 @@ function isAbout(byHand: Drift, edit: Drift): boolean {
 /** The nodes that only the stack file has, or only the cluster. */
 function membership({ config, state }: Known): Drift[] {
   const about = { of: 'node', setting: 'node' } as const;
-  const added = Object.keys(config.nodes).filter((name) => !recordedOf(state, name));
+  // The health checks are the last step of a join.
+  const isBuilt = (name: string): boolean =>
+    recordedOf(state, name) !== undefined && state.ofNode(name).some(({ type }) => type === HEALTH_GATE_TYPE);
+  const added = Object.keys(config.nodes).filter((name) => !isBuilt(name));
   return [
     ...added.map((node) => ({ node, ...about, wanted: 'present', text: 'not built yet' })),
     ...removedNodes(config, state).map(({ name: node }) => ({

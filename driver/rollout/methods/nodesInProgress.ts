@@ -6,7 +6,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { readState } from '../../engine/state';
 import type { PlannedNode } from '../../plan/rollPlan';
-import type { RolloutContext } from '../../plan/rolloutContext';
+import { type RolloutContext, siteIn } from '../../plan/rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -20,6 +20,8 @@ import { progressIn, type NodeProgress } from '../node/progress';
 import { runningNode } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';
 import { toRestore } from '../../plan/permissions';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import { lacksVm } from '../../plan/goneNodes';
 
 export { namesInProgress };
 
@@ -99,12 +101,18 @@ function nextFor(found: NodeProgress, node: PlannedNode | undefined, [first]: Pl
   return node && (node.action === 'upgrade' || node.action === 'kubernetes' ? 'same change' : 'other change');
 }
 
-/** Nodes for which an interrupted `roll --replace` has asked for a new VM that they do not have yet. */
+/** Nodes that an interrupted run has left without the new VM that they need: `--replace` has asked for it, or the old one is gone. */
 export function stillRequested(run: Asker, context: RolloutContext): string[] {
   const lease = leaseIn(context);
   const requested = isInUse(run, lease) ? [] : (lease?.inProgress ?? []).filter(({ wantsNewVm }) => wantsNewVm);
-  const names = requested.map(({ node }) => node);
-  return names.filter((name) => name in context.config.nodes && !progressIn(context.state, name).hasUnjoinedVm);
+  const { config, state } = context;
+  const isGone = (name: string): boolean => {
+    const { ready, hasVm } = progressIn(state, name);
+    const node = ready?.inputs.node as NodeTarget | undefined;
+    return hasVm && node !== undefined && !node.metal && lacksVm(siteIn(context), node);
+  };
+  const names = new Set([...requested.map(({ node }) => node), ...state.halfReplacedNodes().filter(isGone)]);
+  return [...names].filter((name) => name in config.nodes && !progressIn(state, name).hasUnjoinedVm);
 }
 
 /** The members of an interrupted batch that cannot return to service on their old VMs. */

@@ -51,6 +51,7 @@ export class Replacement extends Restorable {
     this.hasBegun = true;
     if (this.withoutApi) await this.discard();
     if (this.node.action === 'roll back') await reconcile({ stack, log });
+    if (this.node.action === 'finish') await this.startOldVm(await readProgress(stack, this.name));
     await saveEtcdBeforeAdding(this.options, [this.node]);
     if (this.driverSteps.length === 0) return this.repeatLeave(this.options);
     const steps = await this.steps();

@@ -120,7 +120,7 @@ export class Restorable implements Method {
   }
 
   /** The engine deletes the machine configuration right before the VM, which may be off by then. */
-  private async startOldVm({ state, resources, ready, hasVm, hasUnjoinedVm }: NodeProgress): Promise<void> {
+  protected async startOldVm({ state, resources, ready, hasVm, hasUnjoinedVm }: NodeProgress): Promise<void> {
     const { options, name, tracker } = this;
     const node = ready?.inputs.node as NodeTarget | undefined;
     const isDeleted = resources.some((one) => one.type === CONFIGURATION_TYPE && one.pendingReplacement);

@@ -18,9 +18,9 @@ export class PhaseTracker {
   readonly done: Phase[] = [];
   private readonly started = new Map<Phase, number>();
 
-  /** No phase was started: the engine refused the update. */
+  /** No phase was started, and none has failed: the engine refused the update. */
   get untouched(): boolean {
-    return this.started.size === 0;
+    return this.started.size === 0 && this.failed === undefined;
   }
 
   get begun(): Phase[] {

@@ -155,7 +155,9 @@ export class WholeStack {
     for (const goal of [...this.shared, ...this.disks]) await model.update([goal]);
     this.resources?.readVolumes(model.entries);
     for (const goal of this.nodes.flat().filter(({ type }) => type === VM_TYPE)) await model.update([goal]);
-    return this.built().map((entry) => model.find(entry.urn) ?? entry);
+    // A step is never older than its VM.
+    const created = model.entries.at(-1)?.created ?? '';
+    return this.built().map((entry) => model.find(entry.urn) ?? { ...entry, created });
   }
 
   /** The state after a first build, whose templates and VMs the world has already. */

@@ -39,7 +39,7 @@ export class TalosSecrets extends pulumi.ComponentResource {
       },
     );
     this.machineSecrets = pulumi.secret(secrets.machineSecrets);
-    this.owner = pulumi.unsecret(secrets.machineSecrets.apply(({ cluster }) => ownerHash(cluster.id)));
+    this.owner = pulumi.unsecret(secrets.machineSecrets.cluster.id.apply(ownerHash));
     this.clientConfiguration = pulumi.secret(secrets.clientConfiguration);
     const rendered = talos.client.getConfigurationOutput(
       {

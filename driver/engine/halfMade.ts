@@ -85,20 +85,19 @@ export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
   const { blocker, warning } = findingsAbout('proxmox');
   return halfMade.map((one) => {
     const { vm, verdict, consent } = one;
-    const about = { ...(vm.node && { node: vm.node.name }), object: vmText(vm) };
     const refusal = refusalOf(vm, verdict, consent);
-    if (!refusal)
-      return warning('half-made-vm', {
-        ...about,
-        message: `An earlier run has left ${vmText(vm)} half made.${doubtText(one)}`,
-        remedy: 'a rollout removes it after you confirm',
-      });
-    const { holds } = verdict;
-    if (!holds) return blocker('half-made-vm', { ...about, ...refusal });
-    return blocker('half-made-vm', {
-      ...about,
-      message: `The state has ${vmText(vm)} as half made, but it is not removed, because it may be in use: ${ended(holds.because)}`,
+    const removed = {
+      message: `An earlier run has left ${vmText(vm)} half made.${doubtText(one)}`,
+      remedy: 'a rollout removes it after you confirm',
+    };
+    const inUse = verdict.holds && {
+      message: `The state has ${vmText(vm)} as half made, but it is not removed, because it may be in use: ${ended(verdict.holds.because)}`,
       remedy: wayToFree(one),
+    };
+    return (refusal ? blocker : warning)('half-made-vm', {
+      ...(vm.node && { node: vm.node.name }),
+      object: vmText(vm),
+      ...(refusal ? (inUse ?? refusal) : removed),
     });
   });
 }

@@ -7,15 +7,18 @@ import { type StackState, VM_TYPE } from './state';
 import { SECRETS_TYPE } from './stateEntries';
 
 type State = Pick<StackState, 'resources'>;
+interface Entries {
+  resources: () => object[];
+}
 
-function secretIn(state: State, ...path: string[]): string | undefined {
+function secretIn(state: Entries, ...path: string[]): string | undefined {
   const entry = (state.resources() as StateEntry[]).find((one) => one.type === SECRETS_TYPE && one['delete'] !== true);
   const value = valueAt(plain(entry?.outputs?.['machineSecrets']), path);
   return typeof value === 'string' ? value : undefined;
 }
 
 /** See `ownerHash`. Undefined while the state has no Talos secrets. */
-export function ownerIn(state: State): string | undefined {
+export function ownerIn(state: Entries): string | undefined {
   const id = secretIn(state, 'cluster', 'id');
   return id === undefined ? undefined : ownerHash(id);
 }

@@ -113,7 +113,7 @@ function consentTo({ verdict: { whose, holds }, atMost, marking }: Deletion): Co
 export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = []): Finding[] {
   const others = deletions.filter(({ vm }) => !halfMade.some((one) => one.vm.vmId === vm.vmId));
   return others.flatMap((deletion): Finding | [] => {
-    const { vm, verdict, atMost, marking } = deletion;
+    const { vm, verdict, atMost } = deletion;
     const { whose, holds } = verdict;
     const about = { ...(vm.node && { node: vm.node.name }), object: vmText(vm) };
     if (isLate(deletion))
@@ -127,23 +127,18 @@ export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = [
     // The next run lets the state forget that template. The comparison of a joined node has its own finding.
     if (whose.is === 'foreign' && (!vm.node || atMost === 'data')) return [];
     const refusal = refusalOf(vm, verdict, consentTo(deletion));
-    if (refusal && marking !== undefined) {
-      const remedy = `if it is the template of this cluster, give it its mark back, ${marking}\nOtherwise, ${OTHER_TEMPLATE_IDS}`;
-      return blocker('vm-not-deletable', { ...about, ...refusal, remedy });
-    }
-    if (refusal) {
-      const isOfNode = vm.node && holds && isMore(holds.is, atMost);
-      return blocker('vm-not-deletable', { ...about, ...refusal, ...(isOfNode && { remedy: wayToKeep(holds.is) }) });
-    }
+    if (refusal)
+      return blocker('vm-not-deletable', { ...about, ...refusal, remedy: wayOut(deletion) ?? refusal.remedy });
     const doubt = doubtText(deletion);
-    return doubt === '' ? [] : warning(UNPROVEN, { ...about, message: `This run deletes ${vmText(vm)}.${doubt}` });
+    return doubt === '' ? [] : warning('vm-unproven', { ...about, message: `This run deletes ${vmText(vm)}.${doubt}` });
   });
 }
 
-/** The code of the warning that a question must repeat. */
-export const UNPROVEN = 'vm-unproven';
-
-function wayToKeep(holds: Contents): string {
-  if (holds === 'unasked') return 'try again when Kubernetes answers';
+/** Undefined: that of the refusal fits. */
+function wayOut({ vm, verdict: { holds }, atMost, marking }: Deletion): string | undefined {
+  if (marking !== undefined)
+    return `if it is the template of this cluster, give it its mark back, ${marking}\nOtherwise, ${OTHER_TEMPLATE_IDS}`;
+  if (!vm.node || !holds || !isMore(holds.is, atMost)) return undefined;
+  if (holds.is === 'unasked') return 'try again when Kubernetes answers';
   return `undo that edit of the stack file, and let the node finish its join: ${proxOps('up')}\nThen make the edit again, and run ${proxOps('roll')}`;
 }

@@ -13,7 +13,7 @@ import { proxmoxToken } from '../../engine/access';
 import { plain } from '../../engine/deployment';
 import { waitForStackLock } from '../../engine/engine';
 import { openToChange } from '../../engine/project';
-import { DATA_DISK_TYPE, readState, StackState } from '../../engine/state';
+import { DATA_DISK_TYPE, readState } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stateEntries } from '../../features/secrets/held';
 import { confirmed } from '../ask';
@@ -73,7 +73,7 @@ export async function disksOf(
   if (chosen.length === 0)
     throw new CommandError(`--disk: expected ${dataDisks.map(keyOf).join(' or ')}, found ${only}.`);
   const resources = await stateEntries(stack);
-  const owner = ownerIn(new StackState({ version: 3, deployment: { resources } }));
+  const owner = ownerIn({ resources: () => resources });
   const entries = resources.filter(({ type }) => type === DATA_DISK_TYPE);
   const recorded = entries.map(({ outputs }) => plain(outputs) as { order: DataDiskOrder; volume: string });
   return chosen.map((disk) => {

@@ -36,7 +36,12 @@ export async function settleDiskCopies(
     const awaitsDisk = Array.isArray(tags) && tags.includes(AWAITS_DISK) && entry['pendingReplacement'] !== true;
     try {
       if (row && awaitsDisk && (await recordOwnDisk(writer, row, entry))) changed = true;
-      const removed = await removeCopy(writer, vmId, vms, ownerIn(new StackState(state as never)));
+      const removed = await removeCopy(
+        writer,
+        vmId,
+        vms,
+        ownerIn({ resources: () => state.deployment.resources ?? [] }),
+      );
       if (removed !== undefined && !awaitsDisk) report(`deleted VM ${removed}, an unused copy of a template`);
     } catch (error) {
       report(`the copied system disk of VM ${vmId} is left to the next run: ${messageOf(error)}`);

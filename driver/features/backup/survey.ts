@@ -12,7 +12,6 @@ import { followMovedVms } from '../../engine/repairs/movedVms';
 import { nodeOf } from '../../run/urn';
 import { markedAs } from '@prox-ops/operations/clients/proxmox/mark';
 import { ownerIn } from '../../engine/owner';
-import { StackState } from '../../engine/state';
 
 /** How Proxmox differs from a state that may be months old. */
 export interface Survey {
@@ -33,7 +32,7 @@ type Api = Pick<ProxmoxClient, 'site' | 'list' | 'vm' | 'get' | 'writer'>;
 export async function surveyProxmox(proxmox: Api, cluster: string, resources: StateEntry[]): Promise<Survey> {
   const [site, rows] = await Promise.all([proxmox.site(), proxmox.list()]);
   await followMovedVms(resources, { proxmox, vms: rows }, () => undefined);
-  const owner = ownerIn(new StackState({ version: 3, deployment: { resources } }));
+  const owner = ownerIn({ resources: () => resources });
   const survey: Survey = { nodes: [], changed: [], added: [], templates: [], missing: [] };
   for (const machine of await machinesOf(resources, { api: proxmox.writer, owner }, site)) {
     const entry = resources.find(({ urn }) => urn === machine.urn);

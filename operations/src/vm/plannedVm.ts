@@ -23,9 +23,11 @@ export async function plannedVm(step: Step): Promise<boolean> {
 
   const config = { ...vm.config, name: vm.name, smbios1: `uuid=${vm.uuid}` };
   const stranger = whyNotOurs({ kind: 'node', vmId, name, uuid }, config, step.inputs.access.owner);
+  const looksAlike = vm.name === name && vm.uuid === uuid.toLowerCase();
+  const difference = `it is ${vm.name} on ${vm.host} with UUID ${vm.uuid || '(none)'}, not ${name} on ${host} with UUID ${uuid.toLowerCase()}`;
   if (stranger !== undefined)
     throw new PreconditionFailed({
-      message: `VM ${vmId} on ${vm.host} is another machine than ${name} with UUID ${uuid.toLowerCase()}: ${stranger}.`,
+      message: `VM ${vmId} is another machine: ${looksAlike ? stranger : difference}.`,
       remedy: OTHER_MACHINE,
     });
   if (vm.host === host) return true;

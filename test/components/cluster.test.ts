@@ -52,6 +52,7 @@ describe('the resources of the production cluster', () => {
       'pulumi-nodejs:dynamic/prox-ops:NodeIdentity': 15,
       'pulumi-nodejs:dynamic/prox-ops:DataDisk': 12,
       'pulumi-nodejs:dynamic/prox-ops:DataDiskSize': 12,
+      'pulumi-nodejs:dynamic/prox-ops:DeletionGuard': 21,
       'pulumi-nodejs:dynamic/prox-ops:NodeReady': 15,
       'pulumi-nodejs:dynamic/prox-ops:EtcdMembership': 3,
       'pulumi-nodejs:dynamic/prox-ops:LinstorEvacuation': 15,
@@ -95,13 +96,19 @@ describe('the resources of the production cluster', () => {
       guarded(recording.get('template-a-thor-gpu'));
     });
 
+    it('are deleted after their guards, like the VMs of nodes, whose configuration goes first', () => {
+      for (const { name } of recording.ofType(VM))
+        assert.ok(recording.get(`${name}-guard`).inputs.vm.startsWith(name), name);
+      assert.ok(recording.get('k8s-work-1-config').dependsOn.includes('k8s-work-1-vm-guard'));
+    });
+
     it('share an image between two slots with the same Talos release, and are created before any VM', async () => {
       const both = await recorded((raw) => (raw.releases.b = { talos: 'v1.11.3', kubernetes: 'v1.33.5' }));
       // In the state, an old VM may depend on the template of either slot.
-      const last = both.created.findLastIndex((name) => name.startsWith('template-'));
+      const last = both.created.findLastIndex((name) => /^template-.*(?<!-guard)$/.test(name));
       assert.ok(last < both.created.findIndex((name) => /^k8s-.*-vm$/.test(name)));
       assert.equal(both.ofType('proxmoxve:download/file:File').length, 6);
-      assert.equal(both.all.filter(({ name }) => name.startsWith('template-b-')).length, 6);
+      assert.equal(both.ofType(VM).filter(({ name }) => name.startsWith('template-b-')).length, 6);
     });
 
     it('have schematics with sorted extensions and unsorted kernel arguments', async () => {
@@ -147,7 +154,7 @@ describe('the resources of the production cluster', () => {
           ['scsi1', 'local-lvm', 200],
         ],
       );
-      assert.deepEqual(inputs.tags, ['gpu', 'prox-ops', 'worker']);
+      assert.match(inputs.tags.join(), /^gpu,owner-[0-9a-f]{16}-8007,prox-ops,worker$/);
     });
 
     it("apply a node's hardware, firmware, startup, tags and trunk to its VM", async () => {
@@ -295,7 +302,7 @@ describe('the resources of the production cluster', () => {
         const others = vm.dependsOn.filter((name) => !name.startsWith('template-a-'));
         assert.deepEqual([others, vm.dependsOn.length], [[`${node}-identity`], 2]);
         assert.ok(vm.opts.ignoreChanges && vm.opts.ignoreChanges.includes('disks[0].speed'));
-        guarded(vm, 3);
+        guarded(vm, 4);
       }
     });
 
@@ -330,7 +337,7 @@ describe('the resources of the production cluster', () => {
     it('I8 has only steps at which the kill and outage suites stop', () => {
       for (const node of SUBJECTS) {
         const own = recording.all.filter(
-          ({ parent, name }) => parent === node && !/-(identity|data|data-size)$/.test(name),
+          ({ parent, name }) => parent === node && !/-(identity|data|data-size|guard)$/.test(name),
         );
         const steps = own.flatMap(({ type, name }) => [
           phaseOf(startOf('delete', type, name)),
@@ -400,7 +407,12 @@ describe('the resources of the production cluster', () => {
       assert.ok(made.has('prox-ops:cluster:ControlPlane'));
       assert.equal(machines.ofType(CONFIG).length, 15);
       const own = [...made].filter((type) => type.startsWith('pulumi-nodejs:dynamic/'));
-      assert.deepEqual(own.map((type) => type.split(':').at(-1)).sort(), ['DataDisk', 'DataDiskSize', 'NodeIdentity']);
+      assert.deepEqual(own.map((type) => type.split(':').at(-1)).sort(), [
+        'DataDisk',
+        'DataDiskSize',
+        'DeletionGuard',
+        'NodeIdentity',
+      ]);
       for (const type of ['talos:machine/bootstrap:Bootstrap', 'talos:cluster/kubeconfig:Kubeconfig'])
         assert.equal(made.has(type), false);
     });
@@ -428,9 +440,9 @@ function nodeVms(recording: Recording): Registration[] {
 }
 
 /** Checked before it is created and before it is changed. */
-function guarded({ name, opts, inputs }: Registration, beforeUpdate = 2): void {
-  // A template also needs its image.
-  assert.equal(opts.hooks?.beforeCreate?.length, inputs.template ? 2 : 1, name);
+function guarded({ name, opts }: Registration, beforeUpdate = 3): void {
+  // A template also needs its image, and a node's VM its template.
+  assert.equal(opts.hooks?.beforeCreate?.length, 2, name);
   assert.equal(opts.hooks?.beforeUpdate?.length, beforeUpdate, name);
   assert.equal(opts.hooks?.beforeDelete, undefined, 'a destroy without the program would be refused');
 }

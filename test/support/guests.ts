@@ -38,7 +38,10 @@ export class FakeGuests {
   fails: RegExp | undefined;
   onUnlock = (): void => undefined;
 
-  constructor(readonly guests: Record<number, Guest>) {}
+  constructor(
+    readonly guests: Record<number, Guest>,
+    private readonly host = 'thor',
+  ) {}
 
   async call<T>(method: string, path: string): Promise<T> {
     if (this.fails?.test(`${method} ${path}`)) throw new ProxmoxError('no route to host');
@@ -58,7 +61,7 @@ export class FakeGuests {
     if (path.startsWith('/cluster/resources'))
       return Object.entries(this.guests)
         .filter(([, { isHidden }]) => !isHidden)
-        .map(([vmid, { config }]) => ({ ...config, vmid: Number(vmid), node: 'thor', type: 'qemu' }));
+        .map(([vmid, { config }]) => ({ ...config, vmid: Number(vmid), node: this.host, type: 'qemu' }));
     const guest = this.guests[Number(/(?:qemu\/|vmid=)(\d+)/.exec(path)?.[1])];
     if (path.startsWith('/cluster/nextid')) {
       if (guest) throw new ProxmoxError('it already exists', 400);

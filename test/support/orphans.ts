@@ -3,10 +3,12 @@ import { noEvidence, type Evidence } from '../../driver/features/orphans/evidenc
 import type { Guest } from '../../driver/features/orphans/evidence';
 import type { Own } from '../../driver/features/orphans/own';
 import type { Image, StoredFile } from '../../driver/features/orphans/evidence';
+import { OWNER } from './guests';
 
 /** Cluster `lab` with workers w1 and w2 (VMs 8001 and 8002) on thor, Talos v1.11.3, templates 9000 and 9002. */
 export const OWN: Own = {
   cluster: 'lab',
+  owner: OWNER,
   nodes: new Set(['w1', 'w2']),
   planned: new Set([8001, 8002]),
   inState: new Set(),

@@ -9,6 +9,7 @@ import { BOOTSTRAP_TYPE, NODE_READY_TYPE, StackState, VM_TYPE } from '../../../.
 import { SECRETS_TYPE } from '../../../../driver/engine/stateEntries';
 import { splitUrn } from '../../../../driver/run/urn';
 import { OLD } from './sample';
+import { FakeGuests } from '../../../support/guests';
 
 const NEW = { talos: 'v1.13.0', kubernetes: 'v1.34.3' };
 
@@ -50,7 +51,7 @@ function survey(vms: ({ vmid: number } & Record<string, unknown>)[], online = tr
     site: async () => ({ guests, hosts: [{ name: 'pve', online }] }),
     list: async () => guests,
     vm: find,
-    isIdFree: async () => true,
+    writer: new FakeGuests(Object.fromEntries(vms.map((config) => [config.vmid, { config }])), 'pve'),
     get: (path: string) => find(Number(/\d+/.exec(path))),
   };
   return surveyProxmox(proxmox as never, 'home', RESOURCES);

@@ -6,6 +6,8 @@ import type { Own } from '../../../../driver/features/orphans/own';
 import { holderTags } from '../../../../operations/src/index';
 import { evidence as nothingBut, file, guest, image, OWN } from '../../../support/orphans';
 import { spareVm } from '../../../../operations/src/dataDisk/earlierDisk';
+import { markOf } from '@prox-ops/operations/clients/proxmox/mark';
+import { OTHER_OWNER, OWNER } from '../../../support/guests';
 
 const evidence = (more: Partial<Evidence> = {}): Evidence => nothingBut({ images: [image(8001)], ...more });
 const verdicts = (found: Evidence, own = OWN) => judge(found, own).map(({ verdict }) => verdict);
@@ -135,7 +137,7 @@ describe('orphans: a template', () => {
       host: 'odin',
       template: true,
       description: OLD,
-      tags: ['prox-ops', 'template'],
+      tags: ['prox-ops', 'template', markOf(OWNER, 9002)],
       ...more,
     });
   const templates = (more: Partial<Evidence>, own = OWN) =>
@@ -145,7 +147,7 @@ describe('orphans: a template', () => {
     const disk = image(9002, { size: 5, created: 1_700_000_000 });
     const [found] = templates({ machines: [ours()], images: [disk], guests: new Set([9002]) });
     assert.deepEqual([found?.verdict, found?.size, found?.created], ['orphan', 5, 1_700_000_000]);
-    assert.deepEqual(found?.target, { kind: 'vm', host: 'odin', vmId: 9002 });
+    assert.deepEqual(found?.target, { kind: 'vm', host: 'odin', vmId: 9002, name: ours().name });
   });
 
   const owners: [string, Partial<Evidence>, Own?][] = [
@@ -169,6 +171,7 @@ describe('orphans: a template', () => {
   const others: [string, Parameters<typeof guest>[1]][] = [
     ['not a template', { template: false }],
     ['without our tags', { tags: ['template'] }],
+    ['with the mark of other secrets', { tags: ['prox-ops', 'template', markOf(OTHER_OWNER, 9002)] }],
     ['with the name of another template', { name: 'talos-v1-10-1-gpu-odin' }],
     ['with another release in its name than in its description', { description: OLD.replace('v1.10.1', 'v1.9.0') }],
     ['with another description', { description: 'Debian 13' }],
@@ -182,6 +185,12 @@ describe('orphans: a template', () => {
     assert.deepEqual(templates({ machines: [{ ...ours(), vmId: 9500 }] }), []);
   });
 
+  it('is not deleted without a mark, and the advice says how to give it one', () => {
+    const [found] = templates({ machines: [ours({ tags: ['prox-ops', 'template'] })] });
+    assert.deepEqual([found?.verdict, found?.target], ['stale', undefined]);
+    assert.ok(found?.remedy?.endsWith(`qm set 9002 --tags 'prox-ops;template;${markOf(OWNER, 9002)}'`));
+  });
+
   it('is reported with the next command if it is protected', () => {
     const [found] = templates({ machines: [ours({ protected: true })] });
     assert.equal(found?.verdict, 'stale');
@@ -193,7 +202,7 @@ describe('orphans: a template', () => {
 describe('orphans: the data disk of a node that left', () => {
   const holder = (node: string) => ({
     ...guest(1_008_001, { name: `${node}-data`, protected: true }),
-    tags: holderTags({ cluster: OWN.cluster, node }),
+    tags: holderTags({ cluster: OWN.cluster, node, owner: OWNER }, 1_008_001),
   });
   const held = image(1_008_001);
   const found = (node: string) =>
@@ -206,6 +215,14 @@ describe('orphans: the data disk of a node that left', () => {
       ['data disk', held.volid, 'stale', undefined],
     );
     assert.match(disk?.remedy ?? '', /qm set 1008001 --protection 0 && qm destroy 1008001$/);
+  });
+
+  it('is not listed if any VM has it attached, and not advised for deletion without our mark', () => {
+    const judged = (...machines: Evidence['machines']) =>
+      judge(nothingBut({ machines, images: [held], guests: new Set([1_008_001]) }), OWN);
+    assert.deepEqual(judged(holder('left'), guest(7001, { usesDisksOf: [1_008_001] })), []);
+    const [unmarked] = judged({ ...holder('left'), tags: holderTags({ cluster: OWN.cluster, node: 'left' }) });
+    assert.doesNotMatch(unmarked?.remedy ?? 'destroy', /destroy/);
   });
 
   it('is listed if it was moved or restored, and only the earlier copy is left over', () => {

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import type { Held, Ownership } from '@prox-ops/operations/deletion/check';
+import type { Deletion } from '../../../driver/engine/doomed';
+import { deletionFindings, givenUpIn, givesUpMore, lateNodes } from '../../../driver/plan/deletions';
+import { W1 } from '../../support/guests';
+
+function deletion(is: Ownership, atMost: Deletion['atMost'], holds?: Omit<Held, 'because'>): Deletion {
+  return {
+    vm: W1,
+    atMost,
+    verdict: { whose: { is, because: 'x' }, ...(holds && { holds: { ...holds, because: 'y' } }) },
+  };
+}
+
+const found = (one: Deletion) => deletionFindings([one]).map(({ severity, code }) => `${severity} ${code}`);
+
+describe('the deletions of a plan', () => {
+  it('need no word about a VM that is ours and empty, and give up nothing with it', () => {
+    const empty = deletion('marked', 'unknown', { is: 'nothing' });
+    assert.deepEqual([found(empty), givenUpIn([empty])], [[], { 101: { holds: 'nothing' } }]);
+  });
+
+  it('name what nothing proves, and give up only that', () => {
+    const [unknown, unmarked] = [deletion('marked', 'unknown', { is: 'unknown' }), deletion('unproven', 'data')];
+    assert.deepEqual([found(unknown), found(unmarked)], [['warning vm-unproven'], ['warning vm-unproven']]);
+    assert.deepEqual(givenUpIn([unknown]), { 101: { holds: 'unknown' } });
+    assert.deepEqual(givenUpIn([unmarked]), { 101: { holds: 'data', unmarked: true } });
+    assert.equal(givesUpMore({ deletions: [unknown] }, { deletions: [unmarked] }), true);
+    assert.equal(givesUpMore({ deletions: [unknown] }, { deletions: [unknown] }), false);
+  });
+
+  it('block for data, a cluster that does not answer, other authorities and another guest', () => {
+    for (const one of [
+      deletion('marked', 'unknown', { is: 'data' }),
+      deletion('marked', 'unknown', { is: 'unasked' }),
+      deletion('other authorities', 'data'),
+      deletion('foreign', 'unknown'),
+    ])
+      assert.deepEqual(found(one), ['blocker vm-not-deletable']);
+  });
+
+  it('block for a template that has lost its mark, and say how to put that back', () => {
+    const vm = { kind: 'template', vmId: 9000, name: 'talos' } as const;
+    const [finding] = deletionFindings([{ ...deletion('unproven', 'nothing'), vm, marking: 'on thor: qm set' }]);
+    assert.equal(finding?.severity, 'blocker');
+    assert.match(finding?.remedy ?? '', /mark back, on thor: qm set\nOtherwise, set proxmox.templateIds/);
+  });
+
+  it('hand a node that has joined late to its lifecycle steps', () => {
+    const late = deletion('marked', 'unknown', { is: 'data', hasJoined: true });
+    assert.deepEqual([found(late), lateNodes([late])], [['warning node-joined-late'], [W1.node]]);
+  });
+});

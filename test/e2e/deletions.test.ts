@@ -18,9 +18,11 @@ import {
 import type { EngineLab } from '../support/engine-lab';
 import { LabHistory } from '../support/labHistory';
 import { testNetwork } from '../support/network';
+import { parseAllDocuments } from 'yaml';
+import { parseMachineConfiguration } from '@prox-ops/operations/clients/talosOutput';
 
 const BASE = 236;
-const [WORKER, LATE] = ['lab-work-1', 'lab-work-3'];
+const [CONTROL_PLANE, WORKER, LATE] = ['lab-ctrl-1', 'lab-work-1', 'lab-work-3'];
 
 describe('what prox-ops deletes', function () {
   this.timeout(1_200_000);
@@ -39,6 +41,11 @@ describe('what prox-ops deletes', function () {
   const vms = () => engine.lab.parts.proxmox.site.vms.all();
   const marks = () => vms().map(({ vmid, config }) => ({ vmid, marks: marksIn(tagsIn(config['tags'])) }));
   const boots = async () => Object.values(await site.nodes()).map(({ boot }) => boot);
+
+  function worker(vmId: number, address: string): object {
+    const { host } = clusterVms(engine).find(({ name }) => name === WORKER)!;
+    return { role: 'worker', vmId, host, address: testNetwork(BASE).map(address) };
+  }
 
   function assertAllMarked(): string {
     const owner = marks()[0]?.marks[0]?.owner ?? assert.fail('no mark');
@@ -92,8 +99,7 @@ describe('what prox-ops deletes', function () {
   });
 
   it('keeps the VM of a worker that has joined after its run, and then treats it like any other', async () => {
-    const { host } = clusterVms(engine).find(({ name }) => name === WORKER)!;
-    setKey(engine, `nodes.${LATE}`, { role: 'worker', vmId: 777, host, address: testNetwork(BASE).map('10.20.67.97') });
+    setKey(engine, `nodes.${LATE}`, worker(777, '10.20.67.97'));
     const run = site.cluster.begin('up', '--yes');
     const ended = engine.finished(run);
     await waitForOutput(run, new RegExp(`created machine configuration ${LATE}`));
@@ -119,10 +125,31 @@ describe('what prox-ops deletes', function () {
     assertAllMarked();
   });
 
-  it('keeps its mark in a rebuild', async () => {
+  it('sends no configuration and adds no node after an authority was rotated', async () => {
+    const live = parseMachineConfiguration(await site.talosctl(CONTROL_PLANE, 'get', 'machineconfig', '-o', 'json'));
+    const { cluster } = parseAllDocuments(live ?? '')[0]!.toJS();
+    const patch = JSON.stringify({ cluster: { aggregatorCA: cluster.etcd.ca } });
+    await site.talosctl(CONTROL_PLANE, 'patch', 'machineconfig', '--patch', patch);
+    const why = /another authority for the API aggregator/;
+    for (const [key, value] of [
+      [`nodes.${CONTROL_PLANE}.labels`, { a: 'b' }],
+      ['nodes.lab-work-4', worker(778, '10.20.67.96')],
+    ] as const)
+      await withEdits(engine, () => {
+        setKey(engine, key, value);
+        return refused(why, 'up', '--yes');
+      });
+    await withEdits(engine, () => {
+      setKey(engine, `nodes.${CONTROL_PLANE}.labels`, { a: 'b' });
+      return refused(why, 'pulumi', 'up', '--yes', '--skip-preview');
+    });
+  });
+
+  it('destroys such a cluster only for a user who names its VM, and keeps the mark in a rebuild', async () => {
     const owner = assertAllMarked();
     await site.cluster.succeeds('secrets', 'export', 'secrets-copy.yaml');
-    await site.cluster.succeeds('destroy', '--yes');
+    await refused(new RegExp(`destroy --lose-vm ${CONTROL_PLANE}`), 'destroy', '--yes');
+    await site.cluster.succeeds('destroy', '--yes', '--lose-vm', CONTROL_PLANE);
     await site.cluster.succeeds('rebuild', '--yes', '--secrets-copy', 'secrets-copy.yaml');
     assert.equal(assertAllMarked(), owner);
   });
@@ -132,6 +159,7 @@ describe('what prox-ops deletes', function () {
     cpSync(state, `${state}-of-trial`, { recursive: true });
     engine.environment.TALOS_DESTROY_SECRETS = '1';
     await site.cluster.succeeds('destroy', '--yes', '--lose-secrets', 'lab');
+    delete engine.environment.TALOS_DESTROY_SECRETS;
     const { output } = await site.cluster.proxOps('up', '--yes');
     assert.match(
       output.replace(/\s+/g, ' '),

@@ -197,7 +197,7 @@ export class LabHistory implements HistorySite {
     });
   }
 
-  private async talosctl(node: string, ...args: string[]): Promise<string> {
+  async talosctl(node: string, ...args: string[]): Promise<string> {
     const { engine } = this.cluster;
     const address = engine.lab.status().machines.find((machine) => machine.node === node)?.address ?? '';
     const target = ['--talosconfig', 'talosconfig', '-e', address, '-n', address];

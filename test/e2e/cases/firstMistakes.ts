@@ -10,7 +10,7 @@ import { assertBlocked, assertNoChange } from '../../support/lab-suite';
 export function testFirstMistakes(engine: EngineLab): void {
   /** Runs `up` until it says this. None of its processes may be left afterwards. */
   async function upUntil(words: string, signal: NodeJS.Signals): Promise<Finished> {
-    const driver: ChildProcess = engine.begin('up');
+    const driver: ChildProcess = engine.begin('up', '--yes');
     const finished = engine.finished(driver);
     await waitForOutput(driver, new RegExp(words.replaceAll(' ', '\\s+'), 's'));
     const family = familyOf(driver);
@@ -66,7 +66,7 @@ export function testFirstMistakes(engine: EngineLab): void {
 
   it('keeps the control plane that has joined, and finishes the corrected worker', async () => {
     const before = generations(engine)['k8s-ctrl-1'];
-    assert.match(await engine.exits(0, 'up'), /k8s-work-2 has joined/);
+    assert.match(await engine.exits(0, 'up', '--yes'), /k8s-work-2 has joined/);
     assert.equal(generations(engine)['k8s-ctrl-1'], before);
     await assertNoChange(engine);
   });

@@ -7,6 +7,8 @@ import type { Leftover } from '../../../driver/features/orphans/leftover';
 import { editStack, registered, runUntil } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 import { assertInvariants } from '../../support/invariants';
+import { marksIn, withMark } from '@prox-ops/operations/clients/proxmox/mark';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 
 /** VM ids of the nodes that are removed by hand: a control plane and a worker. */
 const LOST = { 'k8s-ctrl-3': 8003, 'k8s-work-3': 8006 };
@@ -143,7 +145,9 @@ export function testOrphans(engine: EngineLab): void {
         tags: 'prox-ops;template',
         description: `Talos v1.10.1, schematic ${SCHEMATIC}cd`,
       };
-      byHand.create({ name: 'talos-v1-10-1-standard-odin', host: 'odin', vmid: templateId, options: old });
+      const [mark] = marksIn(tagsIn(site.vms.find(8001)?.config['tags']));
+      const marked = { ...old, tags: withMark(tagsIn(old.tags), mark?.owner, templateId).join(';') };
+      byHand.create({ name: 'talos-v1-10-1-standard-odin', host: 'odin', vmid: templateId, options: marked });
       // It plays a template that an earlier run has left.
       engine.lab.monitor.claim(templateId);
       byHand.create({ name: 'talos-v1-10-1-standard-odin', host: 'odin', vmid: 9900, options: old });

@@ -21,7 +21,7 @@ export interface NodeTemplatesArgs {
   guards: VmGuards;
   ownerGuards: OwnerGuards;
   /** See `ownerHash`. */
-  owner: pulumi.Output<string>;
+  owner: pulumi.Output<string | undefined>;
   access: pulumi.Output<ClusterAccess>;
   proxmox: proxmox.Provider;
   talos: talos.Provider;

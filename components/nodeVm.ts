@@ -8,7 +8,7 @@ import type { StackConfig } from '../config/schema';
 import { bootConfiguration } from '../config/nodes/bootConfiguration';
 import { dataDiskOf, firstAddress, scratchDisks, systemDiskOf, vmHardware } from '../config/machines/vmHardware';
 import { OPTION_KINDS, propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
-import { isMark, markOf } from '@prox-ops/operations/clients/proxmox/mark';
+import { withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { runContext, type RunContext } from '@prox-ops/operations/runtime/runContext';
 
@@ -29,8 +29,6 @@ const LINKED = { full: false };
 
 /** A linked clone must not be replaced for being linked. A new storage still replaces it: `disks[0].datastoreId`. */
 const KIND_OF_CLONE = ['clone.full', 'clone.datastoreId'];
-
-const PLACE_OF_MARK = 'owner-';
 
 /**
  * Inputs of a node's VM.
@@ -85,10 +83,13 @@ export function nodeVmArgs(
   return { ...args, ...(Object.fromEntries(kept) as object) };
 }
 
-/** The tags of a VM or template with its mark, sorted as Proxmox has them. A first preview knows all others. */
-export function markedTags(tags: string[], owner: pulumi.Output<string>, vmId: number): pulumi.Input<string>[] {
-  const sorted = [...tags.filter((tag) => !isMark(tag)), PLACE_OF_MARK].sort();
-  return sorted.map((tag) => (tag === PLACE_OF_MARK ? owner.apply((hash) => markOf(hash, vmId)) : tag));
+/** The tags of a VM or template with its mark, sorted as Proxmox has them. */
+export function markedTags(
+  tags: string[],
+  owner: pulumi.Output<string | undefined>,
+  vmId: number,
+): pulumi.Output<string[]> {
+  return owner.apply((hash) => withMark(tags, hash, vmId).sort());
 }
 
 /** A run leaves the tags of a VM alone until it has given proof for its mark. A new VM gets them. */

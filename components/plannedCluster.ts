@@ -140,7 +140,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
     const { talosconfig, owner } = this.secrets;
     return pulumi.all([talosconfig, proxmoxToken, owner]).apply(([machines, token, hash]) => ({
       clusterName: config.cluster.name,
-      owner: hash,
+      ...(hash !== undefined && { owner: hash }),
       kubeconfig: '',
       talosconfig: machines,
       controlPlanes: plan.controlPlanes.map((node) => targetOf(node).address),

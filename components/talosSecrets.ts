@@ -19,8 +19,11 @@ export class TalosSecrets extends pulumi.ComponentResource {
   readonly clientConfiguration: pulumi.Output<talos.types.ClientConfiguration>;
   /** Secret. It depends only on the Talos secrets, so it exists before the first node. */
   readonly talosconfig: pulumi.Output<string>;
-  /** See `ownerHash`. It is no secret, and unknown in the first preview. */
-  readonly owner: pulumi.Output<string>;
+  /**
+   * See `ownerHash`. It is no secret. In the first preview it is undefined, and not unknown: for one unknown tag, the provider
+   * would hide all tags of a VM from the policies.
+   */
+  readonly owner: pulumi.Output<string | undefined>;
 
   constructor(name: string, { config, plan, provider }: TalosSecretsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:talos:TalosSecrets', name, {}, opts);
@@ -39,7 +42,7 @@ export class TalosSecrets extends pulumi.ComponentResource {
       },
     );
     this.machineSecrets = pulumi.secret(secrets.machineSecrets);
-    this.owner = pulumi.unsecret(secrets.machineSecrets.cluster.id.apply(ownerHash));
+    this.owner = ifKnown(pulumi.unsecret(secrets.machineSecrets.cluster.id.apply(ownerHash)));
     this.clientConfiguration = pulumi.secret(secrets.clientConfiguration);
     const rendered = talos.client.getConfigurationOutput(
       {
@@ -66,4 +69,9 @@ function importOptions(file: string): pulumi.CustomResourceOptions {
     );
   });
   return { hooks: { beforeCreate: [refuse] } };
+}
+
+function ifKnown(output: pulumi.Output<string>): pulumi.Output<string | undefined> {
+  const sent = pulumi.runtime.serializeProperty('owner', output, new Set()) as Promise<string>;
+  return pulumi.output(sent.then((value) => (value === pulumi.runtime.unknownValue ? undefined : value)));
 }

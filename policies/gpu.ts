@@ -1,7 +1,7 @@
 import { gpuProblem } from '../config/nodes/conditions';
 import { OWN_CODE } from './support/advice';
 import { resourcePolicy, stackPolicy } from './support/define';
-import { nodeNameOf, nodeVms, tagsOf, type VmProps } from './support/nodes';
+import { nodeNameOf, nodeVms, type VmProps } from './support/nodes';
 import { extensionsOf } from './support/schematics';
 import { VM } from './support/types';
 import { vmArgumentsOf } from '../config/nodes/vmArguments';
@@ -17,7 +17,7 @@ export const gpuVmHardware = resourcePolicy(
     const props = resource.props as VmProps;
     const name = nodeNameOf(resource);
     const devices = unknowns.attempt(() => Array.from(props.hostpcis ?? [])) ?? [];
-    const tagged = unknowns.attempt(() => tagsOf(props).includes('gpu') && props.template !== true) ?? false;
+    const tagged = unknowns.attempt(() => props.tags?.includes('gpu') === true && props.template !== true) ?? false;
     if (devices.length === 0 && !tagged) return;
     if (devices.length === 0)
       report(
@@ -66,7 +66,7 @@ export const gpuSchematic = stackPolicy(
   ({ stack, unknowns, report }) => {
     const { extensions = [] } = stack.getConfig<{ extensions?: string[] }>();
     unknowns.each(nodeVms(stack), (vm) => {
-      if (!tagsOf(vm.props).includes('gpu')) return;
+      if (vm.props.tags?.includes('gpu') !== true) return;
       const installed = extensionsOf(vm) ?? [];
       const missing = extensions.filter((pattern) => !installed.some((name) => new RegExp(pattern).test(name)));
       const problem = gpuProblem(installed);

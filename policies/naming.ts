@@ -3,7 +3,7 @@ import { proxmoxTag } from '../config/shapes/scalars';
 import { OWN_CODE } from './support/advice';
 import { isAsFound, stackFacts } from './support/facts';
 import { resourcePolicy } from './support/define';
-import { nodeNameOf, tagsOf, type VmProps } from './support/nodes';
+import { nodeNameOf, type VmProps } from './support/nodes';
 import { VM } from './support/types';
 
 export const vmNames = resourcePolicy(
@@ -35,7 +35,7 @@ export const vmTags = resourcePolicy(
   ({ resource, report }) => {
     if (isAsFound(resource.name)) return;
     const props = resource.props as VmProps;
-    const tags = tagsOf(props);
+    const tags = Array.from(props.tags ?? []);
     const name = nodeNameOf(resource);
     const where = props.template === true ? OWN_CODE : `Set nodes.${name}.tags.`;
     const { required = [] } = resource.getConfig<{ required?: string[] }>();

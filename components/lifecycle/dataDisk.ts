@@ -4,7 +4,10 @@ import { holderName } from '@prox-ops/operations/clients/diskSlots';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 
-type Order = Omit<DataDiskOrder, 'description' | 'owner'> & Record<'description' | 'owner', pulumi.Input<string>>;
+type Order = Omit<DataDiskOrder, 'description' | 'owner'> & {
+  description: pulumi.Input<string>;
+  owner: pulumi.Input<string | undefined>;
+};
 
 /** A node's data disk. It outlives the node's VM, and this resource: nothing that Pulumi does deletes the disk. */
 export class DataDisk extends OwnResource {

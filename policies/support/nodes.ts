@@ -6,7 +6,6 @@ import { duplicates } from '../../config/nodes/conditions';
 import { readDescription } from '../../config/plan';
 import { NODE, VM } from './types';
 import { stackFacts } from './facts';
-import { Unknowns } from './unknowns';
 
 /** The inputs of a VM that policies read. In a preview any of them may be unknown, and reading it then throws. */
 export type VmProps = Partial<pulumi.Unwrap<VmLegacyArgs>>;
@@ -80,12 +79,7 @@ export function isControlPlane({ name, props }: Vm): boolean {
   const facts = stackFacts();
   // An adopted VM has the tags that it was found with.
   if (facts?.adopted?.nodes[name]) return facts.nodes[name]?.role === 'controlplane';
-  return tagsOf(props).includes('controlplane');
-}
-
-/** The tags of a VM. A first preview does not know its mark, which no policy needs. */
-export function tagsOf({ tags = [] }: Pick<VmProps, 'tags'>): string[] {
-  return Array.from({ length: tags.length }).flatMap((_, index) => new Unknowns().attempt(() => tags[index]) ?? []);
+  return props.tags?.includes('controlplane') === true;
 }
 
 /** Talos release and schematic id in a VM's description. */

@@ -17,15 +17,15 @@ import { isTornDown } from '../runtime/teardown.js';
 import { STEP } from '../runtime/table.js';
 import { proxOps } from '../runtime/remedy.js';
 import { permissionIn, requirePermission } from '../step/permitted.js';
-import { UNKNOWN } from '../runtime/values.js';
-
-export { UNKNOWN };
 
 export interface LifecycleDiff {
   changes: boolean;
   replaces: string[];
   deleteBeforeReplace: boolean;
 }
+
+/** The engine's placeholder for a value that is not known yet. */
+export const UNKNOWN = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
 
 const COMPARED = ['node', 'access', 'settings', 'release', 'deletesOnlyItself', 'taints'] as const;
 

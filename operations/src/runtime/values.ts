@@ -51,6 +51,3 @@ export function secondsOf(text: string): number | undefined {
   const parts = [...text.matchAll(TIME)].map(([, count, name = '']) => Number(count) * (SECONDS[name.charAt(0)] ?? 0));
   return Number(parts.reduce((sum, part) => sum + part).toFixed(3));
 }
-
-/** The engine's placeholder for a value that is not known yet. */
-export const UNKNOWN = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';

@@ -1,6 +1,6 @@
 import { optionParts, sizeInGib, tagsIn } from '../clients/proxmox/options.js';
 import { isCsiVolume } from '../dataDisk/holder.js';
-import { type Mapping, UNKNOWN } from '../runtime/values.js';
+import type { Mapping } from '../runtime/values.js';
 import { type Argument, isDevice, kindOf, OPTION_KINDS, SYSTEM_DISK } from './optionTable.js';
 import { isMark } from '../clients/proxmox/mark.js';
 
@@ -85,9 +85,9 @@ export function plannedOptions(args: object): VmOptions {
   return withSystemDisk(options);
 }
 
-/** The mark is no setting. A first preview does not know it. */
+/** The mark is no setting. */
 function tagParts(tags: string[]): Parts {
-  const settings = tags.filter((tag) => typeof tag === 'string' && tag !== UNKNOWN && !isMark(tag));
+  const settings = tags.filter((tag) => !isMark(tag));
   return Object.fromEntries(settings.map((tag) => [tag.toLowerCase(), 'set']));
 }
 

@@ -160,13 +160,6 @@ describe('what prox-ops deletes', function () {
     engine.environment.TALOS_DESTROY_SECRETS = '1';
     await site.cluster.succeeds('destroy', '--yes', '--lose-secrets', 'lab');
     delete engine.environment.TALOS_DESTROY_SECRETS;
-    const { output } = await site.cluster.proxOps('up', '--yes');
-    assert.match(
-      output.replace(/\s+/g, ' '),
-      /keeps the data disk of .* for a cluster with this name and other secrets/,
-    );
-    for (const [, vmid = '', tags = ''] of output.replace(/\s+/g, ' ').matchAll(/qm set (\d+) --tags '([^']+)'/g))
-      await qm('set', vmid, '--tags', tags);
     await site.cluster.succeeds('up', '--yes');
     assert.notEqual(assertAllMarked(), owner);
 

@@ -29,6 +29,7 @@ import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseRunningMachines } from '../../features/destroy/metal';
 import { givenUpInTeardown } from '../../features/destroy/consent';
 import { noteGivenUp } from '../../stack/settings';
+import { unmarkVms } from '../../engine/repairs/marks';
 
 export interface DestroyCommandOptions extends RunOptions {
   /** File for the copy of the Talos secrets. */
@@ -117,6 +118,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   const left = scope.kept.filter(({ why }) => why !== 'the Talos secrets');
   for (const { urn, why } of left) log.notice(splitUrn(urn).name, `It was not deleted: ${ended(why)}`);
   if (left.length > 0) return failWithLeftovers(left.length, silent);
+  if (deletesSecrets && hasProxmox(config)) await unmarkVms(stack);
   if (deletesSecrets) await deleteSecrets(stack, log.reconciled);
   else if (held) await checkSecretsKept(stack, held);
   const next = held && !deletesSecrets ? nextText({ next: AFTER_DESTROY }) : `To build a new one: ${proxOps('up')}`;

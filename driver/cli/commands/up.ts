@@ -94,6 +94,8 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await applyWithoutDrain(confirmed, config, { plan, changes });
     const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(confirmed, config, planned);
     await files.record({ isComplete: true });
+    // The holders of an earlier cluster have their proof now.
+    if (isNew) await markVms(stack, { report: session.log.reconciled, signal: session.signal });
     const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
     if (!(await readState(stack)).hasCredentials()) throw new CommandError(withoutExports());
     const hasChanged = seen.hasChanged || changes.length > 0;

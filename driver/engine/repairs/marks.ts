@@ -1,5 +1,5 @@
 import { machines, type ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
-import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
+import { isMark, markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { guestPath, readConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
@@ -40,6 +40,26 @@ export async function markVms(stack: Stack, options: ChangeOptions): Promise<voi
       entries.map((one) => (one.type === VM_TYPE && recorded.includes(one.urn) ? marked(one, owner) : one)),
     ),
   );
+}
+
+/**
+ * Call before the Talos secrets are deleted. The VMs that keep data disks outlive them, and with a mark of other secrets no
+ * later build could use those disks. @throws ProxmoxError.
+ */
+export async function unmarkVms(stack: Stack): Promise<void> {
+  const { api, owner } = await witnessesOf(stack, await readState(stack));
+  for (const row of await machines(api)) {
+    if (markedAs(tagsIn(row.tags), owner, row.vmid) !== 'ours') continue;
+    const config = await readConfig(api, row);
+    const tags = tagsIn(config.tags).filter((tag) => !isMark(tag));
+    if (markedAs(tagsIn(config.tags), owner, row.vmid) === 'ours') await setTags(api, { row, config }, tags);
+  }
+}
+
+/** With the digest, Proxmox refuses the request if the VM is no longer the one that was read. */
+async function setTags(api: Witnesses['api'], { row, config }: LiveVm, tags: string[]): Promise<void> {
+  const change = new URLSearchParams({ tags: tags.join(';'), digest: String(config['digest']) });
+  await api.call('PUT', `${guestPath(row)}/config?${change.toString()}`);
 }
 
 function idOf({ inputs }: Pick<StateEntry, 'inputs'>): number {
@@ -110,13 +130,10 @@ class Marker {
       await this.mark({ row, config: await readConfig(api, row) });
   }
 
-  /** With the digest, Proxmox refuses the request if the VM is no longer the one that was read. */
   private async mark({ row, config }: LiveVm): Promise<void> {
     if (markedAs(tagsIn(config.tags), this.owner, row.vmid) !== 'none') return;
-    const tags = withMark(tagsIn(config.tags), this.owner, row.vmid).join(';');
-    const change = new URLSearchParams({ tags, digest: String(config['digest']) });
     try {
-      await this.witnesses.api.call('PUT', `${guestPath(row)}/config?${change.toString()}`);
+      await setTags(this.witnesses.api, { row, config }, withMark(tagsIn(config.tags), this.owner, row.vmid));
       this.marked.add(row.vmid);
       this.count += 1;
     } catch (error) {

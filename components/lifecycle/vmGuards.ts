@@ -105,7 +105,7 @@ export function vmGuards(
     const { endpoint, token } = await access();
     clones ??= new CloneQueue(new ProxmoxWriter(endpoint, token, realClock), realClock);
     const report = (message: string): void => void pulumi.log.info(`[${name}] ${message}`);
-    // Before its turn, because the next clone does not wait long for this one to begin.
+    // Before it joins the queue, because the next clone does not wait long for this one to begin.
     await operations().waitUntilChangeable({ endpoint, token }, template, report);
     if (full === true) await clones.awaitTurn({ vmId, host, storage: disks[0]?.storage ?? '' });
     await operations().waitUntilChangeable({ endpoint, token }, template, report);

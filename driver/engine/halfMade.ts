@@ -25,7 +25,7 @@ export interface HalfMade {
   urn: string;
   vm: DoomedVm;
   verdict: Verdict;
-  /** What a question about it gives up. Its removal may find no more than that. */
+  /** What a question about it gives up. Its removal stops at anything else. */
   consent: Consent;
 }
 

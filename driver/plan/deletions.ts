@@ -92,7 +92,7 @@ function isLate({ atMost, verdict: { holds } }: Deletion): boolean {
   return atMost === 'unknown' && holds?.hasJoined === true;
 }
 
-/** What a confirmation gives up: no more than the plan has shown. */
+/** What a confirmation gives up: only what the plan has shown. */
 export function givenUpIn(deletions: Deletion[]): GivenUp {
   return Object.fromEntries(deletions.map((one) => [one.vm.vmId, consentTo(one)]));
 }

@@ -47,7 +47,7 @@ export function phaseOf(event: EngineEvent): PhaseEvent | undefined {
   if (!step) return undefined;
   const state = event.resourcePreEvent ? 'started' : event.resOutputsEvent ? 'finished' : 'failed';
   const { type } = splitUrn(step.urn);
-  // A guard takes no time that is worth a phase of its own.
+  // A guard is too quick for a separate phase.
   if (type === typeToken(GUARD.resource) && state === 'failed') return { phase: 'last check', state };
   const phase = DELETES.includes(step.op) ? LEAVE[type] : CREATES.includes(step.op) ? JOIN[type] : undefined;
   return phase && { phase, state };

@@ -50,7 +50,7 @@ import { markVms } from '../../engine/repairs/marks';
 import { questionAboutLosses } from '../../features/firstBuild/losses';
 import { givenUpIn } from '../../plan/deletions';
 import { noteGivenUp } from '../../stack/settings';
-import { saveEtcdBeforeAdding } from '../../rollout/common/newControlPlane';
+import { saveEtcdBeforeAdding } from '../../rollout/node/newControlPlane';
 
 export type UpCommandOptions = RunOptions & PolicyOptions;
 

@@ -15,7 +15,7 @@ import { nodeInputs } from '../node/runningNode';
 import { provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
 import { applyUpdate, policyPacksFor, unstoppable, type ChangeOptions } from '../common/update';
 import { Restorable } from './restorable';
-import { saveEtcdBeforeAdding } from '../common/newControlPlane';
+import { saveEtcdBeforeAdding } from '../node/newControlPlane';
 
 /** Gives a node a new VM; also adds or removes one. `LIFECYCLE` says which steps the engine runs, all in `change`. */
 export class Replacement extends Restorable {

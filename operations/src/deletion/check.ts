@@ -23,7 +23,7 @@ export interface Shown<T> {
 
 /**
  * - `marked`: it has our mark. `proven`: it has none, but its machine accepts our certificate. `unproven`: it has neither.
- * - `other authorities`: nothing else speaks against it, but its machine refuses our certificate.
+ * - `other authorities`: it looks like ours, but its machine refuses our certificate.
  * - `foreign`: another guest has the id. `unanswered`: Proxmox does not show it.
  */
 export type Ownership = 'gone' | 'marked' | 'proven' | 'unproven' | 'other authorities' | 'foreign' | 'unanswered';
@@ -33,7 +33,7 @@ export type Held = Shown<Contents> & { hasJoined?: true };
 
 export interface Verdict {
   whose: Shown<Ownership>;
-  /** Absent: nobody has asked, or the VM is not ours. */
+  /** Absent: that was not asked, or the VM is not ours. */
   holds?: Held;
   /** Where the VM is, and its options. Absent if Proxmox has not shown them. */
   live?: LiveVm;
@@ -101,7 +101,7 @@ async function readVm(api: Witnesses['api'], vmId: number): Promise<LiveVm | Sho
   return { row, config: await readConfig(api, row) };
 }
 
-/** Undefined if neither its name, kind, UUID nor mark speaks against it. That alone is no proof. */
+/** Undefined if its name, kind, UUID and mark all fit. That alone is no proof. */
 export function whyNotOurs(vm: DoomedVm, config: GuestConfig, owner: string | undefined): string | undefined {
   const { name, template } = config;
   const tags = tagsIn(config.tags);

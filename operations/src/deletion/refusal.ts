@@ -8,7 +8,7 @@ import { type DoomedVm, vmText } from './doomed.js';
 import { guestPath, readStatus } from '../clients/proxmox/reads.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 
-/** Why a VM with this verdict must stay. Undefined if the plan has given up all that speaks against its deletion. */
+/** Why a VM with this verdict must stay. Undefined if the plan has given up all that would prevent its deletion. */
 export function refusalOf(
   vm: DoomedVm,
   { whose, holds }: Verdict,

@@ -19,7 +19,7 @@ export interface Clone {
 
 /**
  * Lets the full clones on one storage take turns. Each new disk needs the lock of its storage within 10 s, and copies that run
- * at the same time slow down whoever holds that lock. The engine tells nobody when a clone has failed, so Proxmox is asked.
+ * at the same time slow down the task that holds that lock. No hook runs when a clone has failed, so Proxmox is asked.
  */
 export class CloneQueue {
   /** By storage: the last clone, once it may begin. */

@@ -35,7 +35,7 @@ describe('deleting a VM', () => {
     assert.deepEqual(site.api.writes, ['POST 101/status/stop', 'DELETE 101']);
   });
 
-  it('needs a consent of its own for contents, a missing mark and other authorities', async () => {
+  it('needs a separate consent for contents, a missing mark and other authorities', async () => {
     const cases = [
       [() => siteWith({}), { ...ALL, holds: 'nothing' }, /it may hold data/],
       [() => siteWith({ config: { tags: '' } }, 'silent'), { holds: 'data' }, /nothing proves that it belongs/],

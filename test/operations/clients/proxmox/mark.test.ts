@@ -15,7 +15,7 @@ describe('the mark of a VM', () => {
     assert.ok(!createHash('sha256').update('a').digest('hex').includes(ours));
   });
 
-  it('tells our VM from a copy, from that of other secrets, and from one without a mark', () => {
+  it('distinguishes our VM from a copy, from that of other secrets, and from one without a mark', () => {
     const tags = [[markOf(ours, 101)], [markOf(ours, 102)], [markOf(theirs, 101)], ['owner-alice']];
     assert.deepEqual(
       tags.map((one) => markedAs(one, ours, 101)),

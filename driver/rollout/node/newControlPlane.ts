@@ -2,9 +2,9 @@ import { saveIfEtcdAnswers } from '@prox-ops/operations/etcd/beforeChange';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { readState } from '../../engine/state';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { nodeInputs } from '../node/runningNode';
-import { stepOptions } from '../node/procedureRun';
-import type { ChangeOptions } from './update';
+import { nodeInputs } from './runningNode';
+import { stepOptions } from './procedureRun';
+import type { ChangeOptions } from '../common/update';
 
 /** A new control plane has no step in which it leaves, but may bring the first API server of a newer release. */
 export async function saveEtcdBeforeAdding(options: ChangeOptions, nodes: PlannedNode[]): Promise<void> {

@@ -2,9 +2,13 @@ import { marksIn } from '@prox-ops/operations/clients/proxmox/mark';
 import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import {
+  type Answer,
+  type Authorities,
   authoritiesIn,
+  awaitAuthorities,
   otherAuthorities,
   otherAuthoritiesText,
+  readAuthorities,
   USE_CURRENT_SECRETS,
 } from '@prox-ops/operations/cluster/authorities';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
@@ -35,17 +39,22 @@ export function ownerGuards(access: pulumi.Output<ClusterAccess>, nodes: DoomedV
     };
     await refuseForeignUpdate(update, nodes, { api, owner, talos: new TalosCli(talosconfig) });
   });
-  // Each control plane is asked once in an update.
-  const asked = new Map<string, Promise<string[]>>();
+  // A control plane that has answered is asked only once in an update.
+  const answers = new Map<string, Promise<Answer<Authorities>>>();
+  const askOnce = async (talos: TalosCli, address: string): Promise<Answer<Authorities>> => {
+    const asking = answers.get(address) ?? readAuthorities(talos, address);
+    answers.set(address, asking);
+    if ((await asking).machine === 'silent') answers.delete(address);
+    return asking;
+  };
   const beforeConfiguration = new pulumi.ResourceHook('authorities-are-ours', async ({ oldInputs, newInputs }) => {
     const [{ talosconfig, controlPlanes }, configuration] = await Promise.all([valueOf(access), textIn(newInputs)]);
+    const talos = new TalosCli(talosconfig);
     // A new machine has no authorities yet, but the cluster that it would join.
-    const addresses = oldInputs?.['node'] === newInputs?.['node'] ? [String(newInputs?.['node'])] : controlPlanes;
-    const refusals = addresses.map(async (address) => {
-      const asking =
-        asked.get(address) ?? otherAuthorities(new TalosCli(talosconfig), address, authoritiesIn(configuration));
-      asked.set(address, asking);
-      const others = await asking;
+    const isNew = oldInputs?.['node'] !== newInputs?.['node'];
+    const refusals = (isNew ? controlPlanes : [String(newInputs?.['node'])]).map(async (address) => {
+      const answer = await (isNew ? askOnce(talos, address) : awaitAuthorities(talos, address, realClock));
+      const others = otherAuthorities(answer, authoritiesIn(configuration));
       if (others.length > 0)
         throw new Error(`${otherAuthoritiesText(`The machine at ${address}`, others)}\nNext: ${USE_CURRENT_SECRETS}`);
     });

@@ -51,6 +51,7 @@ export function isRefreshed(inputs: Mapping): boolean {
 
 /** The properties in which a VM that the provider has read is not what an update has made it. */
 export function changedProperties(read: Mapping, applied: Mapping): string[] {
+  if (isDeepStrictEqual(read, applied)) return [];
   const differences = vmDifferences(plannedOptions(read), plannedOptions(applied)).filter(({ isByHand }) => isByHand);
   const properties = differences.flatMap(({ option }) => propertyWith(option) ?? []);
   return [...new Set([...properties, ...(hasOtherVolume(read, applied) ? ['disks'] : [])])];

@@ -16,6 +16,7 @@ import { clusterPorts } from './ports';
 import { credentialsIn } from './repairs/unfinishedBuild';
 import { IDENTITY_TYPE, NODE_READY_TYPE, type StackState, type StateResource, VM_TYPE } from './state';
 import { planCluster } from '../../config/plan';
+import { hasAddress, liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 
 /** The entry of a VM, or a pending operation on one. */
 export type VmEntry = Pick<StateResource, 'urn' | 'inputs' | 'parent' | 'initErrors'>;
@@ -26,8 +27,8 @@ export interface Deletion {
   verdict: Verdict;
   /** The most that a confirmation of the plan can give up with it. */
   atMost: Contents;
-  /** It is a template that had our mark, and has none now. Only the owner can say that it is ours, with this command. */
-  marking?: string;
+  /** Something speaks against this unmarked VM. Only the owner can say that it is ours, with this command. */
+  markCommand?: string;
 }
 
 interface VmInputs {
@@ -74,6 +75,13 @@ export function doomedVm(state: Pick<StackState, 'ofNode'>, { urn, parent, input
 /** Whether a template had our mark, and what has its id and name now has none. No machine can prove that it is the same. */
 export function hasLostMark(entry: VmEntry, { whose }: Verdict): boolean {
   return entry.inputs.template === true && hasMark(entry) && whose.is === 'unproven';
+}
+
+/** Whether cloud-init gives an unproven VM another address than we did. A second cluster has our names, but not our addresses. */
+export function hasOtherAddress({ inputs }: VmEntry, { whose, live }: Verdict): boolean {
+  const address = vmAddress(plain(inputs) as VmEntry['inputs']);
+  if (whose.is !== 'unproven' || !live || address === undefined) return false;
+  return !hasAddress(liveOptions(live.config, live.row.vmid), address);
 }
 
 /** Whether the stack file still needs a template with this id. */

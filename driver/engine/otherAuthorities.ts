@@ -1,5 +1,10 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { otherAuthorities, otherAuthoritiesText, USE_CURRENT_SECRETS } from '@prox-ops/operations/cluster/authorities';
+import {
+  otherAuthorities,
+  otherAuthoritiesText,
+  readAuthorities,
+  USE_CURRENT_SECRETS,
+} from '@prox-ops/operations/cluster/authorities';
 import { checkDeletion } from '@prox-ops/operations/deletion/check';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
@@ -35,7 +40,7 @@ export async function authorityFindings(stack: Stack, state: StackState): Promis
     .filter(({ role }) => role === 'controlplane')
     .map(async ({ name, address, vmId }): Promise<Finding[]> => {
       if (vmId !== 0 && !(await runs(vmId))) return [];
-      const others = await otherAuthorities(talos, address, own);
+      const others = otherAuthorities(await readAuthorities(talos, address), own);
       if (others.length === 0) return [];
       const orStop =
         vmId !== 0 && others.includes('Talos')

@@ -11,7 +11,15 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ended } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { type Deletion, doomedVm, hasLostMark, isWantedTemplate, ownVms, witnessesOf } from '../engine/doomed';
+import {
+  type Deletion,
+  doomedVm,
+  hasLostMark,
+  hasOtherAddress,
+  isWantedTemplate,
+  ownVms,
+  witnessesOf,
+} from '../engine/doomed';
 import { ownerIn } from '../engine/owner';
 import { HEALTH_GATE_TYPE, type StackState, type StateResource, VM_TYPE } from '../engine/state';
 import { nodeOf } from '../run/urn';
@@ -69,15 +77,15 @@ async function askAbout(
     if (atMost === 'data' && markedAs(tagsIn(tags), owner, vm.vmId) === 'ours')
       return { vm, atMost, verdict: { whose: { is: 'marked', because: 'it has our mark' } } };
     const verdict = await checkDeletion(vm, witnesses, atMost === 'data' ? 'owner' : 'all');
-    if (!hasLostMark(entry, verdict)) return { vm, atMost, verdict };
+    if (!hasLostMark(entry, verdict) && !hasOtherAddress(entry, verdict)) return { vm, atMost, verdict };
     // Otherwise the next run lets the state forget it.
-    if (!(await isWantedTemplate(stack, vm.vmId))) return undefined;
+    if (!vm.node && !(await isWantedTemplate(stack, vm.vmId))) return undefined;
     const marked = withMark(tagsIn(verdict.live?.config.tags), owner, vm.vmId).join(';');
     return {
       vm,
       atMost,
       verdict,
-      marking: `on ${verdict.live?.row.node}: qm set ${vm.vmId} --tags ${shellWord(marked)}`,
+      markCommand: `on ${verdict.live?.row.node}: qm set ${vm.vmId} --tags ${shellWord(marked)}`,
     };
   });
   return found.filter((one) => one !== undefined);
@@ -103,9 +111,9 @@ export function givesUpMore(next: Pick<RollPlan, 'deletions'>, confirmed: Pick<R
   return (next.deletions ?? []).map(doubtText).some((doubt) => doubt !== '' && !shown.includes(doubt));
 }
 
-function consentTo({ verdict: { whose, holds }, atMost, marking }: Deletion): Consent {
+function consentTo({ verdict: { whose, holds }, atMost, markCommand }: Deletion): Consent {
   const isEmpty = atMost !== 'data' && (holds?.is ?? 'nothing') === 'nothing';
-  const isShownUnmarked = ['proven', 'unproven'].includes(whose.is) && marking === undefined;
+  const isShownUnmarked = ['proven', 'unproven'].includes(whose.is) && markCommand === undefined;
   return { holds: isEmpty ? 'nothing' : atMost, ...(isShownUnmarked && { unmarked: true }) };
 }
 
@@ -135,9 +143,14 @@ export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = [
 }
 
 /** Undefined: that of the refusal fits. */
-function wayOut({ vm, verdict: { holds }, atMost, marking }: Deletion): string | undefined {
-  if (marking !== undefined)
-    return `if it is the template of this cluster, give it its mark back, ${marking}\nOtherwise, ${OTHER_TEMPLATE_IDS}`;
+function wayOut({ vm, verdict: { holds }, atMost, markCommand }: Deletion): string | undefined {
+  if (markCommand !== undefined && vm.node)
+    return (
+      `its address is not the one that prox-ops gave it. If it is the VM of ${vm.node.name}, mark it, ${markCommand}\n` +
+      `Otherwise, give that VM another id, or ${vm.node.name} another vmId in the stack file`
+    );
+  if (markCommand !== undefined)
+    return `if it is the template of this cluster, give it its mark back, ${markCommand}\nOtherwise, ${OTHER_TEMPLATE_IDS}`;
   if (!vm.node || !holds || !isMore(holds.is, atMost)) return undefined;
   if (holds.is === 'unasked') return 'try again when Kubernetes answers';
   return `undo that edit of the stack file, and let the node finish its join: ${proxOps('up')}\nThen make the edit again, and run ${proxOps('roll')}`;

@@ -67,7 +67,9 @@ async function noteIfDeleted(stack: Stack, state: StackState, entry: VmEntry, re
   const isLeft = hasLostMark(entry, verdict) && !(await isWantedTemplate(stack, vmId));
   if (whose.is !== 'gone' && whose.is !== 'foreign' && !isLeft) return false;
   state.markDeleted(entry.urn);
-  const what = isLeft ? 'has lost the mark of this cluster, so it is not deleted' : 'no longer exists';
+  const isHidden = whose.is === 'foreign' && verdict.live === undefined;
+  const gone = isHidden ? `no longer exists, or is hidden from prox-ops (${whose.because})` : 'no longer exists';
+  const what = isLeft ? 'has lost the mark of this cluster, so it is not deleted' : gone;
   report(`VM ${vmId} (${name}) ${what}: recorded in the state`);
   return true;
 }

@@ -2,7 +2,8 @@ import { resolve } from 'node:path';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
-import { named } from '@prox-ops/operations/runtime/words';
+import { messageOf } from '@prox-ops/operations/runtime/errors';
+import { ended, named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { doubtText } from '../../engine/halfMade';
@@ -37,6 +38,7 @@ async function saveEtcd(stack: Stack, config: StackConfig, members: string[], ad
   };
   return firstAnswer(addresses, save).then(
     (file) => `The build starts again with an empty etcd. The current one is saved in ${file}.`,
-    () => `etcd may have data on ${named(members)}, and no snapshot can be saved, because it does not answer.`,
+    (error: unknown) =>
+      `etcd may have data on ${named(members)}, and no snapshot can be saved: ${ended(messageOf(error))}`,
   );
 }

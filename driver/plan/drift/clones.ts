@@ -3,7 +3,7 @@ import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
-import { liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { hasAddress, liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { type Drift, driftBy } from './drift';
 import type { Readers, Recorded, Sides } from './sides';
 import { onHost } from './ways';
@@ -30,10 +30,6 @@ export async function readClones(readers: Readers, { node, vm = {} }: Recorded):
     return starts && hasAddress(options, node.address) && isInNetworkOf(own, options) ? [row] : [];
   });
   return (await Promise.all(clones)).flat();
-}
-
-function hasAddress({ ipconfig0 = {} }: VmOptions, address: string): boolean {
-  return [ipconfig0['ip'], ipconfig0['ip6']].some((cidr) => cidr?.startsWith(`${address}/`));
 }
 
 /** People test a backup on another bridge, or with its link down. */

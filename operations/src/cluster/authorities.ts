@@ -1,8 +1,11 @@
 import { type TalosCli, TalosError } from '../clients/talos.js';
+import type { Clock } from '../runtime/contract.js';
 import { messageOf } from '../runtime/errors.js';
+import { proxOps } from '../runtime/remedy.js';
 import { LOST_STATE } from '../runtime/runbooks.js';
 import { isMapping } from '../runtime/values.js';
-import { named } from '../runtime/words.js';
+import { until } from '../runtime/waiting.js';
+import { ended, named } from '../runtime/words.js';
 import { documentsOf } from '../talosForm/documents.js';
 
 /** Where a machine configuration has the certificate of each authority. A worker has only the first two. */
@@ -62,11 +65,38 @@ function isOfOtherAuthority(error: unknown): boolean {
 
 export type AuthorityReader = Pick<TalosCli, 'maintenanceStatus' | 'machineConfiguration'>;
 
-/** The authorities in which the machine at this address differs from ours. A silent or new machine differs in none. */
-export async function otherAuthorities(talos: AuthorityReader, address: string, own: Authorities): Promise<string[]> {
+/** What a machine has answered to the question for its authorities. */
+export async function readAuthorities(talos: AuthorityReader, address: string): Promise<Answer<Authorities>> {
   const answer = await answerOf(talos, address, () => talos.machineConfiguration(address));
+  return answer.machine === 'ours' ? { machine: 'ours', value: authoritiesIn(answer.value) } : answer;
+}
+
+/** Enough for the Talos API of a machine that restarts. */
+const ANSWER_TIMEOUT = 120_000;
+
+/** The same for a machine that is about to get a configuration: silence is no answer. @throws Error. */
+export function awaitAuthorities(talos: AuthorityReader, address: string, clock: Clock): Promise<Answer<Authorities>> {
+  return until({
+    clock,
+    timeout: ANSWER_TIMEOUT,
+    every: 5_000,
+    look: async () => {
+      const answer = await readAuthorities(talos, address);
+      return answer.machine === 'silent' ? { waiting: answer.why } : { done: answer };
+    },
+    onTimeout: ({ waiting }) => {
+      throw new Error(
+        `The machine at ${address} got no configuration, because it does not show its authorities: ${ended(waiting)}\n` +
+          `Next: find out why it does not answer: ${proxOps('status')}`,
+      );
+    },
+  });
+}
+
+/** The authorities in which a machine differs from ours. A silent or new machine differs in none. */
+export function otherAuthorities(answer: Answer<Authorities>, own: Authorities): string[] {
   if (answer.machine !== 'ours') return answer.machine === 'of other authority' ? ['Talos'] : [];
-  const live = authoritiesIn(answer.value);
+  const live = answer.value;
   return NAMES.filter((name) => live[name] && own[name] && pemOf(live[name]) !== pemOf(own[name]));
 }
 

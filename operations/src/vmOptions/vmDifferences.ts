@@ -40,8 +40,10 @@ const REPLACED =
 
 /** @param applied what the stack file described at the last update. */
 export function vmDifferences(live: VmOptions, next: VmOptions, applied: VmOptions = next): VmDifference[] {
-  const [inNext, inApplied] = [slotsIn(next, live), slotsIn(applied, live)];
-  const added = Object.keys(next).filter((option) => ![...inNext.values()].includes(option));
+  const inNext = slotsIn(next, live);
+  const inApplied = applied === next ? inNext : slotsIn(applied, live);
+  const paired = new Set(inNext.values());
+  const added = Object.keys(next).filter((option) => !paired.has(option));
   // The last update may have put another device into the same slot.
   const before = slotsIn(applied, next);
   return [

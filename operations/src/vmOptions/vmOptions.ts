@@ -57,15 +57,19 @@ function partsOf(option: string, text: string): Parts {
   };
 }
 
+const KINDS = Object.entries(OPTION_KINDS).map(([kind, { block, parts }]) => ({
+  kind,
+  block,
+  parts: Object.entries(parts),
+}));
+
 /** From the arguments of the provider's VM. */
 export function plannedOptions(args: object): VmOptions {
   const all = args as Mapping;
   const options: VmOptions = { tags: tagParts((all['tags'] ?? []) as string[]) };
-  for (const [kind, { block, parts }] of Object.entries(OPTION_KINDS)) {
-    const blocks = [block === undefined ? all : (all[block] ?? [])].flat() as (Record<
-      string,
-      Argument | undefined
-    > | null)[];
+  for (const { kind, block, parts } of KINDS) {
+    const found = block === undefined ? all : (all[block] ?? []);
+    const blocks = (Array.isArray(found) ? found : [found]) as (Record<string, Argument | undefined> | null)[];
     for (const [index, given] of blocks.entries()) {
       // The provider's outputs have null for an empty slot.
       if (given === null) continue;
@@ -73,8 +77,10 @@ export function plannedOptions(args: object): VmOptions {
       const option = String(slot ?? kind.replace(/N$/, String(index)));
       // The provider adds such a block to the inputs of a VM that lacks the device.
       if (isDevice(option) && given['enabled'] === false) continue;
-      const texts = Object.entries(parts).map(([part, [name, , sent = '']]) => [part, textOf(given[name] ?? sent)]);
-      options[option] = normal(option, { ...(Object.fromEntries(texts) as Parts), interface: '' });
+      const texts: Parts = {};
+      for (const [part, [name, , sent = '']] of parts)
+        if (part !== 'interface') texts[part] = textOf(given[name] ?? sent);
+      options[option] = normal(option, texts);
     }
   }
   const { ipConfigs = [] } = (all['initialization'] ?? {}) as { ipConfigs?: Record<string, Parts | undefined>[] };
@@ -91,12 +97,14 @@ function tagParts(tags: string[]): Parts {
   return Object.fromEntries(settings.map((tag) => [tag.toLowerCase(), 'set']));
 }
 
+/** Renames the system disk in these options. */
 function withSystemDisk(options: VmOptions, bootOrder: string[] = []): VmOptions {
   const slots = [...bootOrder, 'scsi0', 'virtio0', 'sata0', 'ide0'];
   const slot = slots.find((one) => one in options && kindOf(one) === 'diskN');
   if (slot === undefined) return options;
-  const { [slot]: disk, ...others } = options;
-  return { ...others, [SYSTEM_DISK]: { ...disk, interface: slot } };
+  options[SYSTEM_DISK] = { ...options[slot], interface: slot };
+  delete options[slot];
+  return options;
 }
 
 function textOf(value: Argument): string {
@@ -110,13 +118,16 @@ export function usualValue(option: string, part: string): string | undefined {
 }
 
 function normal(option: string, parts: Partial<Parts>): Parts {
-  const entries = Object.entries(parts).flatMap(([part, text = '']): [string, string][] => {
-    const usual = OPTION_KINDS[kindOf(option)]?.parts[part]?.[1] ?? '';
-    const value = text === '' ? '' : spelled(part, text, usual);
+  const known = OPTION_KINDS[kindOf(option)]?.parts;
+  const unusual: Parts = {};
+  for (const [part, text = ''] of Object.entries(parts)) {
+    if (text === '') continue;
+    const usual = known?.[part]?.[1] ?? '';
+    const value = spelled(part, text, usual);
     // With an MTU of 1, as without one, a NIC has that of its bridge.
-    return ['', textOf(usual)].includes(value) || `${part}=${value}` === 'mtu=1' ? [] : [[part, value]];
-  });
-  return Object.fromEntries(entries);
+    if (value !== textOf(usual) && !(part === 'mtu' && value === '1')) unusual[part] = value;
+  }
+  return unusual;
 }
 
 function spelled(part: string, text: string, usual: Argument): string {
@@ -144,4 +155,9 @@ export function argumentsFor(option: string, parts: Parts): Record<string, Argum
     return [[argument, typeof usual === 'number' ? Number(text) : Array.isArray(usual) ? text.split(';') : text]];
   });
   return Object.fromEntries(entries);
+}
+
+/** Whether cloud-init gives the first NIC this address. */
+export function hasAddress({ ipconfig0 = {} }: VmOptions, address: string): boolean {
+  return [ipconfig0['ip'], ipconfig0['ip6']].some((cidr) => cidr?.startsWith(`${address}/`));
 }

@@ -41,7 +41,7 @@ describe('the deletions of a plan', () => {
 
   it('block for a template that has lost its mark, and say how to put that back', () => {
     const vm = { kind: 'template', vmId: 9000, name: 'talos' } as const;
-    const [finding] = deletionFindings([{ ...deletion('unproven', 'nothing'), vm, marking: 'on thor: qm set' }]);
+    const [finding] = deletionFindings([{ ...deletion('unproven', 'nothing'), vm, markCommand: 'on thor: qm set' }]);
     assert.equal(finding?.severity, 'blocker');
     assert.match(finding?.remedy ?? '', /mark back, on thor: qm set\nOtherwise, set proxmox.templateIds/);
   });

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { TalosError } from '@prox-ops/operations/clients/talos';
-import { authoritiesIn, otherAuthorities } from '@prox-ops/operations/cluster/authorities';
+import {
+  authoritiesIn,
+  awaitAuthorities,
+  otherAuthorities,
+  readAuthorities,
+} from '@prox-ops/operations/cluster/authorities';
 
 const pem = (text: string): string => Buffer.from(text).toString('base64');
 const configuration = (kubernetes: string): string =>
@@ -9,11 +14,11 @@ const OWN = { ...authoritiesIn(configuration('k8s')), etcd: pem('etcd') };
 
 describe('the authorities of a machine', () => {
   const refusal = (text: string) => () => Promise.reject(new TalosError('foreign', text));
-  const others = (machineConfiguration: () => Promise<string>, stage?: string) => {
+  const others = async (machineConfiguration: () => Promise<string>, stage?: string) => {
     const maintenanceStatus = stage
       ? async () => ({ stage, ready: false, unmet: [] })
       : refusal('certificate required');
-    return otherAuthorities({ machineConfiguration, maintenanceStatus }, '10.0.0.1', OWN);
+    return otherAuthorities(await readAuthorities({ machineConfiguration, maintenanceStatus }, '10.0.0.1'), OWN);
   };
 
   it('differ after a rotation, but not in line breaks or in one that a worker lacks', async () => {
@@ -26,6 +31,22 @@ describe('the authorities of a machine', () => {
     assert.deepEqual(await others(refusal('x509: unknown authority'), 'maintenance'), []);
     assert.deepEqual(await others(refusal('x509: certificate has expired')), []);
     assert.deepEqual(await others(() => Promise.reject(new TalosError('unreachable', 'timeout'))), []);
+  });
+
+  it('are awaited before it gets a configuration, and silence is no answer', async () => {
+    let now = 0;
+    const clock = { now: () => now, elapsed: () => now, delay: async (ms: number) => void (now += ms) };
+    const silentUntil = (time: number) => ({
+      maintenanceStatus: refusal('certificate required'),
+      machineConfiguration: () =>
+        now < time
+          ? Promise.reject(new TalosError('unreachable', 'timeout'))
+          : Promise.resolve(configuration('rotated')),
+    });
+    assert.deepEqual(otherAuthorities(await awaitAuthorities(silentUntil(20_000), '10.0.0.1', clock), OWN), [
+      'Kubernetes',
+    ]);
+    await assert.rejects(awaitAuthorities(silentUntil(Infinity), '10.0.0.1', clock), /got no configuration.*timeout/);
   });
 
   it('are ours if it gets its configuration between two requests', async () => {

@@ -17,6 +17,8 @@ import { credentialsIn } from './repairs/unfinishedBuild';
 import { IDENTITY_TYPE, NODE_READY_TYPE, type StackState, type StateResource, VM_TYPE } from './state';
 import { planCluster } from '../../config/plan';
 import { hasAddress, liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import type { Mapping } from '../../config/reading/values';
 
 /** The entry of a VM, or a pending operation on one. */
 export type VmEntry = Pick<StateResource, 'urn' | 'inputs' | 'parent' | 'initErrors'>;
@@ -77,11 +79,13 @@ export function hasLostMark(entry: VmEntry, { whose }: Verdict): boolean {
   return entry.inputs.template === true && hasMark(entry) && whose.is === 'unproven';
 }
 
-/** Whether cloud-init gives an unproven VM another address than we did. A second cluster has our names, but not our addresses. */
-export function hasOtherAddress({ inputs }: VmEntry, { whose, live }: Verdict): boolean {
+/** Whether cloud-init gives a VM another address than we did. A second cluster has our names, but not our addresses. */
+export function hasOtherAddress(
+  inputs: VmEntry['inputs'],
+  { row, config }: { row: ProxmoxRow; config: Mapping },
+): boolean {
   const address = vmAddress(plain(inputs) as VmEntry['inputs']);
-  if (whose.is !== 'unproven' || !live || address === undefined) return false;
-  return !hasAddress(liveOptions(live.config, live.row.vmid), address);
+  return address !== undefined && !hasAddress(liveOptions(config, row.vmid), address);
 }
 
 /** Whether the stack file still needs a template with this id. */

@@ -77,7 +77,8 @@ async function askAbout(
     if (atMost === 'data' && markedAs(tagsIn(tags), owner, vm.vmId) === 'ours')
       return { vm, atMost, verdict: { whose: { is: 'marked', because: 'it has our mark' } } };
     const verdict = await checkDeletion(vm, witnesses, atMost === 'data' ? 'owner' : 'all');
-    if (!hasLostMark(entry, verdict) && !hasOtherAddress(entry, verdict)) return { vm, atMost, verdict };
+    const isElsewhere = verdict.whose.is === 'unproven' && verdict.live && hasOtherAddress(entry.inputs, verdict.live);
+    if (!hasLostMark(entry, verdict) && !isElsewhere) return { vm, atMost, verdict };
     // Otherwise the next run lets the state forget it.
     if (!vm.node && !(await isWantedTemplate(stack, vm.vmId))) return undefined;
     const marked = withMark(tagsIn(verdict.live?.config.tags), owner, vm.vmId).join(';');

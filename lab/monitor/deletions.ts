@@ -55,7 +55,8 @@ export class DeletionRule {
   private objections(vm: DeletedVm): string[] {
     const foreign = this.makers.whyForeign(vm.vmid, vm.by);
     if (foreign !== undefined && !this.hasTakenOurPlace(vm)) return [foreign];
-    const disks = (vm.disks ?? []).flatMap(({ volid, addedBy, unused }) => {
+    const disks = (vm.disks ?? []).flatMap(({ volid, addedBy, unused, copied }) => {
+      if (copied) return [];
       const stranger = this.makers.stranger(addedBy, vm.by);
       if (stranger !== undefined) return `had the disk ${volid}, which was added ${stranger}`;
       return unused && this.armed ? `kept the disk ${volid}` : [];

@@ -21,6 +21,8 @@ export interface Volume {
   owner?: number;
   /** Who has added it to a VM that existed already: a token id, or 'hand'. */
   addedBy?: string;
+  /** See `FurtherDisk`. */
+  copied?: true;
   /** The base image of a linked clone. */
   parent?: string;
   /** Seconds since the epoch. */

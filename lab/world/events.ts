@@ -17,6 +17,8 @@ export interface FurtherDisk {
   addedBy?: string;
   /** Its VM lists it as unused. */
   unused?: true;
+  /** It belongs to a template, which cannot change, and a full clone has got its contents. */
+  copied?: true;
 }
 
 /**

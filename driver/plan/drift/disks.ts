@@ -211,7 +211,7 @@ function driveOf({ recorded }: Sides, option: string, volume: string): string {
 }
 
 /** The unused disks that Proxmox would delete with the VM, as keys and volumes. */
-function ownUnused({ recorded, live: { config = {} } }: Sides): [key: string, volume: string][] {
+export function ownUnused({ recorded, live: { config = {} } }: Sides): [key: string, volume: string][] {
   const unused = Object.keys(config).filter((key) => key.startsWith('unused'));
   return unused
     .map((key): [string, string] => [key, fileIn(config[key]) ?? ''])

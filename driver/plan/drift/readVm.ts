@@ -10,6 +10,8 @@ import { readClones } from './clones';
 import { readDisks } from './liveDisks';
 import type { Live, Readers, Recorded } from './sides';
 import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
+import { hasOtherAddress, vmAddress } from '../../engine/doomed';
+import { hasMark } from '../../engine/owner';
 
 /** What Proxmox shows about the VM of a node, its disks and its clones. @throws ProxmoxError. */
 export async function readVm(readers: Readers, recorded: Recorded): Promise<Live> {
@@ -38,16 +40,23 @@ async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
   }
   const vm = await proxmox.vm(node.vmId);
   if (!vm) return {};
-  if (markedAs(tagsIn(vm.config?.['tags'] as string | undefined), readers.owner, vm.vmid) === 'other cluster')
-    return { row, stranger: `${vm.name} of a cluster with other secrets` };
+  const mark = markedAs(tagsIn(vm.config?.['tags'] as string | undefined), readers.owner, vm.vmid);
+  if (mark === 'other cluster') return { row, stranger: `${vm.name} of a cluster with other secrets` };
   if (vm.uuid !== node.uuid.toLowerCase()) {
     const { tags, smbios1 = '', net0 = '' } = (vm.config ?? {}) as Record<string, string | undefined>;
     const mac = plannedOptions(recorded.vm ?? {})['net0']?.['macaddr'];
     const isKnown = vm.name === node.name || (mac !== undefined && net0.toUpperCase().includes(mac));
     const isOurs = isKnown && ['prox-ops', cluster].every((tag) => tagsIn(tags).includes(tag));
-    return isOurs ? { row, otherUuid: smbios1 } : { row, stranger: vm.name };
+    if (isOurs) return { row, otherUuid: smbios1 };
+    const ifOurs = `give it the name ${node.vmName ?? node.name} and the SMBIOS UUID ${node.uuid} back`;
+    return { row, stranger: `${vm.name || 'a VM without a name'}, with another UUID`, ifOurs };
   }
   const { config } = vm;
+  const inputs = recorded.vm ?? {};
+  if (mark === 'none' && hasMark({ inputs }) && config && hasOtherAddress(inputs, { row, config })) {
+    const ifOurs = `give it the address ${vmAddress(inputs)} back in Cloud-Init`;
+    return { row, stranger: `a VM named ${vm.name} without our mark, and with another address`, ifOurs };
+  }
   const options = config && liveOptions(config, vm.vmid);
   const found = { row: { ...row, node: vm.host }, config, options };
   const [running, storage, power] = await Promise.all([

@@ -52,6 +52,8 @@ export interface Live {
   otherUuid?: string;
   /** The name of another VM that has its id. */
   stranger?: string;
+  /** What the owner can do if that guest is the node's VM after all. */
+  ifOurs?: string;
   /** See `readClones`. */
   clones?: ProxmoxRow[];
   /** What QEMU says about a VM that Proxmox lists as running. */

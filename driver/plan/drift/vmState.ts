@@ -9,9 +9,11 @@ import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
 import { command, inTurn, onHost } from './ways';
 import { DEAD_HOST } from '@prox-ops/operations/runtime/runbooks';
+import { ownUnused } from './disks';
 
 /** No data disk has this slot, so no holder has the id that follows from it. */
 const SLOT_OF_CLONE = 32;
+const LAST_SCSI = 30;
 
 /** What was done to a VM as a whole, and no key of the stack file can describe. */
 export function vmByHand(sides: Sides): Drift[] {
@@ -31,13 +33,9 @@ export function vmByHand(sides: Sides): Drift[] {
     return drift('uuid', 'uuid', what, set('give it its UUID back', '--smbios1', smbios));
   }
   if (live.stranger !== undefined) {
-    const text = `If it is the node's VM, give it the name ${vmName} and the SMBIOS UUID ${uuid} back. Otherwise give that guest another id, by a clone or a backup.`;
-    return drift(
-      'uuid',
-      'id',
-      `is now ${live.stranger || 'a VM without a name'}, with another UUID, so it is not touched`,
-      { text },
-    );
+    const first = live.ifOurs === undefined ? 'Give' : `If it is the node's VM, ${live.ifOurs}. Otherwise give`;
+    const text = `${first} that guest another id, by a clone or a backup.`;
+    return drift('uuid', 'id', `is now ${live.stranger}, so it is not touched`, { text });
   }
   if (!config) return [];
   if (Number(config.template) === 1)
@@ -68,11 +66,14 @@ export function vmByHand(sides: Sides): Drift[] {
   return found;
 }
 
-/** Proxmox cannot undo the conversion. A full clone has the contents of all its disks. */
-function fromTemplate({ recorded: { node } }: Sides, host: string): WayOut {
-  const { name, vmName = name, vmId, keepsDataDisk } = node;
+/** Proxmox cannot undo the conversion. A full clone has the contents of all disks that are attached. */
+function fromTemplate(sides: Sides, host: string): WayOut {
+  const { name, vmName = name, vmId, keepsDataDisk } = sides.recorded.node;
+  const slots = Array.from({ length: LAST_SCSI }, (_, index) => `scsi${LAST_SCSI - index}`);
+  const free = slots.filter((slot) => sides.live.config?.[slot] === undefined);
   const clone = holderId(vmId, SLOT_OF_CLONE);
   const commands = [
+    ...ownUnused(sides).map(([, volume], index) => ['qm', 'set', vmId, `--${free[index]}`, volume]),
     ['qm', 'clone', vmId, clone, '--full', 1, '--name', vmName],
     ['qm', 'set', clone, '--onboot', 0],
     ['qm', 'destroy', vmId],

@@ -65,6 +65,8 @@ async function copy(site: Site, source: Vm, vm: Vm, order: CloneOrder, task: Tas
     if (site.world.faults.occurs('clone-task-fails', config.name))
       throw refusal("copy failed: command '/usr/bin/qemu-img convert -p -n -f raw -O raw' failed: exit code 1");
     vm.config = config;
+    if (source.config['template'] === '1' && isFull(source, order))
+      for (const { drive } of ownDrives(source.config)) site.volumes.get(drive.file, source.host).copied = true;
     if (order.target !== undefined) vm.host = order.target;
     delete vm.lock;
     if (order.pool !== undefined) site.pools.add(order.pool, order.newid);

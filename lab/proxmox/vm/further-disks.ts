@@ -6,11 +6,20 @@ import type { Vm } from './model.js';
 const FOR_BOOTING = /^(efidisk0|tpmstate0)$/;
 
 /** The volume as events show it. Undefined if it cannot have data. @param vm the VM that has listed it. */
-export function asFurtherDisk({ volid, name, owner, addedBy, content }: Volume, vm?: Vm): FurtherDisk | undefined {
+export function asFurtherDisk(
+  { volid, name, owner, addedBy, copied, content }: Volume,
+  vm?: Vm,
+): FurtherDisk | undefined {
   const [key = ''] = Object.entries(vm?.config ?? {}).find(([, value]) => value.split(',')[0] === volid) ?? [];
   if (owner === undefined || content.image || /-(cloudinit|state-)/.test(name) || FOR_BOOTING.test(key))
     return undefined;
-  return { volid, owner, ...(addedBy !== undefined && { addedBy }), ...(key.startsWith('unused') && { unused: true }) };
+  return {
+    volid,
+    owner,
+    ...(copied && { copied }),
+    ...(addedBy !== undefined && { addedBy }),
+    ...(key.startsWith('unused') && { unused: true }),
+  };
 }
 
 /** Emits the event for a volume that a request has deleted without its VM. */

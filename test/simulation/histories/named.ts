@@ -210,4 +210,19 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'local-lvm' },
   ],
+  'an unmarked twin with another address takes the id of a node that has a data disk': [
+    [
+      { does: 'trap', what: 'id of a node', seed: 196444328 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a node with an unused disk is converted to a template': [
+    [
+      { does: 'in Proxmox', what: 'unused-disk', seed: 1360275366 },
+      { does: 'in Proxmox', what: 'convert', seed: 1733391782 },
+      { does: 'settle', seed: 1815328844 },
+    ],
+    { system: 'local-lvm', data: 'local-lvm' },
+  ],
 };

@@ -15,7 +15,7 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { doing } from '../../run/activity';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
-import { digestOf, isUpToDate, noteFullUpdate } from '../../rollout/common/lastUpdate';
+import { digestOf, isUpToDate, noteFullUpdate, prepareSkip } from '../../rollout/common/lastUpdate';
 import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, NeedsRollout, permissionsOfUp } from '../../rollout/commands/withoutDrain';
@@ -91,8 +91,11 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     noteGivenUp(stack, givenUpIn(plan.deletions ?? []));
     await files.record();
     const confirmed = permitted(run, permissionsOfUp(plan));
-    await applyWithoutDrain(confirmed, config, { plan, changes });
-    const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(confirmed, config, planned);
+    const skipUpdate = await prepareSkip(run, plan.changes);
+    const recorded = await applyWithoutDrain(confirmed, config, { plan, changes });
+    const isDone = (await skipUpdate(recorded)) || (await isUpToDate(run, plan.changes));
+    const seen = isDone ? NOTHING_SEEN : await updateAll(confirmed, config, planned);
+    await noteFullUpdate(run);
     await files.record({ isComplete: true });
     // The holders of an earlier cluster have their proof now.
     if (isNew) await markVms(stack, { report: session.log.reconciled, signal: session.signal });
@@ -162,7 +165,6 @@ async function updateAll(
       return applyUpdate(run, { ...options, ...more, onEvent });
     }),
   );
-  await noteFullUpdate(run);
   return seen;
 }
 

@@ -26,6 +26,7 @@ import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifes
 import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { noteGoneNodes } from '../../stack/settings';
+import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
 
 interface Confirmed {
   plan: FullPlan;
@@ -37,6 +38,7 @@ interface Confirmed {
 interface Rollout extends Confirmed {
   options: RollOptions;
   status: RolloutStatus;
+  skipUpdate: SkipUpdate;
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
@@ -44,12 +46,13 @@ const STAGES = [prepare, resumeNodes, changeBatches, finishRecorded, applyRemain
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
 export async function rollOut(options: RollOptions, config: StackConfig, confirmed: Confirmed): Promise<Result> {
+  const skipUpdate = await prepareSkip(options, confirmed.plan.changes);
   const status = new RolloutStatus(await connectKubernetes(options.stack, config), options);
   await status.flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
   await status.rolling(`${counted(confirmed.nodes.length, 'node')} to go`);
   noteGoneNodes(options.stack, confirmed.plan.goneNodes ?? []);
   const run: RollOptions = { ...options, beforeUpdate: () => status.flux.suspendAgain(), awaitingUpdate: new Map() };
-  const rollout = { ...confirmed, options: run, status };
+  const rollout = { ...confirmed, options: run, status, skipUpdate };
   let result: Result | undefined;
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
@@ -130,6 +133,7 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
 async function finishRecorded(rollout: Rollout): Promise<undefined> {
   const { options } = rollout;
   if (!options.awaitingUpdate?.size || (hasAllNodes(rollout) && needsWholeUpdate(rollout))) return;
+  if (await rollout.skipUpdate(options.awaitingUpdate)) return;
   refuseOtherProgram(options, 'its last changes', 'roll');
   await updateRecorded(options);
 }

@@ -141,17 +141,17 @@ const ORDER = ['broken', 'working', 'silent'] as const;
 
 /**
  * Gives running nodes their new settings, one after the other, without a drain.
- * @throws CommandError at the first node that does not get them.
+ * @returns the nodes that were recorded without the engine. @throws CommandError at the first node that does not get them.
  */
 export async function applyWithoutDrain(
   given: ChangeOptions,
   config: StackConfig,
   { plan, changes: nodes }: Awaited<ReturnType<typeof planUp>>,
-): Promise<void> {
+): Promise<ChangeOptions['awaitingUpdate']> {
   // The update of the whole stack follows.
   const options: ChangeOptions = { ...withPreview(given, plan), awaitingUpdate: new Map() };
   const { log, runId, holder, stack } = options;
-  if (nodes.length === 0) return;
+  if (nodes.length === 0) return undefined;
   const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
   const ordered = ORDER.flatMap((wanted) => nodes.filter((_, index) => conditions[index] === wanted));
   const watched = firstOfEachKind(ordered, config);
@@ -172,6 +172,7 @@ export async function applyWithoutDrain(
     const exitCode = exitCodeOf(await changeBatch(options, [node], [index, nodes.length]), options.signal);
     if (exitCode !== ExitCode.ok) throw new CommandError(afterSettings(exitCode, node.name, index, 'up'), exitCode);
   }
+  return options.awaitingUpdate;
 }
 
 async function conditionOfNode(options: ChangeOptions, name: string): Promise<(typeof ORDER)[number]> {

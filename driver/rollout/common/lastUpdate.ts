@@ -3,21 +3,24 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isTouched, type Change } from '../../engine/changes';
-import { CREDENTIALS, readState } from '../../engine/state';
+import { CONFIGURATION_TYPE, CREDENTIALS, readState } from '../../engine/state';
 import { isUsersResource } from '../../run/urn';
+import { stackConfig } from '../../stack/stackFile';
 import type { ChangeOptions } from './update';
+import type { StateEntry } from '../../engine/deployment';
+import { setInState } from '../../engine/stateChange';
 
 /*
  * An update also stores what a preview does not show, such as the dependencies and the hooks of each resource. So an empty
  * preview does not prove that the update can be skipped. The same program must also have written the current state.
  */
 
-type Run = Pick<ChangeOptions, 'stack' | 'planDigest' | 'policyPacks'>;
+type Run = Pick<ChangeOptions, 'stack' | 'planDigest' | 'programDigest' | 'policyPacks'>;
 
 /** Call it after a successful update of the whole stack, or after a rollout that has left no change. */
 export async function noteFullUpdate(run: Run): Promise<void> {
   try {
-    await writeFile(noteFile(run), await digestOf(run), { mode: 0o600 });
+    await writeFile(noteFile(run), `${await digestOf(run)}\n${await digestOfProgram(run)}`, { mode: 0o600 });
   } catch {
     // Without the note, the next `up` only takes longer.
   }
@@ -26,8 +29,78 @@ export async function noteFullUpdate(run: Run): Promise<void> {
 /** Whether an update of the whole stack would leave the state as it is. @param changes all resources of its preview. */
 export async function isUpToDate(run: Run, changes: Change[] = []): Promise<boolean> {
   if (!changes.some(({ outputs }) => outputs) || !changes.every(staysTheSame)) return false;
-  const noted = await readFile(noteFile(run), 'utf8').catch(() => undefined);
-  return noted === (await digestOf(run));
+  return (await readNote(run)).includes(await digestOf(run));
+}
+
+/**
+ * Finishes a run without its last update, if that would change nothing.
+ * @param recorded the nodes that the run has recorded without the engine. @returns false if the update must run.
+ */
+export type SkipUpdate = (recorded: ChangeOptions['awaitingUpdate']) => Promise<boolean>;
+
+/** Call it before the first change of a run. @param changes all resources of its preview. */
+export async function prepareSkip(run: Run, changes: Change[] = []): Promise<SkipUpdate> {
+  const provider = changes.find(getsOtherSettings);
+  const others = changes.filter((one) => one !== provider && !(staysTheSame(one) && keepsInputs(one)));
+  const maySkip =
+    changes.some(({ outputs }) => outputs) &&
+    others.length > 0 &&
+    others.every(isNewConfiguration) &&
+    (await readNote(run)).includes(await digestOfProgram(run));
+  return async (recorded) => {
+    if (!maySkip || !others.every(({ node = '' }) => recorded?.get(node)?.isComplete === true)) return false;
+    // After a failure, the update does the same.
+    return (
+      !provider ||
+      recordSettings(run, provider).then(
+        () => true,
+        () => false,
+      )
+    );
+  };
+}
+
+/** The engine also stores inputs in which a provider sees no difference. Its lists of defaults vary between two updates. */
+function keepsInputs({ before, after }: Change): boolean {
+  const [was, is] = [before, after].map((inputs) =>
+    JSON.stringify(inputs ?? {}, (key, value: unknown) => (key === '__defaults' ? undefined : value)),
+  );
+  return was === is;
+}
+
+/** The default provider of dynamic resources gets all keys of the stack file as its inputs, although it reads none. */
+function getsOtherSettings(change: Change): boolean {
+  const isUpdated = change.type === 'pulumi:providers:pulumi-nodejs' && isDeepStrictEqual(change.ops, ['update']);
+  if (!isUpdated || change.name !== 'default') return false;
+  const edited = Object.values(editedInputs(change));
+  // A preview hides secrets.
+  return edited.length > 0 && !JSON.stringify(edited).includes('[secret]');
+}
+
+/** A key that is removed has the value undefined. */
+function editedInputs({ before = {}, after = {} }: Change): Record<string, unknown> {
+  const keys = Object.keys({ ...before, ...after }).filter((key) => !isDeepStrictEqual(before[key], after[key]));
+  return Object.fromEntries(keys.map((key) => [key, after[key]]));
+}
+
+function recordSettings({ stack }: Run, provider: Change): Promise<void> {
+  const edited = editedInputs(provider);
+  const withEdits = (entry: StateEntry): StateEntry =>
+    entry.urn === provider.urn
+      ? { ...entry, inputs: { ...entry.inputs, ...edited }, outputs: { ...entry.outputs, ...edited } }
+      : entry;
+  return setInState(stack, { report: () => undefined }, (entries) => Promise.resolve(entries.map(withEdits)));
+}
+
+function isNewConfiguration({ type, ops, paths = [], before, after, hasOtherOptions }: Change): boolean {
+  const rest = (inputs: Change['after']): object => ({ ...inputs, machineConfigurationInput: undefined });
+  return (
+    type === CONFIGURATION_TYPE &&
+    isDeepStrictEqual(ops, ['update']) &&
+    !hasOtherOptions &&
+    paths.every((path) => path.startsWith('machineConfiguration')) &&
+    isDeepStrictEqual(rest(before), rest(after))
+  );
 }
 
 /** The user's resources and outputs may come from files or variables that the digest of the program does not cover. */
@@ -44,6 +117,16 @@ function staysTheSame(change: Change): boolean {
 export async function digestOf({ stack, planDigest, policyPacks }: Run): Promise<string> {
   const resources = (await readState(stack)).resources();
   return createHash('sha256').update(JSON.stringify({ planDigest, policyPacks, resources })).digest('hex');
+}
+
+/** The same without the stack's files, except for what is adopted: that decides which changes the engine ignores. */
+async function digestOfProgram(run: Run): Promise<string> {
+  const { adopted } = await stackConfig(run.stack);
+  return digestOf({ ...run, planDigest: JSON.stringify([run.programDigest ?? run.planDigest, adopted]) });
+}
+
+async function readNote(run: Run): Promise<string[]> {
+  return (await readFile(noteFile(run), 'utf8').catch(() => '')).split('\n');
 }
 
 function noteFile({ stack }: Run): string {

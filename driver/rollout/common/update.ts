@@ -47,8 +47,11 @@ export interface ChangeOptions {
   copied?: readonly string[];
   /** Seconds that a changed node is watched once it is healthy. */
   watch?: number;
-  /** Collects the nodes that were recorded without the engine, by name. Undefined: no update follows for them. */
-  awaitingUpdate?: Map<string, { node: PlannedNode; inRun: NodeInRun }>;
+  /**
+   * Collects the nodes that were recorded without the engine, by name. Undefined: no update follows for them.
+   * `isComplete`: the machine and the state have the very configuration that an update would send.
+   */
+  awaitingUpdate?: Map<string, { node: PlannedNode; inRun: NodeInRun; isComplete: boolean }>;
   /** URNs that the run's preview deletes. Undefined: it has made no preview. */
   deleted?: readonly string[];
 }

@@ -22,11 +22,11 @@ import { type Recorded, recordInState } from './recordInState';
 
 /*
  * An update takes many seconds, also if it only records what Talos has done. So the driver writes that to the state itself,
- * and one update at the end of the run does the rest for all nodes. If that never comes, the state is still right.
+ * and one update at the end of the run does what is left for all nodes. If that never comes, the state is still right.
  */
 
 /** What the machine has after its change. The state keeps the configuration that it has, unless this names one. */
-type Machine = Pick<ChangedMachine, 'configuration'> & { release: ReleaseTarget };
+type Machine = Pick<ChangedMachine, 'configuration'> & { release: ReleaseTarget; isComplete?: boolean };
 
 /**
  * Lets a method record its change without the engine, or else with an update of the node.
@@ -53,7 +53,7 @@ export function withRecord(
     };
     const changed = { ...machine, ...ranBefore(node), description, templateVmId };
     await recordMachine(stack, node.name, changed, { report, first });
-    awaitingUpdate?.set(node.name, { node, inRun: recorded.inRun });
+    awaitingUpdate?.set(node.name, { node, inRun: recorded.inRun, isComplete: machine.isComplete === true });
     isRecorded = true;
   };
   if (awaitingUpdate && !node.liveVm)

@@ -77,7 +77,8 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
     if (next === undefined || !joined || previous || grows || isReleaseDue) return undefined;
     const talos = clusterPorts(stack).talos(inputs.access.talosconfig);
     const configuration = await talos.machineConfiguration(inputs.node.address);
-    return riskyChanges(configuration, next).length === 0 ? { configuration, release: joined } : undefined;
+    if (riskyChanges(configuration, next).length > 0) return undefined;
+    return { configuration, release: joined, isComplete: configuration === next };
   });
 }
 

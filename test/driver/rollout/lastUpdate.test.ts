@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ChangeSet } from '../../../driver/engine/changes';
-import { isUpToDate, noteFullUpdate } from '../../../driver/rollout/common/lastUpdate';
+import { CONFIGURATION_TYPE } from '../../../driver/engine/state';
+import { production } from '../../support/stack-files';
+import { isUpToDate, noteFullUpdate, prepareSkip } from '../../../driver/rollout/common/lastUpdate';
 
 const urnOf = (types: string, name: string): string => `urn:pulumi:home::prox-ops::${types}::${name}`;
 const STACK = { urn: urnOf('pulumi:pulumi:Stack', 'prox-ops-home'), type: 'pulumi:pulumi:Stack', op: 'same' };
@@ -17,9 +19,12 @@ describe('whether up can skip its update', () => {
   let resources: object[];
 
   const run = (more: object = {}) => {
-    const ports = { stateWithoutCli: () => Promise.resolve({ version: 3, deployment: { resources } }) };
-    const stack = { name: 'home', workspace: { workDir }, ports } as unknown as Stack;
-    return { stack, planDigest: 'program', policyPacks: ['own'], ...more };
+    const ports = {
+      stateWithoutCli: () => Promise.resolve({ version: 3, deployment: { resources } }),
+      readStackFile: () => Promise.resolve(production()),
+    };
+    const stack = { name: 'home', workspace: { workDir, envVars: {} }, ports } as unknown as Stack;
+    return { stack, planDigest: 'files', programDigest: 'program', policyPacks: ['own'], ...more };
   };
 
   function preview(step: object = {}, after: object = OUTPUTS, before: object = OUTPUTS) {
@@ -65,6 +70,42 @@ describe('whether up can skip its update', () => {
   it('cannot after another run has written the state', async () => {
     resources = [{ ...resources[0], dependencies: ['a'] }];
     assert.equal(await isUpToDate(run(), preview()), false);
+  });
+
+  describe('after the driver has recorded a setting', () => {
+    const inputs = { node: '10.0.0.1', machineConfigurationInput: MASKED };
+    const configuration = (more: object = {}) => ({
+      urn: urnOf(`prox-ops:cluster:Cluster$prox-ops:node:TalosNode$${CONFIGURATION_TYPE}`, 'work-1-config'),
+      ...{ op: 'update', diffs: ['machineConfigurationInput'], old: { inputs }, new: { inputs, parent: OWN } },
+      ...more,
+    });
+    const skips = async (changes = preview(configuration()), more = {}, isComplete = true) =>
+      (await prepareSkip(run({ planDigest: 'edited files', ...more }), changes))(
+        new Map([['work-1', { isComplete } as never]]),
+      );
+
+    it('can if nothing else is planned', async () => assert.equal(await skips(), true));
+
+    it('cannot if the update would still send something to the machine', async () => {
+      assert.equal(await skips(undefined, {}, false), false);
+      assert.equal(await (await prepareSkip(run(), preview(configuration())))(new Map()), false);
+      assert.equal(await skips(preview(configuration({ diffs: ['clientConfiguration'] }))), false);
+      const otherMode = { inputs: { ...inputs, applyMode: 'auto' }, parent: OWN };
+      assert.equal(await skips(preview(configuration({ new: otherMode }))), false);
+    });
+
+    it('cannot if an unchanged resource gets other inputs', async () => {
+      const other = preview({ old: { inputs: { a: 1 } }, new: { inputs: { a: 2 } } }).slice(-1);
+      assert.equal(await skips([...preview(configuration()), ...other]), false);
+    });
+
+    it('cannot with anything that prevents it without a change', async () => {
+      for (const changes of Object.values(IN_PREVIEW))
+        assert.equal(await skips([...changes, ...preview(configuration()).slice(-1)]), false);
+      assert.equal(await skips(undefined, { programDigest: 'next release' }), false);
+      resources = [{ ...resources[0], dependencies: ['a'] }];
+      assert.equal(await skips(), false);
+    });
   });
 
   it('cannot in a folder that has never updated the stack', async () => {

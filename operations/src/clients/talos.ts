@@ -39,6 +39,8 @@ const NO_CONNECTION =
   /rpc error: code = Unavailable desc = connection error: desc = "transport: (?:Error while dialing: )?([^"]+)"/g;
 const QUICK = 15_000;
 const SLOW = 60_000;
+/** A connection that has become silent is replaced after this time. */
+const WATCH = 60_000;
 const SNAPSHOT = 10 * 60_000;
 /** Enough to download an image over a slow connection and unpack it on a slow disk. */
 const INSTALL = 15 * 60_000;
@@ -61,7 +63,9 @@ export type Talos = Omit<
   | 'specs'
   | 'systemUuid'
   | 'usedBytes'
->;
+  | 'watchStatus'
+> &
+  Partial<Pick<TalosCli, 'watchStatus'>>;
 
 /** The part of the Talos API that starts etcd from a snapshot. */
 export type EtcdRecoverer = Pick<TalosCli, 'machineStatus' | 'recoverEtcd' | 'etcdMembers' | 'serviceState'>;
@@ -81,7 +85,15 @@ export class TalosCli {
     return answered(output.parseMachineStatus(await this.get(address, 'machinestatus')), address, 'machine status');
   }
 
-  /** The same without a client certificate. Only machines in maintenance mode answer. */
+  /**
+   * Calls `onChange` whenever the machine's status may have changed, until the signal or the connection ends it. An open
+   * connection hides a lockout by the firewall, so read the status itself with a new one.
+   */
+  async watchStatus(address: string, onChange: () => void, signal: AbortSignal): Promise<void> {
+    await this.run(address, ['get', 'machinestatus', '--watch', '-o', 'json'], WATCH, signal, onChange);
+  }
+
+  /** The same as `machineStatus` without a client certificate. Only machines in maintenance mode answer. */
   async maintenanceStatus(address: string): Promise<output.MachineStatus> {
     const args = ['get', 'machinestatus', '-o', 'json', '--insecure', '--nodes', address];
     return answered(output.parseMachineStatus(await this.spawn(args, QUICK)), address, 'machine status');
@@ -335,17 +347,24 @@ export class TalosCli {
     return this.run(address, ['get', kind, ...id, '-o', 'json'], QUICK);
   }
 
-  private async run(address: string, args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
+  private async run(
+    address: string,
+    args: string[],
+    deadline: number,
+    signal?: AbortSignal,
+    onOutput?: () => void,
+  ): Promise<string> {
     return withSecretFile('talosconfig', this.talosconfig, (path) => {
       const target = ['--talosconfig', path, '--endpoints', address, '--nodes', address];
-      return this.spawn([...args, ...target], deadline, signal);
+      return this.spawn([...args, ...target], deadline, signal, onOutput);
     });
   }
 
-  private async spawn(args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
+  private async spawn(args: string[], deadline: number, signal?: AbortSignal, onOutput?: () => void): Promise<string> {
     const command = describeCall(args);
     const { child, ended } = startProgram(this.program, args, { signal });
     if (!MUST_FINISH.test(args.join(' '))) endWithUs(child);
+    if (onOutput) child.stdout?.on('data', onOutput);
     let late = false;
     const timer = setTimeout(() => {
       late = true;

@@ -5,7 +5,7 @@ import { UnexpectedOutput } from '../../clients/talosOutput.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { listed, onError } from '../../runtime/errors.js';
 import { whyNotReady } from '../../lifecycle/waitUntilReady.js';
-import { silent, type Look } from '../../runtime/waiting.js';
+import type { Look } from '../../runtime/waiting.js';
 import type { NewFailures } from './talosLogs.js';
 import { ended } from '../../runtime/words.js';
 
@@ -14,8 +14,8 @@ type Ability = (step: Step) => Promise<string | undefined>;
 
 /** Seconds. Talos needs a moment to restart what a setting concerns, and until then everything still works. */
 export const STABLE_FOR = 10;
-/** Milliseconds. A log keeps its lines, so it need not be read as often as the status. */
-const READ_LOGS_EVERY = 2_000;
+/** Milliseconds between two reads of a machine that has a trouble. */
+const READ_EVERY = 2_000;
 const REGISTRY_ANSWERS = 15;
 const MOST_REGISTRIES = 8;
 /** No registry has it. Talos does not ask the registry for an image that the machine has already. */
@@ -54,30 +54,35 @@ export class MachineChecks {
    * @param timeout in seconds. @param failures ends the wait early. @throws Error with what does not work.
    */
   async awaitWorking(step: Step, timeout: number, failures?: NewFailures): Promise<void> {
-    const { clock } = step.ctx;
+    const [{ clock }, { talos }] = [step.ctx, step.session];
     let stableSince = clock.elapsed();
     let logsReadAt = clock.elapsed();
     const look = async (): Promise<Look<void>> => {
-      const readsLogs = clock.elapsed() - logsReadAt >= READ_LOGS_EVERY;
-      if (readsLogs) logsReadAt = clock.elapsed();
-      const [trouble] = await Promise.all([this.troubleOfTalos(step), readsLogs && failures?.assertNoneLasts(step)]);
+      const trouble = await this.troubleOfTalos(step);
       if (trouble !== undefined) stableSince = clock.elapsed();
       const endsIn = stableSince + STABLE_FOR * 1000 - clock.elapsed();
-      if (endsIn > 0) return trouble ?? { waiting: `its services must stay healthy for ${STABLE_FOR} s`, endsIn };
-      if (!readsLogs) await failures?.assertNoneLasts(step);
+      // A log keeps its lines, so that of a healthy machine can wait until the end.
+      if (endsIn <= 0 || (trouble && clock.elapsed() - logsReadAt >= READ_EVERY)) {
+        logsReadAt = clock.elapsed();
+        await failures?.assertNoneLasts(step);
+      }
+      if (trouble) return { ...trouble, endsIn: READ_EVERY };
+      if (endsIn > 0) return { waiting: `its services must stay healthy for ${STABLE_FOR} s`, endsIn };
       const lost = (await Promise.all(this.abilities.map((ability) => ability(step)))).flatMap((one) => one ?? []);
-      return lost.length === 0 ? { done: undefined } : { waiting: listed(lost) };
+      return lost.length === 0 ? { done: undefined } : { waiting: listed(lost), endsIn: READ_EVERY };
     };
+    const watchStatus = talos.watchStatus?.bind(talos, step.node.address);
     await waitFor(step, {
       timeout: Math.max(timeout, 2 * STABLE_FOR),
       look,
+      ...(watchStatus && { watch: [watchStatus] }),
       onTimeout: ({ waiting, seconds }) => {
         throw new Error(`The machine did not work within ${seconds} s (rollout.applyTimeout): ${ended(waiting)}`);
       },
     });
   }
 
-  private async troubleOfTalos(step: Step): Promise<Look<never> | undefined> {
+  private async troubleOfTalos(step: Step): Promise<Exclude<Look<never>, { done: never }> | undefined> {
     try {
       const { stage, unmet } = await step.session.talos.machineStatus(step.node.address);
       // The static pods have their own wait.
@@ -86,7 +91,7 @@ export class MachineChecks {
       return stage === 'running' ? undefined : { waiting: `Talos is ${stage}` };
     } catch (error) {
       if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
-      return silent('its Talos API', error);
+      return { waiting: 'its Talos API does not answer', error: error.message };
     }
   }
 }

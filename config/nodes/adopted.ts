@@ -82,5 +82,5 @@ export function foundTemplate(
   variant: Variant,
 ): FoundTemplate | undefined {
   const entry = config.adopted.templates[key];
-  return entry?.image === templateImage(config, slot, variant) ? entry : undefined;
+  return entry && entry.image === templateImage(config, slot, variant) ? entry : undefined;
 }

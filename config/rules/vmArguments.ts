@@ -18,11 +18,19 @@ const LAST_SLOT = 30;
 /** Proxmox accepts most wrong combinations, and then does not start the VM. The old one is deleted by then. */
 export const VM_ARGUMENT_RULES: Rule[] = [
   rule(['cluster', 'proxmox', 'networks', 'roles', 'nodes'], (config) => {
+    const slots = new Map<string, string>();
+    // Once for each template, because it looks at all nodes.
+    const sharedSlot = (node: NodeConfig): string => {
+      const template = `${node.host}/${node.variant}`;
+      const slot = slots.get(template) ?? templateDiskSlot(config, node);
+      slots.set(template, slot);
+      return slot;
+    };
     const problems = nodesOf(config).flatMap(([name, node]) => {
       const [vm, nics] = [vmArgumentsOf(config, node), planNics(config, name, node)];
       return [
         ...absentDevices(config, node, nics),
-        ...sharedTemplate(config, node, vm),
+        ...sharedTemplate(node, systemDiskSlot(vm), sharedSlot(node)),
         ...machine(vm, node),
         ...memory(vm, hardwareOf(config, node)),
         ...disks(vm),
@@ -69,8 +77,7 @@ function isDisk(slot: string): boolean {
   return /^(system|scsi[1-9]\d?)$/.test(slot);
 }
 
-function* sharedTemplate(config: Part, node: NodeConfig, vm: VmArguments): Generator<Wrong> {
-  const [own, shared] = [systemDiskSlot(vm), templateDiskSlot(config, node)];
+function* sharedTemplate(node: NodeConfig, own: string, shared: string): Generator<Wrong> {
   if (own !== shared)
     yield [
       'disks.system.interface',

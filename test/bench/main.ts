@@ -7,6 +7,7 @@ import { driver } from './driver';
 import { everyDay } from './everyDay';
 import { firstStart } from './firstStart';
 import { growth } from './growth';
+import { manyNodes } from './manyNodes';
 import { plaintext } from './plaintext';
 import { policies } from './policies';
 import { furtherNode, pending, sysctl } from './smallChange';
@@ -22,6 +23,7 @@ const TOPICS: Record<string, () => Promise<string>> = {
   pending,
   sysctl,
   'further-node': furtherNode,
+  'many-nodes': manyNodes,
   growth,
   away,
   'away-real': awayReal,

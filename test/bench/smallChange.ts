@@ -53,7 +53,7 @@ export async function pending(): Promise<string> {
 export async function sysctl(): Promise<string> {
   const { own, plan, talosctl } = await measureFewNodes();
   const what = `one sysctl on ${FEW.length} nodes, without the waits`;
-  return `${table([[what, own, 'plan without changes', plan, 2.2]])}\ntalosctl takes ${seconds(talosctl.ms)} for it.`;
+  return `${table([[what, own, 'plan without changes', plan, 2]])}\ntalosctl takes ${seconds(talosctl.ms)} for it.`;
 }
 
 /** What each further node adds to the change of one sysctl, compared with one `talosctl apply-config`. */
@@ -65,7 +65,7 @@ export async function furtherNode(): Promise<string> {
   const each = { ms: (many.own.ms - few.own.ms) / more, cpu: (many.own.cpu - few.own.cpu) / more };
   const one = { ms: many.talosctl.ms / all.length, cpu: many.talosctl.cpu / all.length };
   const what = `each further node from ${FEW.length} to ${all.length}, without the waits`;
-  return table([[what, each, 'talosctl apply-config', one, 10]]);
+  return table([[what, each, 'talosctl apply-config', one, 25]]);
 }
 
 async function withCluster<T>(nodes: string[], act: (engine: EngineLab) => Promise<T>): Promise<T> {

@@ -156,15 +156,16 @@ describe('the network of a new lab', () => {
   };
 
   it('is the preferred one, or a free one when that is in use', async () => {
-    const preferred = testBase(108);
+    const [preferred, used] = [testBase(108), testBase(109)];
     assert.equal(await freeNetwork('/a/prox-ops', preferred), preferred);
-    await hold(preferred);
-    const other = await freeNetwork('/a/prox-ops', preferred);
+    await hold(used);
+    const other = await freeNetwork('/a/prox-ops', used);
     assert.ok(other >= 20 && other < 100, `found ${other}`);
   });
 
-  it('depends on the checkout, so that two checkouts can start labs at the same time', async () => {
-    assert.notEqual(await freeNetwork('/a/prox-ops', undefined), await freeNetwork('/b/prox-ops', undefined));
+  it('differs between two labs that start at the same time, before either has opened a port', async () => {
+    const [first, second] = await Promise.all([freeNetwork('/a/prox-ops', 97), freeNetwork('/b/prox-ops', 97)]);
+    assert.notEqual(first, second);
   });
 });
 

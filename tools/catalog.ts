@@ -64,6 +64,7 @@ function pulumi(): ToolSpec {
     probe: { args: ['version'], pattern: /^(v\S+)/m },
     recipe: {
       moduleDir: goModule('pulumi'),
+      minutes: 12,
       packagePath: 'github.com/pulumi/pulumi/pkg/v3/cmd/pulumi',
       ldflags: `-X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=${PULUMI}`,
     },
@@ -85,6 +86,7 @@ function talosctl(): ToolSpec {
     probe: { args: ['version', '--client'], pattern: /(?:Tag:|Talos)\s+(v\S+)/ },
     recipe: {
       moduleDir: goModule('talosctl'),
+      minutes: 10,
       packagePath: 'github.com/siderolabs/talos/cmd/talosctl',
       // The published module already contains its version; -X has no effect.
       ldflags: '',
@@ -102,7 +104,7 @@ function etcd(): ToolSpec {
     version: ETCD,
     accepts: sameMinor(ETCD),
     probe: { args: ['--version'], pattern: /etcd Version:\s+(\S+)/ },
-    recipe: { moduleDir: goModule('etcd'), packagePath: 'go.etcd.io/etcd/server/v3', ldflags: '' },
+    recipe: { moduleDir: goModule('etcd'), minutes: 2, packagePath: 'go.etcd.io/etcd/server/v3', ldflags: '' },
     download: OS === 'linux' ? { ...archive, archiveMember: `${folder}/etcd` } : undefined,
   };
 }
@@ -119,6 +121,7 @@ function kubernetes(name: ToolName): ToolSpec {
     },
     recipe: {
       moduleDir: goModule('kubernetes'),
+      minutes: name === 'kube-apiserver' ? 12 : 2,
       packagePath: `k8s.io/kubernetes/cmd/${name}`,
       ldflags: kubernetesVersionFlags(),
     },
@@ -146,7 +149,7 @@ function kwok(): ToolSpec {
     accepts: sameMinor(KWOK),
     probe: { args: ['--version'], pattern: /kwok version (v?\d\S*)/ },
     // No download: kwok releases have no checksums.
-    recipe: { moduleDir: goModule('kwok'), packagePath: 'sigs.k8s.io/kwok/cmd/kwok', ldflags: '' },
+    recipe: { moduleDir: goModule('kwok'), minutes: 3, packagePath: 'sigs.k8s.io/kwok/cmd/kwok', ldflags: '' },
   };
 }
 

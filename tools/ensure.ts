@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { CacheSlot } from './cache';
 import { type AnyToolName, catalog } from './catalog';
 import { Downloader } from './download';
@@ -51,6 +52,9 @@ function switchIsOn(name: string): boolean {
   return value !== '0';
 }
 
+/** Packages wait for each other, so a build gains little from more. */
+const USEFUL_CORES = 8;
+
 const UNWRITABLE = ['EACCES', 'EPERM', 'EROFS', 'ENOTDIR'];
 
 /** State of one call of `ensureTools`. */
@@ -76,7 +80,10 @@ class ToolRun {
     }
     if (!this.settings.builds) await this.downloadAll();
     await this.downloadUnbuildable();
-    for (const spec of this.missing()) await this.install(spec);
+    // All downloads come first, so that the cost of the builds is known before the first one.
+    for (const spec of this.missing()) await this.install(spec, () => this.tryDownload(spec));
+    this.announceBuilds();
+    for (const spec of this.missing()) await this.install(spec, () => this.build(spec));
     this.settings.progress({ kind: 'finished', total: this.specs.length, ms: Date.now() - this.started });
     return this.paths;
   }
@@ -132,9 +139,18 @@ class ToolRun {
     );
   }
 
-  private async install(spec: ToolSpec): Promise<void> {
+  private announceBuilds(): void {
+    const specs = this.missing();
+    if (specs.length === 0) return;
+    const cpu = specs.reduce((sum, { recipe }) => sum + (recipe.minutes ?? 1), 0);
+    const minutes = Math.ceil(cpu / Math.min(availableParallelism(), USEFUL_CORES));
+    const { cacheDir, progress } = this.settings;
+    progress({ kind: 'builds', names: specs.map(({ name }) => name), minutes, cacheDir });
+  }
+
+  private async install(spec: ToolSpec, get: () => Promise<unknown>): Promise<void> {
     try {
-      if (!(await this.tryDownload(spec))) await this.build(spec);
+      await get();
     } catch (error) {
       this.settings.progress({ kind: 'failed', ...this.subject(spec) });
       throw this.withAdvice(spec, error);

@@ -20,22 +20,33 @@ export type ToolEvent =
   | ({ readonly kind: 'note'; readonly text: string } & Subject)
   | ({ readonly kind: 'ready'; readonly source: Source; readonly path: string; readonly ms: number } & Subject)
   | ({ readonly kind: 'failed' } & Subject)
+  | { readonly kind: 'builds'; readonly names: string[]; readonly minutes: number; readonly cacheDir: string }
   | { readonly kind: 'finished'; readonly total: number; readonly ms: number };
 
 export type ToolReporter = (event: ToolEvent) => void;
 
 /**
- * Prints progress. On a terminal, it updates one line per tool; in logs and CI, it prints a line for each step.
+ * Prints progress. On a terminal, it updates one line per tool; in logs and CI, it prints a line for each step, and
+ * repeats it while the step lasts.
  */
 export function printProgress(stream: Output = process.stderr): ToolReporter {
   const line = new StatusLine(stream);
   return (event) => {
     if (event.kind === 'finished')
       line.finish(`${event.total} ${event.total === 1 ? 'tool' : 'tools'} ready in ${duration(event.ms)}`);
+    else if (event.kind === 'builds') line.finish(buildsText(event));
     else if (event.kind === 'phase') line.update(`${label(event)}: ${event.phase} (${event.detail}) …`);
     else if (event.kind === 'note') line.finish(`${label(event)}: ${event.text}`);
     else line.finish(`${label(event)}: ${event.kind === 'ready' ? resultText(event) : 'failed'}`);
   };
+}
+
+function buildsText({ names, minutes, cacheDir }: Extract<ToolEvent, { kind: 'builds' }>): string {
+  const time = minutes === 1 ? 'a minute' : `${minutes} minutes`;
+  return (
+    `Go must compile ${names.join(', ')}. That takes up to about ${time} on this machine, and happens only once: ` +
+    `the result stays in ${cacheDir}.`
+  );
 }
 
 function label({ index, total, name, version }: Subject): string {
@@ -62,7 +73,10 @@ export function duration(ms: number): string {
   return seconds < 60 ? `${seconds} s` : `${Math.floor(seconds / 60)}m${String(seconds % 60).padStart(2, '0')}s`;
 }
 
-/** A status line that is updated on a terminal. Without a terminal, each text is printed once. */
+/** Milliseconds after which a log is told again that something still runs. */
+export const REMIND_EVERY = 40_000;
+
+/** A status line that is updated on a terminal. Without a terminal, it is printed again from time to time. */
 class StatusLine {
   private text = '';
   private since = 0;
@@ -74,14 +88,10 @@ class StatusLine {
     // A change in parentheses (bytes received) is not printed to a log, and does not restart the timer.
     const isNextStep = withoutDetail(text) !== withoutDetail(this.text);
     this.text = text;
-    if (!this.stream.isTTY) {
-      if (isNextStep) this.stream.write(`${text}\n`);
-      return;
-    }
     if (isNextStep) this.since = Date.now();
-    this.draw();
+    if (isNextStep || this.stream.isTTY) this.draw();
     // Updates the elapsed time. unref: the timer must not keep the process running.
-    this.ticker ??= setInterval(() => this.draw(), 1000).unref();
+    this.ticker ??= setInterval(() => this.draw(), this.stream.isTTY ? 1000 : REMIND_EVERY).unref();
   }
 
   finish(text: string): void {
@@ -93,9 +103,9 @@ class StatusLine {
 
   private draw(): void {
     const elapsed = Math.round((Date.now() - this.since) / 1000) * 1000;
-    const line = `${this.text} ${elapsed < 1000 ? '' : duration(elapsed)}`;
+    const line = elapsed < 1000 ? this.text : `${this.text} ${duration(elapsed)}`;
     // A wrapped line cannot be overwritten.
-    this.stream.write(`\r\u001b[K${line.slice(0, (this.stream.columns ?? 80) - 1)}`);
+    this.stream.write(this.stream.isTTY ? `\r\u001b[K${line.slice(0, (this.stream.columns ?? 80) - 1)}` : `${line}\n`);
   }
 }
 

@@ -15,6 +15,8 @@ export interface GoRecipe {
   readonly packagePath: string;
   /** Linker flags, which set the program's version. */
   readonly ldflags: string;
+  /** About how many minutes of CPU time a slow core needs, after the programs that come before it in the catalog. */
+  readonly minutes?: number;
   /** The program has parts in C, so it needs gcc. */
   readonly cgo?: boolean;
 }

@@ -36,15 +36,15 @@ export async function demoTools(
   platform = `${process.platform}/${process.arch}`,
 ): Promise<DemoTools> {
   const progress = printProgress();
-  const names = TOOL_NAMES.filter((name) => !KUBERNETES.some((other) => other === name));
-  const others = await ensure(names, { progress });
   const found = await ensure(KUBERNETES, { progress, builds: false }).catch((error: unknown) => {
     if (!(error instanceof ToolsError)) throw error;
   });
   const packaged = !found && platform === PACKAGED.platform && (await packagedKubernetes(report));
-  if (packaged) return { tools: { ...others, ...packaged }, kubernetes: PACKAGED.version };
-  const pinned = found ?? (await ensure(KUBERNETES, { progress }));
-  return { tools: { ...others, ...pinned }, kubernetes: DEMO_RELEASE.kubernetes };
+  const kubernetes = found ?? (packaged || undefined);
+  // In one call, which says what all of its builds will cost.
+  const names = TOOL_NAMES.filter((name) => !(kubernetes && name in kubernetes));
+  const tools = { ...(await ensure(names, { progress })), ...kubernetes };
+  return { tools, kubernetes: packaged ? PACKAGED.version : DEMO_RELEASE.kubernetes };
 }
 
 /** @returns undefined, after it has reported why, when the packages cannot be installed. */

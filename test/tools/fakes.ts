@@ -72,6 +72,8 @@ export function summarize(events: readonly ToolEvent[]): string[] {
         return `${event.source} ${event.name}`;
       case 'failed':
         return `failed ${event.name}`;
+      case 'builds':
+        return `will build ${event.names.join(', ')}`;
       case 'finished':
         return 'finished';
     }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { mock } from 'node:test';
 import { duration, printProgress, type ToolEvent } from '../../tools/progress';
 
 describe('progress of the tools', () => {
@@ -28,6 +29,28 @@ describe('progress of the tools', () => {
       '8 tools ready in 1m21s',
       '',
     ]);
+  });
+
+  it('says what the builds will cost, and repeats a step that lasts in a log', () => {
+    mock.timers.enable({ apis: ['setInterval', 'Date'] });
+    try {
+      const lines: string[] = [];
+      const report = printProgress({ write: (part) => lines.push(part) });
+      report({ kind: 'builds', names: ['pulumi', 'etcd'], minutes: 7, cacheDir: '/cache' });
+      report(events[3]!);
+      mock.timers.tick(40_000);
+      mock.timers.tick(40_000);
+      report(events[4]!);
+      mock.timers.tick(80_000);
+      assert.match(lines[0]!, /compile pulumi, etcd\. .* 7 minutes .* only once/);
+      assert.deepEqual(lines.slice(2), [
+        '[2/8] etcd v3.7.3: building (Go) … 40 s\n',
+        '[2/8] etcd v3.7.3: building (Go) … 1m20s\n',
+        '[2/8] etcd v3.7.3: built in 1m20s\n',
+      ]);
+    } finally {
+      mock.timers.reset();
+    }
   });
 
   it('updates one line on a terminal, and keeps the results', () => {

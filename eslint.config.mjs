@@ -134,14 +134,15 @@ const LEAKS = [
   ],
 ];
 
-const WORDS = Object.entries(JSON.parse(readFileSync(new URL('.ci/plain-words.json', import.meta.url), 'utf8')));
+const PLAIN_WORDS = JSON.parse(readFileSync(new URL('.ci/plain-words.json', import.meta.url), 'utf8'));
+const WORDS = Object.entries(PLAIN_WORDS).map(([pattern, better]) => [new RegExp(pattern, 'i'), better]);
 
 /** Names a phrase that readers stumble over, in comments and texts, with a better one. */
 const plainWords = {
   create({ report, sourceCode }) {
     const check = (text, loc) => {
       for (const [pattern, better] of WORDS) {
-        const found = new RegExp(pattern, 'i').exec(text);
+        const found = pattern.exec(text);
         if (found) report({ loc, message: `plain English: '${found[0]}' -> ${better}` });
       }
     };

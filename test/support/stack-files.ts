@@ -11,8 +11,12 @@ export function rawStack(file: string): Record<string, unknown> {
   return rawText(readFileSync(file, 'utf8'));
 }
 
+/** Hundreds of tests read the same few files. */
+const parsed = new Map<string, unknown>();
+
 export function rawText(text: string): Record<string, unknown> {
-  const { config } = parse(text) as { config: Record<string, unknown> };
+  if (!parsed.has(text)) parsed.set(text, parse(text));
+  const { config } = structuredClone(parsed.get(text)) as { config: Record<string, unknown> };
   return Object.fromEntries(Object.entries(config).map(([key, value]) => [key.replace('prox-ops:', ''), value]));
 }
 

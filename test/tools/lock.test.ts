@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { platform } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { withLock } from '../../tools/lock';
@@ -40,10 +39,7 @@ describe('lock', () => {
     assert.deepEqual(readdirSync(directory()), []);
   });
 
-  it('is taken over when the process id was reused', async function () {
-    if (platform() !== 'linux') {
-      this.skip();
-    }
+  it('is taken over when the process id was reused', async () => {
     claimOf(process.ppid, '1');
     const onWait = () => assert.fail('waited for a process that does not hold the lock');
     assert.equal(await withLock(directory(), { onWait }, () => Promise.resolve('done')), 'done');

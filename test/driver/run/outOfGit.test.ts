@@ -99,8 +99,7 @@ describe('a file with secrets', function () {
     assert.deepEqual(committed(), ['link']);
   });
 
-  it('is ignored if the shell has opened it', function () {
-    if (process.platform !== 'linux') this.skip();
+  it('is ignored if the shell has opened it', () => {
     git('init');
     const file = openSync(at('home.yaml'), 'w');
     const script = `require(${JSON.stringify(join(REPOSITORY, 'build/driver/run/outOfGit'))}).keepRedirectionOutOfGit(1)`;

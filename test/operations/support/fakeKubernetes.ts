@@ -57,9 +57,10 @@ export class FakeKubernetes implements Kubernetes {
 
   async list(path: string, query: Record<string, string | number> = {}): Promise<Any> {
     this.answer('list', path);
-    const found = [...this.objects].filter(([key, object]) => inCollection(key, path) && selected(object, query));
+    const found: Any[] = [];
+    this.objects.forEach((object, key) => inCollection(key, path) && selected(object, query) && found.push(object));
     const served = path.startsWith('/api/') || BUILT_IN.test(path) || found.length > 0;
-    return Promise.resolve(served ? found.map(([, object]) => structuredClone(object)) : undefined);
+    return Promise.resolve(served ? structuredClone(found) : undefined);
   }
 
   async readAny(path: string): Promise<unknown> {
@@ -157,9 +158,16 @@ export class FakeKubernetes implements Kubernetes {
 const JOB_NAME = 'batch.kubernetes.io/job-name';
 const BUILT_IN = /^\/apis\/(apps|batch|policy|storage\.k8s\.io|coordination\.k8s\.io|discovery\.k8s\.io)\//;
 
+/** The collections of each object: that of its namespace, and that of all namespaces. */
+const collections = new Map<string, string[]>();
+
 function inCollection(key: string, path: string): boolean {
-  const parent = key.slice(0, key.lastIndexOf('/'));
-  return parent === path || parent.replace(/\/namespaces\/[^/]+/, '') === path;
+  let known = collections.get(key);
+  if (!known) {
+    const parent = key.slice(0, key.lastIndexOf('/'));
+    collections.set(key, (known = [parent, parent.replace(/\/namespaces\/[^/]+/, '')]));
+  }
+  return known.includes(path);
 }
 
 function selected(object: Any, { fieldSelector, labelSelector }: Record<string, string | number>): boolean {

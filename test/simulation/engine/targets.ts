@@ -2,7 +2,7 @@ import type { EngineModel, Entry, Goal } from './model';
 import { VM_TYPE } from './program';
 
 /*
- * What the real engine refuses in a targeted update. test/engine/targets.test.ts shows the same refusals with the real one.
+ * What the real engine refuses in a targeted update. test/extended/engine/targets.test.ts shows the same refusals with the real one.
  */
 
 /** @throws Error before anything is changed. @param goals all that the program describes. */

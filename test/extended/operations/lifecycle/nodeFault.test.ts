@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join, leave } from '../../../../operations/src/index';
+import { expectStepError } from '../../../operations/support/expectStepError';
+import { World, type Run } from '../../../operations/support/world';
+
+const CEPH = '/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephclusters/rook-ceph';
+const MINUTE = 60_000;
+
+describe('health checks after a join', () => {
+  let world: World;
+  let run: Run;
+
+  beforeEach(async () => {
+    world = new World();
+    run = world.run('run-1');
+    ceph('HEALTH_OK');
+  });
+
+  afterEach(() => rmSync(world.snapshots, { recursive: true, force: true }));
+
+  const leaveTurn = (): Promise<void> => world.clock.run(leave('turn', world.inputs('w1'), run.ctx, run.deps));
+  const joinTurn = (): Promise<unknown> => world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
+  const fault = (): string | undefined => world.lease()?.metadata.annotations['prox-ops.io/fault'];
+  const ceph = (health: string, details: object = {}): void =>
+    world.kubernetes.put(CEPH, { metadata: { namespace: 'rook-ceph' }, status: { ceph: { health, details } } });
+  const crashing = { containerStatuses: [{ name: 'x', state: { waiting: { reason: 'CrashLoopBackOff' } } }] };
+  const ownedBy = (kind: string): object => ({ ownerReferences: [{ kind, name: 'cni', controller: true }] });
+
+  it('ignore a pod that is Pending since the previous drain', async () => {
+    world.pod('pending', 'w1', { spec: { nodeName: undefined }, status: { phase: 'Pending' } });
+    await leaveTurn();
+    await world.clock.pass(10 * MINUTE);
+    await joinTurn();
+    assert.match(world.log, /'pods' ignores .*default\/pending: Pending for 1\d min/);
+  });
+
+  it('blame the node for a crashing DaemonSet pod on it', async () => {
+    await leaveTurn();
+    world.pod('cni', 'w1', { metadata: ownedBy('DaemonSet'), status: crashing });
+    await expectStepError(joinTurn(), /npx prox-ops rollback w1\n/);
+    assert.equal(fault(), 'default/cni: CrashLoopBackOff');
+  });
+
+  const others: [title: string, breakIt: () => void][] = [
+    ['another node', () => world.ready('w3', false)],
+    ['an application that crashes on it', () => world.pod('web', 'w1', { status: crashing })],
+    ['a DaemonSet on another node', () => world.pod('cni', 'w2', { metadata: ownedBy('DaemonSet'), status: crashing })],
+  ];
+  for (const [title, breakIt] of others)
+    it(`do not blame the node for ${title}`, async () => {
+      await leaveTurn();
+      breakIt();
+      await expectStepError(joinTurn(), /w1 itself is healthy/);
+      assert.equal(fault(), undefined);
+    });
+
+  it('wait for recovering Ceph much longer than healthTimeout', async () => {
+    await leaveTurn();
+    const recover = (left: number): void => {
+      ceph('HEALTH_WARN', { PG_DEGRADED: { message: `${left} objects degraded` } });
+      if (left > 0) world.clock.after(20 * MINUTE, () => recover(left - 100));
+      else ceph('HEALTH_OK');
+    };
+    recover(900);
+    const began = world.clock.now();
+    await joinTurn();
+    assert.ok(world.clock.now() - began >= 180 * MINUTE);
+    assert.match(world.log, /waiting for storage to recover: .*100 objects degraded/);
+    assert.equal(world.lease()?.spec['holderIdentity'], '');
+  });
+
+  it('fail if Ceph makes no progress, without blaming the node', async () => {
+    await leaveTurn();
+    ceph('HEALTH_WARN', { OSD_DOWN: { message: '1 osds down' } });
+    await expectStepError(joinTurn(), /OSD_DOWN 1 osds down/, /w1 itself is healthy/);
+  });
+});

@@ -40,8 +40,9 @@ describe('a finding', () => {
     for (const code of pinned) assert.match(code, /^[a-z]+(-[a-z]+)*$/);
   });
 
-  it('that can block has a quick test that names its code', () => {
-    const tests = ['test/operations', 'test/driver', 'test/config', 'test/simulation'].flatMap(textsIn).join('\n');
+  it('that can block has a test without the lab that names its code', () => {
+    const folders = ['operations', 'driver', 'config', 'simulation', 'extended'];
+    const tests = folders.flatMap((folder) => textsIn(`test/${folder}`)).join('\n');
     const untested = found.filter(
       ({ code, mayBlock }) => mayBlock && !new RegExp(`(?<![\\w-])${code}(?![\\w-])`).test(tests),
     );

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import type { RollRequest } from './request';
-import { SimulatedSite } from './site';
-import { UNTIDY } from './untidy';
+import type { RollRequest } from '../../simulation/request';
+import { SimulatedSite } from '../../simulation/site';
+import { UNTIDY } from '../../simulation/untidy';
 
 const HOUR = 3_600_000;
 const REQUESTS: RollRequest[] = [{ nodes: ['w1', 'w3'] }, { nodes: ['w1', 'w3'], parallel: 2, keepsDisks: true }];

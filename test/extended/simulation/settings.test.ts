@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import type { Event } from './faults';
-import { SETTINGS, type RollRequest } from './request';
-import { Scenario } from './scenario';
-import { configurationOf } from './world/settings';
-import type { Defect } from './world/vm';
+import type { Event } from '../../simulation/faults';
+import { SETTINGS, type RollRequest } from '../../simulation/request';
+import { Scenario } from '../../simulation/scenario';
+import { configurationOf } from '../../simulation/world/settings';
+import type { Defect } from '../../simulation/world/vm';
 
 const mistake = (how: Defect): Event => ({ step: 'roll', request: 1, fault: { kind: 'bad machine', how } });
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { TalosCli } from '../../../operations/src/clients/talos';
-import { TalosError } from '../../../operations/src/index';
+import { TalosCli } from '../../../../operations/src/clients/talos';
+import { TalosError } from '../../../../operations/src/index';
 import {
   parseDataDisk,
   parseEtcdStatus,
@@ -12,8 +12,8 @@ import {
   parseMembers,
   parseVolumes,
   UnexpectedOutput,
-} from '../../../operations/src/clients/talosOutput';
-import { temporaryFolder } from '../../tools/fakes';
+} from '../../../../operations/src/clients/talosOutput';
+import { temporaryFolder } from '../../../tools/fakes';
 
 const CONFIG = 'contexts:\n  test:\n    key: c2VjcmV0\n';
 

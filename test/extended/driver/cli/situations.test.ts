@@ -4,17 +4,17 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ProxmoxError } from '@prox-ops/operations';
 import type { Command } from 'commander';
-import { upText } from '../../../driver/cli/commands/up';
-import { pathOf } from '../../../driver/cli/examples';
-import { checkSituation, Refused } from '../../../driver/cli/situation/check';
-import { readSituation, situationText, type SituationKind } from '../../../driver/cli/situation/read';
-import { REACTIONS } from '../../../driver/cli/situation/table';
-import { SimulatedStack } from '../../simulation/engine/stack';
-import { Process } from '../../simulation/process';
-import { product } from '../../simulation/product';
-import type { RollRequest } from '../../simulation/request';
-import { Scenario } from '../../simulation/scenario';
-import { REPOSITORY } from '../../support/stack-files';
+import { upText } from '../../../../driver/cli/commands/up';
+import { pathOf } from '../../../../driver/cli/examples';
+import { checkSituation, Refused } from '../../../../driver/cli/situation/check';
+import { readSituation, situationText, type SituationKind } from '../../../../driver/cli/situation/read';
+import { REACTIONS } from '../../../../driver/cli/situation/table';
+import { SimulatedStack } from '../../../simulation/engine/stack';
+import { Process } from '../../../simulation/process';
+import { product } from '../../../simulation/product';
+import type { RollRequest } from '../../../simulation/request';
+import { Scenario } from '../../../simulation/scenario';
+import { REPOSITORY } from '../../../support/stack-files';
 
 /** Compiled, because it loads each command with `import()`. */
 const { buildProgram } = product('build/driver/cli/program');

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Project } from '../../../driver/engine/project';
-import { expireOldFiles } from '../../../driver/features/expiry/afterRun';
-import { newRunId } from '../../../driver/run/actor';
-import type { Recorded } from '../../../driver/run/runLog';
-import { BRIEF, configIn, folders } from '../../support/typed-stacks';
+import type { Project } from '../../../../driver/engine/project';
+import { expireOldFiles } from '../../../../driver/features/expiry/afterRun';
+import { newRunId } from '../../../../driver/run/actor';
+import type { Recorded } from '../../../../driver/run/runLog';
+import { BRIEF, configIn, folders } from '../../../support/typed-stacks';
 
 const DAY = 86_400_000;
 const START = Date.UTC(2026, 0, 1);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { KubernetesError, leave, type LifecycleInputs } from '../../../operations/src/index';
-import { ProxmoxError } from '../../../operations/src/clients/proxmox/client';
-import { repeatLeave } from '../../../operations/src/lifecycle/interrupted';
-import { StorageWorld } from '../storage/world';
-import { expectStepError } from '../support/expectStepError';
-import { KEPT, NodeSteps } from '../storage/nodeSteps';
+import { KubernetesError, leave, type LifecycleInputs } from '../../../../operations/src/index';
+import { ProxmoxError } from '../../../../operations/src/clients/proxmox/client';
+import { repeatLeave } from '../../../../operations/src/lifecycle/interrupted';
+import { StorageWorld } from '../../../operations/storage/world';
+import { expectStepError } from '../../../operations/support/expectStepError';
+import { KEPT, NodeSteps } from '../../../operations/storage/nodeSteps';
 
 const LONGHORN = '/apis/longhorn.io/v1beta2/namespaces/longhorn-system';
 const NOW = '2026-11-21T12:00:00Z';

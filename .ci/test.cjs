@@ -31,7 +31,7 @@ const SUITES = {
   'data-loss': [...WITH_TOOLS, all('dataLoss')],
   compat: COMPAT,
   'last-release': [...COMPAT, '--ignore', 'test/compat/{format*,release0.[3456]}.test.ts'],
-  'real-rollout': ['--exit', 'test/real/rollout.test.ts'],
+  'real-rollout': ['--exit', ...WITH_TOOLS, 'test/real/rollout.test.ts'],
 };
 
 const [suite, ...more] = process.argv.slice(2);

@@ -1,11 +1,12 @@
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { checkDeletion } from '@prox-ops/operations/deletion/check';
+import { checkDeletion, isFreshRestore } from '@prox-ops/operations/deletion/check';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { Blocked, CommandError } from '../../run/exit';
 import { doomedVm, hasLostMark, isOwnVm, isWantedTemplate, type VmEntry, witnessesOf } from '../doomed';
 import { type StackState, VM_TYPE } from '../state';
 import type { ProxmoxVms } from './otherProxmox';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 
 type Report = (what: string) => void;
 
@@ -58,16 +59,30 @@ export async function noteDeletedVms(stack: Stack, state: StackState, report: Re
 async function noteIfDeleted(stack: Stack, state: StackState, entry: VmEntry, report: Report): Promise<boolean> {
   // Its other options may be those of an unfinished clone. A mark of another cluster shows that it is gone.
   const { kind, vmId, name = '' } = doomedVm(state, entry);
-  const verdict = await checkDeletion({ kind, vmId, name, isHalfMade: true }, await witnessesOf(stack, state), 'owner');
-  const { whose } = verdict;
-  if (whose.is === 'unanswered')
-    throw new Blocked(
-      `Proxmox cannot show whether VM ${vmId} (${name}) still exists: ${whose.because}. Nothing was changed.`,
+  const witnesses = await witnessesOf(stack, state);
+  const verdict = await checkDeletion({ kind, vmId, name, isHalfMade: true }, witnesses, 'owner');
+  const { whose, live } = verdict;
+  const refuse = (why: string): never => {
+    throw new Blocked(`Proxmox cannot show whether VM ${vmId} (${name}) still exists: ${why}. Nothing was changed.`);
+  };
+  if (whose.is === 'unanswered') refuse(whose.because);
+  // The consent to delete a node's VM does not cover a backup that has taken its place.
+  const isRestored =
+    kind === 'node' &&
+    live !== undefined &&
+    whose.is !== 'foreign' &&
+    (await isFreshRestore(witnesses.api, live.row).catch(onError([ProxmoxError], ({ message }) => refuse(message))));
+  if (isRestored) {
+    state.markDeleted(entry.urn);
+    report(
+      `VM ${vmId} (${name}) was restored from a backup, so the earlier VM no longer exists: recorded in the state`,
     );
+    return true;
+  }
   const isLeft = hasLostMark(entry, verdict) && !(await isWantedTemplate(stack, vmId));
   if (whose.is !== 'gone' && whose.is !== 'foreign' && !isLeft) return false;
   state.markDeleted(entry.urn);
-  const isHidden = whose.is === 'foreign' && verdict.live === undefined;
+  const isHidden = whose.is === 'foreign' && live === undefined;
   const gone = isHidden ? `no longer exists, or is hidden from prox-ops (${whose.because})` : 'no longer exists';
   const what = isLeft ? 'has lost the mark of this cluster, so it is not deleted' : gone;
   report(`VM ${vmId} (${name}) ${what}: recorded in the state`);

@@ -192,12 +192,22 @@ export function furtherDisks({ vmId, disks }: DoomedVm, config: GuestConfig): Re
 /** What the tasks of its host show since the previous VM with this id was deleted. The list may lack older tasks. */
 async function readPast(
   api: Witnesses['api'],
-  { node, vmid }: ProxmoxRow,
+  row: ProxmoxRow,
 ): Promise<'restored' | 'started' | 'never started' | 'unknown'> {
-  const tasks = await read<{ type: string; status?: string }[]>(api, `/nodes/${node}/tasks?vmid=${vmid}&limit=500`);
-  const done = tasks.filter(({ status = '' }) => /^(OK|WARNINGS)/.test(status)).map(({ type }) => type);
+  const done = await readTasks(api, row);
   const since = done.includes('qmdestroy') ? done.slice(0, done.indexOf('qmdestroy')) : done;
   if (since.some((type) => type === 'qmrestore' || type === 'qmrollback')) return 'restored';
   if (since.includes('qmstart')) return 'started';
   return done.includes('qmdestroy') ? 'never started' : 'unknown';
+}
+
+/** Whether the VM is a backup that has not run since its restore. It has the mark of the VM that it was made from. */
+export async function isFreshRestore(api: Witnesses['api'], row: ProxmoxRow): Promise<boolean> {
+  return (await readTasks(api, row)).find((type) => /^qm(restore|start|destroy)$/.test(type)) === 'qmrestore';
+}
+
+/** The types of the tasks for this id that have succeeded, the newest first. */
+async function readTasks(api: Witnesses['api'], { node, vmid }: ProxmoxRow): Promise<string[]> {
+  const tasks = await read<{ type: string; status?: string }[]>(api, `/nodes/${node}/tasks?vmid=${vmid}&limit=500`);
+  return tasks.filter(({ status = '' }) => /^(OK|WARNINGS)/.test(status)).map(({ type }) => type);
 }

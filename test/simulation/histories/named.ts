@@ -225,4 +225,11 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'local-lvm', data: 'local-lvm' },
   ],
+  'a control plane is restored after a run was killed in the moment of its deletion': [
+    [
+      { does: 'trap', what: 'restored VM', seed: 2024358256 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
 };

@@ -73,7 +73,7 @@ export function duration(ms: number): string {
   return seconds < 60 ? `${seconds} s` : `${Math.floor(seconds / 60)}m${String(seconds % 60).padStart(2, '0')}s`;
 }
 
-/** Milliseconds after which a log is told again that something still runs. */
+/** Milliseconds after which a log says again that something still runs. */
 export const REMIND_EVERY = 40_000;
 
 /** A status line that is updated on a terminal. Without a terminal, it is printed again from time to time. */

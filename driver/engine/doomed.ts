@@ -29,7 +29,7 @@ export interface Deletion {
   verdict: Verdict;
   /** The most that a confirmation of the plan can give up with it. */
   atMost: Contents;
-  /** Something speaks against this unmarked VM. Only the owner can say that it is ours, with this command. */
+  /** This unmarked VM may be someone else's. Only the owner can say that it is ours, with this command. */
   markCommand?: string;
 }
 

@@ -32,6 +32,7 @@ export async function markVms(stack: Stack, options: ChangeOptions): Promise<voi
   const marker = new Marker(state, witnesses, rows, owner);
   await marker.markAll((await stackConfig(stack)).cluster.name);
   if (marker.count > 0) options.report(`marked ${counted(marker.count, 'VM')} in Proxmox as belonging to this cluster`);
+  for (const refusal of marker.refusals) options.report(refusal);
   const recorded = vms.filter((vm) => !hasMark(vm) && marker.marked.has(idOf(vm))).map(({ urn }) => urn);
   if (recorded.length === 0) return;
   // Otherwise the provider would remove the mark with the next edit of the tags.
@@ -79,6 +80,8 @@ class Marker {
   readonly marked: Set<number>;
   /** How many of them have got it now. */
   count = 0;
+  /** Sentences about the VMs that Proxmox did not mark. */
+  readonly refusals: string[] = [];
 
   constructor(
     private readonly state: StackState,
@@ -143,6 +146,7 @@ class Marker {
           `Proxmox refuses the tag that marks VM ${row.vmid} as ours, and would refuse a new VM with that tag, too ` +
             `(${error.message}). No node was changed.\nNext: in Proxmox, set Datacenter, Options, User Tag Access to the mode free`,
         );
+      this.refusals.push(`VM ${row.vmid} gets its mark in a later run (${error.message})`);
     }
   }
 }

@@ -50,7 +50,7 @@ export interface Live {
   config?: GuestConfig | undefined;
   /** The option smbios1 of a VM that is the node's in all but its UUID. */
   otherUuid?: string;
-  /** The name of another VM that has its id. */
+  /** Describes another guest that has its id. */
   stranger?: string;
   /** What the owner can do if that guest is the node's VM after all. */
   ifOurs?: string;

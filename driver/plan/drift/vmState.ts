@@ -72,7 +72,9 @@ function fromTemplate(sides: Sides, host: string): WayOut {
   const slots = Array.from({ length: LAST_SCSI }, (_, index) => `scsi${LAST_SCSI - index}`);
   const free = slots.filter((slot) => sides.live.config?.[slot] === undefined);
   const clone = holderId(vmId, SLOT_OF_CLONE);
+  const isProtected = Number(sides.live.config?.protection) === 1;
   const commands = [
+    ...(isProtected ? [['qm', 'set', vmId, '--protection', 0]] : []),
     ...ownUnused(sides).map(([, volume], index) => ['qm', 'set', vmId, `--${free[index]}`, volume]),
     ['qm', 'clone', vmId, clone, '--full', 1, '--name', vmName],
     ['qm', 'set', clone, '--onboot', 0],

@@ -225,6 +225,22 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'local-lvm', data: 'local-lvm' },
   ],
+  'a protected node is converted to a template': [
+    [
+      { does: 'in Proxmox', what: 'protect', seed: 1733391782 },
+      { does: 'in Proxmox', what: 'convert', seed: 1733391782 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'local-lvm', data: 'local-lvm' },
+  ],
+  'a backup is restored over a node that should get another host': [
+    [
+      { does: 'in Proxmox', what: 'restore-data-disk', seed: 1815999233 },
+      { does: 'edit', kinds: ['host'], seed: 288215275 },
+      { does: 'settle', seed: 462738173 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
   'a control plane is restored after a run was killed in the moment of its deletion': [
     [
       { does: 'trap', what: 'restored VM', seed: 2024358256 },

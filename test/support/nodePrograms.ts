@@ -31,6 +31,15 @@ export function nodeFor(home: string, program: string): string {
   if (satisfies(process.version, engines.node)) return process.execPath;
   if (!satisfies(NODE, engines.node))
     throw new Error(`${__filename}: expected NODE to match ${engines.node}, as ${program} requires, found ${NODE}`);
+  return pinnedNode();
+}
+
+/** A Node that caches compiled code: the running one, or the pinned one. */
+export function cachingNode(): string {
+  return satisfies(process.version, '>=22.8') ? process.execPath : pinnedNode();
+}
+
+function pinnedNode(): string {
   if (spawnSync('micromamba', ['--version']).status === 0) {
     const create = ['create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge', `nodejs=${NODE}`];
     const folder = cached(`conda-node-${NODE}`, (draft) => {

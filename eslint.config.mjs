@@ -41,7 +41,7 @@ const FLOORS = {
     ['deletion', 'workloads'],
     ['storage'],
     ['dataDisk', 'lease'],
-    ['node', 'vmOptions'],
+    ['diagnosis', 'node', 'vmOptions'],
     ['checks'],
     ['addOns', 'preflight'],
     ['etcd', 'vm'],

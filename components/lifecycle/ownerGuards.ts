@@ -9,7 +9,7 @@ import {
   otherAuthorities,
   otherAuthoritiesText,
   readAuthorities,
-  USE_CURRENT_SECRETS,
+  takingNewSecrets,
 } from '@prox-ops/operations/cluster/authorities';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { refuseForeignUpdate } from '@prox-ops/operations/deletion/proof';
@@ -56,7 +56,9 @@ export function ownerGuards(access: pulumi.Output<ClusterAccess>, nodes: DoomedV
       const answer = await (isNew ? askOnce(talos, address) : awaitAuthorities(talos, address, realClock));
       const others = otherAuthorities(answer, authoritiesIn(configuration));
       if (others.length > 0)
-        throw new Error(`${otherAuthoritiesText(`The machine at ${address}`, others)}\nNext: ${USE_CURRENT_SECRETS}`);
+        throw new Error(
+          `${otherAuthoritiesText(`The machine at ${address}`, others)}\nNext: ${takingNewSecrets(others).text}`,
+        );
     });
     await Promise.all(refusals);
   });

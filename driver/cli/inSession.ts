@@ -34,6 +34,7 @@ import type { UnattendedRun } from './unattended';
 import { rememberMembers } from '../engine/proxmoxMembers';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
 import { doubtText, type HalfMade } from '../engine/halfMade';
+import { refuseCauses } from '../rollout/guards/causes';
 
 /** A command that changes something, with its arguments and options. */
 export interface Invocation {
@@ -52,13 +53,13 @@ export interface Invocation {
 type Ending = ExitCode | { done: string } | { continues: ExitCode };
 
 /** These must not wait for a cluster that may be gone. */
-const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk', 'catch-up'];
+const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk', 'catch-up', 'secrets accept'];
 
 /** These must not wait for Proxmox, or leave no cluster that would need it. */
 const WITHOUT_PROXMOX = ['shutdown', 'destroy', 'backup', 'snapshot'];
 
 /** Their nodes are not in service, so no alert needs a silence. */
-const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up'];
+const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up', 'secrets accept'];
 
 /** These store files week after week. What the others store, such as the last snapshot of `destroy`, never expires. */
 const RECURRING = ['up', 'roll', 'upgrade'];
@@ -97,6 +98,8 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
         if (!WITHOUT_RENEWAL.includes(command)) await renewIfDue(stack, session);
         if (REACTIONS[command]?.inRun)
           await checkSituation(stack, command, options, (text) => log.notice('cluster', text));
+        const { gate } = REACTIONS[command] ?? {};
+        if (gate) await refuseCauses({ stack, log }, gate, invocation.arguments ?? []);
         // The command itself reports a Proxmox that does not answer, and the next run tries again.
         if (!WITHOUT_PROXMOX.includes(command)) await rememberMembers(project).catch(() => undefined);
         const ending = await act(session);

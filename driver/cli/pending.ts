@@ -14,8 +14,12 @@ export interface ExitCodeFlag {
 }
 
 /** @throws CommandError if the answer is not known. */
-export function exitCodeOfStatus({ drifts, unread, state }: StackStatus, situation: Situation | undefined): ExitCode {
-  if (drifts.length > 0 || situation !== undefined || hasNodeOut(state.lease)) return ExitCode.pending;
+export function exitCodeOfStatus(
+  { drifts, unread, state, causes = [] }: StackStatus,
+  situation: Situation | undefined,
+): ExitCode {
+  if (drifts.length > 0 || causes.some(({ isDown }) => isDown) || situation !== undefined || hasNodeOut(state.lease))
+    return ExitCode.pending;
   if (unread.length > 0) throw notKnown(unreadText(unread));
   return ExitCode.ok;
 }

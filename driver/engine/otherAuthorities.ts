@@ -1,13 +1,10 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import {
-  otherAuthorities,
-  otherAuthoritiesText,
-  readAuthorities,
-  USE_CURRENT_SECRETS,
-} from '@prox-ops/operations/cluster/authorities';
+import { otherAuthorities, readAuthorities } from '@prox-ops/operations/cluster/authorities';
+import { causesOf } from '@prox-ops/operations/diagnosis/causes';
+import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
 import { checkDeletion } from '@prox-ops/operations/deletion/check';
 import { onError } from '@prox-ops/operations/runtime/errors';
-import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { readStatus } from '@prox-ops/operations/clients/proxmox/reads';
 import { doomedVm, ownVms, witnessesOf } from './doomed';
@@ -15,8 +12,6 @@ import { ownAuthorities, ownerIn } from './owner';
 import { clusterPorts } from './ports';
 import { credentialsIn } from './repairs/unfinishedBuild';
 import type { StackState } from './state';
-
-const { blocker } = findingsAbout('node');
 
 /** A blocker for each control plane that has other authorities than the state. A rotation begins with the control planes. */
 export async function authorityFindings(stack: Stack, state: StackState): Promise<Finding[]> {
@@ -42,12 +37,9 @@ export async function authorityFindings(stack: Stack, state: StackState): Promis
       if (vmId !== 0 && !(await runs(vmId))) return [];
       const others = otherAuthorities(await readAuthorities(talos, address), own);
       if (others.length === 0) return [];
-      const orStop =
-        vmId !== 0 && others.includes('Talos')
-          ? `\nIf another machine has the address ${address}, stop VM ${vmId}`
-          : '';
-      const details = { node: name, object: 'authorities', message: otherAuthoritiesText(name, others) };
-      return [blocker('other-authorities', { ...details, remedy: USE_CURRENT_SECRETS + orStop })];
+      const member = { name, address, role: 'controlplane', vm: vmId === 0 ? undefined : { vmId, host: '' } } as const;
+      const nodes = [{ member, machine: { machine: 'ours', value: others } as const }];
+      return causeFindings(causesOf({ kubernetes: { value: [] }, nodes }), { command: 'up', nodes: [name] });
     });
   return (await Promise.all(found)).flat();
 }

@@ -8,6 +8,7 @@ import { ownership } from './locks/owner';
 import { lockStore } from './locks/store';
 import type * as Programs from './programs';
 import { requireCurrentLayout, writeState } from './stateFile';
+import { provideTalosctl } from './talosctl';
 
 /** What Pulumi keeps on this machine and in its backend. */
 export const backendPorts = portsOr({
@@ -30,5 +31,6 @@ export const clusterPorts = portsOr({
   deps: { ...realDeps, ...OWN_RUN },
   proxmox: (endpoint: string, token: string): ProxmoxClient => new ProxmoxClient(endpoint, token),
   talos: (talosconfig: string): TalosCli => new TalosCli(talosconfig),
+  provideTalosctl: (): Promise<void> => provideTalosctl(),
 });
 export type ClusterPorts = ReturnType<typeof clusterPorts>;

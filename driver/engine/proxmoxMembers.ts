@@ -1,9 +1,10 @@
-import { isIPv6 } from 'node:net';
+import { isIP, isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { probeEndpoint } from '@prox-ops/operations/clients/proxmox/request';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { z } from 'zod';
+import { hostOf } from '../../config/values/ip';
 import { stackConfig } from '../stack/stackFile';
 import { proxmoxToken } from './access';
 import { type Project, readableStack } from './project';
@@ -19,9 +20,11 @@ const members = z.object({
   endpoint: z.string(),
   /** A member gets the token only if the same authority has signed its certificate. */
   authority: z.string(),
-  hosts: z.array(z.object({ name: z.string(), address: z.string() })),
+  /** `certificateName`: only if its certificate is not valid for its address, like one from ACME. */
+  hosts: z.array(z.object({ name: z.string(), address: z.string(), certificateName: z.string().optional() })),
 });
 type Members = z.infer<typeof members>;
+type Host = Members['hosts'][number];
 
 /** Milliseconds. A host in the same network answers within a few. */
 const PATIENCE = 3_000;
@@ -43,10 +46,33 @@ export async function rememberMembers(project: Project): Promise<void> {
   if (authority === undefined) return;
   const proxmox = new ProxmoxClient(endpoint, await proxmoxToken(readableStack(project)), PATIENCE);
   const rows = await proxmox.get<{ type: string; name: string; ip?: string }[]>('/cluster/status');
-  const hosts = rows.flatMap(({ type, name, ip }) => (type === 'node' && ip ? [{ name, address: ip }] : []));
-  const found = { endpoint, authority, hosts: hosts.sort((a, b) => a.name.localeCompare(b.name)) };
   const note = noteOf(project);
-  if (!isDeepStrictEqual(await note.read(), found)) await note.write(found);
+  const known = await note.read();
+  const listed = rows.flatMap(({ type, name, ip }) => (type === 'node' && ip ? [{ name, address: ip }] : []));
+  // Proxmox's own certificates are valid for the address. A host that is down keeps what is known about it.
+  const hosts = await Promise.all(
+    listed.map(async (host): Promise<Host> => {
+      const before = known?.hosts.find(({ name, address }) => name === host.name && address === host.address);
+      if (isIP(hostOf(endpoint)) !== 0) return host;
+      const { answers, name } = await probeEndpoint(urlOf(host.address), PATIENCE);
+      if (!answers) return before ?? host;
+      return name !== undefined && (await isNameOf(proxmox, host.name, name))
+        ? { ...host, certificateName: name }
+        : host;
+    }),
+  );
+  const found = { endpoint, authority, hosts: hosts.sort((a, b) => a.name.localeCompare(b.name)) };
+  if (!isDeepStrictEqual(known, found)) await note.write(found);
+}
+
+function urlOf(host: string): string {
+  return `https://${isIPv6(host) ? `[${host}]` : host}:${API_PORT}`;
+}
+
+/** Anyone can get a certificate from a public authority, so those that Proxmox lists for the host must include that name. */
+async function isNameOf(proxmox: ProxmoxClient, host: string, name: string): Promise<boolean> {
+  const listed = await proxmox.get<{ san?: string[] }[]>(`/nodes/${host}/certificates/info`).catch(() => undefined);
+  return listed !== undefined && (listed.length === 0 || listed.some(({ san = [] }) => san.includes(name)));
 }
 
 /**
@@ -58,9 +84,14 @@ export async function standInForEndpoint(project: Project): Promise<string | und
   if (!known || known.endpoint !== (await endpointOf(project))) return undefined;
   const { endpoint, authority, hosts } = known;
   if ((await probeEndpoint(endpoint, PATIENCE)).answers) return undefined;
-  const tried = hosts.map(async ({ name, address }) => {
-    const url = `https://${isIPv6(address) ? `[${address}]` : address}:${API_PORT}`;
-    return (await probeEndpoint(url, PATIENCE)).authority === authority ? [{ name, url }] : [];
+  const tried = hosts.map(async ({ name, address, certificateName }) => {
+    // The name server may be on the host that is down.
+    const ways = [
+      { name, url: urlOf(certificateName ?? address) },
+      ...(certificateName === undefined ? [] : [{ name, url: urlOf(address), certificateName }]),
+    ];
+    const probes = await Promise.all(ways.map(({ url }) => probeEndpoint(url, PATIENCE, certificateName)));
+    return ways.filter((_, index) => probes[index]?.authority === authority);
   });
   const [member] = (await Promise.all(tried)).flat();
   const down = `Proxmox does not answer at ${endpoint}`;
@@ -68,6 +99,11 @@ export async function standInForEndpoint(project: Project): Promise<string | und
     return hosts.length < 2
       ? undefined
       : `${down}, and no other host answers with a certificate of the same authority. If another host runs, set proxmox.endpoint to its address.`;
-  Object.assign(process.env, runEnvironment({ ...runContext(), proxmoxStandIn: member.url }));
-  return `${down}, so this command uses the host ${member.name}. If that lasts, set proxmox.endpoint: ${member.url}`;
+  const { url: proxmoxStandIn, certificateName: proxmoxStandInName }: { url: string; certificateName?: string } =
+    member;
+  Object.assign(process.env, runEnvironment({ ...runContext(), proxmoxStandIn, proxmoxStandInName }));
+  const uses = `${down}, so this command uses the host ${member.name}.`;
+  return proxmoxStandInName === undefined
+    ? `${uses} If that lasts, set proxmox.endpoint: ${member.url}`
+    : `${uses} Pulumi cannot change a VM there until ${proxmoxStandInName} resolves, because only that name is in its certificate.`;
 }

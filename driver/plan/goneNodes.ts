@@ -8,6 +8,7 @@ import { keepsVm } from '../../config/planner/change';
 import type { StackState } from '../engine/state';
 import type { PlannedNode } from './rollPlan';
 import { proxmoxOf, type RolloutContext } from './rolloutContext';
+import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 
 /** The nodes whose VM no longer exists, although no run has deleted it. */
 export function goneNodes(state: StackState, site: ProxmoxSite | undefined): string[] {
@@ -17,15 +18,6 @@ export function goneNodes(state: StackState, site: ProxmoxSite | undefined): str
     .joinedNodes()
     .filter((node) => !node.metal && !replaced.includes(node.name) && lacksVm(site, node))
     .map(({ name }) => name);
-}
-
-/** A host that is only silent keeps its VMs, and so does a part of a Proxmox cluster without quorum. */
-export function lacksVm(site: ProxmoxSite | undefined, { vmId, host }: { vmId: number; host: string }): boolean {
-  return (
-    site?.quorate === true &&
-    !site.guests.some(({ vmid }) => vmid === vmId) &&
-    !site.hosts.some(({ name, online }) => name === host && !online)
-  );
 }
 
 /** Marks a node whose VM is gone. If its host is gone, too, only Proxmox knows whether its next VM finds its data. */

@@ -1,6 +1,7 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
-import { keepsVm } from '@prox-ops/operations/preflight/action';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { keepsVm, replacesVm } from '@prox-ops/operations/preflight/action';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
 import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/template';
@@ -16,7 +17,7 @@ import { besideHalfMade, halfMadeFindings } from '../engine/halfMade';
 import { actionFindings } from './actionNeeds';
 import { apiRestart } from './apiRestart';
 import type { PlannedBatch } from './batches';
-import { withAdviceOfProxmox, withoutNeedlessWaivers, withWaysOut } from './causes';
+import { withWaysOut } from './causes';
 import { etcdPathFindings } from './etcdPath';
 import { failureFindings } from './failures';
 import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
@@ -34,13 +35,13 @@ import { planCluster } from '../../config/plan';
 import { kubernetesIn, proxmoxOf, siteIn, type RolloutContext } from './rolloutContext';
 import { endpointFindings } from './endpoint';
 import { clusterPorts } from '../engine/ports';
-import type { MachineDifference } from './rollPlan';
+import type { MachineDifference, PlannedNode } from './rollPlan';
 import { planPorts } from './ports';
 import { updatedVmFindings } from './updatedVms';
 import { unanswered } from './unanswered';
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { FullPlan } from './readPlan';
-import { authorityFindings } from '../engine/otherAuthorities';
+import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
 import { deletionFindings } from './deletions';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
@@ -87,13 +88,13 @@ export async function preflightReport(
   const { findings, replicas, storage }: Preflight =
     'unbuilt' in snapshot
       ? { findings: [], replicas: {}, storage: {} }
-      : findProblems(snapshot, request, controlPlanes, (holder) => deps.processes.gone(holder));
+      : findProblems({ ...snapshot, causes: context.causes }, request, controlPlanes, (holder) =>
+          deps.processes.gone(holder),
+        );
   const machines = await machineReport(stack, plan, context);
   const inProgress = live && (live.lease?.inProgress ?? []).map(({ node }) => node);
   const all = withWaysOut(plan.byHand ?? [], [
     ...context.locks,
-    // Then the API does not answer, and this says why.
-    ...(live ? [] : await authorityFindings(stack, context.state)),
     ...nextBoots(plan.nodes, snapshot, request.settings),
     ...kubeletRestarts(plan, live?.pods),
     ...apiRestart(plan.nodes, controlPlanes.length),
@@ -119,7 +120,7 @@ export async function preflightReport(
     ...(await actionFindings(stack, request, { ...context, site, inProgress })),
     ...(site ? await templateDisks(await proxmoxOf(stack, config), site, request) : []),
   ]);
-  const shown = withoutNeedlessWaivers(withAdviceOfProxmox(plan.byHand ?? [], all));
+  const shown = [...otherCauses(context.causes ?? [], plan.nodes, all), ...all];
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {
     return [name, expectedDuration(role, replicas[name], history, SUCCESS[action], watch)] as const;
@@ -133,6 +134,19 @@ export async function preflightReport(
     expected: Object.fromEntries(expected),
     window: nextWindow(config.rollout.windows, clock.now()),
   };
+}
+
+/** The causes that no rule has named. Which broken node may wait for another one is decided by the rules. */
+function otherCauses(causes: Cause[], changes: PlannedNode[], named: Finding[]): Finding[] {
+  const renewed = changes.filter((change) => replacesVm(change) || change.action === 'remove').map(({ name }) => name);
+  const intent = {
+    command: 'roll',
+    nodes: changes.map(({ name }) => name),
+    excused: causes.flatMap(({ node }) => node ?? []),
+  } as const;
+  return causeFindings(causes, intent, named).filter(
+    ({ severity, node = '' }) => severity === 'blocker' || !renewed.includes(node),
+  );
 }
 
 /** A template that is missing, or that the run creates, has its own rules. */
@@ -163,7 +177,7 @@ async function staleState(
   const ifUnread = (node: string, why: string): Finding[] => {
     const isReady = kubernetesIn(context)?.nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
     const isChanged = plan.nodes.some(({ name }) => name === node);
-    return isReady && isChanged ? [unanswered(config, node, 'whether the state is older than the VM', why)] : [];
+    return isReady && isChanged ? unanswered(context, node, 'whether the state is older than the VM', why) : [];
   };
   return (await staleFindings(state, planCluster(config).nodes, await proxmoxOf(stack, config), ifUnread)).filter(
     ({ severity, node, object }) =>

@@ -49,7 +49,7 @@ export async function readPlan(
       site && gone.includes(node.name) ? withGoneVm(stack, known, site, node) : node,
     ),
   );
-  const { nodes, refused, impossible } = planChanges(pending, known.config, options);
+  const { nodes, refused, impossible } = planChanges(curesFirst(pending, known.machines), known.config, options);
   if (impossible.length > 0) throw new Blocked(`${impossible.join('\n')}\nNothing was changed.`);
   // A refused node gets no change, but the plan still shows how it differs.
   const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
@@ -69,6 +69,18 @@ export async function readPlan(
     deletions,
     ...(gone.length > 0 && { goneNodes: gone }),
   };
+}
+
+/** No other node leaves while one is under pressure. So that one comes first in its role, if it gets more room. */
+function curesFirst(pending: PlannedNode[], machines: Comparison | undefined): PlannedNode[] {
+  const cured = pending.filter(
+    ({ name }) =>
+      machines?.causes.some(({ kind, node }) => kind === 'pressure' && node === name) &&
+      machines.facts.nodes.some(({ member }) => member.name === name && member.gains?.length),
+  );
+  if (cured.length === 0) return pending;
+  const rank = (node: PlannedNode): number => (node.role === 'controlplane' ? 0 : 2) + (cured.includes(node) ? 0 : 1);
+  return pending.toSorted((left, right) => rank(left) - rank(right));
 }
 
 /** An update of Kubernetes writes these settings into the state before the node's release. */

@@ -2,12 +2,8 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { readCluster } from '@prox-ops/operations/preflight/findProblems';
-import {
-  valueOf,
-  withBootProblems,
-  type KubernetesState,
-  type Snapshot,
-} from '@prox-ops/operations/preflight/snapshot';
+import { withBootProblems, type KubernetesState, type Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import { valueOf } from '@prox-ops/operations/runtime/read';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -22,7 +18,8 @@ import type { StackLock } from '../engine/locks/store';
 import { readState, type StackState } from '../engine/state';
 import { Blocked, CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
-import { nodeState } from '@prox-ops/operations/node/status';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { listsOf } from '@prox-ops/operations/preflight/symptoms';
 import { compareCluster, type Comparison } from './drift/compare';
 import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/ports';
@@ -43,6 +40,8 @@ export interface RolloutContext {
   halfMade: HalfMade[];
   /** Addresses of the current and the planned control planes. */
   controlPlanes: string[];
+  /** Set by `compareMachines`. */
+  causes?: Cause[];
 }
 
 /** Changes nothing. */
@@ -61,16 +60,20 @@ export async function readRolloutContext(stack: Stack): Promise<RolloutContext> 
   return { config, state, snapshot, locks, token, halfMade, controlPlanes };
 }
 
-/** The context, with what was changed outside of prox-ops. A cluster whose API does not answer is not compared. */
+/** The context, with its causes and with what was changed by hand. Without the Kubernetes API, only the causes are known. */
 export async function compareMachines(
   stack: Stack,
   context: RolloutContext,
 ): Promise<RolloutContext & { machines?: Comparison }> {
-  const live = kubernetesIn(context);
-  if (!live) return context;
-  const { nodes, lease } = live;
-  const cluster = { nodes: nodes.map(nodeState), ...(lease && { lease }) };
-  return { ...context, machines: await compareCluster(stack, { ...context, cluster }, 'by hand') };
+  const { snapshot, state } = context;
+  if ('unbuilt' in snapshot || !state.isBuilt()) return context;
+  const answers = kubernetesIn(context) !== undefined;
+  const machines = await compareCluster(
+    stack,
+    { ...context, lists: listsOf(snapshot) },
+    answers ? 'by hand' : 'causes',
+  );
+  return { ...context, causes: machines.causes, ...(answers && { machines }) };
 }
 
 /** Undefined if the API did not answer. Each further request to it would take until the client's timeout. */

@@ -1,4 +1,5 @@
-import { readNodes, type ClusterState } from '@prox-ops/operations/node/status';
+import { type ClusterState, nodeState } from '@prox-ops/operations/node/status';
+import { valueOf } from '@prox-ops/operations/runtime/read';
 import type { Schematics } from '@prox-ops/operations/preflight/installed';
 import { LinstorError, LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
 import { onError } from '@prox-ops/operations/runtime/errors';
@@ -9,12 +10,14 @@ import type { ReadableStack } from '../engine/directRead';
 import { groupedBy } from '../run/format';
 import { stackConfig } from '../stack/stackFile';
 import { readState } from '../engine/state';
-import { provideTalosctl } from '../engine/talosctl';
-import { compareCluster, type Comparison, type WithValues } from './drift/compare';
+import { clusterPorts } from '../engine/ports';
+import type { Comparison, WithValues } from './drift/compare';
+import { compareNow } from './drift/compareNow';
 import type { Drift } from './drift/drift';
 
 /** A stack's nodes in the stack file and in the cluster. */
-export interface StackStatus extends Pick<Comparison, 'drifts' | 'unread' | 'proxmoxTrouble'> {
+export interface StackStatus
+  extends Pick<Comparison, 'drifts' | 'unread' | 'proxmoxTrouble'>, Partial<Pick<Comparison, 'causes'>> {
   nodes: NodePlan[];
   state: ClusterState;
   installed: Schematics;
@@ -27,21 +30,21 @@ export interface StackStatus extends Pick<Comparison, 'drifts' | 'unread' | 'pro
 /** Reads the cluster and its machines. Changes nothing. */
 export async function stackStatus(stack: ReadableStack): Promise<StackStatus & WithValues> {
   // The state first: it has the cluster's credentials.
-  const [config, resources] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const [config] = await Promise.all([stackConfig(stack), readState(stack)]);
   const { nodes } = planCluster(config);
-  const { kubernetes, linstor } = await connectCluster(stack, config);
-  const compare = async (): Promise<[ClusterState, Comparison & WithValues]> => {
-    const [cluster] = await Promise.all([readNodes(kubernetes, config.rollout), provideTalosctl()]);
-    return [cluster, await compareCluster(stack, { config, state: resources, cluster }, 'all')];
-  };
+  const { linstor } = await connectCluster(stack, config);
   let linstorTrouble: string | undefined;
   const noteWhy = onError([LinstorUnreachable, LinstorError], ({ message }): undefined => {
     linstorTrouble = message;
   });
-  const [[cluster, { sides, ...compared }], stored] = await Promise.all([
-    compare(),
+  const [{ sides, facts, ...compared }, stored] = await Promise.all([
+    clusterPorts(stack)
+      .provideTalosctl()
+      .then(() => compareNow(stack, 'all')),
     linstor?.resources().catch(noteWhy),
   ]);
+  const { kubernetes, lease } = facts;
+  const cluster = { nodes: (valueOf(kubernetes) ?? []).map(nodeState), ...(lease && { lease }) };
   const state = { ...cluster, ...(stored && { faulty: faults(stored) }) };
   const installed = Object.fromEntries(
     [...sides].flatMap(([name, { live }]) => (live.image ? [[name, live.image]] : [])),

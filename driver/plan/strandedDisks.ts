@@ -8,7 +8,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { type NodePlan, planCluster } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import { lastVm } from '../engine/appliedVm';
-import { command, inTurn, onHost } from './drift/ways';
+import { command, inTurn, onHost } from '@prox-ops/operations/runtime/ways';
 import type { PlannedNode } from './rollPlan';
 import type { RolloutContext } from './rolloutContext';
 

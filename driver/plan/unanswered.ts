@@ -2,21 +2,35 @@ import { silenceOf } from '@prox-ops/operations/node/unlessDown';
 import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
 import { howToAccept } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../config/schema';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { blocks } from '@prox-ops/operations/diagnosis/gates';
 
 const { blocker, warning } = findingsAbout('node');
 
-/** A check of a node that is Ready got no answer, so it has not passed. @param question completes "cannot show". */
-export function unanswered({ rollout }: StackConfig, node: string, question: string, found: string): Finding {
-  const isAccepted = rollout.acceptMissing.includes(silenceOf(node));
-  return (isAccepted ? warning : blocker)('check-unanswered', {
-    node,
-    object: 'machine',
-    found,
-    message: `The plan cannot show ${question}, because a request about ${node} has failed (${found}).`,
-    remedy: isAccepted
-      ? 'nothing to do: rollout.acceptMissing accepts that'
-      : `try again. To continue without the answer: ${howToAccept([silenceOf(node)])}`,
-  });
+/**
+ * A check of a node that is Ready got no answer, so it has not passed. Empty if that follows from a cause whose blocker no
+ * waiver gets past. @param question completes "cannot show".
+ */
+export function unanswered(
+  { config, causes = [] }: { config: StackConfig; causes?: Cause[] | undefined },
+  node: string,
+  question: string,
+  found: string,
+  isChanged = true,
+): Finding[] {
+  const isAccepted = config.rollout.acceptMissing.includes(silenceOf(node));
+  const isBlocker = isChanged && !isAccepted;
+  const explains = (cause: Cause): boolean =>
+    blocks(cause, { command: 'roll', nodes: [node] }) &&
+    (cause.node === node || (cause.node === undefined && !isBlocker));
+  if (causes.some(explains)) return [];
+  const remedy = isAccepted
+    ? 'nothing to do: rollout.acceptMissing accepts that'
+    : isChanged
+      ? `try again. To continue without the answer: ${howToAccept([silenceOf(node)])}`
+      : `plan again later to compare ${node}. This run does not change it`;
+  const message = `The plan cannot show ${question}, because a request about ${node} has failed (${found}).`;
+  return [(isBlocker ? blocker : warning)('check-unanswered', { node, object: 'machine', found, message, remedy })];
 }
 
 /** Such a finding says neither that its node differs, nor that it matches. */

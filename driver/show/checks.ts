@@ -3,20 +3,25 @@ import { sentencesOf } from '@prox-ops/operations/cluster/check';
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import { adviceOf } from '@prox-ops/operations/runtime/finding';
 import { printable } from '../run/format';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { causeLines } from './findings';
 
 const MARKS = { pass: '✓', fail: '✗', skipped: '-' } as const;
 
 /** One line for each check, and one for each further problem. @param how adds the source of each answer. */
-export function checksText(report: HealthReport & { node?: string }, how = false): string {
-  const { checks, node, summary, message } = report;
+export function checksText(
+  report: HealthReport & { node?: string; causes?: Cause[]; lacksApi?: true },
+  how = false,
+): string {
+  const { checks, node, summary, message, causes = [] } = report;
   const width = Math.max(0, ...checks.map(({ id }) => id.length)) + 4;
-  const lines = checks.flatMap(({ id, result, how: source }) =>
+  const lines = (report.lacksApi ? [] : checks).flatMap(({ id, result, how: source }) =>
     [...resultLines(result), ...(how ? [`Source: ${source}`] : [])].map((line, index) =>
       printable((index === 0 ? `${MARKS[result.outcome]} ${id}` : '').padEnd(width) + line),
     ),
   );
   const total = message === undefined ? summary : `${node === undefined ? '' : `${node}: `}${message}`;
-  return [...lines, '', total].join('\n');
+  return [...(lines.length > 0 ? [...lines, ''] : []), total, ...causeLines(causes)].join('\n').trimStart();
 }
 
 function resultLines(result: CheckReport['result']): string[] {

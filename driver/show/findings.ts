@@ -2,6 +2,7 @@ import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import { adviceOf, type Finding, hasTextToPaste } from '@prox-ops/operations/runtime/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { groupedBy, printable } from '../run/format';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 
 /** A finding of a plan or of an event log. */
 export type ShownFinding = Omit<Finding, 'node' | 'topic'> & { node?: string | undefined };
@@ -73,4 +74,12 @@ export function preflightLine(found: Record<'blockers' | 'warnings', readonly Sh
 export function onlyOnce(): (finding: ShownFinding) => boolean {
   const shown = new Set<string>();
   return (finding) => !shown.has(problemText(finding)) && Boolean(shown.add(problemText(finding)));
+}
+
+/** What is wrong, in the order in which it is put right. Several nodes on one host may have the same cause. */
+export function causeLines(causes: readonly Cause[]): string[] {
+  const alike = groupedBy(causes, ({ way }) => way.text);
+  return [...alike].flatMap(([way, same]) =>
+    `${[...new Set(same.map(({ message }) => message))].join(' ')} ${way}`.split('\n').map(printable),
+  );
 }

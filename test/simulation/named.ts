@@ -9,6 +9,16 @@ const at = (step: string, request: number, fault: Schedule['events'][number]['fa
 /** Schedules that once lost data or a node, or left one out of service. Each title says what must not happen. */
 export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
   'a control plane does not leave etcd with the VIP': { nodes: ['c1', 'c2', 'c3'], events: [] },
+  'a laptop that sleeps during the checks before a change does not turn them off': {
+    nodes: ['w3'],
+    method: 'apply',
+    manual: true,
+    keepsDisks: true,
+    events: [
+      at('preflight w3', 22, { kind: 'sleep', seconds: 2400 }),
+      at('roll', 1, { kind: 'bad machine', how: 'memory' }),
+    ],
+  },
   'no control plane leaves while the API server of a new one crashes': {
     nodes: ['c1', 'c2'],
     events: [at('deleting c1-drain', 1, { kind: 'bad machine', how: 'API server' })],

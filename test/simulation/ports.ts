@@ -68,6 +68,7 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
             ? Promise.resolve([])
             : Promise.reject(new TalosError('unreachable', 'no machine')),
       }) as unknown as TalosCli,
+    provideTalosctl: nothing,
     renderMachine: (config, node) => awake(() => configurationOf(config, node)),
     readAccess: (_stack, config) => awake(() => accessOf(config, backend.isWhole ? file.read().plan : world.plan)),
 

@@ -14,7 +14,13 @@ interface Product {
   'build/driver/cli/commands/restoreDisk': typeof import('../../driver/cli/commands/restoreDisk');
   'build/driver/plan/drift/actions': typeof import('../../driver/plan/drift/actions');
   'build/driver/engine/state': typeof import('../../driver/engine/state');
-  'build/driver/plan/drift/compare': typeof import('../../driver/plan/drift/compare');
+  'build/driver/cli/commands/status': typeof import('../../driver/cli/commands/status');
+  'build/driver/cli/commands/verify': typeof import('../../driver/cli/commands/verify');
+  'build/driver/cli/situation/check': typeof import('../../driver/cli/situation/check');
+  'build/driver/cli/situation/read': typeof import('../../driver/cli/situation/read');
+  'build/driver/rollout/guards/causes': typeof import('../../driver/rollout/guards/causes');
+  'build/driver/show/checks': typeof import('../../driver/show/checks');
+  'build/driver/show/planView': typeof import('../../driver/show/planView');
   'build/config/machines/vmHardware': typeof import('../../config/machines/vmHardware');
   'build/driver/plan/rollPlan': typeof import('../../driver/plan/rollPlan');
   'build/driver/plan/readPlan': typeof import('../../driver/plan/readPlan');

@@ -27,6 +27,7 @@ const { runningNode } = product('build/driver/rollout/node/runningNode');
 const { abortRollout } = product('build/driver/rollout/methods/nodesInProgress');
 const { drainHost, readHostPlan, resumeHost } = product('build/driver/features/power/host');
 const { shutDownCluster, startCluster } = product('build/driver/features/power/cluster');
+const { refuseCauses } = product('build/driver/rollout/guards/causes');
 const { readState } = product('build/driver/engine/state');
 const { CommandError } = product('build/driver/run/exit');
 const { eventText } = product('build/driver/show/text');
@@ -174,18 +175,20 @@ export class SimulatedSite implements Site {
     const seconds = 180;
     this.world.truth.workersUntil = this.world.clock.now() + (1000 * seconds) / 2;
     return this.run('laptop', 'shutdown', (options) =>
-      this.exitCodeOf(() => shutDownCluster({ ...options, access: this.access() }, seconds)),
+      this.exitCodeOf(async () => shutDownCluster(await this.powerRun(options), seconds)),
     );
   }
 
   /** Runs `prox-ops start`. */
   start(): Run {
     return this.run('laptop', 'start', (options) =>
-      this.exitCodeOf(async () => {
-        const built = this.backend.isWhole ? (await readState(options.stack)).builtNodes() : undefined;
-        return startCluster({ ...options, access: this.access(), built });
-      }),
+      this.exitCodeOf(async () => startCluster(await this.powerRun(options))),
     );
+  }
+
+  private async powerRun(options: Options): Promise<Parameters<typeof startCluster>[0]> {
+    const built = this.backend.isWhole ? (await readState(options.stack)).builtNodes() : undefined;
+    return { ...options, access: this.access(), built };
   }
 
   /** The hosts have booted. Proxmox leaves HA resources to its HA manager. */
@@ -231,6 +234,7 @@ export class SimulatedSite implements Site {
   rollback(node: string): Run {
     this.world.truth.rollback = 'requested';
     return this.run('laptop', 'rollback', async (options) => {
+      await refuseCauses(options, 'rollback', [node]);
       await reconcile(options);
       return `exit code ${await rollBackOnRequest(options, node, () => Promise.resolve(true))}`;
     });
@@ -255,6 +259,7 @@ export class SimulatedSite implements Site {
   /** Runs `prox-ops abort --yes`. */
   abort(host = 'laptop'): Run {
     return this.run(host, 'abort', async (options) => {
+      await refuseCauses(options, 'abort', []);
       await reconcile(options);
       await abortRollout(options);
       return 'exit code 0';
@@ -274,6 +279,7 @@ export class SimulatedSite implements Site {
   /** Runs `prox-ops reboot NODE --yes`. */
   reboot(host: string, node: string): Run {
     return this.run(host, 'reboot', async (options) => {
+      await refuseCauses(options, 'reboot', [node]);
       await reconcile(options);
       const exitCode = await rebootNode(options, await runningNode(options.stack, node), { mode: 'default' }, () =>
         Promise.resolve(true),

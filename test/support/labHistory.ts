@@ -104,8 +104,10 @@ export class LabHistory implements HistorySite {
   }
 
   async status(): Promise<Status> {
-    const { differences, unread, lease, situation } = JSON.parse(await this.cluster.succeeds('status', '--json'));
-    return { differences, unread, isUnfinished: Boolean(lease?.inProgress.length) || situation !== undefined };
+    const { differences, unread, causes, lease, situation } = JSON.parse(
+      await this.cluster.succeeds('status', '--json'),
+    );
+    return { differences, unread, causes, isUnfinished: Boolean(lease?.inProgress.length) || situation !== undefined };
   }
 
   async plan(): Promise<Plan | undefined> {

@@ -3,7 +3,7 @@ import { failingLogs, type LogEnd } from '@prox-ops/operations/checks/nodeLogs';
 import { ownChecks } from '@prox-ops/operations/checks/own/ownChecks';
 import { awaitRestored } from '@prox-ops/operations/checks/restores';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
-import { awaitHealthy, CHECKS, runChecks, type HealthReport } from '@prox-ops/operations/checks/runner';
+import { awaitHealthy, CHECKS, runChecks } from '@prox-ops/operations/checks/runner';
 import { kubernetesNodesCheck, nodesCheck } from '@prox-ops/operations/cluster/nodes';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
 import { planCluster } from '../../../config/plan';
@@ -20,6 +20,11 @@ import { readState } from '../../engine/state';
 import { stackConfig } from '../../stack/stackFile';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { type DiagnosedReport, withDiagnosis, withoutApi } from '../../features/verify/diagnosed';
+import type { Comparison } from '../../plan/drift/compare';
+import { diagnose } from '../../plan/drift/compareNow';
+import { causeLines } from '../../show/findings';
 
 /**
  * `prox-ops health`: runs the health checks that follow each replacement, once or until they pass. Its only change is a
@@ -38,8 +43,7 @@ export async function healthCommand(
   try {
     const report = await healthOf(stack, { wait: options.wait === true, probe: true, signal, node });
     if (signal.aborted) return ExitCode.interrupted;
-    const text = [checksText(report), ...(report.logs ?? []).map(logText)].join('\n\n');
-    sayResult(options, report, text);
+    sayResult(options, report, reportText(report));
     return report.ok ? ExitCode.ok : ExitCode.blocked;
   } catch (error) {
     if (signal.aborted) return ExitCode.interrupted;
@@ -60,7 +64,7 @@ export interface HealthOptions {
 }
 
 /** `node` and `logs` are only in the report of one node. */
-type Report = HealthReport & { node?: string; logs?: LogEnd[] };
+type Report = DiagnosedReport & { node?: string; logs?: LogEnd[] };
 
 export async function healthOf(stack: ReadableStack, options: HealthOptions = {}): Promise<Report> {
   const { node, wait = false, probe = false, signal = new AbortController().signal } = options;
@@ -90,10 +94,29 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
   const checks = [...builtIn, userVolumesCheck, ...ownChecks(context.settings)];
   const waiting = { signal, checks, report: warn, talos: new TalosCli(access.talosconfig) };
   const awaitIt = planned ? awaitHealthy : awaitRestored;
-  const report = await (wait ? awaitIt(context, waiting) : runChecks(context, checks));
+  const diagnosed = async (): Promise<Comparison> => {
+    const found = await diagnose(stack);
+    const isShown = (cause: Cause): boolean => [undefined, cause.node].includes(node) || !cause.node || cause.stopsApi;
+    return { ...found, causes: found.causes.filter(isShown) };
+  };
+  const before = await diagnosed();
+  if (wait) for (const line of causeLines(before.causes)) warn(line);
+  const checked = wait
+    ? await awaitIt(context, waiting)
+    : (withoutApi(checks, before) ?? (await runChecks(context, checks)));
+  const { causes } = wait && (before.causes.length > 0 || !checked.ok) ? await diagnosed() : before;
+  const report = withDiagnosis(checked, causes);
   if (!planned) return report;
-  const logs = report.ok ? [] : secrets.clean(await failingLogs(context, planned.name, planned.address));
-  return { ...report, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs };
+  const hasLogs = !causes.some((one) => one.node === node && one.isDown && ['host', 'power'].includes(one.layer));
+  // Its requests to Kubernetes are not repeated while that is down.
+  const reader = report.lacksApi ? await deps.connect({ ...access, down: true }, clock) : session;
+  const logs =
+    report.ok || !hasLogs ? [] : await failingLogs({ ...context, session: reader }, planned.name, planned.address);
+  return { ...report, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs: secrets.clean(logs) };
+}
+
+export function reportText(report: Report): string {
+  return [checksText(report), ...(report.logs ?? []).map(logText)].join('\n\n');
 }
 
 function logText({ source, lines, trouble }: LogEnd): string {

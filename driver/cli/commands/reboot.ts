@@ -1,6 +1,6 @@
 import { confirmed, requireTerminal } from '../ask';
 import type { ExitCode } from '../../run/exit';
-import { runningNode } from '../../rollout/node/runningNode';
+import { nodeInputs, runningNode } from '../../rollout/node/runningNode';
 import { refuseOwnNode } from '../../rollout/guards/ownNode';
 import { openToChange } from '../../engine/project';
 import { type RebootOptions, rebootNode } from '../../rollout/commands/reboot';
@@ -18,10 +18,12 @@ export async function rebootCommand(name: string, options: RebootCommandOptions)
   const project = projectFrom(options);
   const stack = await openToChange(project);
   if (options.set) overrideSettings(stack, settingsFrom(options.set));
-  // Refuses a node that cannot be rebooted, before the state is corrected.
-  await runningNode(stack, name);
+  // Refuses an unknown name.
+  await nodeInputs(stack, name);
   requireTerminal(options.yes);
   return inSession({ project, stack, command: 'reboot', arguments: [name], options }, async (session) => {
+    // Refuses a node that cannot be rebooted, before the state is corrected.
+    await runningNode(stack, name);
     await reconcileFirst(stack, session, options.yes);
     // The state now has the host to which the VM may have been migrated.
     return rebootNode({ stack, ...session }, await runningNode(stack, name), options, (question) =>

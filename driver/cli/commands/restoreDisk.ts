@@ -68,7 +68,7 @@ export async function disksOf(
       nodes.length > 0 ? `These nodes have one: ${nodes.map((one) => one.name).join(', ')}.` : 'No node has one.';
     throw new CommandError(`The stack file has no node ${name} with a data disk. ${others}`);
   }
-  const { vmId, dataDisks, found } = node;
+  const { vmId, host, dataDisks, found } = node;
   const chosen = dataDisks.filter((disk) => only === undefined || keyOf(disk) === only);
   if (chosen.length === 0)
     throw new CommandError(`--disk: expected ${dataDisks.map(keyOf).join(' or ')}, found ${only}.`);
@@ -76,19 +76,24 @@ export async function disksOf(
   const owner = ownerIn({ resources: () => resources });
   const entries = resources.filter(({ type }) => type === DATA_DISK_TYPE);
   const recorded = entries.map(({ outputs }) => plain(outputs) as { order: DataDiskOrder; volume: string });
-  // A backup that was restored over the node's VM is where that is, also if the stack file has its next host already.
-  const host = (from === vmId && recorded.find(({ order }) => order.node === name)?.order.host) || node.host;
   return chosen.map((disk) => {
-    const known = recorded.find(
-      ({ order }) => order.node === name && order.host === host && keyOf(order) === keyOf(disk),
-    );
+    const own = recorded.filter(({ order }) => order.node === name && keyOf(order) === keyOf(disk));
+    const known = own.find(({ order }) => order.host === host);
+    const [before] = own.map(({ order, volume }) => ({ host: order.host, known: volume }));
     if (known?.volume === '')
       throw new Blocked(
         `This command cannot exchange the data disk of ${name}, because its VM still owns it. Restore the backup over VM ${vmId} in Proxmox instead.`,
       );
     const order = { ...disk, cluster: config.cluster.name, owner, node: name, vmId, host, description: '' };
     const backup = config.proxmox.backupDataDisks === true;
-    return { ...order, from, vmName: found?.vmName ?? name, known: known?.volume, backup };
+    return {
+      ...order,
+      from,
+      vmName: found?.vmName ?? name,
+      known: known?.volume,
+      backup,
+      ...(!known && before?.known && { before }),
+    };
   });
 }
 

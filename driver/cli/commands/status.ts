@@ -21,21 +21,28 @@ import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { type Drift, isByHand } from '../../plan/drift/drift';
 import { editLines, rollLine, handFindings, unreadText } from '../../plan/drift/findings';
-import { warningLines } from '../../show/findings';
+import { causeLines, warningLines } from '../../show/findings';
 
 /** `prox-ops status`: shows the situation of the cluster, and how each node differs from the stack file. */
 export async function statusCommand(options: CommonOptions & ExitCodeFlag): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = readableStack(project);
-  const situation = await readSituation(stack);
-  const status = situation && !situation.answers ? undefined : await stackStatus(stack);
+  const { situation, status } = await readStatus(stack);
   const [backup, pause] = [await lastBackup(project).read(), await readPause(project)];
   const shown = situation && { kind: situation.kind, message: situationText(situation) };
+  const causes = status?.causes ?? situation?.causes ?? [];
   const config = status && (await stackConfig(stack));
   // Without windows, the advice to run `roll` says it all.
   const waiting = config?.rollout.windows.length ? await whyWaiting(project, config, status?.drifts ?? []) : undefined;
   if (options.json === true) {
-    const json = { ...statusJson(status ?? (await withoutAnswer(stack))), backup, pause, situation: shown, waiting };
+    const json = {
+      ...statusJson(status ?? (await withoutAnswer(stack))),
+      backup,
+      pause,
+      situation: shown,
+      causes,
+      waiting,
+    };
     process.stdout.write(`${JSON.stringify(json, null, 2)}\n`);
   } else {
     // Without a cluster that answers, the advice to save a backup could not be followed.
@@ -45,6 +52,14 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
   }
   if (!status) return ExitCode.error;
   return options.exitCode === true ? exitCodeOfStatus(status, situation) : ExitCode.ok;
+}
+
+/** `status` is undefined while the Kubernetes API does not answer. */
+export async function readStatus(
+  stack: ReadableStack,
+): Promise<{ situation: Situation | undefined; status: StackStatus | undefined }> {
+  const situation = await readSituation(stack);
+  return { situation, status: situation && !situation.answers ? undefined : await stackStatus(stack) };
 }
 
 /** The nodes of the stack file, for a cluster that cannot be asked. */
@@ -80,22 +95,21 @@ function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nod
 
 /** @param waiting why the edits have not been applied. */
 export function statusText(status: StackStatus, situation: Situation | undefined, waiting?: string): string {
-  const { nodes, state, drifts } = status;
-  const stopped = stoppedLines(drifts);
+  const { nodes, state, drifts, causes = [] } = status;
   const rows = nodes.map((node) => {
     const current = currentNode(node, state);
     const { name, role, release } = node;
     return [name, role, nodeText(current), current?.talos ?? '', release.talos, current?.kubelet ?? ''];
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
-  const isIdle = !situation && !state.lease?.holder && stopped.length === 0;
+  const isIdle = !situation && !state.lease?.holder && !causes.some(({ isDown }) => isDown);
   const next = isIdle && !drifts.every(isByHand) ? [rollLine(drifts)] : [];
-  const byHand = warningLines(handFindings(drifts.filter(({ of }) => of !== 'power')));
+  const byHand = warningLines(handFindings(drifts.filter(({ cause }) => !cause)));
   const rollout = situation ? situationText(situation) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];
   return [
     table,
-    ...stopped,
+    ...causeLines(causes),
     ...staleLines(status, situation),
     ...(waiting === undefined ? [] : [waiting]),
     ...next,
@@ -108,15 +122,19 @@ export function statusText(status: StackStatus, situation: Situation | undefined
 
 /** The edits that wait for a rollout, or that nothing differs. */
 function staleLines(status: StackStatus, situation: Situation | undefined): string[] {
-  const { drifts, unread, state } = status;
+  const { drifts, unread, state, causes = [] } = status;
   const unknown = unread.length > 0 ? [whyUnread(status)] : [];
   const edits = editLines(drifts).map((line) => `  ${line}`);
   if (edits.length > 0) return [...unknown, 'These nodes differ from the stack file:', ...edits];
   const isUnfinished = Boolean(state.lease?.inProgress.length) && situation?.kind !== 'host drained';
-  return isUnfinished || drifts.length + unread.length > 0 ? unknown : ['All nodes are up to date.'];
+  return isUnfinished || drifts.length + unread.length > 0 || causes.some(({ isDown }) => isDown)
+    ? unknown
+    : ['All nodes are up to date.'];
 }
 
-function whyUnread({ unread, proxmoxTrouble }: StackStatus): string {
+function whyUnread({ unread, proxmoxTrouble, causes = [] }: StackStatus): string {
+  const isExplained = (name: string): boolean => causes.some(({ node, layer }) => node === name || layer === 'proxmox');
+  if (unread.every(isExplained)) return unreadText(unread);
   if (proxmoxTrouble === undefined) return `${unreadText(unread)} To see why: ${proxOps('verify')}`;
   return `No VM could be compared with the stack file: ${ended(proxmoxTrouble)} To see what to do: ${proxOps('plan')}`;
 }

@@ -1,32 +1,44 @@
 import { resolve } from 'node:path';
-import { connect } from '@prox-ops/operations/clients/session';
-import { TalosCli } from '@prox-ops/operations/clients/talos';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { clusterChecks, runVerification } from '@prox-ops/operations/verify/verify';
 import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';
 import { ExitCode } from '../../run/exit';
 import { openStack } from '../../engine/project';
-import { compareNow } from '../../plan/drift/compareNow';
+import { diagnose } from '../../plan/drift/compareNow';
 import { expectedCluster } from '../../features/verify/expected';
 import { comparedChecks } from '../../features/verify/machines';
 import { checksText } from '../../show/checks';
 import { openWithConfig, type CommonOptions } from './options';
 import { keptBackup } from '../../features/backup/lastBackup';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { clusterPorts } from '../../engine/ports';
+import { type DiagnosedReport, withDiagnosis, withoutApi } from '../../features/verify/diagnosed';
+import { stackConfig } from '../../stack/stackFile';
 
 /** `prox-ops verify`: compares the cluster with the stack file and shows the source of each answer. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openStack);
-  const access = await clusterAccess(stack, config);
-  const session = await connect(access, realClock);
-  const directory = resolve(project.directory, config.rollout.snapshotDirectory);
-  const expected = { ...expectedCluster(config, access, directory), lastBackup: await keptBackup(project) };
-  const { stackFile, ...compared } = comparedChecks(config, () => compareNow(stack, 'all'));
-  const report = await runVerification({ session, access, settings: stepSettings(config), clock: realClock }, [
-    ...clusterChecks(expected, new TalosCli(access.talosconfig), compared),
-    stackFile,
-  ]);
+  const { project, stack } = await openWithConfig(options, openStack);
+  const report = await verificationOf(stack, await keptBackup(project));
   sayResult(options, report, checksText(report, true));
   return report.ok ? ExitCode.ok : ExitCode.blocked;
+}
+
+export async function verificationOf(
+  stack: Stack,
+  lastBackup: Awaited<ReturnType<typeof keptBackup>>,
+): Promise<DiagnosedReport> {
+  const config = await stackConfig(stack);
+  const { deps, clock, talos } = clusterPorts(stack);
+  const access = await clusterAccess(stack, config);
+  const session = await deps.connect(access, clock);
+  const directory = resolve(stack.workspace.workDir, config.rollout.snapshotDirectory);
+  const expected = { ...expectedCluster(config, access, directory), lastBackup };
+  const comparing = diagnose(stack, 'all');
+  // The checks that need the comparison report why it has failed.
+  const diagnosis = await comparing.catch(() => diagnose(stack));
+  const { stackFile, ...compared } = comparedChecks(config, () => comparing);
+  const checks = [...clusterChecks(expected, talos(access.talosconfig), compared), stackFile];
+  const context = { session, access, settings: stepSettings(config), clock };
+  return withoutApi(checks, diagnosis) ?? withDiagnosis(await runVerification(context, checks), diagnosis.causes);
 }

@@ -26,7 +26,8 @@ export async function checkSituation(
 ): Promise<void> {
   const row = REACTIONS[command];
   if (!row || !dependsOnSituation(command, options)) return;
-  const situation = await (row.fromState ? recordedSituation : readSituation)(stack).catch((error: unknown) => {
+  const reading = row.fromState ? recordedSituation(stack) : readSituation(stack, row.unreachable !== undefined);
+  const situation = await reading.catch((error: unknown) => {
     // The command would wait for that bucket once more. It meets every other problem, too, and reports it in its own words.
     if (error instanceof SilentBucket) throw error;
   });

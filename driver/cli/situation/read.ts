@@ -1,9 +1,8 @@
 import { existsSync } from 'node:fs';
-import type { ApiServers } from '@prox-ops/operations/clients/apiServers';
-import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { isHeld } from '@prox-ops/operations/preflight/lease';
-import { onError } from '@prox-ops/operations/runtime/errors';
+import { read, type Unknown, valueOf } from '@prox-ops/operations/runtime/read';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
@@ -17,6 +16,10 @@ import { RecordFile } from '../../features/rebuild/record';
 import { namesInProgress } from '../../rollout/common/namesInProgress';
 import { portsOr } from '../../stack/ports';
 import { stackConfig } from '../../stack/stackFile';
+import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import { apiTrouble } from '@prox-ops/operations/diagnosis/readFacts';
+import { diagnose } from '../../plan/drift/compareNow';
+import { causeLines } from '../../show/findings';
 
 export type SituationKind = 'not built' | 'destroyed' | 'off' | 'unreachable' | 'host drained' | 'half rolled';
 
@@ -25,30 +28,37 @@ export interface Situation {
   kind: SituationKind;
   /** A clause that can follow "because". */
   cause: string;
-  /** The command, without `prox-ops`, and the words that introduce it. */
-  next: [purpose: string, command: string];
+  /** The command, without `prox-ops`, and the words that introduce it. Absent: `causes` have the ways out. */
+  next?: [purpose: string, command: string];
+  /** Why the cluster is unreachable. */
+  causes?: Cause[];
   /** The Kubernetes API answers, so the nodes and the lease can be read. */
   answers?: true;
 }
 
-export const AFTER_DESTROY: Situation['next'] = ['To build it again, empty unless you add --snapshot FILE', 'rebuild'];
-
-/** An API server that refuses our credentials is running. The command reports that better than "unreachable" would. */
-const WRONG_CREDENTIALS = /certificate|answers 40[13]/;
+export const AFTER_DESTROY: NonNullable<Situation['next']> = [
+  'To build it again, empty unless you add --snapshot FILE',
+  'rebuild',
+];
 
 /** With a short timeout: after a power cut, someone waits for the answer. */
 const ports = portsOr({ proxmox: (endpoint: string, token: string) => new ProxmoxClient(endpoint, token, 5_000) });
 
 /**
  * Recognises the situation of the cluster. A running cluster costs two requests to Kubernetes, and none to Proxmox.
+ * @param explains false if the caller diagnoses an unreachable cluster itself.
  * @returns undefined if the cluster runs, also while another run is at work in it.
  * @throws CommandError if the stack file, the state or the credentials cannot be read.
  */
-export async function readSituation(stack: ReadableStack): Promise<Situation | undefined> {
+export async function readSituation(stack: ReadableStack, explains = true): Promise<Situation | undefined> {
   const [config, state] = await readStack(stack);
   if (!state.isBuilt()) return withoutCluster(stack, config, state);
   const { apiServers, kubernetes } = await connectCluster(stack, config);
-  const trouble = await apiTrouble(apiServers, config);
+  const { controlPlanes, first } = planCluster(config);
+  const trouble = await apiTrouble(
+    apiServers,
+    controlPlanes.map(({ address }) => address),
+  );
   if (trouble === undefined) {
     const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace);
     const { clock, deps } = clusterPorts(stack);
@@ -57,12 +67,10 @@ export async function readSituation(stack: ReadableStack): Promise<Situation | u
     const unfinished = isAtWork ? undefined : halfRolled(namesInProgress(lease, state.halfReplacedNodes()));
     return unfinished && { ...unfinished, answers: true };
   }
-  if (WRONG_CREDENTIALS.test(trouble)) return undefined;
   // The only control plane is off, or has no etcd, until its replacement is finished.
-  const { controlPlanes, first } = planCluster(config);
   const isReplaced = savedEtcd(stack, config) !== undefined || state.halfReplacedNodes().includes(first.name);
-  if (controlPlanes.length === 1 && isReplaced) return halfRolled([first.name]);
-  return withoutApi(stack, config, trouble);
+  if (controlPlanes.length === 1 && isReplaced && trouble.status === undefined) return halfRolled([first.name]);
+  return withoutApi(stack, config, trouble, explains);
 }
 
 /** The same from the state alone, without a request to the cluster or to Proxmox. */
@@ -72,12 +80,14 @@ export async function recordedSituation(stack: ReadableStack): Promise<Situation
 }
 
 /** @param running the command that runs. It is not advised to itself. */
-export function situationText({ cause, next }: Situation, running?: string): string {
-  return `${cause.charAt(0).toUpperCase()}${cause.slice(1)}.${next[1] === running ? '' : ` ${nextText({ next })}`}`;
+export function situationText(situation: Situation, running?: string): string {
+  const { cause, next } = situation;
+  const isRunning = next !== undefined && next[1] === running;
+  return `${cause.charAt(0).toUpperCase()}${cause.slice(1)}.${isRunning ? '' : ` ${nextText(situation)}`}`;
 }
 
-export function nextText({ next: [purpose, command] }: Pick<Situation, 'next'>): string {
-  return `${purpose}: ${proxOps(command)}`;
+export function nextText({ next, causes = [] }: Pick<Situation, 'next' | 'causes'>): string {
+  return next ? `${next[0]}: ${proxOps(next[1])}` : causeLines(causes).join('\n');
 }
 
 /** In a power cut, the key of sops may be out of reach. */
@@ -101,14 +111,6 @@ function withoutCluster(stack: ReadableStack, { cluster, nodes }: StackConfig, s
     : { kind: 'not built', cause: `${subject} is not built yet`, next: ['To build it', 'up'] };
 }
 
-/** Undefined if an API server is ready. The other requests of the client would retry for 40 seconds. */
-async function apiTrouble(apiServers: ApiServers, config: StackConfig): Promise<string | undefined> {
-  const atEndpoint = await apiServers.notReady();
-  if (atEndpoint === undefined) return undefined;
-  const each = await Promise.all(planCluster(config).controlPlanes.map(({ address }) => apiServers.notReady(address)));
-  return each.includes(undefined) ? undefined : atEndpoint;
-}
-
 function drainedHost(host: string, { inProgress }: RolloutLease): Situation {
   const isComplete = inProgress.every(({ step }) => step === 'shutdown');
   const nodes = inProgress.map(({ node }) => node);
@@ -126,37 +128,23 @@ function halfRolled(nodes: string[]): Situation | undefined {
   return { kind: 'half rolled', cause, next: ['To finish its work', 'roll'] };
 }
 
-/** Asks Proxmox why no API server answers. */
-async function withoutApi(stack: ReadableStack, config: StackConfig, trouble: string): Promise<Situation> {
+async function withoutApi(
+  stack: ReadableStack,
+  config: StackConfig,
+  trouble: Unknown,
+  explains: boolean,
+): Promise<Situation> {
   const subject = `the cluster ${config.cluster.name}`;
-  const unreachable = (why: string, next: Situation['next']): Situation => {
-    return { kind: 'unreachable', cause: `${subject} does not answer${why}`, next };
-  };
+  const cause = `${subject} ${trouble.status === undefined ? 'does not answer' : 'refuses the credentials'}`;
+  const client = ports(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await read(() => client.site());
   const { controlPlanes } = planCluster(config);
-  const vms = controlPlanes.filter(({ metal }) => !metal);
-  if (vms.length === 0) return unreachable(` (${trouble})`, ['Check the power and the network, and then run', 'start']);
-  const proxmox = ports(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  const site = await proxmox.site().catch(onError([ProxmoxError], (error) => error.message));
-  if (typeof site === 'string')
-    return unreachable(`, and Proxmox cannot be asked why (${site})`, [
-      'Check that the hosts are on and that this machine reaches them, and then run',
-      'start',
-    ]);
-  const guests = vms.flatMap(({ name, vmId }) =>
-    site.guests.filter(({ vmid }) => vmid === vmId).map((guest) => ({ ...guest, name })),
+  const mayBeOff = controlPlanes.every(({ vmId }) =>
+    valueOf(proxmox)?.guests.some((one) => one.vmid === vmId && !one.running),
   );
-  const offline = site.hosts.filter(({ name, online }) => !online && guests.some(({ host }) => host === name));
-  if (offline.length > 0)
-    return unreachable(`, and Proxmox shows ${named(offline.map(({ name }) => name))} as offline`, [
-      'Switch the hosts on, and then run',
-      'start',
-    ]);
-  const stopped = guests.filter(({ running }) => !running).map(({ name }) => name);
-  if (stopped.length === controlPlanes.length)
-    return { kind: 'off', cause: `${subject} is off`, next: ['To start it', 'start'] };
-  if (stopped.length > 0)
-    return unreachable(`, and Proxmox shows ${named(stopped)} as stopped`, ['To start all nodes', 'start']);
-  const gone = vms.filter(({ vmId }) => !guests.some(({ vmid }) => vmid === vmId)).map(({ name }) => name);
-  const why = gone.length > 0 ? `, and Proxmox has no VM for ${named(gone)}` : ', although its control planes run';
-  return unreachable(`${why} (${trouble})`, ['To see what fails', 'health']);
+  if (!explains && !mayBeOff) return { kind: 'unreachable', cause };
+  const { causes } = await diagnose(stack, 'causes', { kubernetes: trouble, proxmox });
+  return controlPlanes.every(({ name }) => firstCause(causes, name)?.kind === 'vm stopped')
+    ? { kind: 'off', cause: `${subject} is off`, next: ['To start it', 'start'] }
+    : { kind: 'unreachable', cause, causes };
 }

@@ -1,3 +1,4 @@
+import type { Command } from '@prox-ops/operations/diagnosis/gates';
 import { ExitCode } from '../../run/exit';
 import type { SituationKind } from './read';
 
@@ -9,7 +10,9 @@ import type { SituationKind } from './read';
  */
 type Reaction = 'notes' | 'refuses' | 'reports';
 
-interface Row extends Partial<Record<SituationKind, Reaction>> {
+interface Row extends Partial<Record<SituationKind, Reaction | undefined>> {
+  /** `refuseCauses` runs before it, for the nodes in its arguments. */
+  gate?: Command;
   /** The command calls `checkSituation` itself: then its event log, its metrics and its notifications have the refusal. */
   inRun?: true;
   /** It must not wait for the cluster, or does not need it. So only the state is read. */
@@ -21,13 +24,15 @@ interface Row extends Partial<Record<SituationKind, Reaction>> {
 }
 
 /*
- * Nothing is refused because the cluster is unreachable: the answer may only be late, and `up`, `roll`, `snapshot` and
+ * Only a cause can refuse a command while the cluster is unreachable: the answer may only be late, and `up`, `roll`, `snapshot` and
  * `backup` are how a broken API server is repaired or survived. Commands that change nodes decide about a half rolled
  * cluster themselves, because they continue their own interrupted work.
  */
 
 const NEEDS_API: Row = { 'not built': 'refuses', destroyed: 'refuses', off: 'refuses', unreachable: 'notes' };
 const CHANGES_NODES: Row = { ...NEEDS_API, 'host drained': 'refuses' };
+/** It names the causes itself. */
+const DIAGNOSES: Row = { unreachable: undefined };
 const NODES_OUT: Row = { 'host drained': 'notes', 'half rolled': 'notes' };
 const REPORTS: Row = { 'not built': 'reports', destroyed: 'reports', off: 'reports', unreachable: 'notes' };
 const IN_WORKFLOW: Row = { 'not built': 'notes', destroyed: 'notes', off: 'notes', unreachable: 'notes' };
@@ -47,11 +52,11 @@ export const REACTIONS: Record<string, Row> = {
 
   roll: { ...CHANGES_NODES, inRun: true },
   upgrade: { ...CHANGES_NODES, inRun: true },
-  reboot: CHANGES_NODES,
+  reboot: { ...CHANGES_NODES, ...DIAGNOSES, gate: 'reboot' },
   pause: ALWAYS,
   // It also cleans up after a build or a teardown that was killed.
-  abort: { ...CHANGES_NODES, inRun: true, 'not built': 'notes', destroyed: 'notes' },
-  rollback: { ...CHANGES_NODES, inRun: true },
+  abort: { ...CHANGES_NODES, ...DIAGNOSES, gate: 'abort', inRun: true, 'not built': 'notes', destroyed: 'notes' },
+  rollback: { ...CHANGES_NODES, ...DIAGNOSES, gate: 'rollback', inRun: true },
   // It shows the situation as a part of its output, and so does `status`.
   unlock: ALWAYS,
 
@@ -59,8 +64,8 @@ export const REACTIONS: Record<string, Row> = {
   // Without a cluster, the plan shows what would be built. A drained host and an unfinished node are its findings.
   plan: { ...REPORTS, 'not built': 'notes', destroyed: 'notes' },
   status: ALWAYS,
-  health: { ...REPORTS, ...NODES_OUT },
-  verify: { ...REPORTS, ...NODES_OUT },
+  health: { ...REPORTS, ...NODES_OUT, ...DIAGNOSES },
+  verify: { ...REPORTS, ...NODES_OUT, ...DIAGNOSES },
   // With --check, exit code 2 means that a version differs.
   versions: { ...NEEDS_API, ...NODES_OUT, exitCode: ExitCode.error, when: ({ offline }) => offline !== true },
   check: ALWAYS,
@@ -73,6 +78,7 @@ export const REACTIONS: Record<string, Row> = {
   'secrets check': ALWAYS,
   'secrets set': ALWAYS,
   'secrets rotate': { ...NEEDS_API, ...NODES_OUT, exitCode: ExitCode.blocked },
+  'secrets accept': { fromState: true, 'not built': 'refuses', destroyed: 'refuses' },
   'secrets import': ALWAYS,
 
   // An archive needs a snapshot of etcd. Talos takes one without Kubernetes, but not from a machine that is off.

@@ -6,6 +6,8 @@ import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/re
 import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { hostOf } from '../../../config/values/ip';
 import { Refused } from './dialog';
+import { publicName } from '@prox-ops/operations/clients/certificates';
+import { RENEW_ACME_CERTIFICATE, RENEW_OWN_CERTIFICATE } from '@prox-ops/operations/diagnosis/clusterRows';
 
 const TIMEOUT = 10_000;
 
@@ -39,13 +41,15 @@ export function readCertificate(endpoint: string): Promise<{ certificate: X509Ce
 export function certificateProblem(certificate: X509Certificate, endpoint: string, now: Date): string | undefined {
   const host = hostOf(endpoint);
   const matches = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
+  const isOwn = publicName(certificate.subjectAltName) === undefined;
   if (matches === undefined)
     return (
       `The certificate of ${endpoint} is for ${certificate.subjectAltName ?? certificate.subject}. ` +
-      'Use one of these names or addresses with --proxmox.'
+      'Use one of these names or addresses with --proxmox.' +
+      (isOwn ? ` If the host has got another address, run there: ${RENEW_OWN_CERTIFICATE}` : '')
     );
   if (new Date(certificate.validTo) < now)
-    return `The certificate of ${endpoint} expired on ${certificate.validTo}. Renew it on the host: pvecm updatecerts --force`;
+    return `The certificate of ${endpoint} expired on ${certificate.validTo}. Renew it on the host: ${isOwn ? RENEW_OWN_CERTIFICATE : RENEW_ACME_CERTIFICATE}`;
   return undefined;
 }
 
@@ -69,7 +73,7 @@ export async function certificateToTrust(client: ProxmoxClient, served: X509Cert
   // A self-signed certificate is its own authority.
   if (served.checkIssued(served)) return served.toString();
   const hosts = await client.get<ResourceRow[]>('/nodes');
-  const host = hosts.find(({ status }) => status === 'online');
+  const host = hosts.find(({ status }) => status === 'online') ?? hosts.find(({ status }) => status !== 'offline');
   const known = await client.get<{ pem?: string }[]>(`/nodes/${host?.node}/certificates/info`);
   const authority = known
     .flatMap(({ pem }) => (pem === undefined ? [] : [new X509Certificate(pem)]))

@@ -50,9 +50,6 @@ export interface LiveCluster {
 /** Without one of these, the preflight would report problems that do not exist. */
 const BASIC = /^(nodes|pods|namespaces|persistent\w+|(storageclasses|csinodes)\.storage\..*|\w+\.(apps|policy))$/;
 
-/** What a node's API server answers to a kubeconfig that was made for a proxy in front of it. */
-const OTHER_CREDENTIALS = /certificate|answers 40[13]/;
-
 class NoProxmox extends ProxmoxClient {
   override site(): Promise<never> {
     return Promise.reject(new Error('not asked'));
@@ -78,7 +75,8 @@ export async function readLiveCluster(clients: Clients, clock: Clock): Promise<L
   };
   const notReady = async (address?: string): Promise<string | undefined> => {
     const why = await clients.apiServers.notReady(address);
-    if (why === undefined || !OTHER_CREDENTIALS.test(why)) return why;
+    // The kubeconfig may have been made for a proxy in front of the API servers.
+    if (why === undefined || !(await clients.apiServers.refuses?.(address))) return why;
     gaps.push({ what: `The API server at ${address}`, why: `this kubeconfig is not for it: ${why}`, essential: false });
     return undefined;
   };

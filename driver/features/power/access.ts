@@ -94,7 +94,7 @@ export async function findTalosconfig(
 }
 
 /** Selects the context of the cluster. @param required false if the current context may be used instead. */
-function readTalosconfig(file: string, cluster: string, required: boolean): string {
+export function readTalosconfig(file: string, cluster: string, required: boolean): string {
   const wrong = (problem: string): CommandError =>
     new CommandError(`${file} ${problem}. To save the talosconfig of this cluster: ${proxOps('talosconfig FILE')}`);
   let text: string;

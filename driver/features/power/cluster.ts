@@ -7,11 +7,15 @@ import { settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
 import { stepOptions } from '../../rollout/node/procedureRun';
-import { Blocked, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import type { Session } from '../../run/session';
-import { refusalText } from '../../show/findings';
+import { blockerLines, refusalText } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
 import { changeAsUnit, type Unit } from './unit';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
+import { named } from '@prox-ops/operations/runtime/words';
+import { diagnoseIfPossible, warnOfCauses } from '../../rollout/guards/causes';
 
 /** A run that needs only the stack file and these credentials. Those that are not known are empty. */
 export interface PowerRun extends Pick<Session, 'log' | 'runId' | 'holder'> {
@@ -25,7 +29,11 @@ export interface PowerRun extends Pick<Session, 'log' | 'runId' | 'holder'> {
 export async function shutDownCluster(run: PowerRun, seconds: number): Promise<ExitCode> {
   const { method, unit } = await unitOf(run, 'shutdown', seconds);
   const { talosconfig } = run.access;
-  const findings = talosconfig === '' ? [] : await method.nextBoots(clusterPorts(run.stack).talos(talosconfig));
+  const [findings, causes] = await Promise.all([
+    talosconfig === '' ? [] : method.nextBoots(clusterPorts(run.stack).talos(talosconfig)),
+    causesWithin(run, Math.min(DIAGNOSIS, seconds / 20)),
+  ]);
+  warnOfCauses(run.log, causes.filter(outlastsStart));
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length > 0) throw new Blocked(refusalText(blockers));
   await changeAsUnit(run, unit, (one) => takeOutOfService([method], one));
@@ -44,9 +52,49 @@ export async function startCluster(run: PowerRun): Promise<ExitCode> {
   if (proxmoxToken === '' && proxmoxEndpoint !== '')
     throw new Blocked('No node was started, because there is no token for Proxmox. Set PROXMOX_VE_API_TOKEN.');
   const { method, unit } = await unitOf(run, 'start', 0);
+  await startAroundCauses(run, method);
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   run.log.emit({ type: 'notice', subject: clusterName, message: 'All nodes run, and the cluster is healthy.' });
   return ExitCode.ok;
+}
+
+/** Seconds that a shutdown waits for the diagnosis, at most. */
+const DIAGNOSIS = 5;
+
+/** Empty if they are not known in time. */
+async function causesWithin({ stack, built }: PowerRun, seconds: number): Promise<Cause[]> {
+  if (!built) return [];
+  const timer = new AbortController();
+  const late = clusterPorts(stack).clock.delay(seconds * 1000, timer.signal);
+  const found = await Promise.race([diagnoseIfPossible(stack), late]).catch(() => undefined);
+  timer.abort();
+  return found?.causes ?? [];
+}
+
+function outlastsStart({ way }: Cause): boolean {
+  return way.command?.[1] !== 'start';
+}
+
+/** Starts the other VMs if a node cannot start, and does not wait for a cluster that cannot become healthy. @throws CommandError. */
+async function startAroundCauses(run: PowerRun, method: ClusterPower): Promise<void> {
+  const causes = await causesWithin(run, 12 * DIAGNOSIS);
+  const nodes = causes.flatMap(({ node, isDown }) => (isDown ? (node ?? []) : []));
+  const findings = causeFindings(causes.filter(outlastsStart), { command: 'start', nodes });
+  const blockers = findings.filter(({ severity }) => severity === 'blocker');
+  warnOfCauses(
+    run.log,
+    [],
+    findings.filter((one) => !blockers.includes(one)),
+  );
+  if (blockers.length === 0) return;
+  const held = blockers.flatMap(({ node }) => node ?? []);
+  if (causes.every(({ kind, node = '' }) => kind !== 'vm stopped' || held.includes(node)))
+    throw new Blocked(refusalText(blockers));
+  const result = await method.startVms(held).then(() => 'The other VMs run now.', messageOf);
+  throw new CommandError(
+    [result, ...blockerLines(`The start of ${named([...new Set(held)])}`, blockers)].join('\n'),
+    ExitCode.outOfService,
+  );
 }
 
 async function unitOf(

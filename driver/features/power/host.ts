@@ -29,6 +29,8 @@ import { changeAsUnit, type Unit } from './unit';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { permitting } from '../../plan/permissions';
+import { listsOf } from '@prox-ops/operations/preflight/symptoms';
+import { diagnose } from '../../plan/drift/compareNow';
 
 /** Reads the cluster, and changes nothing. @throws CommandError for an unknown host. */
 export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan> {
@@ -40,12 +42,16 @@ export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan
   const request = preflightRequest({ nodes: [], prepare: [] }, config);
   const planned = planCluster(config).nodes.map(targetOf);
   const built = (await readState(stack)).builtNodes().toSorted(replacementOrder);
-  const plan = planHostDrain(snapshot, {
-    ...request,
-    host,
-    nodes: built.map((node) => planned.find((one) => isSameMachine(one, node)) ?? node),
-    gone: (holder) => deps.processes.gone(holder),
-  });
+  const { causes } = await diagnose(stack, 'causes', listsOf(snapshot));
+  const plan = planHostDrain(
+    { ...snapshot, causes },
+    {
+      ...request,
+      host,
+      nodes: built.map((node) => planned.find((one) => isSameMachine(one, node)) ?? node),
+      gone: (holder) => deps.processes.gone(holder),
+    },
+  );
   if (plan.findings.some(({ topic }) => topic === 'lock' || topic === 'reachability')) return plan;
   const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
   return { ...plan, findings: [...plan.findings, ...(await cephBeforeHostDrain(proxmox, host, request.settings))] };

@@ -5,10 +5,12 @@ import type { ComparedChecks } from '@prox-ops/operations/verify/verify';
 import { extensionsOf } from '../../../config/nodes/variants';
 import { type NodePlan, planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import type { Comparison } from '../../plan/drift/compare';
+import type { Comparison as Whole } from '../../plan/drift/compare';
 import type { Drift } from '../../plan/drift/drift';
 import { editLines, handFindings, unreadText } from '../../plan/drift/findings';
 import { liveSchematic, type Sides } from '../../plan/drift/sides';
+
+type Comparison = Pick<Whole, 'drifts' | 'sides' | 'unread'>;
 
 /** A check that shows a part of the comparison. */
 interface Part extends Pick<Check, 'id' | 'describe' | 'how'> {

@@ -17,8 +17,9 @@ import { clonesByHand } from './clones';
 import { detaching, disksByHand } from './disks';
 import { type Drift, driftOf } from './drift';
 import { type Live, liveSchematic, type Sides } from './sides';
-import { powerOf, vmByHand } from './vmState';
-import { command, keeping } from './ways';
+import { vmByHand } from './vmState';
+import { command } from '@prox-ops/operations/runtime/ways';
+import { keeping } from './ways';
 
 /*
  * A change by hand is something that a machine has, while neither the state nor the stack file does. Someone may have had a
@@ -66,7 +67,6 @@ export function changesByHand(sources: HandSources, sides: Sides): Drift[] {
     ...clonesByHand(sides),
     ...vmByHand(sides),
     ...ofDisks,
-    ...powerOf(sources.config, sides),
   ];
 }
 

@@ -6,7 +6,7 @@ import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { hasAddress, liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { type Drift, driftBy } from './drift';
 import type { Readers, Recorded, Sides } from './sides';
-import { onHost } from './ways';
+import { onHost } from '@prox-ops/operations/runtime/ways';
 import { marksIn } from '@prox-ops/operations/clients/proxmox/mark';
 
 /*

@@ -2,24 +2,28 @@ import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import type { ClusterState } from '@prox-ops/operations/node/status';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { type Facts, guestOf, isPaused, type NodeFacts, nodeOf } from '@prox-ops/operations/diagnosis/facts';
+import { type NodeState, nodeState } from '@prox-ops/operations/node/status';
+import { valueOf } from '@prox-ops/operations/runtime/read';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { secrets } from '../../run/secretFilter';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { planCluster } from '../../../config/plan';
-import type { StackConfig } from '../../../config/schema';
 import { proxmoxToken } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
 import { nestedSecrets } from '../../engine/stackSecrets';
-import { HEALTH_GATE_TYPE, type StackState } from '../../engine/state';
+import { HEALTH_GATE_TYPE } from '../../engine/state';
 import { compareImage, readImage } from '../machines/image';
 import { configurationsOf } from '../machines/render';
 import { removedNodes } from '../renamedNodes';
 import type { MachineDifference } from '../rollPlan';
 import { builtSchematic } from '../../engine/schematics';
 import { changesByHand, hasOtherImage, hasOtherSettings } from './byHand';
-import { type Drift, inOrderOfAdvice } from './drift';
+import type { Drift } from './drift';
+import { type Known, readClusterFacts } from './facts';
+import { withDiagnosis } from './outages';
 import { editsOf } from './edits';
 import { hostPartsByHand } from './hostParts';
 import { readLive } from './readLive';
@@ -29,6 +33,9 @@ import { ownerIn } from '../../engine/owner';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
+  facts: Facts;
+  /** What is wrong, in the order in which it is put right. */
+  causes: Cause[];
   /** Of the nodes that have joined, by name. They have secrets. */
   sides: Map<string, Sides>;
   drifts: Drift[];
@@ -43,37 +50,32 @@ export interface WithValues {
   values: () => MachineDifference[];
 }
 
-type Reading = { all: Sides[] } & Pick<Comparison, 'proxmoxTrouble'>;
-
-interface Known {
-  config: StackConfig;
-  state: StackState;
-  cluster: Pick<ClusterState, 'nodes' | 'lease'>;
-}
-
 /**
- * Changes nothing, and needs no preview.
- * @param what `by hand`: the caller has a preview, which shows the edits of the stack file.
+ * - `by hand`: the caller has a preview, which shows the edits of the stack file.
+ * - `causes`: the machines are not compared, and nothing is decrypted.
  */
+export type Depth = 'all' | 'by hand' | 'causes';
+
+type Joined = Omit<Sides, 'live' | 'isOut'>;
+
+/** Changes nothing, and needs neither a preview nor the Kubernetes API. */
 export async function compareCluster(
   stack: ReadableStack,
   known: Known,
-  what: 'all' | 'by hand',
+  what: Depth,
 ): Promise<Comparison & WithValues> {
   const { config, state } = known;
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
-  const plaintexts = await nestedSecrets(stack);
+  const plaintexts = what === 'causes' ? new Map<string, string>() : await nestedSecrets(stack);
   const configurationOf = configurationsOf(stack, config, state, plaintexts);
   const rendered = new Map<string, string | undefined>();
-  const render = async ({ wanted, recorded }: Pick<Sides, 'wanted' | 'recorded'>): Promise<void> => {
+  const render = async ({ wanted, recorded }: Joined): Promise<void> => {
     if (recorded.configuration && !wanted.found?.keepConfiguration)
       rendered.set(wanted.name, await configurationOf(wanted.name, recorded.release));
   };
   const joined = joinedNodes(known);
-  const reading = readSides(stack, known, joined, what === 'by hand');
-  const [{ all, proxmoxTrouble }, ofHosts] = await Promise.all([
-    reading,
-    what === 'all' && hasProxmox(config) ? ofHostParts(stack, known, reading) : [],
+  const [{ all, read, ofHosts, proxmoxTrouble }] = await Promise.all([
+    readSides(stack, known, joined, what),
     what === 'all' && fewAtOnce(joined, render),
   ]);
   const found = await fewAtOnce(all, async (sides): Promise<Drift[]> => {
@@ -92,63 +94,74 @@ export async function compareCluster(
     const edits = what === 'all' ? editsOf(known, sides, next) : [];
     return [...edits.filter((edit) => !byHand.some((one) => isAbout(one, edit))), ...byHand];
   });
-  const ofNodes = [...found.flat(), ...(what === 'all' ? membership(known) : [])];
-  const drifts = secrets.clean(inOrderOfAdvice([...ofNodes, ...ofHosts]));
-  const isDown = (name: string): boolean => drifts.some(({ node, of }) => node === name && of === 'power');
+  const changes = secrets.clean([...found.flat(), ...(what === 'all' ? membership(known) : [])]);
+  const compared = all.filter(({ isOut }) => !isOut).map(({ wanted }) => wanted.name);
+  // The preflight of a plan has its own findings about the hosts.
+  const { facts, causes, drifts } = withDiagnosis(read, { changes, ofHosts, shown: what === 'all' }, compared);
+  const isOff = (name: string): boolean => drifts.some(({ node, of }) => node === name && of === 'power');
   const unread = all
-    .filter((one) => !one.isOut && !isDown(one.wanted.name) && !isRead(one))
+    .filter((one) => !one.isOut && !isOff(one.wanted.name) && !isRead(one))
     .map(({ wanted }) => wanted.name);
   const values = (): MachineDifference[] =>
     secrets.clean(
       all.flatMap((one) => editedValues(one, rendered.get(one.wanted.name), drifts, [...plaintexts.values()])),
     );
-  return { sides: new Map(all.map((sides) => [sides.wanted.name, sides])), drifts, unread, proxmoxTrouble, values };
+  const sides = new Map(all.map((one) => [one.wanted.name, one]));
+  return { facts, causes, sides, drifts, unread, proxmoxTrouble, values };
 }
 
-async function ofHostParts(
-  stack: ReadableStack,
-  { config, state }: Known,
-  reading: Promise<Reading>,
-): Promise<Drift[]> {
-  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  return hostPartsByHand(proxmox, state, reading);
-}
-
-function joinedNodes({ config, state, cluster }: Known): Omit<Sides, 'live'>[] {
-  const out = new Set([...(cluster.lease?.inProgress ?? []).map(({ node }) => node), ...state.halfReplacedNodes()]);
+function joinedNodes({ config, state }: Known): Joined[] {
   return planCluster(config).nodes.flatMap((wanted) => {
     const recorded = recordedOf(state, wanted.name);
-    return recorded ? [{ wanted, recorded, isOut: out.has(wanted.name) }] : [];
+    return recorded ? [{ wanted, recorded }] : [];
   });
 }
 
-async function readSides(
-  stack: ReadableStack,
-  { config, state, cluster }: Known,
-  joined: Omit<Sides, 'live'>[],
-  onlyReady: boolean,
-): Promise<Reading> {
+type Reading = { read: Facts; all: Sides[]; ofHosts: Drift[] } & Pick<Comparison, 'proxmoxTrouble'>;
+
+async function readSides(stack: ReadableStack, known: Known, joined: Joined[], what: Depth): Promise<Reading> {
+  const { config, state } = known;
   const ports = clusterPorts(stack);
   const proxmox = ports.proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  const listed = hasProxmox(config)
-    ? await proxmox.list().catch(onError([ProxmoxError], ({ message }) => message))
-    : [];
+  const [read, listed] = await Promise.all([
+    readClusterFacts(stack, known),
+    hasProxmox(config) ? proxmox.list().catch(onError([ProxmoxError], ({ message }) => message)) : [],
+  ]);
   const [rows, proxmoxTrouble] = typeof listed === 'string' ? [undefined, listed] : [listed, undefined];
+  const site = valueOf(read.proxmox);
   const readers = {
     talos: ports.talos(String(state.outputs()['talosconfig'])),
     proxmox,
+    site,
     rows,
     ownIds: [...state.builtNodes(), ...planCluster(config).nodes].map(({ vmId }) => vmId),
-    onlyReady,
     cluster: config.cluster.name,
     owner: ownerIn(state),
   };
-  const nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
-  const all = await fewAtOnce(joined, async (one) => ({
-    ...one,
-    live: await readLive(readers, one.recorded, nodes.get(one.wanted.name)),
-  }));
-  return { all, proxmoxTrouble };
+  const all = await fewAtOnce(joined, async (one): Promise<Sides> => {
+    const facts = read.nodes.find(({ member }) => member.name === one.wanted.name)!;
+    const node = nodeOf(read, facts.member);
+    const current = node && nodeState(node);
+    const live = await readLive(readers, one.recorded, current, whyUnasked(read, facts, current, what));
+    const isOut = read.lease?.inProgress.some((out) => out.node === one.wanted.name) === true;
+    return { ...one, live, isOut: isOut || state.halfReplacedNodes().includes(one.wanted.name) };
+  });
+  const hasStopped = all.some(({ live }) => live.row?.status === 'stopped');
+  const ofHosts = site && (what === 'all' || hasStopped) ? await hostPartsByHand(proxmox, state, site, all) : [];
+  return { read, all, ofHosts: secrets.clean(ofHosts), proxmoxTrouble };
+}
+
+function whyUnasked(
+  facts: Facts,
+  { member, vm, machine }: NodeFacts,
+  node: NodeState | undefined,
+  what: Depth,
+): string | undefined {
+  if (what === 'causes') return 'it was not asked';
+  if (guestOf(facts, member)?.running === false && vm !== undefined) return 'its VM is stopped';
+  if (isPaused(valueOf(vm))) return 'its VM is paused';
+  if (node?.ready || (what === 'all' && (machine?.machine === 'ours' || member.isOut))) return undefined;
+  return machine?.machine === 'silent' ? machine.why : 'the node is not Ready';
 }
 
 function isRead({ recorded, live }: Sides): boolean {

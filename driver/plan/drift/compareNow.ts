@@ -1,13 +1,34 @@
-import { readNodes } from '@prox-ops/operations/node/status';
-import type { Stack } from '@pulumi/pulumi/automation';
+import type { Lists } from '@prox-ops/operations/diagnosis/facts';
+import { listNodes } from '@prox-ops/operations/diagnosis/readFacts';
 import { connectKubernetes } from '../../engine/access';
+import type { ReadableStack } from '../../engine/directRead';
 import { readState } from '../../engine/state';
 import { stackConfig } from '../../stack/stackFile';
-import { compareCluster, type Comparison } from './compare';
+import { compareCluster, type Comparison, type Depth, type WithValues } from './compare';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { clusterPorts } from '../../engine/ports';
+import { CommandError } from '../../run/exit';
 
-/** `compareCluster` for a caller that has read nothing yet. @throws Error if the Kubernetes API does not answer. */
-export async function compareNow(stack: Stack, what: 'all' | 'by hand'): Promise<Comparison> {
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
-  const cluster = await readNodes(await connectKubernetes(stack, config), config.rollout);
-  return compareCluster(stack, { config, state, cluster }, what);
+/** `compareCluster` for a caller that needs the Kubernetes API, and waits for it. @throws Error if it does not answer. */
+export async function compareNow(stack: ReadableStack, what: Depth): Promise<Comparison & WithValues> {
+  const config = await stackConfig(stack);
+  return diagnose(stack, what, await listNodes(await connectKubernetes(stack, config), config.rollout.leaseNamespace));
+}
+
+/** The same within seconds, whatever is down. @throws CommandError without the stack file, the state or the credentials. */
+export async function diagnose(
+  stack: ReadableStack,
+  what: Depth = 'causes',
+  lists: Partial<Lists> = {},
+): Promise<Comparison & WithValues> {
+  const [config, state] = await Promise.all([
+    // In a power cut, the key of sops may be out of reach.
+    stackConfig(stack, { runsSops: what !== 'causes' }),
+    readState(stack),
+    // Without it, Proxmox and Kubernetes can still be asked.
+    clusterPorts(stack)
+      .provideTalosctl()
+      .catch(onError([CommandError], () => undefined)),
+  ]);
+  return compareCluster(stack, { config, state, lists }, what);
 }

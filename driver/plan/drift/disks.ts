@@ -23,7 +23,8 @@ import { oneLine } from '../machines/shown';
 import { type Drift, driftBy } from './drift';
 import type { LiveDisk } from './liveDisks';
 import type { Sides } from './sides';
-import { command, inTurn, keeping, onHost } from './ways';
+import { command, inTurn, onHost } from '@prox-ops/operations/runtime/ways';
+import { keeping } from './ways';
 
 /** What was done to the disks of a node and to their holders. No way out deletes a disk. */
 export function disksByHand(config: StackConfig, sides: Sides): Drift[] {

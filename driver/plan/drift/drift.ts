@@ -1,4 +1,4 @@
-import type { Ways } from '@prox-ops/operations/runtime/finding';
+import type { Finding, Ways } from '@prox-ops/operations/runtime/finding';
 import { type ActionId, ACTIONS } from './actions';
 
 /** One thing in which a node is not what the stack file describes. It has no secret. */
@@ -17,6 +17,8 @@ export interface Drift {
   message?: string;
   /** Only for a change that was made outside of prox-ops. `roll` applies all others, and undoes none of these unasked. */
   ways?: Ways;
+  /** Only if it is one of the causes of the diagnosis. */
+  cause?: Finding['cause'];
 }
 
 export function isByHand(drift: Drift): drift is Drift & { ways: Ways } {
@@ -33,30 +35,27 @@ export function driftBy(
   return { ...about, text: `${about.setting} changed in Proxmox`, action, message, ways };
 }
 
-/** In the order in which their ways out work. A VM is not started before it is whole again. */
-export function inOrderOfAdvice(drifts: Drift[]): Drift[] {
-  const lacksDisk = (node: string): boolean =>
-    drifts.some((one) => one.node === node && one.action === 'remove-data-disk');
-  // `restore-disk` refuses a VM with snapshots.
-  const isFirst = ({ node, action }: Drift): boolean =>
-    action !== undefined && (ACTIONS[action].beforeStart === true || (action === 'snapshot' && lacksDisk(node)));
-  const isBlocking = ({ action }: Drift): boolean => action !== undefined && ACTIONS[action].outcome === 'blocks';
+/** Whether it must be put right before its VM is started. @param all of the cluster. */
+export function comesBeforeStart({ node, action, ways }: Drift, all: Drift[]): boolean {
   // No node is drained while another one is down.
-  const drains = ({ ways }: Drift): boolean => ways?.undo.command?.[1] === 'reboot';
-  // Other ways out may need a storage, or a new VM and so its template.
+  if (action === undefined || ways?.undo.command?.[1] === 'reboot') return false;
+  // `restore-disk` refuses a VM with snapshots.
+  const lacksDisk = (): boolean => all.some((one) => one.node === node && one.action === 'remove-data-disk');
+  return ACTIONS[action].beforeStart === true || (action === 'snapshot' && lacksDisk());
+}
+
+/** In the order in which their ways out work. Others may need a storage, or a new VM and so its template. */
+export function inOrder(drifts: Drift[]): Drift[] {
+  const isBlocking = ({ action }: Drift): boolean => action !== undefined && ACTIONS[action].outcome === 'blocks';
   const rank = (one: Drift): number =>
     [
       one.of === 'site' && isBlocking(one),
-      isFirst(one) && !drains(one),
+      comesBeforeStart(one, drifts),
       one.of === 'power',
       isBlocking(one),
       true,
     ].indexOf(true);
-  const advised = drifts.map((drift) => {
-    const before = drift.of === 'power' && drifts.find((one) => one.node === drift.node && isFirst(one))?.ways;
-    return before ? { ...drift, ways: { undo: before.keep ?? before.undo } } : drift;
-  });
-  return advised.toSorted((left, right) => rank(left) - rank(right));
+  return drifts.toSorted((left, right) => rank(left) - rank(right));
 }
 
 const LABELS: Record<string, string> = { talos: 'Talos', kubernetes: 'Kubernetes' };

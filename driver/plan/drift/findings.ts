@@ -12,14 +12,14 @@ const SETTING_LOST = 'setting-lost';
 
 /** A change by hand with its ways out. @param isInTheWay the rollout would undo it, or cannot drain a node meanwhile. */
 export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): Finding {
-  const { node, of, setting: object, found = 'none', wanted: expected = 'none', ways } = drift;
+  const { node, of, setting: object, found = 'none', wanted: expected = 'none', ways, cause } = drift;
   const advice = [ways.keep?.text, ways.undo.text].filter(Boolean).join('\n');
   const message =
-    isInTheWay && of !== 'power' && drift.message === undefined
+    isInTheWay && drift.message === undefined
       ? `The rollout would undo a change that was made outside of prox-ops: ${hasText(drift)}.`
       : messageOf(drift);
   const topic = of === 'release' ? 'version' : drift.action ? 'proxmox' : 'node';
-  const details = { topic, node, object, expected, found, message, advice, ways } as const;
+  const details = { topic, node, object, expected, found, message, advice, ways, ...(cause && { cause }) } as const;
   const code = drift.action && ACTIONS[drift.action].code;
   if (code) return (isInTheWay ? blocker : warning)(code, details);
   if (of === 'configuration') return warning(SETTING_LOST, details);
@@ -27,9 +27,8 @@ export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): 
 }
 
 function messageOf(drift: Drift): string {
-  const { node, of, found, wanted, text } = drift;
+  const { node, of, found, wanted } = drift;
   if (drift.message !== undefined) return drift.message;
-  if (of === 'power') return `${node} is down, because ${text}.`;
   if (of === 'host')
     return `The VM of ${node} was migrated from ${wanted} to ${found}. It stays there, but a new VM would be created on ${wanted}.`;
   return `${hasText(drift)}. That was changed outside of prox-ops.`;

@@ -7,7 +7,7 @@ import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { type Difference, methodOf, needing, ofKind, type Size } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { objects } from '../machines/documents';
-import { mapping } from '../../../config/reading/values';
+import { isMapping, mapping } from '../../../config/reading/values';
 import type { Change } from '../../engine/changes';
 import { VM_TYPE } from '../../engine/state';
 import { type PlannedNode, releaseOf } from '../rollPlan';
@@ -138,12 +138,20 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
   const hasAlready = (property: string): boolean => {
     const next = plannedOptions({ ...applied, [property]: after[property] });
     const edited = vmDifferences(plannedOptions(applied), next).map(({ setting }) => setting);
-    return edited.length > 0 && !vmDifferences(options, next).some(({ setting }) => edited.includes(setting));
+    const isKnown = edited.length > 0 || hasOnlyOtherDefaults(property);
+    return isKnown && !vmDifferences(options, next).some(({ setting }) => edited.includes(setting));
   };
-  const inPlace = ofKind(node.differences, 'vm').filter(({ method }) => method === 'restart' || method === 'apply');
+  // Another release of the provider adds other defaults to the same arguments.
+  const hasOnlyOtherDefaults = (property: string): boolean =>
+    !isDeepStrictEqual(applied[property], after[property]) &&
+    isDeepStrictEqual(mapping(withoutDefaults(applied))[property], mapping(withoutDefaults(after))[property]);
   // A larger disk still needs its reboot, and the state has the paths of the disks.
-  const had = [...new Set(inPlace.map(({ path }) => propertyOf(path)))].filter(
-    (one) => one !== 'disks' && !waiting.includes(one) && hasAlready(one),
+  const mayHave = ofKind(node.differences, 'vm').filter(
+    ({ method, path }) =>
+      hasOnlyOtherDefaults(propertyOf(path)) || (['restart', 'apply'].includes(method) && propertyOf(path) !== 'disks'),
+  );
+  const had = [...new Set(mayHave.map(({ path }) => propertyOf(path)))].filter(
+    (one) => !waiting.includes(one) && hasAlready(one),
   );
   const liveVm = Object.fromEntries(had.map((property) => [property, after[property]]));
   const differences = node.differences.filter((one) => one.kind !== 'vm' || !had.includes(propertyOf(one.path)));
@@ -160,6 +168,15 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
     differences.push({ kind: 'vm', path: `${property}.${key}`, method: 'restart', sizes });
   }
   return isDeepStrictEqual(liveVm, {}) ? node : { ...node, differences, liveVm };
+}
+
+/** The arguments of the program. Each block of a VM's inputs lists the keys that the provider has added. */
+function withoutDefaults(inputs: unknown): unknown {
+  if (Array.isArray(inputs)) return inputs.map(withoutDefaults);
+  if (!isMapping(inputs)) return inputs;
+  const added = ['__defaults', inputs['__defaults']].flat();
+  const given = Object.entries(inputs).filter(([key]) => !added.includes(key));
+  return Object.fromEntries(given.map(([key, value]) => [key, withoutDefaults(value)]));
 }
 
 /** Another storage needs a new VM, unless the system disk is already on it. */

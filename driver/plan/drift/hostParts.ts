@@ -13,9 +13,9 @@ import { type StackState, VM_TYPE } from '../../engine/state';
 import type { ActionId } from './actions';
 import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
-import { command, onHost } from './ways';
+import { command, onHost } from '@prox-ops/operations/runtime/ways';
 
-type Proxmox = Pick<ProxmoxClient, 'site' | 'writer'>;
+type Proxmox = Pick<ProxmoxClient, 'writer'>;
 
 /**
  * What was done to the templates, storages, bridges and mappings that the nodes use. The preflight of a plan asks the same
@@ -24,12 +24,12 @@ type Proxmox = Pick<ProxmoxClient, 'site' | 'writer'>;
 export async function hostPartsByHand(
   proxmox: Proxmox,
   state: Pick<StackState, 'resources'>,
-  sides: Promise<{ all: Sides[] }>,
+  site: ProxmoxSite,
+  all: Sides[],
 ): Promise<Drift[]> {
-  const read = await Promise.all([proxmox.site(), readStorageEntries(proxmox.writer)]).catch(unreadable);
-  if (!read) return [];
-  const [site, storages] = read;
-  const nodes = (await sides).all.filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
+  const storages = await readStorageEntries(proxmox.writer).catch(unreadable);
+  if (!storages) return [];
+  const nodes = all.filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
   const templates = state.resources().filter(({ type, inputs }) => type === VM_TYPE && inputs['template'] === true);
   const ofTemplates = templates.map(async ({ inputs }) => {
     const template = { vmId: Number(inputs['vmId']), name: String(inputs['name']), host: String(inputs['nodeName']) };

@@ -11,13 +11,15 @@ import { SIZES } from './byHand';
 import type { Comparison } from './compare';
 import { type Drift, isByHand } from './drift';
 import { handFinding } from './findings';
-import { REGISTRATION } from './vmState';
+import { REGISTRATION } from './outages';
 import { firstOn } from './ways';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { type Change, isTouched } from '../../engine/changes';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../../engine/state';
 import { unanswered } from '../unanswered';
+
+type Compared = Pick<Comparison, 'drifts' | 'sides' | 'unread'> & Partial<Pick<Comparison, 'causes'>>;
 
 /** Whether the user has asked a rollout to undo this change by hand. */
 export function isAcceptedLoss({ rollout }: StackConfig, { node, of, setting }: Drift): boolean {
@@ -32,7 +34,7 @@ export function isAcceptedLoss({ rollout }: StackConfig, { node, of, setting }: 
  */
 export function findingsOfPlan(
   config: StackConfig,
-  machines: Comparison,
+  machines: Compared,
   changes: PlannedNode[],
   updated: Change[],
 ): Finding[] {
@@ -62,6 +64,7 @@ export function findingsOfPlan(
     if (own.length === 0 && changes.every(keepsVm) && failsWhileDown(updated, drift)) return handFinding(drift, true);
     // Once Kubernetes has noticed it, the preflight has its own blocker.
     const isUnnoticed =
+      drift.cause?.kind !== 'host silent' &&
       (isUnregistered || sides.get(node)?.live.isReady === true) &&
       !config.rollout.acceptMissing?.includes(nodeSubject(node));
     return handFinding(
@@ -76,6 +79,18 @@ export function findingsOfPlan(
       ...updated.filter(isTouchedMachine).map(({ node }) => node),
     ]),
   ];
+}
+
+/** What a node would lose if a command without a plan gave it a new VM. Its release changes anyway. */
+export function lostWithVm(config: StackConfig, { drifts }: Comparison, node: PlannedNode): Finding[] {
+  const isLost = (drift: Drift): boolean =>
+    ['image', 'configuration', 'hardware'].includes(drift.of)
+      ? !isAcceptedLoss(config, drift)
+      : blocksDeletion([node], drift);
+  return drifts
+    .filter(isByHand)
+    .filter((drift) => drift.node === node.name && isLost(drift))
+    .map((drift) => ({ ...handFinding(drift, true), severity: 'blocker' }));
 }
 
 /** The row of the action decides. A node that leaves its data disk behind needs nothing of that disk. */
@@ -122,17 +137,14 @@ function isTouchedMachine(change: Change): boolean {
 /** No one knows what these nodes have got by hand. One that is not Ready has its own findings, and must stay replaceable. */
 function unreadFindings(
   config: StackConfig,
-  { unread, sides }: Comparison,
+  { unread, sides, causes }: Compared,
   changed: (string | undefined)[],
 ): Finding[] {
   return unread.flatMap((node) => {
     const { isReady, image, vmTrouble } = sides.get(node)?.live ?? {};
     const why = vmTrouble ?? (image && 'trouble' in image && !image.hasNone ? image.trouble : undefined);
     if (!isReady || why === undefined) return [];
-    const finding = unanswered(config, node, 'what was changed outside of prox-ops', why);
-    if (changed.includes(node) || finding.severity === 'warning') return finding;
-    const remedy = `plan again later to compare ${node}. This run does not change it`;
-    return { ...finding, severity: 'warning' as const, remedy };
+    return unanswered({ config, causes }, node, 'what was changed outside of prox-ops', why, changed.includes(node));
   });
 }
 

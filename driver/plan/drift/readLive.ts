@@ -8,12 +8,15 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import { readVm } from './readVm';
 import type { Live, Readers, Recorded } from './sides';
 
-/** Changes nothing. */
-export async function readLive(readers: Readers, recorded: Recorded, node: NodeState | undefined): Promise<Live> {
+/** Changes nothing. @param unasked why its machine is not asked. A request to a silent one takes until its time limit. */
+export async function readLive(
+  readers: Readers,
+  recorded: Recorded,
+  node: NodeState | undefined,
+  unasked?: string,
+): Promise<Live> {
   const [machine, vm]: [Live, Live] = await Promise.all([
-    node?.ready || !readers.onlyReady
-      ? readMachine(readers, recorded)
-      : { image: { trouble: 'the node is not Ready' } },
+    unasked === undefined ? readMachine(readers, recorded) : { image: { trouble: unasked } },
     recorded.node.metal
       ? {}
       : readVm(readers, recorded).catch(onError([ProxmoxError], ({ message }) => ({ vmTrouble: message }))),
@@ -22,7 +25,6 @@ export async function readLive(readers: Readers, recorded: Recorded, node: NodeS
   const runs = vm.row === null || vm.isHostRemoved ? undefined : node;
   return {
     isReady: node?.ready,
-    ...(!node && { isUnregistered: true }),
     talos: runs?.talos || undefined,
     kubelet: runs?.kubelet || undefined,
     ...machine,

@@ -1,8 +1,7 @@
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
-import { guestPath, read, readConfig, readSnapshotNames } from '@prox-ops/operations/clients/proxmox/reads';
+import { readConfig, readSnapshotNames } from '@prox-ops/operations/clients/proxmox/reads';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { TalosError } from '@prox-ops/operations/clients/talos';
 import { findSpareVm, freeUnusedKey, spareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
@@ -26,12 +25,11 @@ export async function readVm(readers: Readers, recorded: Recorded): Promise<Live
 }
 
 async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
-  const { proxmox, rows, cluster } = readers;
+  const { proxmox, rows, cluster, site } = readers;
   const { node } = recorded;
   if (!rows) return { vmTrouble: 'Proxmox did not list its VMs' };
   const row = rows.find(({ vmid }) => vmid === node.vmId) ?? null;
   if (row?.status === undefined) {
-    const site = await proxmox.site().catch(onError([ProxmoxError], () => undefined));
     // Without a quorum, Proxmox may list only the host that answers.
     const isHostRemoved = site?.quorate === true && !site.hosts.some(({ name }) => name === (row?.node ?? node.host));
     if (row !== null || isHostRemoved) return { row, isHostRemoved };
@@ -59,43 +57,13 @@ async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
   }
   const options = config && liveOptions(config, vm.vmid);
   const found = { row: { ...row, node: vm.host }, config, options };
-  const [running, storage, power] = await Promise.all([
+  const [running, storage] = await Promise.all([
     options && row.status === 'running' ? proxmox.runningConfig(vm).then((now) => liveOptions(now, vm.vmid)) : options,
     readStorage(readers, rows, recorded, found).catch(
       onError([ProxmoxError], ({ message }) => ({ vmTrouble: message })),
     ),
-    readPower(readers, recorded, found.row),
   ]);
-  return { ...found, running, ...storage, ...power };
-}
-
-const RESETS: Record<string, Live['wasReset']> = { qmrestore: 'restore', qmrollback: 'rollback' };
-
-async function readPower(readers: Readers, { node }: Recorded, row: ProxmoxRow): Promise<Live> {
-  const { proxmox, talos } = readers;
-  if (row.status !== 'running') return { wasReset: await resetSince('qmstart', readers, row) };
-  const [{ qmpstatus }, reset] = await Promise.all([
-    read<{ qmpstatus?: string }>(proxmox.writer, `${guestPath(row)}/status/current`),
-    node.role === 'controlplane' ? resetSince('qmdestroy', readers, row) : undefined,
-  ]);
-  // With luck, a member with old data catches up.
-  const lacksEtcd =
-    reset &&
-    (await talos.etcdStatus(node.address).then(
-      () => false,
-      onError([TalosError], () => true),
-    ));
-  return { guestState: qmpstatus, ...(lacksEtcd && { wasReset: reset }) };
-}
-
-/** Whether a VM has got older disks since its last task of this type. Undefined also if Proxmox does not list its tasks. */
-async function resetSince(since: string, { proxmox }: Readers, row: ProxmoxRow): Promise<Live['wasReset']> {
-  const path = `/nodes/${row.node}/tasks?vmid=${row.vmid}&limit=50`;
-  const tasks = await read<{ type: string; status?: string }[]>(proxmox.writer, path).catch(
-    onError([ProxmoxError], () => []),
-  );
-  const done = tasks.filter(({ status = '' }) => /^(OK|WARNINGS)/.test(status));
-  return RESETS[done.find(({ type }) => type === since || type in RESETS)?.type ?? ''];
+  return { ...found, running, ...storage };
 }
 
 async function readStorage(

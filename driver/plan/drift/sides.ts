@@ -13,6 +13,7 @@ import { appliedConfiguration } from '../machines/compare';
 import { appliedVm, inputsOf, isRefreshed } from '../../engine/appliedVm';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 
 /** What the last update has given a node. The configuration is a secret. */
 export interface Recorded {
@@ -30,8 +31,6 @@ export interface Recorded {
 /** What Kubernetes, Talos and Proxmox report about a node. What they did not report is undefined. */
 export interface Live {
   isReady?: boolean | undefined;
-  /** Kubernetes has no Node with its name. */
-  isUnregistered?: true;
   talos?: string | undefined;
   kubelet?: string | undefined;
   image?: Schematics[string];
@@ -56,10 +55,6 @@ export interface Live {
   ifOurs?: string;
   /** See `readClones`. */
   clones?: ProxmoxRow[];
-  /** What QEMU says about a VM that Proxmox lists as running. */
-  guestState?: string | undefined;
-  /** It has got older disks, and is still off. Or it is a control plane whose etcd does not run on them. */
-  wasReset?: 'restore' | 'rollback' | undefined;
   /** Only if its data disks have holders, like `snapshots`. */
   disks?: LiveDisk[];
   snapshots?: string[];
@@ -79,8 +74,9 @@ export interface Sides {
 }
 
 export interface Readers {
-  talos: Pick<TalosCli, 'extensions' | 'machineConfigurations' | 'etcdStatus'>;
-  proxmox: Pick<ProxmoxClient, 'vm' | 'runningConfig' | 'site' | 'writer'>;
+  talos: Pick<TalosCli, 'extensions' | 'machineConfigurations'>;
+  proxmox: Pick<ProxmoxClient, 'vm' | 'runningConfig' | 'writer'>;
+  site?: ProxmoxSite | undefined;
   /** The name of the cluster. */
   cluster: string;
   /** See `ownerHash`. */
@@ -89,8 +85,6 @@ export interface Readers {
   rows: ProxmoxRow[] | undefined;
   /** The VM ids of all nodes. */
   ownIds: number[];
-  /** Do not ask the machine of a node that is not Ready: the request may take until its time limit. */
-  onlyReady: boolean;
 }
 
 /** Undefined for a node that has never joined. */

@@ -1,14 +1,10 @@
 import { holderId } from '@prox-ops/operations/dataDisk/holder';
 import type { WayOut } from '@prox-ops/operations/runtime/finding';
-import { howToForgetHost } from '@prox-ops/operations/preflight/proxmox';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import type { StackConfig } from '../../../config/schema';
 import type { ActionId } from './actions';
 import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
-import { command, inTurn, onHost } from './ways';
-import { DEAD_HOST } from '@prox-ops/operations/runtime/runbooks';
+import { command, inTurn, onHost } from '@prox-ops/operations/runtime/ways';
 import { ownUnused } from './disks';
 
 /** No data disk has this slot, so no holder has the id that follows from it. */
@@ -86,66 +82,3 @@ function fromTemplate(sides: Sides, host: string): WayOut {
     command('give the node a new VM', 'roll', '--replace', name),
   );
 }
-
-/** Why a node is down. The stack file cannot keep a node off, so there is only one way out. */
-export function powerOf(config: StackConfig, sides: Sides): Drift[] {
-  const ofVm = powerOfVm(config, sides);
-  const { wanted, live } = sides;
-  if (ofVm.length > 0 || !live.isUnregistered || live.stranger !== undefined) return ofVm;
-  const about = { node: wanted.name, of: 'power', setting: REGISTRATION, found: 'none', wanted: 'present' } as const;
-  const undo = command('let its kubelet register it again', 'start');
-  return [{ ...about, text: 'its Node was deleted from Kubernetes', ways: { undo } }];
-}
-
-/** The setting of a node whose machine may run, but that Kubernetes does not know. */
-export const REGISTRATION = 'registration';
-
-function powerOfVm(config: StackConfig, { wanted, recorded, live }: Sides): Drift[] {
-  const { name: node, role } = wanted;
-  const { row, guestState = 'running', wasReset } = live;
-  const { vmId } = recorded.node;
-  const down = (action: ActionId, found: string, text: string, undo: WayOut): Drift[] => [
-    { node, of: 'power', setting: 'power', found, wanted: 'running', text, action, ways: { undo } },
-  ];
-  if (row === undefined || live.stranger !== undefined) return [];
-  if (live.isHostRemoved) {
-    const { host } = recorded.node;
-    const text = `its host ${row?.node ?? host} was removed from the Proxmox cluster`;
-    if (row)
-      return down('host-remove', 'unknown', `${text}, which still keeps its VM id`, {
-        text: howToForgetHost(row.node),
-      });
-    const another = { text: `Set nodes.${node}.host to another host. Then run: ${proxOps('roll')}` };
-    return down(
-      'host-remove',
-      'deleted',
-      text,
-      wanted.host === host ? another : command(`create it on ${wanted.host}`, 'roll'),
-    );
-  }
-  const replace = ['roll', '--replace', node];
-  if (row === null)
-    return down('delete', 'deleted', `its VM ${vmId} does not exist`, command('create it again', ...replace));
-  if (row.status === undefined)
-    return down('host-shutdown', 'unknown', `its host ${row.node} is offline`, {
-      text: `Switch that host on. If it never returns: ${DEAD_HOST}`,
-    });
-  const state = row.status === 'running' ? guestState : row.status;
-  if (PAUSED.includes(state)) {
-    const purpose = state === 'io-error' ? 'resume it once its storage has room and works' : 'resume it';
-    const text = `its VM ${vmId} is paused${state === 'paused' ? '' : ` (${state})`}`;
-    return down('pause', 'paused', text, onHost(purpose, row.node, ['qm', 'resume', vmId]));
-  }
-  if (live.config?.lock === 'suspended' && state === 'stopped')
-    return down('hibernate', state, `its VM ${vmId} hibernates`, onHost('wake it', row.node, ['qm', 'start', vmId]));
-  const reset = `its VM ${vmId} was ${wasReset === 'restore' ? 'restored from a backup' : 'rolled back to a snapshot'}`;
-  const hasOthers = Object.values(config.nodes).filter((one) => one.role === 'controlplane').length > 1;
-  // A member that has forgotten what it had confirmed cannot follow the others.
-  if (wasReset && role === 'controlplane' && hasOthers)
-    return down(wasReset, state, reset, command('give it a new VM, because its copy of etcd is too old', ...replace));
-  if (state !== 'stopped') return [];
-  return down(wasReset ?? 'stop', state, wasReset ? reset : `its VM ${vmId} is stopped`, command('start it', 'start'));
-}
-
-/** States of QEMU in which the guest does not run, although Proxmox lists the VM as running. */
-const PAUSED = ['paused', 'suspended', 'io-error'];

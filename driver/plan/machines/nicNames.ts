@@ -23,11 +23,13 @@ import { macsOf } from './compare';
 import { mainDocument } from './documents';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { unanswered } from '../unanswered';
+import type { Cause as Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 
 const { blocker, warning } = findingsAbout('node');
 
 export interface NicSources {
   config: StackConfig;
+  causes?: Diagnosed[] | undefined;
   state: Pick<StackState, 'ofNode'>;
   proxmox: Pick<ProxmoxClient, 'vm'>;
   talos: Pick<TalosCli, 'links' | 'specs' | 'version' | 'machineConfiguration'>;
@@ -61,8 +63,7 @@ export async function renamedNics(sources: NicSources, planned: NodePlan, change
   const gone = await goneNames(sources, node, change).catch(
     onError([TalosError, UnexpectedOutput, ProxmoxError], ({ message }) => message),
   );
-  if (typeof gone === 'string')
-    return [unanswered(sources.config, node.name, 'whether a NIC would lose its name', gone)];
+  if (typeof gone === 'string') return unanswered(sources, node.name, 'whether a NIC would lose its name', gone);
   if (gone.size === 0) return [];
   const texts = await textsOf(sources, node, change);
   return [...gone].flatMap(([name, { because, toKeep }]): Finding[] => {

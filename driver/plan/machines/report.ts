@@ -104,7 +104,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     report.findings.push(...renamed.map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)));
     const failure = compared.unread ?? compared.unreadVm;
     if (failure !== undefined && isReady && mayBlock)
-      report.findings.push(unanswered(config, node, 'which settings would be lost', failure));
+      report.findings.push(...unanswered(context, node, 'which settings would be lost', failure));
     // The machine of a node that an earlier run has left out of service may be gone already.
     else if (compared.unread !== undefined && !isOut && !entries.some(({ isVmGone }) => isVmGone))
       report.findings.push(unread(node, compared.unread));
@@ -135,7 +135,7 @@ function unread(node: string, found: string): Finding {
 async function sourcesOf(
   stack: ReadableStack,
   { prepare }: ComparedPlan,
-  { config, state }: RolloutContext,
+  { config, state, causes }: RolloutContext,
 ): Promise<Sources & NicSources> {
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const plaintexts = await nestedSecrets(stack);
@@ -146,5 +146,5 @@ async function sourcesOf(
   };
   const proxmox = await proxmoxOf(stack, config);
   const kubernetes: NicSources['kubernetes'] = () => connectKubernetes(stack, config);
-  return { config, state, proxmox, talos, kubernetes, nextConfiguration, encrypted: [...plaintexts.values()] };
+  return { config, state, causes, proxmox, talos, kubernetes, nextConfiguration, encrypted: [...plaintexts.values()] };
 }

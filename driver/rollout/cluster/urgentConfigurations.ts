@@ -1,5 +1,6 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
-import { valueOf, type Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import { type Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import { valueOf } from '@prox-ops/operations/runtime/read';
 import { sameName } from '@prox-ops/operations/storage/linstor/rules';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Change } from '../../engine/changes';

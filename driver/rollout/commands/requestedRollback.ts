@@ -37,6 +37,9 @@ import { permitting } from '../../plan/permissions';
 import { doubtText } from '../../engine/halfMade';
 import { askAboutNodes, deletionFindings, givenUpIn } from '../../plan/deletions';
 import { noteGivenUp } from '../../stack/settings';
+import { diagnose } from '../../plan/drift/compareNow';
+import { lostWithVm } from '../../plan/drift/inTheWay';
+import { warnOfCauses } from '../guards/causes';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
@@ -142,6 +145,16 @@ async function methodFor(
     const { prepare } = templatesOf(plan);
     const inProgress = namesInProgress(await tryReadLease(stack), state.halfReplacedNodes());
     refuse(await actionBlockers(stack, { nodes: [back], prepare }, way.config, inProgress));
+    // Without the Kubernetes API, this may be the only way to get it back.
+    const machines = await diagnose(stack, 'by hand');
+    const lost = lostWithVm(config, machines, back);
+    if ('value' in machines.facts.kubernetes) refuse(lost);
+    else
+      warnOfCauses(
+        options.log,
+        [],
+        lost.map((one) => ({ ...one, severity: 'warning' })),
+      );
     const method = new Replacement(permitted(options, permitting([name], 'delete')), back);
     return { method, from: node.from ?? '', needsTemplates: prepare.length > 0 };
   }

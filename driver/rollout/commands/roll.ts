@@ -46,6 +46,7 @@ import { markVms } from '../../engine/repairs/marks';
 import { givenUpIn, givesUpMore } from '../../plan/deletions';
 import { noteGivenUp } from '../../stack/settings';
 import { finishLateJoins } from '../common/lateJoins';
+import { warnOfCauses } from '../guards/causes';
 
 /** `began`: the time limit counts from there, also if the run plans again. */
 type Request = RollOptions & { began: number };
@@ -198,8 +199,7 @@ async function endIfDone({ options, context, plan, halfMade }: Planning): Ending
   const others = pending.length > 0 ? plan.prepare : [...plan.prepare, ...plan.remaining];
   plan.components = await plannedComponents(options.stack, { ...plan, nodes: pending }, context);
   if (interrupted || nodes.length + refused.length + others.length + plan.components.length > 0) return undefined;
-  const { byHand: warnings = [] } = plan;
-  if (warnings.length > 0) options.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+  warnOfCauses(options.log, context.causes, plan.byHand);
   const result: Result = { outcome: 'nothing to do', exitCode: ExitCode.ok };
   await cleanUpAfterCrash(options, context.config, result);
   return result;

@@ -7,11 +7,14 @@ import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { type ClusterState, readNodes } from '@prox-ops/operations/node/status';
+import type { Lists } from '@prox-ops/operations/diagnosis/facts';
+import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
+import { listNodes } from '@prox-ops/operations/diagnosis/readFacts';
 import { connectKubernetes } from '../../engine/access';
 import { readState } from '../../engine/state';
 import { actionBlockers } from '../../plan/actionNeeds';
-import { compareCluster, type Comparison } from '../../plan/drift/compare';
+import type { Comparison } from '../../plan/drift/compare';
+import { diagnose } from '../../plan/drift/compareNow';
 import { apiRestart } from '../../plan/apiRestart';
 import { kubeletRestarts, restartingKubelets } from '../../plan/kubeletRestarts';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
@@ -79,7 +82,14 @@ export async function planUp(
   refuse(
     await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease), halfMade),
   );
+  const causes = causeFindings(
+    machines?.causes ?? [],
+    { command: 'up', nodes: nodes.map(({ name }) => name) },
+    plan.byHand,
+  );
+  refuse(causes.filter(({ severity }) => severity === 'blocker'));
   const warnings = [
+    ...causes,
     ...ofPods,
     ...apiRestart(nodes, planCluster(config).controlPlanes.length),
     ...(await pauses(stack, config, plan)),
@@ -112,9 +122,10 @@ export function withoutBegun(plan: RollPlan, { adopted }: StackConfig): RollPlan
 
 /** Undefined if the Kubernetes API does not answer: the new settings may be the cure. */
 async function machinesOf(stack: ChangeOptions['stack'], config: StackConfig): Promise<Comparison | undefined> {
-  const read = async (): Promise<ClusterState> => readNodes(await connectKubernetes(stack, config), config.rollout);
-  const cluster = await read().catch(() => undefined);
-  return cluster && compareCluster(stack, { config, state: await readState(stack), cluster }, 'by hand');
+  const read = async (): Promise<Lists> =>
+    listNodes(await connectKubernetes(stack, config), config.rollout.leaseNamespace);
+  const lists = await read().catch(() => undefined);
+  return lists && diagnose(stack, 'by hand', lists);
 }
 
 /** A disk can grow now, and the node can boot later. */

@@ -9,6 +9,7 @@ import { stackConfig } from '../../stack/stackFile';
 import type { ChangeOptions } from './update';
 import type { StateEntry } from '../../engine/deployment';
 import { setInState } from '../../engine/stateChange';
+import { messageOf } from '../../run/exit';
 
 /*
  * An update also stores what a preview does not show, such as the dependencies and the hooks of each resource. So an empty
@@ -39,7 +40,10 @@ export async function isUpToDate(run: Run, changes: Change[] = []): Promise<bool
 export type SkipUpdate = (recorded: ChangeOptions['awaitingUpdate']) => Promise<boolean>;
 
 /** Call it before the first change of a run. @param changes all resources of its preview. */
-export async function prepareSkip(run: Run, changes: Change[] = []): Promise<SkipUpdate> {
+export async function prepareSkip(
+  run: Run & Pick<ChangeOptions, 'log' | 'signal'>,
+  changes: Change[] = [],
+): Promise<SkipUpdate> {
   const provider = changes.find(getsOtherSettings);
   const others = changes.filter((one) => one !== provider && !(staysTheSame(one) && keepsInputs(one)));
   const maySkip =
@@ -49,14 +53,13 @@ export async function prepareSkip(run: Run, changes: Change[] = []): Promise<Ski
     (await readNote(run)).includes(await digestOfProgram(run));
   return async (recorded) => {
     if (!maySkip || !others.every(({ node = '' }) => recorded?.get(node)?.isComplete === true)) return false;
-    // After a failure, the update does the same.
-    return (
-      !provider ||
-      recordSettings(run, provider).then(
-        () => true,
-        () => false,
-      )
-    );
+    try {
+      if (provider) await recordSettings(run, provider);
+      return true;
+    } catch (error) {
+      run.log.progress(`Pulumi has to record the settings, which takes longer: ${messageOf(error)}`);
+      return false;
+    }
   };
 }
 
@@ -83,13 +86,16 @@ function editedInputs({ before = {}, after = {} }: Change): Record<string, unkno
   return Object.fromEntries(keys.map((key) => [key, after[key]]));
 }
 
-function recordSettings({ stack }: Run, provider: Change): Promise<void> {
+function recordSettings(
+  { stack, log, signal }: Pick<ChangeOptions, 'stack' | 'log' | 'signal'>,
+  provider: Change,
+): Promise<void> {
   const edited = editedInputs(provider);
   const withEdits = (entry: StateEntry): StateEntry =>
     entry.urn === provider.urn
       ? { ...entry, inputs: { ...entry.inputs, ...edited }, outputs: { ...entry.outputs, ...edited } }
       : entry;
-  return setInState(stack, { report: () => undefined }, (entries) => Promise.resolve(entries.map(withEdits)));
+  return setInState(stack, { report: log.reconciled, signal }, (entries) => Promise.resolve(entries.map(withEdits)));
 }
 
 function isNewConfiguration({ type, ops, paths = [], before, after, hasOtherOptions }: Change): boolean {

@@ -13,6 +13,8 @@ import { Blocked, type CommandError } from '../../run/exit';
 import type { ChangeOptions } from '../common/update';
 import { refusalText } from '../../show/findings';
 import { hasProxmox } from '../../../config/nodes/metal';
+import { proxmoxCause } from '@prox-ops/operations/diagnosis/causes';
+import { unknownOf } from '@prox-ops/operations/runtime/read';
 
 /**
  * Checks and logs what the plan will meet, before anything is changed.
@@ -71,25 +73,8 @@ export function refuse(findings: Finding[], more = ''): void {
 
 /** Exported for its test. */
 export function noAccess(error: ProxmoxError, token: string, endpoint: string): CommandError {
-  const failed = (what: string, next: string) =>
-    new Blocked(`${what} (${error.message}). Nothing was changed.\nNext: ${next}`);
-  if (error.status === 401)
-    return failed(
-      `${endpoint} does not accept the API token ${token.split('=')[0] ?? ''}`,
-      'correct PROXMOX_VE_API_TOKEN, or the secret prox-ops:proxmoxToken',
-    );
-  if (/not yet valid|has expired/.test(error.message))
-    return failed(
-      `The certificate of ${endpoint} is not valid at ${new Date().toISOString()}`,
-      'correct the clock of this machine; or renew the certificate on that host: pvecm updatecerts --force',
-    );
-  if (/certificate/.test(error.message))
-    return failed(
-      `The certificate of ${endpoint} is not trusted`,
-      'set proxmox.certificate in the stack file to the text of /etc/pve/pve-root-ca.pem',
-    );
-  return failed(
-    `Proxmox cannot be reached at ${endpoint}`,
-    'check that host, or correct proxmox.endpoint in the stack file',
+  const { message, way } = proxmoxCause(unknownOf(error))!;
+  return new Blocked(
+    `${message} Its address is ${endpoint}, and the token is ${token.split('=')[0] ?? ''}. Nothing was changed.\nNext: ${way.text}`,
   );
 }

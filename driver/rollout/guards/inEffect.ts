@@ -25,8 +25,8 @@ export async function whyNotDone(
   if (!found) return undefined;
   const unread = found.unread.filter((name) => nodes.some((node) => node.name === name));
   if (unread.length > 0) unchecked(unreadText(unread));
-  for (const { node, of, text, ways } of found.drifts)
-    if (of === 'power' && ways) log.notice(node, `It is still down, because ${text}. ${ways.undo.text}`);
+  for (const { node, of, message, ways } of found.drifts)
+    if (of === 'power' && ways) log.notice(node, `${message} ${ways.undo.text}`);
   const missing = found.drifts.filter((drift) => nodes.some((node) => wasPlanned(drift, node, plan)));
   if (missing.length === 0) return undefined;
   return [

@@ -21,7 +21,7 @@ import { runningNode } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';
 import { toRestore } from '../../plan/permissions';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
-import { lacksVm } from '../../plan/goneNodes';
+import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 
 export { namesInProgress };
 

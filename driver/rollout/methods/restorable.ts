@@ -20,7 +20,7 @@ import { ChangeSet } from '../../engine/changes';
 import { preview, type UpdateOptions } from '../../engine/engine';
 import { currentSchematicId } from '../../engine/schematics';
 import { CONFIGURATION_TYPE, DATA_DISK_TYPE, readState } from '../../engine/state';
-import { lacksVm } from '../../plan/goneNodes';
+import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { proxmoxOf } from '../../plan/rolloutContext';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { siblingUrn } from '../../run/urn';

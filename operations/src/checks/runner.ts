@@ -79,18 +79,18 @@ export async function runChecks(
 }
 
 async function runOne(check: Check, ctx: CheckContext, late: Promise<string>): Promise<CheckResult> {
-  const failed = (found: string): CheckResult =>
+  const failed = (found: string): ReturnType<typeof fail> =>
     fail(check.describe, found, `The check '${check.id}' could not finish: ${ended(found)}`);
   try {
     const result = await Promise.race([check.run(ctx), late]);
-    return typeof result === 'string' ? failed(result) : result;
+    return typeof result === 'string' ? { ...failed(result), isLate: true } : result;
   } catch (error) {
     if (error instanceof LeaseLost) throw error;
     return failed(messageOf(error));
   }
 }
 
-function summarise(checks: CheckReport[]): HealthReport {
+export function summarise(checks: CheckReport[]): HealthReport {
   const total = checks.filter(({ result }) => result.outcome !== 'skipped').length;
   const passed = checks.filter(({ result }) => result.outcome === 'pass').length;
   const wrong = checks.flatMap(({ id, result }) => (result.outcome === 'fail' ? [`${id}: ${result.found}`] : []));

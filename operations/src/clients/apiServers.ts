@@ -6,14 +6,13 @@ import type { TalosCli } from './talos.js';
 export interface ApiServers {
   /** Why the API server of this control plane is not ready; undefined if it is. Without an address: that of the VIP. */
   notReady(address?: string): Promise<string | undefined>;
+  /** Whether that API server runs, but its credentials and ours do not fit. */
+  refuses?(address?: string): Promise<boolean>;
   /** Whether this control plane has the VIP now. */
   holdsVip(address: string): Promise<boolean>;
 }
 
-type Probe = Pick<KubernetesClient, 'notReady'>;
-
-/** What an API server answers to a kubeconfig that was made for a proxy in front of it. */
-const OTHER_CREDENTIALS = /certificate|answers 401/;
+type Probe = Pick<KubernetesClient, 'readiness'>;
 
 export function apiServerUrl(address: string): string {
   return `https://${address.includes(':') ? `[${address}]` : address}:6443`;
@@ -29,13 +28,15 @@ export function apiServersOf(
   admin: () => Promise<string>,
   asAdmin?: (kubeconfig: string) => Probe,
 ): ApiServers {
+  const ask = async (address?: string): ReturnType<Probe['readiness']> => {
+    if (address === undefined) return client.readiness();
+    const answer = await client.readiness(apiServerUrl(address));
+    // The kubeconfig may have been made for a proxy in front of the API servers.
+    return asAdmin && answer.isRefused ? asAdmin(await admin()).readiness(apiServerUrl(address)) : answer;
+  };
   return {
-    notReady: async (address) => {
-      if (address === undefined) return client.notReady();
-      const why = await client.notReady(apiServerUrl(address));
-      if (!asAdmin || !OTHER_CREDENTIALS.test(why ?? '')) return why;
-      return asAdmin(await admin()).notReady(apiServerUrl(address));
-    },
+    notReady: async (address) => (await ask(address)).why,
+    refuses: async (address) => (await ask(address)).isRefused === true,
     holdsVip: async (address) => {
       const { hostname } = new URL(readKubeconfig(await admin()).getCurrentCluster()?.server ?? '');
       const vip = hostname.replace(/^\[|\]$/g, '');

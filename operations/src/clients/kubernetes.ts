@@ -10,6 +10,7 @@ import { readKubeconfig, type Kubeconfig } from './kubeconfig.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { assertPermitted, type ApiPath, type Verb } from './permissions.js';
 import { openPort } from './portForward.js';
+import { certificateTrouble } from './certificates.js';
 
 export type Query = Record<string, string | number>;
 
@@ -71,7 +72,7 @@ const METHODS: Record<Verb, string> = {
 };
 
 /** The parts of the Kubernetes API that we use. The types of the paths come from the table of permissions. */
-export type Kubernetes = Omit<KubernetesClient, 'notReady'>;
+export type Kubernetes = Omit<KubernetesClient, 'notReady' | 'readiness'>;
 
 /** Keeps its connections open for further requests. */
 export class KubernetesClient {
@@ -179,16 +180,23 @@ export class KubernetesClient {
   }
 
   /** Why this one API server is not ready; undefined if it is. Every authenticated user has this permission. */
-  async notReady(url = this.server.href): Promise<string | undefined> {
+  async notReady(url?: string): Promise<string | undefined> {
+    return (await this.readiness(url)).why;
+  }
+
+  /** The same, and whether the server runs, but does not accept our credentials, or we do not accept its certificate. */
+  async readiness(url = this.server.href): Promise<{ why?: string; isRefused?: boolean }> {
     const server = new URL(url);
     try {
       const options = await this.options(server, 'GET', '/readyz', {});
       const { status, text } = await exchange(this.request, options, undefined, READY_TIMEOUT, true);
-      if (status === 200) return undefined;
+      if (status === 200) return {};
       const failing = [...text.matchAll(/^\[-\](\S+)/gm)].map(([, check]) => check);
-      return failing.length > 0 ? `not ready: ${failing.join(', ')}` : `/readyz answers ${status}`;
+      const why = failing.length > 0 ? `not ready: ${failing.join(', ')}` : `/readyz answers ${status}`;
+      return { why, isRefused: status === 401 || status === 403 };
     } catch (error) {
-      return `no answer from ${server.host}: ${messageOf(error)}`;
+      const why = `no answer from ${server.host}: ${messageOf(error)}`;
+      return { why, isRefused: certificateTrouble(error) !== undefined };
     }
   }
 

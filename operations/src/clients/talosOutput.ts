@@ -35,6 +35,9 @@ export interface EtcdStatus {
   /** Minor versions, like `3.6`: of the member's program, and of its data. etcd 3.5 does not report the second. */
   version?: string;
   storageVersion?: string;
+  /** Bytes of its database, and of those in use. talosctl rounds both to two or three digits. */
+  size?: number;
+  used?: number;
 }
 
 /** A network interface, physical or not. */
@@ -288,6 +291,7 @@ export function parseEtcdStatus(text: string): EtcdStatus | undefined {
   const [row] = parseTable(text, columns);
   if (!row) return undefined;
   const [version, storageVersion] = ['PROTOCOL', 'STORAGE'].map((column) => /^\d+\.\d+/.exec(row[column] ?? '')?.[0]);
+  const [size, used] = ['DB SIZE', 'IN USE'].map((column) => decimalBytes(row[column]));
   return {
     id: row['MEMBER'] ?? '',
     leader: row['LEADER'] ?? '',
@@ -297,7 +301,14 @@ export function parseEtcdStatus(text: string): EtcdStatus | undefined {
     errors: row['ERRORS'] ?? '',
     ...(version !== undefined && { version }),
     ...(storageVersion !== undefined && { storageVersion }),
+    ...(size !== undefined && used !== undefined && { size, used }),
   };
+}
+
+/** `210 MB (9.78%)` */
+function decimalBytes(text = ''): number | undefined {
+  const [, count, unit = ''] = /^([\d.]+) ([kMGT]?)B\b/.exec(text) ?? [];
+  return count === undefined ? undefined : Number(count) * 1000 ** ['', 'k', 'M', 'G', 'T'].indexOf(unit);
 }
 
 /**

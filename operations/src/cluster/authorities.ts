@@ -7,6 +7,8 @@ import { isMapping } from '../runtime/values.js';
 import { until } from '../runtime/waiting.js';
 import { ended, named } from '../runtime/words.js';
 import { documentsOf } from '../talosForm/documents.js';
+import type { WayOut } from '../runtime/finding.js';
+import { after, person, withText } from '../runtime/ways.js';
 
 /** Where a machine configuration has the certificate of each authority. A worker has only the first two. */
 const PLACES = {
@@ -48,15 +50,22 @@ export async function answerOf<T>(
     );
   const first = await ask();
   if (first.machine !== 'of other authority') return first;
-  try {
-    const { stage } = await talos.maintenanceStatus(address);
-    return stage === 'maintenance' ? { machine: 'in maintenance' } : { machine: 'silent', why: `Talos is ${stage}` };
-  } catch (error) {
-    // It may have got our configuration between the two requests.
-    const isRefused = error instanceof TalosError && error.trouble === 'foreign';
-    return isRefused ? ask() : { machine: 'silent', why: messageOf(error) };
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const { stage } = await talos.maintenanceStatus(address);
+      return stage === 'maintenance' ? { machine: 'in maintenance' } : { machine: 'silent', why: `Talos is ${stage}` };
+    } catch (error) {
+      // It may have got our configuration between the two requests.
+      if (error instanceof TalosError && error.trouble === 'foreign') return ask();
+      const why = messageOf(error);
+      if (attempt === ATTEMPTS || !CUT_OFF.test(why)) return { machine: 'silent', why };
+    }
   }
 }
+
+/** Talos closes a connection that has no certificate. In about one of six, talosctl sees that before the reason. */
+const CUT_OFF = /broken pipe|reset by peer|EOF/;
+const ATTEMPTS = 8;
 
 /** A certificate that has expired, or a wrong clock, says nothing about the authority. */
 function isOfOtherAuthority(error: unknown): boolean {
@@ -111,4 +120,11 @@ export function otherAuthoritiesText(machine: string, names: string[]): string {
   );
 }
 
-export const USE_CURRENT_SECRETS = `use the state that has the cluster's secrets. After a rotation, adopt the cluster again: see ${LOST_STATE}`;
+/** @param names the authorities that differ. With another one for Talos, only the owner has a talosconfig that works. */
+export function takingNewSecrets(names: string[]): WayOut {
+  const lead = 'If you have rotated it, let the state take the new secrets';
+  const way = names.includes('Talos')
+    ? person(`${lead}, with the talosconfig that works now: ${proxOps('secrets accept --talosconfig FILE')}`)
+    : after(lead, 'secrets', 'accept');
+  return withText(way, `Otherwise, use the state that has the cluster's secrets: ${LOST_STATE}`);
+}

@@ -68,8 +68,8 @@ export interface Symptom {
 export type CheckResult =
   /** `before`: problems that already existed before the replacement, as text. */
   | { outcome: 'pass'; found: string; before?: string }
-  /** Without `problems`, the check itself failed, and the state of the cluster is not known. */
-  | (Mismatch & { outcome: 'fail'; problems?: Symptom[] })
+  /** Without `problems`, the check itself failed, and the state of the cluster is not known. `isLate`: it got no answer in time. */
+  | (Mismatch & { outcome: 'fail'; problems?: Symptom[]; isLate?: true })
   /** The check does not apply to this cluster. */
   | { outcome: 'skipped'; why: string };
 

@@ -55,7 +55,11 @@ export function voters({ members }: EtcdView): EtcdMember[] {
 /** A member that answers, has no error and sees a leader. */
 export function isHealthy({ live }: EtcdView, member: EtcdMember): boolean {
   const status = live.get(member.id)?.status;
-  return status !== undefined && status.errors === '' && /[1-9a-f]/.test(status.leader);
+  return status !== undefined && status.errors === '' && hasLeader(status);
+}
+
+export function hasLeader({ leader }: EtcdStatus): boolean {
+  return /[1-9a-f]/.test(leader);
 }
 
 /**

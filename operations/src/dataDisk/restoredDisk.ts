@@ -35,9 +35,12 @@ export interface RestoredDisk extends DataDiskOrder {
   /** The volume that the state has, if any. */
   known: string | undefined;
   backup: boolean;
+  /** Its place in the state, if the stack file has another host. That counts while the node's VM is still there. */
+  before?: { host: string; known: string };
 }
 
 interface Found {
+  disk: RestoredDisk;
   source: ProxmoxRow;
   holder: ProxmoxRow | undefined;
   /** The node's VM. */
@@ -56,9 +59,11 @@ export function isRestored(tags: string | undefined): boolean {
 }
 
 /** Changes nothing. @throws PreconditionFailed. */
-export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<Found> {
-  const { from, node, vmId, vmName, cluster, known } = disk;
+export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<Found> {
   const rows = await machines(api);
+  const isStillThere = rows.some((row) => row.vmid === given.vmId && row.node === given.before?.host);
+  const disk = isStillThere ? { ...given, ...given.before } : given;
+  const { from, node, vmId, vmName, cluster, known } = disk;
   const holder = await findHolder(api, rows, disk);
   const host = holder?.node ?? disk.host;
   const [source, vm] = [from, vmId].map((id) => rows.find(({ vmid }) => vmid === id));
@@ -92,7 +97,7 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
   }
   const config = await readConfig(api, source);
   // Each restore gets a new generation id.
-  const found = { source, holder, vm, mark: `${MARK}${from}-${(config.vmgenid ?? '0').slice(0, 8)}` };
+  const found = { disk, source, holder, vm, mark: `${MARK}${from}-${(config.vmgenid ?? '0').slice(0, 8)}` };
   const restored = fileIn(config[keyOf(disk)]);
   const held = holder && (await heldVolume(api, holder));
   if (restored === undefined || ownerOf(restored) !== from) {
@@ -115,8 +120,8 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
 }
 
 /** Gives the disk to the node. Deletes no data, and is safe to repeat. @returns the volume. @throws PreconditionFailed. */
-export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string> {
-  const { source, vm, restored, mark, ...found } = await checkRestoredDisk(api, disk);
+export async function giveDiskBack(api: Api, given: RestoredDisk): Promise<string> {
+  const { disk, source, vm, restored, mark, ...found } = await checkRestoredDisk(api, given);
   const holder = found.holder ?? (await createHolder(api, disk, false));
   const set = (row: ProxmoxRow, options: Record<string, string>) =>
     api.call('PUT', `${guestPath(row)}/config?${new URLSearchParams(options).toString()}`);

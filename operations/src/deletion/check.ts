@@ -3,7 +3,7 @@ import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { isIdFree } from '../clients/proxmox/ids.js';
 import { markedAs, marksIn } from '../clients/proxmox/mark.js';
 import { tagsIn, uuidIn } from '../clients/proxmox/options.js';
-import { type GuestConfig, guestPath, read, readConfig, readStatus } from '../clients/proxmox/reads.js';
+import { type GuestConfig, guestPath, readConfig, readStatus, readTasks } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { isProvenMissing } from '../clients/proxmox/volumes.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
@@ -14,6 +14,9 @@ import type { DoomedVm } from './doomed.js';
 
 /** The tag of a VM that has never served, because it does not have its own system disk yet. */
 export const AWAITS_DISK = 'prox-ops-awaits-disk';
+
+/** Nightly backups are tasks, too. */
+const TASKS = 500;
 
 /** A fact, with its evidence as a clause about the VM. */
 export interface Shown<T> {
@@ -194,7 +197,7 @@ async function readPast(
   api: Witnesses['api'],
   row: ProxmoxRow,
 ): Promise<'restored' | 'started' | 'never started' | 'unknown'> {
-  const done = await readTasks(api, row);
+  const done = await readTasks(api, row, TASKS);
   const since = done.includes('qmdestroy') ? done.slice(0, done.indexOf('qmdestroy')) : done;
   if (since.some((type) => type === 'qmrestore' || type === 'qmrollback')) return 'restored';
   if (since.includes('qmstart')) return 'started';
@@ -203,11 +206,5 @@ async function readPast(
 
 /** Whether the VM is a backup that has not run since its restore. It has the mark of the VM that it was made from. */
 export async function isFreshRestore(api: Witnesses['api'], row: ProxmoxRow): Promise<boolean> {
-  return (await readTasks(api, row)).find((type) => /^qm(restore|start|destroy)$/.test(type)) === 'qmrestore';
-}
-
-/** The types of the tasks for this id that have succeeded, the newest first. */
-async function readTasks(api: Witnesses['api'], { node, vmid }: ProxmoxRow): Promise<string[]> {
-  const tasks = await read<{ type: string; status?: string }[]>(api, `/nodes/${node}/tasks?vmid=${vmid}&limit=500`);
-  return tasks.filter(({ status = '' }) => /^(OK|WARNINGS)/.test(status)).map(({ type }) => type);
+  return (await readTasks(api, row, TASKS)).find((type) => /^qm(restore|start|destroy)$/.test(type)) === 'qmrestore';
 }

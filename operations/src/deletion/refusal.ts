@@ -1,4 +1,4 @@
-import { USE_CURRENT_SECRETS } from '../cluster/authorities.js';
+import { takingNewSecrets } from '../cluster/authorities.js';
 import { type Consent, isMore } from '../runtime/consent.js';
 import { PreconditionFailed, type Refusal } from '../runtime/errors.js';
 import { proxOps } from '../runtime/remedy.js';
@@ -31,7 +31,7 @@ export function refusalOf(
   if (whose.is === 'other authorities' && !consent.otherAuthorities)
     return {
       message: kept('it may belong to another cluster', whose.because),
-      remedy: `${USE_CURRENT_SECRETS}\nIf another machine has that address, stop VM ${vm.vmId}`,
+      remedy: `${takingNewSecrets(['Talos']).text}\nIf another machine has that address, stop VM ${vm.vmId}`,
     };
   if (whose.is === 'unproven' && !consent.unmarked)
     return { message: kept('nothing proves that it belongs to this cluster', whose.because), remedy: plansAgain };

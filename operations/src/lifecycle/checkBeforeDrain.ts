@@ -25,6 +25,12 @@ import { storageNow } from '../storageSteps/stepStorage.js';
 import { refuseUnbootable } from '../drain/bootServices.js';
 import { changeOf, runnerOf } from '../preflight/ownChange.js';
 import type { StorageSystem } from '../storage/backend.js';
+import type { Symptom } from '../cluster/check.js';
+import type { Cause } from '../diagnosis/cause.js';
+import { causesOf } from '../diagnosis/causes.js';
+import { listedMembers } from '../diagnosis/facts.js';
+import { readFacts } from '../diagnosis/readFacts.js';
+import { read } from '../runtime/read.js';
 
 /** Seconds for a storage system to answer. Short, because no drain has moved its controller yet. */
 const STORAGE_ANSWERS = 10;
@@ -102,11 +108,28 @@ async function checkCluster(
   const begun = progress.evacuated === true || (staysInPlace && !wasInService);
   const keeps = ({ evacuation }: StorageSystem): boolean =>
     keepsDataDisk(step) && !(evacuation && alwaysEvacuates(step));
-  refuseBlockers(
-    preconditions(facts, { changes: [changeOf(step)], settings, runner: runnerOf(step), keeps, away, begun }),
-  );
+  const intent = { changes: [changeOf(step)], settings, runner: runnerOf(step), keeps, away, begun };
+  const found = preconditions(facts, intent);
+  const hasSymptom = found.some(({ severity, brokenNode }) => severity === 'blocker' && brokenNode !== undefined);
+  refuseBlockers(hasSymptom ? preconditions({ ...facts, causes: await causesNow(step, facts) }, intent) : found);
   if (!ctx.keepsVm) await refuseLastCopies(step, storage);
   return health;
+}
+
+/** Asks Proxmox and the machines why other nodes are broken. */
+async function causesNow(
+  { session, settings }: Step,
+  facts: { nodes: Node[]; etcd: EtcdView; apiServers: Symptom[] },
+): Promise<Cause[]> {
+  const proxmox = await read(() => session.proxmox.site());
+  const lists = {
+    proxmox,
+    kubernetes: { value: facts.nodes },
+    etcd: { value: facts.etcd },
+    apiServers: facts.apiServers,
+  };
+  const members = listedMembers(lists, settings.goneNodes);
+  return causesOf(await readFacts(session, { members, leaseNamespace: settings.leaseNamespace }, lists));
 }
 
 /**

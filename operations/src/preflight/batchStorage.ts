@@ -2,7 +2,8 @@ import type { Settings } from '../runtime/contract.js';
 import { isAccepted } from '../storage/acceptance.js';
 import { stays, systemsOf } from './nodeStorage.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import { valueOf, type Snapshot } from './snapshot.js';
+import { type Snapshot } from './snapshot.js';
+import { valueOf } from '../runtime/read.js';
 import { listed } from '../runtime/errors.js';
 
 /** Why a node must be replaced alone because of its data. */

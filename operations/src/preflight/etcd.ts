@@ -16,15 +16,16 @@ import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './request.js';
 import { proxOps } from '../runtime/remedy.js';
 import { counted, ended } from '../runtime/words.js';
+import { causeAmong, type CauseOf } from './symptoms.js';
 
 const { blocker, warning } = findingsAbout('etcd');
 
 /** A control plane that leaves must not be needed for the quorum. */
-export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner): Finding[] {
+export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner, causeOf = causeAmong([])): Finding[] {
   return changes.flatMap((change, index) => {
     if (change.role !== 'controlplane' || !leaves(change)) return [];
     const isLeftAlone = voters(view).length > 1 && votersAfter(view, changes.slice(0, index)) === 1;
-    return [withoutMember(view, change, runner), isLeftAlone ? interruption(change) : []].flat();
+    return [withoutMember(view, change, runner, causeOf), isLeftAlone ? interruption(change) : []].flat();
   });
 }
 
@@ -64,7 +65,7 @@ export function noSnapshotFindings(changes: Change[]): Finding[] {
   ];
 }
 
-function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
+function withoutMember(view: EtcdView, change: Change, runner: Runner, causeOf: CauseOf): Found {
   const { name, address, vmAddress = address } = change;
   if (address && vmAddress && vmAddress !== address && memberAt(view, vmAddress)?.hostname === name)
     return otherAddress(name, vmAddress);
@@ -79,9 +80,11 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
       view.members.length === 1
         ? 'it is the only control plane: add another one first'
         : 'restore the other members first';
-    const { expected, found, reason, next: remedy = usual } = error;
+    const { expected, found, reason, next: remedy } = error;
     const message = reason.includes(name) ? reason : `${name} cannot leave now. ${reason}`;
-    return blocker('etcd-member-needed', { node: name, object: 'etcd', expected, found, message, remedy });
+    const other = voters(view).find((one) => one.hostname !== name && !isHealthy(view, one));
+    const way = other && !remedy ? causeOf(other.hostname, message) : { message, remedy: remedy ?? usual };
+    return blocker('etcd-member-needed', { node: name, object: 'etcd', expected, found, ...way });
   }
 }
 
@@ -133,8 +136,7 @@ export function memberFindings(
   all: EtcdView,
   controlPlanes: string[],
   changes: Change[],
-  away: readonly string[] = [],
-  nodes: Node[] = [],
+  { away, nodes, causeOf }: { away: readonly string[]; nodes: Node[]; causeOf: CauseOf },
 ): Finding[] {
   const [first] = changes;
   const absent = all.members.filter(({ hostname }) => away.includes(hostname));
@@ -168,10 +170,8 @@ export function memberFindings(
     .map(({ trouble }) => ({ name: '', why: `etcd does not answer at ${trouble}` }));
   return [...unhealthy, ...unanswered].map(({ name, why }) =>
     blocker('etcd-member-unhealthy', {
-      ...(name && { brokenNode: name }),
       object: 'etcd',
-      message: `No node is drained while ${ended(why)}`,
-      advice: `Fix that control plane, or replace it first: ${proxOps(`roll --replace ${name || 'NODE'}`)}`,
+      ...causeOf(name, `No node is drained while ${ended(why)}`, ['etcd member down']),
     }),
   );
 }

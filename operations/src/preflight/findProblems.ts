@@ -16,7 +16,8 @@ import { ownCheckFindings } from './ownChecks.js';
 import { proxmoxFindings } from './proxmox.js';
 import type { PreflightRequest, NodeChange } from './request.js';
 import { Scene } from '../scheduler/scene.js';
-import { takeSnapshot, valueOf, withGoneMachines, type KubernetesState, type Read, type Snapshot } from './snapshot.js';
+import { takeSnapshot, withGoneMachines, type KubernetesState, type Snapshot } from './snapshot.js';
+import { valueOf, type Read, type Unknown } from '../runtime/read.js';
 import {
   evacuationFindings,
   movedReplicas,
@@ -32,7 +33,9 @@ import { temporaryHost } from './etcdSpare.js';
 import { realPorts } from '../step/step.js';
 import type { Replicas } from '../storage/backend.js';
 import { versionFindings } from './versions.js';
-import { proxOps } from '../runtime/remedy.js';
+import { type Cause, findingOf, following } from '../diagnosis/cause.js';
+import { CORRECT_CREDENTIALS, MAKE_REACHABLE } from '../diagnosis/clusterRows.js';
+import { causesIn } from './symptoms.js';
 import { ended, named } from '../runtime/words.js';
 import { noSnapshotFindings, toleranceFindings } from './etcd.js';
 
@@ -90,7 +93,7 @@ export function findProblems(
   const stillApplies = ({ node, severity }: Finding): boolean =>
     severity === 'warning' || !out.some(({ name }) => name === node);
   const ofNodes = [
-    ...(site ? proxmoxFindings(site, request, inProgress) : []),
+    ...(site ? proxmoxFindings(site, request, inProgress, snapshot.causes) : []),
     ...(state ? workloadFindings(state, snapshot, request).filter(stillApplies) : []),
   ];
   // The nodes of such a host do not count as gone yet. The other findings would call them broken, with other remedies.
@@ -112,14 +115,14 @@ export function findProblems(
   };
 }
 
-export function factsOf(snapshot: Snapshot, controlPlanes: string[]): Facts {
+export function factsOf(snapshot: Snapshot, controlPlanes: string[], gone?: string[]): Facts {
   const state = valueOf(snapshot.kubernetes);
   return {
     nodes: state?.nodes,
     etcd: valueOf(snapshot.etcd),
     controlPlanes,
     storage: systemsOf(snapshot),
-    guests: valueOf(snapshot.proxmox)?.guests,
+    causes: causesIn(snapshot, gone),
     // If the Kubernetes API does not answer, that is already reported.
     apiServers: (state && snapshot.apiServers) ?? [],
     health: state && snapshot.health,
@@ -130,7 +133,7 @@ function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlP
   const { changes, settings } = request;
   const [first] = changes;
   const [state, etcd] = [valueOf(snapshot.kubernetes), valueOf(snapshot.etcd)];
-  const found = preconditions(factsOf(snapshot, controlPlanes), {
+  const found = preconditions(factsOf(snapshot, controlPlanes, settings.goneNodes), {
     changes,
     settings,
     runner: { isDirect: false, temporaryHost: snapshot.temporaryHost },
@@ -208,34 +211,24 @@ function vmRuns({ vmId }: NodeChange, { proxmox }: Snapshot): boolean | undefine
   return valueOf(proxmox)?.guests.some(({ vmid, running }) => vmid === vmId && running);
 }
 
-export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): Finding[] {
-  const silent = (object: string, read: Read<unknown> | undefined): Silent[] =>
-    read && 'trouble' in read ? [{ object, trouble: read.trouble, isRefused: read.status === 401 }] : [];
+/** One finding for each system that does not answer. */
+export function unreachable(snapshot: Snapshot): Finding[] {
+  const { kubernetes, etcd, proxmox, linstor } = snapshot;
+  const silent = (object: string, fact: Read<unknown> | undefined): Silent[] =>
+    fact && 'trouble' in fact ? [{ object, trouble: fact.trouble, isRefused: fact.status === 401 }] : [];
   const [api, members] = [silent('the Kubernetes API', kubernetes), silent('etcd', etcd)];
   const controller = silent("LINSTOR's controller", linstor);
-  // If the Kubernetes API is down, the other systems of the cluster are most likely down for the same reason.
-  const ofCluster = api.length > 0 ? [[...api, ...members, ...controller]] : [members, controller];
-  const mayBeOff = api.length > 0 && members.length > 0;
-  const reach = mayBeOff
-    ? `Make the cluster reachable from this machine. If it is off, start it: ${proxOps('start')}`
-    : MAKE_REACHABLE;
-  const credentials = 'Correct the credentials, and try again.';
+  const causes = causesIn(snapshot);
+  const outage = causes.find(({ stopsApi }) => stopsApi);
+  const ofProxmox = 'trouble' in proxmox ? causes.filter(({ layer }) => layer === 'proxmox') : [];
   return [
-    ...ofCluster.flatMap((systems) => withoutAnswer(systems, { reach, credentials })),
-    ...withoutAnswer(silent('the Proxmox API', proxmox), OF_PROXMOX),
+    // If the Kubernetes API is down, the other systems of the cluster are most likely down for the same reason.
+    ...(api.length > 0
+      ? withoutAnswer([...api, ...members, ...controller], outage)
+      : [...withoutAnswer(members, outage), ...withoutAnswer(controller)]),
+    ...ofProxmox.map((cause) => ({ ...findingOf(cause, 'blocker'), found: (proxmox as Unknown).trouble })),
   ];
 }
-
-/** What to do about a system that is silent, and about one that refuses us. */
-type Advice = Record<'reach' | 'credentials', string>;
-
-const MAKE_REACHABLE = 'Make it reachable from this machine, and try again.';
-const OF_PROXMOX: Advice = {
-  reach: `${MAKE_REACHABLE} If the host in proxmox.endpoint is down, set that key to another host.`,
-  credentials:
-    'Put a valid API token where the old one is: in the file proxmox-token below .prox-ops/stacks/, in ' +
-    'PROXMOX_VE_API_TOKEN, or in the secret prox-ops:proxmoxToken.',
-};
 
 interface Silent {
   object: string;
@@ -243,21 +236,16 @@ interface Silent {
   isRefused: boolean;
 }
 
-/** One finding for each system, all with the same message. */
-function withoutAnswer(systems: Silent[], { reach, credentials }: Advice): Finding[] {
+/** All with the same message. */
+function withoutAnswer(systems: Silent[], cause?: Cause): Finding[] {
   const [first, ...others] = systems;
   if (!first) return [];
   const name = first.object.replace(/^the/, 'The');
   const also = others.length > 0 ? ` There is also no answer from ${named(others.map(({ object }) => object))}.` : '';
-  const message = `${name} ${first.isRefused ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}`;
-  return systems.map((system) =>
-    blocker('unreachable', {
-      object: system.object,
-      found: system.trouble,
-      message,
-      advice: first.isRefused ? credentials : reach,
-    }),
-  );
+  const why = cause && cause.code !== 'unreachable' ? ` ${cause.message}` : '';
+  const message = `${name} ${first.isRefused ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}${why}`;
+  const way = cause ? following(cause) : { advice: first.isRefused ? CORRECT_CREDENTIALS : MAKE_REACHABLE };
+  return systems.map(({ object, trouble: found }) => blocker('unreachable', { object, found, message, ...way }));
 }
 
 /** Blockers come first. People read the first warnings, and lost data cannot be brought back. */

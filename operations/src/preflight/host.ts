@@ -23,6 +23,8 @@ import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState, Snapshot } from './snapshot.js';
 import type { Change, PreflightRequest } from './request.js';
 import type { Processes } from '../runtime/processes.js';
+import { causeFindings } from '../diagnosis/gates.js';
+import { isAccepted, nodeSubject } from '../workloads/accepted.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -44,7 +46,7 @@ export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPla
   const { kubernetes, etcd, proxmox, at } = snapshot;
   const { host } = request;
   if ('trouble' in kubernetes || 'trouble' in etcd || 'trouble' in proxmox)
-    return { nodes: [], findings: unreachable(snapshot) };
+    return { nodes: [], findings: withCauses(unreachable(snapshot), [], snapshot, request) };
   const state = kubernetes.value;
   const nodes = inOrder(nodesOn(proxmox.value, request), state);
   const names = nodes.map(({ name }) => name);
@@ -52,7 +54,7 @@ export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPla
   const isResumed = lease?.host === host;
   // Nothing else matters then, and the remedies of other findings would mislead.
   const fatal = [...(isResumed ? [] : leaseProblems(state, at, request)), ...majorityFindings(etcd.value, host, names)];
-  if (fatal.length > 0 || nodes.length === 0) return { nodes, findings: fatal };
+  if (fatal.length > 0 || nodes.length === 0) return { nodes, findings: withCauses(fatal, names, snapshot, request) };
   const scene = new Scene(state);
   const drains = names.map((name) => drainOf(name, scene, request.settings, state.controllers, names));
   const controlPlanes = request.nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
@@ -74,7 +76,18 @@ export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPla
     ...workloadFindings(drains, { state, scene, site: proxmox.value, now: at }, request),
   ]);
   // A drain that was interrupted causes problems itself. Its steps check everything again.
-  return { nodes, findings: isResumed ? [] : findings };
+  return { nodes, findings: isResumed ? [] : withCauses(findings, names, snapshot, request) };
+}
+
+/** Adds the causes that no rule has named. */
+function withCauses(
+  findings: Finding[],
+  nodes: string[],
+  { causes = [] }: Snapshot,
+  { settings }: HostRequest,
+): Finding[] {
+  const excused = causes.flatMap(({ node }) => (node && isAccepted(nodeSubject(node), settings) ? node : []));
+  return [...causeFindings(causes, { command: 'host drain', nodes, excused }, findings), ...findings];
 }
 
 function nodesOn({ guests }: ProxmoxSite, { host, nodes }: HostRequest): NodeTarget[] {

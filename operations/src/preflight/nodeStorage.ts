@@ -6,19 +6,19 @@ import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dat
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy, copyName } from '../storage/guard.js';
 import { uses } from '../workloads/objects.js';
-import { adviceOf, distinct, findingsAbout, type Finding } from '../runtime/finding.js';
+import { adviceOf, distinct, findingsAbout, type Details, type Finding } from '../runtime/finding.js';
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { keepsVm, leaves } from './action.js';
 import { lossFindings } from './losses.js';
 import { movingPods, type Drain } from './pods.js';
 import { workloadsDown } from './podWarnings.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import { valueOf, type Snapshot } from './snapshot.js';
+import { type Snapshot } from './snapshot.js';
+import { valueOf } from '../runtime/read.js';
 import type { Settings } from '../runtime/contract.js';
-import { proxOps } from '../runtime/remedy.js';
 import { ended, named } from '../runtime/words.js';
-import { isBroken } from '../cluster/nodes.js';
-import { excusing } from './nodes.js';
+import { firstCause, following } from '../diagnosis/cause.js';
+import { causesIn } from './symptoms.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -149,8 +149,10 @@ export function nodeStorageFindings(
 }
 
 /** @param waiter what waits for an obstacle that passes. */
-export function obstacleFinding({ code, temporary, ...details }: Obstacle, node: string, waiter: string): Finding {
-  if (!temporary) return blocker(code, { node, ...details });
+export function obstacleFinding({ code, ...obstacle }: Obstacle, node: string, waiter: string): Finding {
+  if (!obstacle.temporary) return blocker(code, { node, ...obstacle });
+  const details: Details & { temporary?: true } = { ...obstacle };
+  delete details.temporary;
   return warning(code, { node, ...details, remedy: `nothing to do: the ${waiter} waits for it` });
 }
 
@@ -211,13 +213,13 @@ function departureIn(change: NodeChange, snapshot: Snapshot): Departure {
 }
 
 /** The copies of a broken node do not count, so later nodes seem to have the last ones. No loss needs to be accepted yet. */
-function afterBrokenNode(finding: Finding, first: NodeChange | undefined, { kubernetes }: Snapshot): Finding {
-  const nodes = valueOf(kubernetes)?.nodes ?? [];
+function afterBrokenNode(finding: Finding, first: NodeChange | undefined, snapshot: Snapshot): Finding {
+  const nodes = valueOf(snapshot.kubernetes)?.nodes ?? [];
   const broken = nodes.find((node) => node.metadata.name === first?.name && !holds(node, 'Ready'))?.metadata.name;
-  if (broken === undefined || finding.severity !== 'blocker') return finding;
-  const others = nodes.filter(isBroken).flatMap(({ metadata: { name } }) => (name === broken ? [] : name));
-  const remedy = `${broken} is not Ready, which may be the cause. Replace only that node first: ${proxOps(`roll --nodes ${broken}${excusing(others)}`)}`;
-  return { ...finding, remedy, advice: remedy };
+  const cause = broken !== undefined && finding.severity === 'blocker' && firstCause(causesIn(snapshot), broken);
+  if (!cause) return finding;
+  const remedy = `${broken} is not Ready, which may be the cause. ${cause.way.text}`;
+  return { ...finding, ...following(cause), remedy, advice: remedy };
 }
 
 function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {

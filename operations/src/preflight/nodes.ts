@@ -1,11 +1,9 @@
 import type { Symptom } from '../cluster/check.js';
 import { CORDONED_BY, cordonedByUs, isBroken, pressuresOn } from '../cluster/nodes.js';
-import { type EtcdView, isHealthy } from '../cluster/etcdView.js';
 import { type Node, holds } from '../clients/kubernetesObjects.js';
-import type { SiteGuest } from '../clients/proxmox/inventory.js';
 import { isAccepted, nodeSubject } from '../workloads/accepted.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
-import { keepsVm } from './action.js';
+import type { CauseOf } from './symptoms.js';
 import type { Change } from './request.js';
 import type { Settings } from '../runtime/contract.js';
 import { proxOps } from '../runtime/remedy.js';
@@ -29,68 +27,28 @@ export function acceptedNodes(nodes: Node[], changes: Change[], settings: Settin
   return brokenNames(nodes).filter((name) => isAccepted(nodeSubject(name), settings) && isInTime(name));
 }
 
-export function nodeFindings(
-  nodes: Node[],
-  changes: Change[],
-  accepted: string[],
-  guests: SiteGuest[] = [],
-  etcd?: EtcdView,
-  gone: string[] = [],
-): Finding[] {
-  const repair =
-    gone.length > 0
-      ? `first give the nodes without a VM a new one: ${proxOps(`roll --replace ${gone.join(' ')}`)}`
-      : howToRepair(brokenNames(nodes), changes, etcd);
-  // A VM that was restored with another id has the node's name, and must not start.
-  const own = guests.filter(
-    ({ name }) => !gone.includes(name) && guests.filter((one) => one.name === name).length === 1,
-  );
-  return nodes.flatMap((node) => [notReady(node, changes, own, { accepted, repair }), cordons(node, changes)].flat());
+export function nodeFindings(nodes: Node[], changes: Change[], accepted: string[], causeOf: CauseOf): Finding[] {
+  return nodes.flatMap((node) => [notReady(node, changes, accepted, causeOf), cordons(node, changes)].flat());
 }
 
 function brokenNames(nodes: Node[]): string[] {
   return nodes.filter(isBroken).map(({ metadata }) => metadata.name);
 }
 
-/** A node with a broken etcd member goes first: no other can leave before it. */
-function howToRepair(broken: string[], changes: Change[], etcd: EtcdView | undefined): string {
-  const members = etcd?.members.filter((member) => !isHealthy(etcd, member)).map(({ hostname }) => hostname) ?? [];
-  if (members.length > 1)
-    return 'fix it, or restart its VM in Proxmox: no node is replaced while two etcd members are down';
-  const first = [...members, ...changes.map(({ name }) => name), ...broken].find((name) => broken.includes(name));
-  const planned = changes.find(({ name }) => name === first);
-  const roll = `roll ${planned && !keepsVm(planned) ? '--nodes' : '--replace'} ${first}`;
-  const others = broken.filter((name) => name !== first);
-  if (others.length === 0) return `fix it, or replace it first: ${proxOps(roll)}`;
-  return `fix it, or replace the broken nodes one by one: ${proxOps(roll + excusing(others))}`;
-}
-
-/** The end of a command that lets a broken node be replaced while these are broken, too. */
-export function excusing(broken: string[]): string {
-  return broken.length === 0 ? '' : ` --set rollout.acceptMissing=${broken.map(nodeSubject).join(',')}`;
-}
-
-function notReady(
-  node: Node,
-  changes: Change[],
-  guests: SiteGuest[],
-  { accepted, repair }: { accepted: string[]; repair: string },
-): Found {
+function notReady(node: Node, changes: Change[], accepted: string[], causeOf: CauseOf): Found {
   const pressures = pressuresOn(node);
   if (!isBroken(node)) return [];
   const type = holds(node, 'Ready') ? pressures[0] : 'Ready';
   const message = node.status?.conditions?.find((condition) => condition.type === type)?.message ?? '';
   const { name } = node.metadata;
   const finding = blocksRollout(name, changes) && !accepted.includes(name) ? blocker : warning;
-  const off = guests.find((guest) => guest.name === name && !guest.running);
-  const planned = changes.find((change) => change.name === name);
   const found = `${type === 'Ready' ? 'not Ready' : pressures.join(', ')}${message ? `: ${message}` : ''}`;
   return finding('node-unhealthy', {
-    brokenNode: name,
     object: `node ${name}`,
-    message: `No healthy node is drained while ${name} ${type === 'Ready' ? 'is' : 'has'} ${ended(found)}`,
-    // prox-ops itself stops the VM of a node that it replaces.
-    remedy: off && !planned ? `start its VM ${off.vmid} in Proxmox; if that does not help, ${repair}` : repair,
+    ...causeOf(name, `No healthy node is drained while ${name} ${type === 'Ready' ? 'is' : 'has'} ${ended(found)}`, [
+      'not ready',
+      'pressure',
+    ]),
   });
 }
 
@@ -121,14 +79,13 @@ function cordons(node: Node, changes: Change[]): Found {
   );
 }
 
-export function apiServerFindings(problems: Symptom[], changes: Change[]): Finding[] {
-  return problems.map(({ node = '', text, message = ended(text) }) => {
-    const option = changes.some(({ name }) => name === node) ? '--nodes' : '--replace';
-    return (blocksRollout(node, changes) ? blocker : warning)('api-server-down', {
-      brokenNode: node,
+export function apiServerFindings(problems: Symptom[], changes: Change[], causeOf: CauseOf): Finding[] {
+  return problems.map(({ node = '', text, message = ended(text) }) =>
+    (blocksRollout(node, changes) ? blocker : warning)('api-server-down', {
       object: `node ${node}`,
-      message: `No other node is drained until ${node} serves the Kubernetes API. ${message}`,
-      advice: `If a patch is the cause, correct it and run: ${proxOps('roll')}\nOtherwise, replace ${node} first: ${proxOps(`roll ${option} ${node}`)}`,
-    });
-  });
+      ...causeOf(node, `No other node is drained until ${node} serves the Kubernetes API. ${message}`, [
+        'api server down',
+      ]),
+    }),
+  );
 }

@@ -2,7 +2,8 @@ import type { Symptom } from '../cluster/check.js';
 import type { EtcdView } from '../cluster/etcdView.js';
 import type { HealthReport } from '../checks/runner.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import type { SiteGuest } from '../clients/proxmox/inventory.js';
+import { type Cause, findingOf } from '../diagnosis/cause.js';
+import { allCauses, causeAmong } from './symptoms.js';
 import type { Runner } from './etcdSpare.js';
 import type { Settings } from '../runtime/contract.js';
 import type { StorageSystem } from '../storage/backend.js';
@@ -20,8 +21,8 @@ export interface Facts {
   apiServers: Symptom[];
   storage: StorageSystem[];
   health: HealthReport | undefined;
-  /** Only for better remedies. */
-  guests?: SiteGuest[] | undefined;
+  /** They give the findings about broken nodes their ways out. Without them, only these facts can. */
+  causes?: Cause[];
 }
 
 interface Intent {
@@ -47,27 +48,29 @@ export function preconditions(facts: Facts, intent: Intent): Finding[] {
   const away = [...(intent.away ?? []), ...goneInTime(changes, settings)];
   const nodes = (facts.nodes ?? []).filter(({ metadata }) => !away.includes(metadata.name));
   const accepted = acceptedNodes(nodes, changes, settings);
-  const ofNodes = nodeFindings(
-    nodes,
-    changes,
-    accepted,
-    facts.guests,
-    etcd,
-    settings.goneNodes?.filter((name) => !away.includes(name)),
-  );
+  const lists = { kubernetes: { value: nodes }, etcd: etcd && { value: etcd }, apiServers: facts.apiServers };
+  const causes = allCauses(lists, facts.causes, settings.goneNodes);
+  const causeOf = causeAmong(causes);
+  const ofNodes = nodeFindings(nodes, changes, accepted, causeOf);
   const [first] = changes;
   // If no node changes, the cluster does not need to be healthy.
   if (!first) return ofNodes;
   const present = changes.filter(({ action }) => action !== 'add');
   const next = { node: first.name, excused: [...away, ...accepted], away, begun };
+  // The members of a full etcd all report its alarm.
+  const full = causes.find(({ kind }) => kind === 'etcd full');
   return distinct([
     ...ofNodes,
     ...apiServerFindings(
       facts.apiServers.filter(({ node = '' }) => !settings.goneNodes?.includes(node) || !away.includes(node)),
       changes,
+      causeOf,
     ),
-    ...(etcd ? quorumFindings(etcd, changes, intent.runner) : []),
-    ...(etcd ? memberFindings(etcd, facts.controlPlanes, changes, away, facts.nodes) : []),
+    ...(full ? [findingOf(full, 'blocker')] : []),
+    ...(etcd && !full ? quorumFindings(etcd, changes, intent.runner, causeOf) : []),
+    ...(etcd && !full
+      ? memberFindings(etcd, facts.controlPlanes, changes, { away, nodes: facts.nodes ?? [], causeOf })
+      : []),
     ...storage.flatMap((system) => present.flatMap((change) => system.doubts?.(change, settings) ?? [])),
     ...storage.flatMap((system) => system.faults?.({ ...next, kept: intent.keeps(system) }) ?? []),
     ...(health ? healthFindings(health, first.name) : []),

@@ -1,26 +1,23 @@
 import { LOCK_MINUTES } from '../clients/proxmox/locks.js';
 import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmox/inventory.js';
 import { gib } from '../storage/linstor/placement.js';
-import { DEAD_HOST, LOST_STATE } from '../runtime/runbooks.js';
+import { LOST_STATE } from '../runtime/runbooks.js';
 import { isDrained, keepsVm } from './action.js';
 import { creationProblems, holderProblems, refusedId } from './creatable.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type Found, type WithWayOut } from '../runtime/finding.js';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from './request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../runtime/remedy.js';
 import { named } from '../runtime/words.js';
 import { diskSpaceFindings } from './diskSpace.js';
 import { newVmFindings } from './newVms.js';
+import { type Cause, findingOf, following } from '../diagnosis/cause.js';
+import { hostCause, proxmoxCause } from '../diagnosis/causes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
 /** What to do if another VM has the id of a template. */
 export const OTHER_TEMPLATE_IDS = 'set proxmox.templateIds in the stack file to a range of free ids';
-
-/** `pvecm delnode` leaves the configurations of a host's guests, and no request can remove them. */
-export function howToForgetHost(host: string): string {
-  return `Make sure that ${host} never starts again. Then run on another host: mv /etc/pve/nodes/${host} /root/`;
-}
 
 const GIB = 2 ** 30;
 const MIB = 2 ** 20;
@@ -33,14 +30,15 @@ export function proxmoxFindings(
   site: ProxmoxSite,
   { changes, prepare }: PreflightRequest,
   inProgress: string[],
+  causes: Cause[] = [],
 ): Finding[] {
   const withVm = changes.filter((change) => isDrained(change) && !change.metal);
   return [
     quorum(site),
     prepare.flatMap((template) => preparedTemplate(site, template)),
     withVm.flatMap((change) => [
-      hostUnavailable(site, change),
-      inProgress.includes(change.name) ? [] : machine(site, change),
+      hostUnavailable(site, change, causes),
+      inProgress.includes(change.name) ? [] : machine(site, change, causes),
       change.action === 'remove' ? [] : newMachine(site, change, prepare),
     ]),
     diskSpaceFindings(site, withVm, prepare),
@@ -48,30 +46,41 @@ export function proxmoxFindings(
   ].flat(2);
 }
 
-function quorum({ quorate }: ProxmoxSite): Found {
-  if (quorate) return [];
-  return blocker('proxmox-quorum-lost', {
-    object: 'the Proxmox cluster',
-    message: 'Proxmox would refuse every change, because its cluster has no quorum.',
-    advice: 'Start the other hosts. To see which are missing, run on a host: pvecm status',
-  });
+function quorum(site: ProxmoxSite): Found {
+  const cause = proxmoxCause({ value: site });
+  return cause ? findingOf(cause, 'blocker') : [];
 }
 
-export function hostUnavailable({ hosts }: ProxmoxSite, change: Pick<NodeChange, 'name' | 'host'>): Found {
-  const known = hosts.find(({ name }) => name === change.host);
-  if (change.host === undefined || known?.online) return [];
-  return blocker('host-unavailable', {
-    node: change.name,
-    object: `host ${change.host}`,
-    message: `${change.name} cannot be changed, because its host ${change.host} ${known ? 'is offline' : 'is not in the Proxmox cluster'}.`,
-    remedy: known
-      ? `start the host, or choose other nodes with --nodes; if it never returns: ${DEAD_HOST}`
-      : `give ${change.name} another host in the stack file`,
-  });
+export function hostUnavailable(
+  site: ProxmoxSite,
+  change: Pick<NodeChange, 'name' | 'host'>,
+  causes: Cause[] = [],
+): Found {
+  const { name: node, host } = change;
+  const known = site.hosts.find(({ name }) => name === host);
+  if (host === undefined || (known?.online && !known.isStale)) return [];
+  const [why, way] = known
+    ? wayToHost(site, node, host, causes)
+    : ['is not in the Proxmox cluster', { remedy: `give ${node} another host in the stack file` }];
+  const message = `${node} cannot be changed, because its host ${host} ${why}.`;
+  return blocker('host-unavailable', { node, object: `host ${host}`, message, ...way });
+}
+
+const HOST_STATES: Partial<Record<Cause['kind'], string>> = {
+  'host silent': 'runs, but Proxmox cannot reach it',
+  'host statistics': 'reports no current data: its service pvestatd hangs',
+};
+
+/** @returns what is wrong with a host, to follow its name, and the way out. */
+function wayToHost(site: ProxmoxSite, node: string, host: string, causes: Cause[]): [string, WithWayOut] {
+  const silent = causes.find(({ kind, object }) => kind === 'host silent' && object === `host ${host}`);
+  const cause = silent ?? hostCause(site, node, host)!;
+  return [HOST_STATES[cause.kind] ?? 'is offline', following(cause)];
 }
 
 /** The VM with the node's id must belong to the node. For a new node, the id must be free. */
-function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
+function machine(site: ProxmoxSite, change: NodeChange, causes: Cause[]): Found {
+  const { guests, hosts } = site;
   const guest = guests.find(({ vmid }) => vmid === change.vmId);
   const about = { node: change.name, object: `VM ${change.vmId}` } as const;
   // The state has the VM of a node whose first join was interrupted.
@@ -86,14 +95,15 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
     return blocker('removed-host-has-vms', {
       ...ofHost,
       message: `${change.name} cannot get a new VM, because Proxmox keeps its id ${change.vmId} for the removed host ${guest.host}.`,
-      advice: howToForgetHost(guest.host),
+      ...following(hostCause(site, change.name, guest.host, change.vmId)!),
     });
   // The host that the stack file names has its own finding.
   if (place.name === change.host) return [];
+  const [why, way] = wayToHost(site, change.name, guest.host, causes);
   return blocker('vm-on-silent-host', {
     ...ofHost,
-    message: `${change.name} cannot be changed, because its VM is on ${guest.host}, which is offline and may return.`,
-    advice: `Start that host. If it never returns: ${DEAD_HOST}`,
+    message: `${change.name} cannot be changed, because its VM is on ${guest.host}, which ${why}${why === 'is offline' ? ' and may return' : ''}.`,
+    ...way,
   });
 }
 
@@ -147,7 +157,7 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
 
 function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): Finding[] {
   // Proxmox does not report what a host has while it is offline, and that is a blocker already.
-  if (site.hosts.some(({ name, online }) => name === change.host && !online)) return [];
+  if (site.hosts.some(({ name, online, isStale }) => name === change.host && (!online || isStale))) return [];
   const next = { ...change, vmId: change.nextVmId ?? change.vmId };
   return [
     template(site, change, prepare),
@@ -252,7 +262,7 @@ function storage(
   node?: string,
 ): Found {
   // Nothing is known about an offline host, which is already reported.
-  if (!hosts.some((one) => one.name === onHost && one.online)) return [];
+  if (!hosts.some((one) => one.name === onHost && one.online && !one.isStale)) return [];
   const found = storages.find((one) => one.name === name && one.host === onHost);
   if (found?.available && canStore(found, content)) return [];
   const why = !found

@@ -22,8 +22,8 @@ import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { readExposed, type Exposed } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../runtime/contract.js';
-import { messageOf } from '../runtime/errors.js';
-import { mapping } from '../runtime/values.js';
+import type { Cause } from '../diagnosis/cause.js';
+import { read, type Read, valueOf } from '../runtime/read.js';
 import type { StorageSource } from '../storage/backend.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import { keptPlaces, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
@@ -35,13 +35,6 @@ import { slicesFor, type Serving } from '../workloads/missing.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from '../scheduler/scene.js';
 import { withRetry } from '../node/unlessDown.js';
-
-/** The state of one system, or the error and its HTTP status if it could not be read. */
-export type Read<T> = { value: T } | { trouble: string; status?: unknown };
-
-export function valueOf<T>(read: Read<T> | undefined): T | undefined {
-  return read && 'value' in read ? read.value : undefined;
-}
 
 export interface KubernetesState extends SceneObjects {
   budgets: Budget[];
@@ -80,6 +73,8 @@ export interface Snapshot {
   ownChecks?: HealthReport;
   /** See `temporaryHost`. */
   temporaryHost?: string | undefined;
+  /** The diagnosis, if the caller has the state. */
+  causes?: Cause[] | undefined;
 }
 
 /** Only reads, and never throws: an error becomes part of the snapshot. */
@@ -164,14 +159,6 @@ export async function withBootProblems(snapshot: Snapshot, talos: Session['talos
     atBoot[name] = await withRetry(() => problemsOfVolumes(talos, talosAddress(node) ?? '', volumes)).catch(() => []);
   });
   return { ...snapshot, atBoot };
-}
-
-async function read<T>(ask: () => Promise<T>): Promise<Read<T>> {
-  try {
-    return { value: await ask() };
-  } catch (error) {
-    return { trouble: messageOf(error), status: mapping(error)['status'] };
-  }
 }
 
 async function readKubernetes(source: StorageSource, leaseNamespace: string): Promise<KubernetesState> {

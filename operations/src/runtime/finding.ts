@@ -43,6 +43,10 @@ export interface Finding extends Mismatch {
   brokenNode?: string;
   /** Only for a change that was made outside of prox-ops. */
   ways?: Ways;
+  /** The first step, as data. `remedy` and `advice` have its text. */
+  next?: WayOut;
+  /** What the diagnosis has found, if this follows from it. */
+  cause?: { kind: string; node?: string };
 }
 
 /** An edit of the stack file. `key` is a path like `nodes.w1.host`. */
@@ -76,16 +80,26 @@ export type Found = Finding | Finding[];
 /** `expected` and `found` are only for values that a script would read: versions, sizes, counts. */
 export type Details = Partial<Omit<Finding, 'code' | 'severity'>> & { object: string; message: string };
 
+/** No blocker is without a way out. One that is only text needs a person. */
+export type WithWayOut = { next: WayOut } | { remedy: string } | { advice: string };
+
+interface Makers {
+  blocker: (code: string, details: Details & WithWayOut) => Finding;
+  warning: (code: string, details: Details) => Finding;
+}
+
 /**
  * Functions that make findings of this topic, unless they name another one. The `message` of a finding has the
  * consequence and its cause, and names the node and the object: it is shown without them.
  */
-export function findingsAbout(topic: Topic) {
+export function findingsAbout(topic: Topic): Makers {
   const make =
     (severity: Finding['severity']) =>
     (code: string, details: Details): Finding => {
-      const { expected = `no ${severity}`, found, message, remedy, advice } = details;
-      const todo = remedy || advice ? { remedy: remedy || adviceOf(details) } : { remedy: 'nothing to do', advice: '' };
+      const { expected = `no ${severity}`, found, message, remedy, advice, next } = details;
+      const worded =
+        remedy || advice ? { remedy: remedy || adviceOf(details) } : { remedy: 'nothing to do', advice: '' };
+      const todo = next ? { remedy: next.text, advice: next.text } : worded;
       return { code, severity, topic, ...details, expected, found: found || message, ...todo };
     };
   return { blocker: make('blocker'), warning: make('warning') };

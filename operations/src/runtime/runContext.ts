@@ -21,6 +21,8 @@ export interface RunContext {
   keptFiles?: string | undefined;
   /** The member of the Proxmox cluster that gets all requests, because `proxmox.endpoint` is down. The driver has it, too. */
   proxmoxStandIn?: string | undefined;
+  /** The name in its certificate, if its URL has an address because that name does not resolve. */
+  proxmoxStandInName?: string | undefined;
   /** The state does not have all existing VMs, so a preview accepts VM ids that are in use. */
   acceptUsedIds?: boolean;
   /** The planned inputs of lifecycle resources keep the credentials, because state entries are made from them. */
@@ -171,6 +173,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   isHeldToPlan: FLAG,
   keptFiles: TEXT,
   proxmoxStandIn: TEXT,
+  proxmoxStandInName: TEXT,
   acceptUsedIds: FLAG,
   keepsAccessInInputs: FLAG,
   overrides: byName('settings', isMapping),

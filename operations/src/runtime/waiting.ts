@@ -95,6 +95,7 @@ export class Progress {
 const FIRST_GAP = 100;
 const GAP_GROWTH = 1.5;
 const REWATCH_GAP = 500;
+const LONGEST_REWATCH_GAP = 4_000;
 /** Changes come in bursts: all within this many milliseconds get one check. */
 const BURST = 100;
 
@@ -196,12 +197,16 @@ class Changes {
   /** Reopens a watch when the server closes it or the connection breaks. */
   private async keepWatching(watcher: Watcher): Promise<void> {
     const { signal } = this.over;
-    while (!signal.aborted) {
+    for (let gap = 0; !signal.aborted;) {
+      const began = this.clock.elapsed();
       // Ignore errors of the watch: the next check meets and reports the same problem.
       await watcher(() => this.ring(), signal).catch(() => undefined);
       if (signal.aborted) return;
       this.ring();
-      await this.clock.delay(REWATCH_GAP, signal).catch(() => undefined);
+      // Each try costs a check, too, and for Talos two processes.
+      const isRefused = this.clock.elapsed() - began < REWATCH_GAP;
+      gap = isRefused ? Math.min(LONGEST_REWATCH_GAP, Math.max(REWATCH_GAP, 2 * gap)) : REWATCH_GAP;
+      await this.clock.delay(gap, signal).catch(() => undefined);
     }
   }
 }

@@ -2,7 +2,7 @@ import type { Pod } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
-import type { Details, Finding } from '../runtime/finding.js';
+import type { Details, WithWayOut, Finding } from '../runtime/finding.js';
 import type { Left } from '../runtime/waiting.js';
 import type { LinstorView } from './linstor/placement.js';
 import type { ClusterObjects, Identity } from '../workloads/objects.js';
@@ -61,12 +61,14 @@ export interface Notice extends Omit<Obstacle, 'temporary'> {
 }
 
 /** Why a node may not be away now, although no data would be lost. */
-export interface Obstacle extends Details {
+export type Obstacle = Details & {
   /** See `Finding`. */
   code: string;
-  /** It ends without help, for example a rebuild: the node may leave after that. The wait shows `found`. */
-  temporary?: true;
-}
+} & (
+    | (WithWayOut & { temporary?: undefined })
+    /** It ends without help, for example a rebuild: the node may leave after that. The wait shows `found`. */
+    | { temporary: true }
+  );
 
 /** A setting of a storage system that is changed while a node is away, so that its data is not copied to other nodes. */
 export interface Setting {

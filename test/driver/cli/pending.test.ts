@@ -55,7 +55,7 @@ describe('plan --exit-code', () => {
   });
 
   it('does not count the warning about a silent node as a difference, nor does the text', async () => {
-    const silent = unanswered(new StackFile({ nodes: [] }).read().config, 'w1', 'what was changed', 'no route');
+    const silent = unanswered(new StackFile({ nodes: [] }).read(), 'w1', 'what was changed', 'no route')[0]!;
     const changed = { ...silent, code: 'changed-by-hand', node: 'w2' };
     const known = { machines: { drifts: [], unread: ['w1'] } };
     await assert.rejects(codeOf({ byHand: [silent] }, known), NOT_KNOWN);

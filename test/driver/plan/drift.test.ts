@@ -10,6 +10,8 @@ import { readLive } from '../../../driver/plan/drift/readLive';
 import type { Live, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { production } from '../../support/stack-files';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import type { SiteGuest } from '@prox-ops/operations/clients/proxmox/inventory';
+import { withDiagnosis } from '../../../driver/plan/drift/outages';
 
 const config = production();
 const wanted = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
@@ -39,9 +41,18 @@ function edits(live: Live) {
 }
 
 describe('how a node differs from the stack file', () => {
+  function outages(guest: Partial<SiteGuest> | null, online = true, nodes = [{ metadata: { name: wanted.name } }]) {
+    const { name, role, address, vmId, host } = wanted;
+    const guests = guest ? [{ vmid: vmId, host, name, running: false, template: false, memory: 0, ...guest }] : [];
+    const site = { quorate: true, hosts: [{ name: host, online }], guests, storages: [], mappings: undefined };
+    const member = { name, role, address, vm: { vmId, host } };
+    const facts = { proxmox: { value: site }, kubernetes: { value: nodes }, nodes: [{ member }] };
+    return withDiagnosis(facts, { changes: [], ofHosts: [], shown: true }, [name]).drifts;
+  }
+
   it('says why it is down if its VM is off, deleted, or on a host that is offline', () => {
-    const texts = [{ ...ROW, status: 'stopped' }, null, ROW].flatMap((row) =>
-      handFindings(byHand({ row })).map(({ code, message, advice }) => `'${code}': ${message} ${advice}`),
+    const texts = [outages({}), outages(null), outages({}, false)].flatMap((drifts) =>
+      handFindings(drifts).map(({ code, message, advice }) => `'${code}': ${message} ${advice}`),
     );
     assert.deepEqual(texts, [
       `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} is stopped. To start it: npx prox-ops start`,
@@ -66,8 +77,8 @@ describe('how a node differs from the stack file', () => {
   });
 
   it('is down if its Node was deleted, unless its VM explains that', () => {
-    const texts = ['running', 'stopped'].flatMap((status) =>
-      byHand({ isUnregistered: true, row: { ...ROW, status } }).map(({ text, ways }) => [text, ways?.undo.command]),
+    const texts = [true, false].flatMap((running) =>
+      outages({ running }, true, []).map(({ text, ways }) => [text, ways?.undo.command]),
     );
     assert.deepEqual(texts, [
       ['its Node was deleted from Kubernetes', ['prox-ops', 'start']],
@@ -77,13 +88,8 @@ describe('how a node differs from the stack file', () => {
 
   it('runs no other release once its VM is gone, whatever its Node still shows', async () => {
     const node = { name: wanted.name, ready: false, schedulable: true, talos: 'v1.10.0', kubelet: 'v1.33.0' };
-    const site = () => Promise.resolve({ quorate: true, hosts: [] });
-    const readers = { rows: [], proxmox: { site }, onlyReady: true } as unknown as Readers;
-    const found = byHand(await readLive(readers, sides({}).recorded, node));
-    assert.deepEqual(
-      found.map(({ of }) => of),
-      ['power'],
-    );
+    const readers = { rows: [], site: { quorate: true, hosts: [] } } as unknown as Readers;
+    assert.deepEqual(byHand(await readLive(readers, sides({}).recorded, node, 'the node is not Ready')), []);
   });
 
   it('has no change by hand if nothing answers, or while a run has it out of service', () => {

@@ -140,3 +140,26 @@ describe('a change by hand', () => {
     });
   });
 });
+
+describe('a new release of the provider with further defaults', () => {
+  function planned(more: object, live: object) {
+    const after = { ...VM, ...more };
+    const paths = Object.keys(more).filter((key) => key !== '__defaults');
+    const resources: Change[] = [{ ...SAME, ops: ['replace'], after, paths }];
+    const sides = sidesOf({ options: plannedOptions({ ...VM, ...live }) });
+    const node = followMachine(plannedNode(NODE, resources), { sides, undone: [], resources, next: undefined });
+    return [node.action, Object.keys(node.liveVm ?? {})];
+  }
+  const cpu = { ...(VM as { cpu?: object }).cpu, limit: 0, __defaults: ['limit'] };
+  const agent = { ...(VM as { agent?: object }).agent, freeze: true, __defaults: ['freeze'] };
+
+  it('only records the values that a VM has already', () => {
+    const added = { acpi: true, agent, cpu, __defaults: ['acpi'] };
+    assert.deepEqual(planned(added, {}), ['apply', ['acpi', 'agent', 'cpu']]);
+  });
+
+  it('still changes a VM that lacks such a value, or whose stack file has asked for it', () => {
+    assert.deepEqual(planned({ acpi: false, __defaults: ['acpi'] }, {}), ['replace', []]);
+    assert.deepEqual(planned({ hookScriptFileId: 'a' }, {}), ['replace', []]);
+  });
+});

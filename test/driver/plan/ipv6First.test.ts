@@ -7,6 +7,7 @@ import { memberFindings } from '@prox-ops/operations/preflight/etcd';
 import { validate } from '../../../config/validate';
 import { endpointFindings } from '../../../driver/plan/endpoint';
 import { twoHosts, type Edits } from '../../support/two-hosts';
+import { causeAmong } from '@prox-ops/operations/preflight/symptoms';
 
 const [V4, V6] = ['10.43.0.0/16', 'fd00:43::/112'];
 const IPV6 = { subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: V6 };
@@ -48,7 +49,7 @@ describe('a cluster with IPv6 first', () => {
         clusters: [{ name: 'a', cluster: { server: `https://[${host}]:6443` } }],
         users: [{ name: 'a', user: {} }],
       });
-      const client = { notReady: () => Promise.resolve(undefined) };
+      const client = { readiness: () => Promise.resolve({}) };
       return apiServersOf(client, talos, () => Promise.resolve(kubeconfig)).holdsVip('10.0.0.1');
     };
     assert.deepEqual([await holds('fd00:1::9'), await holds('fd00:1::11')], [true, false]);
@@ -64,7 +65,8 @@ describe('a cluster with IPv6 first', () => {
     const members = [{ id: 'a1', hostname: 'ctrl-1', peerUrls: ['https://[fd00:fe::11]:2380'], learner: false }];
     const view: EtcdView = { members, live: new Map(), troubles: ['10.0.0.1: connection refused'] };
     const changes = [{ name: 'work-1', role: 'worker', action: 'replace' } as const];
-    assert.deepEqual(memberFindings(view, ['10.0.0.1'], changes, ['ctrl-1'], [NODE]), []);
-    assert.equal(memberFindings(view, ['10.0.0.1'], changes, [], [NODE]).length, 2);
+    const known = { nodes: [NODE], causeOf: causeAmong([]) };
+    assert.deepEqual(memberFindings(view, ['10.0.0.1'], changes, { away: ['ctrl-1'], ...known }), []);
+    assert.equal(memberFindings(view, ['10.0.0.1'], changes, { away: [], ...known }).length, 2);
   });
 });

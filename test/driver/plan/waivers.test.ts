@@ -1,21 +1,25 @@
 import assert from 'node:assert/strict';
-import { findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { withoutNeedlessWaivers } from '../../../driver/plan/causes';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { unanswered } from '../../../driver/plan/unanswered';
+import { production } from '../../support/stack-files';
 
-const { blocker, warning } = findingsAbout('node');
-const about = (node: string) => ({ node, object: 'machine', message: '' });
+const config = production();
 
 describe('a check that got no answer', () => {
-  const [blocks, warns] = [blocker('check-unanswered', about('w1')), warning('check-unanswered', about('w2'))];
+  /** For w1, which changes, and w2, which does not. */
+  const severities = (...causes: Partial<Cause>[]) =>
+    ['w1', 'w2'].map((node) => {
+      const [finding] = unanswered({ config, causes: causes as Cause[] }, node, 'what', 'no route', node === 'w1');
+      assert.equal(finding?.code ?? 'check-unanswered', 'check-unanswered');
+      return finding?.severity;
+    });
 
   it('offers no waiver if the host of its node is offline, or a whole API refuses', () => {
-    const [offline, refused] = [blocker('host-unavailable', about('w1')), blocker('unreachable', about(''))];
-    assert.deepEqual(withoutNeedlessWaivers([blocks, warns, offline]), [warns, offline]);
-    assert.deepEqual(withoutNeedlessWaivers([blocks, warns, refused]), [blocks, refused]);
+    assert.deepEqual(severities({ kind: 'host offline', node: 'w1' }), [undefined, 'warning']);
+    assert.deepEqual(severities({ kind: 'token refused' }), ['blocker', undefined]);
   });
 
-  it('still blocks if that finding is only a warning', () => {
-    const all = [blocks, warning('host-unavailable', about('w1'))];
-    assert.deepEqual(withoutNeedlessWaivers(all), all);
+  it('still blocks if its cause does not', () => {
+    assert.deepEqual(severities({ kind: 'pressure', node: 'w1' }), ['blocker', 'warning']);
   });
 });

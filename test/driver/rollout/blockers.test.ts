@@ -7,18 +7,26 @@ import { Process } from '../../simulation/process';
 import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
 import type { Run } from '../../simulation/site';
+import { certificateTrouble } from '@prox-ops/operations/clients/certificates';
 
 const { readRolloutContext } = product('build/driver/plan/rolloutContext');
 const { planUp } = product('build/driver/rollout/commands/withoutDrain');
 
 describe('driver/rollout/guards/blockers: Proxmox refuses the first request', () => {
-  const advice = (message: string): string =>
-    noAccess(new ProxmoxError(`Proxmox did not answer GET /version: ${message}`), 'a@pam!b=c', 'https://pve:8006')
-      .message;
+  const advice = (code: string, subjectaltname?: string): string => {
+    const error = new ProxmoxError('no answer', undefined, certificateTrouble({ code, cert: { subjectaltname } }));
+    return noAccess(error, 'a@pam!b=c', 'https://pve:8006').message;
+  };
 
   it('names the clock if the certificate is not valid now, because another certificate would not help', () => {
-    assert.match(advice('certificate is not yet valid'), /Next: correct the clock/);
-    assert.match(advice('unable to verify the first certificate'), /Next: set proxmox\.certificate/);
+    assert.match(advice('CERT_NOT_YET_VALID'), /Next: Check the clock/);
+    assert.match(advice('UNABLE_TO_VERIFY_LEAF_SIGNATURE'), /Next: Set proxmox\.certificate/);
+  });
+
+  it('advises the name of a certificate from ACME, and a new one of its own for another address', () => {
+    const mismatch = 'ERR_TLS_CERT_ALTNAME_INVALID';
+    assert.match(advice(mismatch, 'DNS:pve.example.org'), /set proxmox\.endpoint: https:\/\/pve\.example\.org:8006$/);
+    assert.match(advice(mismatch, 'IP Address:10.0.0.1, DNS:pve'), /pvecm updatecerts --force && systemctl restart/);
   });
 });
 

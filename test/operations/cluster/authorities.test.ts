@@ -49,6 +49,16 @@ describe('the authorities of a machine', () => {
     await assert.rejects(awaitAuthorities(silentUntil(Infinity), '10.0.0.1', clock), /got no configuration.*timeout/);
   });
 
+  it('differ also if the machine closes the connection before it says why', async () => {
+    const closed = () => Promise.reject(new TalosError('unreachable', 'write: broken pipe'));
+    const answers = [closed, closed, refusal('certificate required')];
+    const machineConfiguration = refusal('x509: unknown authority');
+    const read = (maintenanceStatus: () => Promise<never>) =>
+      readAuthorities({ machineConfiguration, maintenanceStatus }, '10.0.0.1');
+    assert.deepEqual(await read(() => answers.shift()!()), { machine: 'of other authority' });
+    assert.deepEqual(await read(closed), { machine: 'silent', why: 'write: broken pipe' });
+  });
+
   it('are ours if it gets its configuration between two requests', async () => {
     const answers = [refusal('x509: unknown authority'), async () => configuration('k8s')];
     assert.deepEqual(await others(() => answers.shift()!()), []);

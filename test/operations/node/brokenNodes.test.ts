@@ -26,7 +26,7 @@ describe('several broken nodes', () => {
   it('are replaced one by one with the option that the blocker names', async () => {
     world.linstor.nodesList.find(({ name }) => name === 'w2')!.connection_status = 'OFFLINE';
     world.pod('nfs-csi-x', 'w2', { metadata: of('DaemonSet', 'nfs-csi'), status: { conditions: [] } });
-    assert.match(await site.plan(), /prox-ops roll --nodes w1 --set rollout.acceptMissing=node\/w2$/m);
+    assert.match(await site.plan(), /prox-ops roll --replace w1 --set rollout.acceptMissing=node\/w2$/m);
     await expectStepError(site.firstStep(), /while w2 is not Ready/);
     world.set({ acceptMissing: ['node/w2'] });
     assert.equal(await site.plan(), '');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { admissionFindings, DEFAULT_SETTINGS, KubernetesError, leave } from '../../../operations/src/index';
-import { valueOf } from '../../../operations/src/preflight/snapshot';
+import { valueOf } from '../../../operations/src/runtime/read';
 import { deploy, of, PODS } from '../support/controllers';
 import { change, cluster, snapshotOf } from '../support/preflight';
 import type { World } from '../support/world';

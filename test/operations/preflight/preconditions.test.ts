@@ -6,6 +6,10 @@ import { adviceOf } from '../../../operations/src/runtime/finding';
 import { LivedIn } from '../storage/livedIn';
 import { assertBlocks, blockers, change } from '../support/preflight';
 import { addressOf, type World } from '../support/world';
+import { causesOf } from '../../../operations/src/diagnosis/causes';
+import { listedMembers } from '../../../operations/src/diagnosis/facts';
+import { readFacts } from '../../../operations/src/diagnosis/readFacts';
+import { listsOf } from '../../../operations/src/preflight/symptoms';
 
 const edit = ({ kubernetes }: World, more: object): unknown =>
   kubernetes.put('/api/v1/nodes/w2', { ...kubernetes.at('/api/v1/nodes/w2'), ...more });
@@ -38,7 +42,14 @@ describe('the plan and the first step of a node', () => {
     it(`both stop at ${what}, with the same remedy`, async () => {
       const home = new LivedIn();
       arrange(home.world);
-      const planned = (await home.findings()).filter(({ severity }) => severity === 'blocker');
+      const { session, settings, access } = await home.context();
+      const snapshot = await takeSnapshot(session, settings, access.controlPlanes, 0);
+      const lists = listsOf(snapshot);
+      const causes = causesOf(await readFacts(session, { members: listedMembers(lists), leaseNamespace: '' }, lists));
+      const request = { changes: [change(home.world, 'w1')], prepare: [], settings };
+      const planned = findProblems({ ...snapshot, causes }, request, access.controlPlanes).findings.filter(
+        ({ severity }) => severity === 'blocker',
+      );
       assertBlocks(planned, code);
       await assert.rejects(home.firstStep(), ({ message }: Error) =>
         planned.every((one) => message.includes(mismatchText(one)) && message.includes(adviceOf(one))),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { onlyOn } from '../storage/world';
 import { DEFAULT_SETTINGS, findProblems } from '../../../operations/src/index';
-import { valueOf } from '../../../operations/src/preflight/snapshot';
+import { valueOf } from '../../../operations/src/runtime/read';
 import {
   NODES,
   cluster,
@@ -173,9 +173,9 @@ describe('preflight of a rollout', () => {
   it('warns about a node that is not Ready if there is nothing to replace, and names its VM if that is off', async () => {
     world.ready('w2', false);
     const advice = async () => (await preflight(world, [])).map(({ severity, remedy }) => `${severity}: ${remedy}`);
-    assert.match((await advice()).join(), /^warning: fix it.* roll --replace w2$/);
+    assert.match((await advice()).join(), /^warning: Fix it.* roll --replace w2$/);
     world.proxmox.off.add(8012);
-    assert.match((await advice()).join(), /^warning: start its VM 8012 .* roll --replace w2$/);
+    assert.match((await advice()).join(), /^warning: To start it: npx prox-ops start$/);
   });
 
   it('blocks the other nodes if a node is under pressure', async () => {

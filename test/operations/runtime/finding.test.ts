@@ -31,6 +31,9 @@ describe('a finding', () => {
   const made = ['operations/src', 'driver'].flatMap(codesIn);
   // Several actions in Proxmox have the same result.
   const ofActions = new Set(Object.values(ACTIONS).flatMap(({ code }) => code ?? []));
+  // The rows of the diagnosis share the codes that the rules have for their symptoms.
+  for (const text of textsIn('operations/src/diagnosis'))
+    for (const [, code = ''] of text.matchAll(/\bcode: '([^']+)'/g)) ofActions.add(code);
   const others = [...ofActions].filter((code) => !made.some((one) => one.code === code));
   const found = [...made, ...others.map((code) => ({ code, mayBlock: true }))];
 
@@ -55,7 +58,7 @@ describe('a finding', () => {
   });
 
   it('keeps the values that it is given', () => {
-    const { expected, found } = blocker('off', { ...ABOUT, expected: '4', found: '2' });
+    const { expected, found } = blocker('off', { ...ABOUT, expected: '4', found: '2', advice: 'Add two.' });
     assert.deepEqual([expected, found], ['4', '2']);
   });
 

@@ -220,6 +220,7 @@ export class FakeTalos implements Talos {
   ignoredRestarts = 0;
 
   readonly apiServers = {
+    refuses: async (address?: string) => /answers 40[13]/.test((await this.apiServers.notReady(address)) ?? ''),
     notReady: (address = this.vip): Promise<string | undefined> => {
       const machine = this.machines.get(address ?? '');
       return Promise.resolve(!machine || machine.member ? machine?.apiTrouble : 'not ready: etcd');

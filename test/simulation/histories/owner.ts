@@ -17,7 +17,13 @@ const BLOCKED = 2;
 /** Each change by hand and each refused edit may need a round. */
 const ROUNDS = 25;
 
-/** Lives through a history. To get anywhere, it has only the exit codes and the JSON of prox-ops. */
+/** The blockers that refuse the edit itself. After any other, the edit is valid, and the advice must lead on with it. */
+const REFUSES_EDIT = ['last-copy', 'control-plane-address'];
+
+/**
+ * Lives through a history. To get anywhere, it has only what prox-ops prints. It takes the commands from the JSON, and only
+ * those whose text was printed.
+ */
 export class Owner {
   /** The stack file before each edit since the cluster last matched it. */
   private earlier: string[] = [];
@@ -27,8 +33,6 @@ export class Owner {
   /** No run has succeeded since one was killed. */
   private wasKilled = false;
   private view: StackView | undefined;
-  /** The codes of the blockers for which edits were taken back. */
-  readonly refusals = new Set<string>();
 
   constructor(
     protected readonly site: HistorySite,
@@ -186,11 +190,14 @@ export class Owner {
     for (let round = 1; round <= ROUNDS; round++) {
       const status = await this.site.status().catch(() => undefined);
       const first = status && this.firstAdvice(status);
-      const way = first?.ways && chosen(first.ways, random);
+      const cause = status?.causes.find(({ isDown, way: { command } }) => isDown && command);
+      const way = first?.ways ? chosen(first.ways, random) : cause?.way;
+      if (way) mustBePrinted(way, status?.printed);
       const isOnly = status?.differences.length === 1 && !status.isUnfinished;
       const mustNotRestart = isOnly && way === first?.ways?.keep && first !== undefined && isKeptAsItRuns(first);
       if (!status?.isUnfinished) this.undecided.decide(first?.node);
-      const ended = way && !status?.isUnfinished ? await this.follow(way, first, mustNotRestart) : await this.roll([]);
+      const ended =
+        way && !status?.isUnfinished ? await this.follow(way, first ?? {}, mustNotRestart) : await this.roll([]);
       if (status && matches(status) && ended.begun.length > 0)
         throw new Broken(`status calls all nodes up to date, but roll changes ${ended.begun.join(', ')}`);
       if (ended.exitCode !== 0) await this.getPast(ended, random);
@@ -241,15 +248,17 @@ export class Owner {
 
   /** A blocker either has its ways out, or it refuses an edit. */
   protected async getPast({ blockers = [], output }: Ended, random: Random): Promise<void> {
-    const first = blockers.find((one) => one.ways);
+    const first = blockers.find((one) => one.ways) ?? blockers.find(({ next }) => next?.command);
     this.undecided.decide(first?.node);
-    if (first?.ways) return void (await this.follow(chosen(first.ways, random), first, false));
+    const way = first?.ways ? chosen(first.ways, random) : first?.next;
+    if (way) mustBePrinted(way, output);
+    if (first && way) return void (await this.follow(way, first, false));
     // Taking the edit back would hide that the plan has asked the wrong machine.
     const isUnanswered = blockers.some(({ code }) => code === 'check-unanswered');
     if (isUnanswered && Object.values(await this.site.nodes()).every(({ runs }) => runs))
       throw new Broken(`a check got no answer, although all machines run\n${output}`);
-    for (const { code } of blockers.length > 0 ? blockers : [{ code: 'no plan' }]) this.refusals.add(code ?? '');
-    if (this.takeBack() || (await this.clearRollback())) return;
+    const isRefusedEdit = blockers.some(({ code = '' }) => REFUSES_EDIT.includes(code));
+    if ((isRefusedEdit && this.takeBack()) || (await this.clearRollback())) return;
     throw new Stuck(`a dead end: ${blockers.map(({ code }: Blocker) => code).join(', ')}\n${output}`);
   }
 
@@ -329,8 +338,13 @@ export class Owner {
   }
 }
 
-function matches({ differences, unread, isUnfinished }: Status): boolean {
-  return differences.length + unread.length === 0 && !isUnfinished;
+function mustBePrinted({ text }: WayOut, printed = text): void {
+  const missing = text.split('\n').find((line) => !printed.includes(line));
+  if (missing !== undefined) throw new Broken(`this advice is only in the JSON: ${missing}\n${printed}`);
+}
+
+function matches({ differences, unread, causes, isUnfinished }: Status): boolean {
+  return differences.length + unread.length + causes.length === 0 && !isUnfinished;
 }
 
 /** Either way, as long as a script can follow it. */

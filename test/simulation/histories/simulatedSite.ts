@@ -1,5 +1,4 @@
 import { parseArgs } from 'node:util';
-import { readNodes } from '@prox-ops/operations/node/status';
 import { parseDocument } from 'yaml';
 import { VM_TYPE } from '../engine/program';
 import { readVm } from '../engine/providers';
@@ -7,7 +6,6 @@ import { product } from '../product';
 import type { RollRequest } from '../request';
 import { type Options, type Run, SimulatedSite } from '../site';
 import { HOST } from '../stackFile';
-import { sessionOf } from '../world/clients';
 import { edited } from './edits';
 import {
   type ByHand,
@@ -26,7 +24,8 @@ const { planRoll } = product('build/driver/plan/rollPlan');
 const { readPlan } = product('build/driver/plan/readPlan');
 const { preflightReport } = product('build/driver/plan/preflightReport');
 const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
-const { compareCluster } = product('build/driver/plan/drift/compare');
+const { readStatus, statusText } = product('build/driver/cli/commands/status');
+const { situationText } = product('build/driver/cli/situation/read');
 const { readState } = product('build/driver/engine/state');
 const { releaseEdits } = product('build/driver/stack/stackFile');
 
@@ -76,7 +75,7 @@ export class SimulatedHistory implements HistorySite {
     const start = (): Run => {
       if (command === 'abort') return site.abort();
       if (command === 'reboot') return site.reboot('laptop', operand);
-      if (command === 'start') return site.start();
+      if (command === 'start' || command === 'shutdown') return site[command]();
       if (command === 'host') return operand === 'drain' ? this.drain() : site.resume();
       if (command === 'rollback' && !values.clear) return site.rollback(operand);
       return site.run('laptop', command, async (options) => {
@@ -122,14 +121,19 @@ export class SimulatedHistory implements HistorySite {
     });
   }
 
-  status(): Promise<Status> {
-    return this.read('status', async ({ stack, process }) => {
-      const { config } = this.site.file.read();
-      const cluster = await readNodes(sessionOf(this.site.world, process).kubernetes, config.rollout);
-      const state = await readState(stack);
-      const { drifts, unread } = await compareCluster(stack, { config, state, cluster }, 'all');
-      const isUnfinished = (cluster.lease?.inProgress.length ?? 0) + state.halfReplacedNodes().length > 0;
-      return { differences: drifts, unread, isUnfinished };
+  async status(): Promise<Status> {
+    const { status, situation, printed } = await this.readStatus();
+    if (!status) throw new Error(printed);
+    const { drifts: differences, unread, causes = [], state } = status;
+    const isUnfinished = (state.lease?.inProgress.length ?? 0) > 0 || situation?.kind === 'half rolled';
+    return { differences, unread, causes, isUnfinished, printed };
+  }
+
+  /** What `prox-ops status` finds and prints. */
+  readStatus(): Promise<Awaited<ReturnType<typeof readStatus>> & { printed: string }> {
+    return this.read('status', async ({ stack }) => {
+      const { status, situation } = await readStatus(stack);
+      return { status, situation, printed: status ? statusText(status, situation) : situationText(situation!) };
     });
   }
 
@@ -216,7 +220,7 @@ export class SimulatedHistory implements HistorySite {
   }
 
   /** @throws Error if the command fails. */
-  private async read<T>(command: string, act: (options: Options) => Promise<T>): Promise<T> {
+  async read<T>(command: string, act: (options: Options) => Promise<T>): Promise<T> {
     let found: T | undefined;
     const result = await this.ended(() =>
       this.site.run('laptop', command, async (options) => {

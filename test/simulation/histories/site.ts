@@ -1,4 +1,5 @@
-import type { Ways } from '@prox-ops/operations/runtime/finding';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { WayOut, Ways } from '@prox-ops/operations/runtime/finding';
 import { parseAllDocuments } from 'yaml';
 import type { ActionId } from '../../../driver/plan/drift/actions';
 
@@ -22,6 +23,7 @@ export interface Blocker {
   node?: string | undefined;
   message?: string;
   ways?: Ways;
+  next?: WayOut;
   /** Of a difference: what was done in Proxmox. */
   action?: ActionId;
 }
@@ -29,6 +31,9 @@ export interface Blocker {
 export interface Status {
   differences: { node: string; text: string; ways?: Ways; action?: ActionId }[];
   unread: string[];
+  causes: Cause[];
+  /** What the command prints without `--json`. */
+  printed?: string;
   /** A run has left a node out of service. */
   isUnfinished: boolean;
 }
@@ -45,7 +50,7 @@ export interface Ended {
   blockers?: Blocker[];
   /** The nodes that it began to change. */
   begun: string[];
-  /** For the reader of a failure. */
+  /** What it has printed at its end. */
   output: string;
 }
 

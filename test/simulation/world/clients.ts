@@ -200,7 +200,15 @@ function talosOf(world: World, process: Process): Talos {
     etcdRemoveMember: (via, id) => on(via, `etcd remove-member ${id}`, () => etcd.remove(id), write),
     serviceState: (address) => on(address, 'service etcd', () => etcd.serviceState(address)),
     restartKubelet: (address) =>
-      on(address, 'service kubelet restart', (vm) => controlPlanes.vip.resign(vm.name), write),
+      on(
+        address,
+        'service kubelet restart',
+        (vm) => {
+          controlPlanes.vip.resign(vm.name);
+          if (!world.api.at(`/api/v1/nodes/${vm.name}`)) machines.restartKubelet(vm);
+        },
+        write,
+      ),
     stopContainer: (address) => on(address, 'restart', (vm) => controlPlanes.restartApiServer(vm), write),
     staticPods: (address) =>
       on(address, 'get staticpods', (vm) =>

@@ -107,7 +107,14 @@ export class ProxmoxClient {
   async hostState(host: string): Promise<HostState> {
     const hosts = await this.get<ResourceRow[]>('/nodes');
     const found = hosts.find(({ node }) => node === host);
-    return found ? (found.status === 'online' ? 'online' : 'offline') : 'removed';
+    if (!found) return 'removed';
+    // While its service pvestatd hangs, its status is `unknown`.
+    const answers = (): Promise<boolean> =>
+      this.get(`/nodes/${host}/qemu`).then(
+        () => true,
+        () => false,
+      );
+    return found.status === 'online' || (found.status !== 'offline' && (await answers())) ? 'online' : 'offline';
   }
 
   /** Hosts, guests, storages and PCI mappings. */

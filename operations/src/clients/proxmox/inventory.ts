@@ -29,6 +29,8 @@ export interface ProxmoxSite extends Inventory {
 export interface SiteHost {
   name: string;
   online: boolean;
+  /** It answers, but its service pvestatd has not reported for minutes. So its sizes and storages are not known. */
+  isStale?: true;
   cores?: number;
   memory?: number;
   memoryUsed?: number;
@@ -101,9 +103,9 @@ export async function readSite(api: Reader): Promise<ProxmoxSite> {
   const hosts = await Promise.all(
     rows.filter(({ type }) => type === 'node').map((row) => readHost(api, row, kindsOn(row.node))),
   );
-  const isDown = ({ type, node, status }: ResourceRow): boolean =>
-    type === 'node' && status === 'online' && hosts.some(({ name, online }) => name === node && !online);
-  const current = rows.map((row) => (isDown(row) ? { ...row, status: 'offline' } : row));
+  const hasDied = ({ type, node, status }: ResourceRow): boolean =>
+    type === 'node' && status !== 'offline' && hosts.some(({ name, online }) => name === node && !online);
+  const current = rows.map((row) => (hasDied(row) ? { ...row, status: 'offline' } : row));
   return {
     quorate: status.every(({ type, quorate }) => type !== 'cluster' || quorate === 1),
     hosts,
@@ -173,11 +175,12 @@ async function readHost(
     if (!isHostDown(error)) throw error;
   };
   const path = `/nodes/${node}/network?type=any_bridge`;
-  const bridges = status === 'online' ? await read<Bridge[]>(api, path).catch(unlessDead) : undefined;
+  const bridges = status === 'offline' ? undefined : await read<Bridge[]>(api, path).catch(unlessDead);
   const online = bridges !== undefined;
   return {
     name: node,
     online,
+    ...(online && status !== 'online' && { isStale: true }),
     ...(bridges && { bridges: bridges.map(({ iface }) => iface).sort(), mtus: mtusOf(bridges) }),
     ...(online && mapped.length > 0 && { brokenMappings: await readBrokenMappings(api, node, mapped) }),
     ...(maxcpu !== undefined && { cores: maxcpu }),

@@ -17,6 +17,13 @@ export function guestPath(guest: GuestPlace): string {
     : `/nodes/${guest.node}/${guest.type}/${guest.vmid}`;
 }
 
+/** The types of the tasks for a VM's id that have succeeded, the newest first. */
+export async function readTasks(api: Reader, guest: GuestPlace, most: number): Promise<string[]> {
+  const [host, vmId] = 'vmId' in guest ? [guest.host, guest.vmId] : [guest.node, guest.vmid];
+  const tasks = await read<{ type: string; status?: string }[]>(api, `/nodes/${host}/tasks?vmid=${vmId}&limit=${most}`);
+  return tasks.filter(({ status = '' }) => /^(OK|WARNINGS)/.test(status)).map(({ type }) => type);
+}
+
 /** The options of a guest. An option with the default value is absent. */
 export interface GuestConfig extends Record<string, unknown> {
   name?: string;

@@ -6,6 +6,8 @@ import { urlToHttpOptions } from 'node:url';
 import { messageOf, orUndefined } from '../../runtime/errors.js';
 import { exchange, type HttpAnswer } from '../http.js';
 import { runContext } from '../../runtime/runContext.js';
+import type { CertificateTrouble } from '../../runtime/read.js';
+import { certificateTrouble } from '../certificates.js';
 
 const READ_TRIES = 3;
 const NO_ROUTE = 595;
@@ -30,24 +32,38 @@ export function endpointInUse(endpoint: string): string {
   return runContext().proxmoxStandIn ?? endpoint;
 }
 
-/** `authority`: the fingerprint of the certificate by which the server is trusted. Undefined if it is not trusted. */
-type Probe = { answers: boolean; authority?: string };
+interface Probe {
+  answers: boolean;
+  /** The fingerprint of the certificate by which the server is trusted. Undefined if it is not trusted. */
+  authority?: string;
+  /** The name for which its certificate is valid, if it was refused only because of the name. */
+  name?: string | undefined;
+}
 
-/** Asks for the login page, without the token. A server may still accept connections when it hangs. @param timeout in ms. */
-export function probeEndpoint(endpoint: string, timeout: number): Promise<Probe> {
+/**
+ * Asks for the login page, without the token. A server may still accept connections when it hangs.
+ * @param timeout in ms. @param servername the name that its certificate must have, instead of that in the URL.
+ */
+export function probeEndpoint(endpoint: string, timeout: number, servername?: string): Promise<Probe> {
   return new Promise((resolve) => {
     // Its own agent: a resumed session has no certificates.
     const own = new Agent({ ...agent.options, keepAlive: false, maxCachedSessions: 0 });
-    const request = tlsRequest(new URL('/', endpoint), { agent: own, timeout }).end();
+    const request = tlsRequest(new URL('/', endpoint), {
+      agent: own,
+      timeout,
+      ...(servername && { servername }),
+    }).end();
     const end = (result: Probe): void => {
       resolve(result);
       request.destroy();
     };
     request.on('timeout', () => end({ answers: false }));
     // Only errors of the certificate come from no system call.
-    request.on('error', ({ syscall, code }: NodeJS.ErrnoException) =>
-      end({ answers: syscall === undefined && !/^(ECONN|ETIMEDOUT|E(HOST|NET)UNREACH)/.test(code ?? '') }),
-    );
+    request.on('error', (error: NodeJS.ErrnoException) => {
+      const answers = error.syscall === undefined && !/^(ECONN|ETIMEDOUT|E(HOST|NET)UNREACH)/.test(error.code ?? '');
+      const { name } = certificateTrouble(error) ?? {};
+      end({ answers, ...(name !== undefined && { name }) });
+    });
     request.on('response', ({ socket }) =>
       end({ answers: true, authority: rootOf((socket as TLSSocket).getPeerCertificate(true)) }),
     );
@@ -97,22 +113,24 @@ function explanation(reason: string, { message, errors }: Partial<Body<unknown>>
  * works on it, and three hanging requests occupy all workers of a host.
  */
 async function answerTo(access: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
-  let trouble = '';
+  let failure: unknown;
   for (let attempt = 0; attempt < (method === 'GET' ? READ_TRIES : 1); attempt++) {
     try {
       return await send(access, method, path, timeout);
     } catch (error) {
-      trouble = messageOf(error);
+      failure = error;
       if (!/^(ECONNRESET|ECONNREFUSED|EPIPE)$/.test((error as NodeJS.ErrnoException).code ?? '')) break;
     }
   }
-  throw new ProxmoxError(`Proxmox did not answer ${method} ${path}: ${trouble}`);
+  const message = `Proxmox did not answer ${method} ${path}: ${messageOf(failure)}`;
+  throw new ProxmoxError(message, undefined, certificateTrouble(failure));
 }
 
 function send({ endpoint, token }: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
   const url = new URL(`${endpointInUse(endpoint).replace(/\/$/, '')}/api2/json${path}`);
   const headers = { authorization: `PVEAPIToken=${token}` };
-  const options = { ...urlToHttpOptions(url), method, headers };
+  const { proxmoxStandInName: servername } = runContext();
+  const options = { ...urlToHttpOptions(url), method, headers, ...(servername !== undefined && { servername }) };
   if (url.protocol === 'http:') return exchange(plainRequest, options, undefined, timeout);
   return exchange(tlsRequest, { ...options, agent }, undefined, timeout);
 }
@@ -129,6 +147,7 @@ export class ProxmoxError extends Error {
     message: string,
     /** HTTP status; undefined if there was no valid answer. */
     readonly status?: number,
+    readonly certificate?: CertificateTrouble,
   ) {
     super(message);
   }

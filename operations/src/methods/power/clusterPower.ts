@@ -3,6 +3,7 @@ import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { TalosError } from '../../clients/talos.js';
 import { readNode } from '../../node/cordon.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
+import { fenced, releaseLease } from '../../lease/rolloutLease.js';
 import { readLeaseRecord, type RolloutLease } from '../../lease/leaseRecord.js';
 import { nextBootFindings } from '../../node/bootGuard.js';
 import { bootProblems, type BootReader } from '../../node/nextBoot.js';
@@ -78,23 +79,30 @@ export class ClusterPower implements Method {
     refuse(await this.stopAgain(this.options.nodes));
   }
 
-  async join(): Promise<void> {
-    const { proxmox, inputs, stepOptions } = this.options;
-    if (!proxmox && this.options.nodes.some(({ metal }) => !metal))
+  /** Starts control planes, then workers, and does not wait for their nodes. @throws Error. */
+  async startVms(except: readonly string[] = []): Promise<void> {
+    const { proxmox, nodes } = this.options;
+    if (!proxmox && nodes.some(({ metal }) => !metal))
       throw new PreconditionFailed({ message: 'The VMs cannot be started without a Proxmox token.' });
     const start = async (power: Power): Promise<void> => {
+      if (except.includes(power.node.name)) return;
       if (proxmox && !power.node.metal) return powerOn(power, proxmox);
       power.report('it has no VM that prox-ops could start. If the machine is off, switch it on now');
     };
-    const [controlPlanes, workers] = [this.of('controlplane'), this.of('worker')];
     const problems: string[] = [];
-    for (const nodes of [controlPlanes, workers]) problems.push(...(await this.forAll(nodes, start)));
+    for (const role of ['controlplane', 'worker'] as const) problems.push(...(await this.forAll(this.of(role), start)));
     refuse(problems);
+  }
+
+  async join(): Promise<void> {
+    const { inputs, stepOptions } = this.options;
+    await this.startVms();
     refuseUnfinished(await this.leaseOnceApiAnswers());
-    const all = [...controlPlanes, ...workers].map(
+    const all = [...this.of('controlplane'), ...this.of('worker')].map(
       (node) => new NodeSteps({ ...inputs, node }, stepOptions(node.name)),
     );
-    for (const steps of all) await steps.withoutLease('start', registerAgain);
+    for (const steps of all)
+      if (await steps.withoutLease('start', isUnregistered)) await steps.underLease('start', registerAgain);
     for (const steps of all)
       await steps.join(stepsFor('machine').filter((step) => stepsOf(steps.inputs.node.role).includes(step)));
     await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
@@ -180,18 +188,21 @@ export class ClusterPower implements Method {
   }
 }
 
-/** A kubelet creates its Node only when it starts. One that has not started yet does so without our help. */
-async function registerAgain(step: Step): Promise<void> {
-  // The wait for the node follows, and reports what does not answer.
-  const isMissing = await readNode(step).then(
+/** The wait for the node follows, and reports what does not answer. */
+function isUnregistered(step: Step): Promise<boolean> {
+  return readNode(step).then(
     (node) => !node,
     onError([KubernetesUnreachable], () => false),
   );
-  if (!isMissing) return;
+}
+
+/** A kubelet creates its Node only when it starts. The lease keeps away a run that would remove this node meanwhile. */
+async function registerAgain(step: Step): Promise<void> {
   step.report('Kubernetes does not know the node: restarting its kubelet');
-  await step.session.talos
-    .restartKubelet(step.node.address)
-    .catch(onError([TalosError], ({ message }) => step.report(`its kubelet was not restarted: ${message}`)));
+  await fenced(step, () => step.session.talos.restartKubelet(step.node.address)).catch(
+    onError([TalosError], ({ message }) => step.report(`its kubelet was not restarted: ${message}`)),
+  );
+  await releaseLease(step);
 }
 
 function refuse(problems: string[]): void {

@@ -4,7 +4,8 @@ import { probeAfterChange, workingNamePaths } from '../../checks/outsideNames.js
 import { ownChecks } from '../../checks/own/ownChecks.js';
 import { ownChecksAfter } from '../../checks/own/steps.js';
 import { podsBeforeCheck, podsCheck } from '../../checks/pods.js';
-import { CHECKS, runChecks, healthText, passedText } from '../../checks/runner.js';
+import { confirmedChecks } from '../../checks/confirmed.js';
+import { CHECKS, healthText, passedText, summarise } from '../../checks/runner.js';
 import { awaitLastingHealth } from '../../checks/watch.js';
 import { afterChange } from '../../checks/workloads.js';
 import type { Pod } from '../../clients/kubernetesObjects.js';
@@ -34,19 +35,22 @@ export class ClusterChecks {
     const context = contextOf(step, pullsImage);
     const before = CHECKS.map((check) => (check === podsCheck ? podsBeforeCheck : check));
     const [health, own, node, pods = []] = await Promise.all([
-      runChecks(context, before),
-      runChecks(context, ownChecks(settings, { env: deps.env, node: step.node.name })),
+      confirmedChecks(context, before),
+      confirmedChecks(context, ownChecks(settings, { env: deps.env, node: step.node.name })),
       readNode(step),
       session.kubernetes.list<Pod>('/api/v1/pods'),
     ]);
-    // A check that fails without naming its problems could not show a new one.
+    // A check that ends with an error could not show a new problem. One without an answer has shown nothing, so it must pass.
     const usable = CHECKS.flatMap((check, index) => {
       const result = health.checks[index]?.result;
-      if (!result || (result.outcome === 'fail' && result.problems === undefined)) return [];
+      if (!result || (result.outcome === 'fail' && result.problems === undefined && !result.isLate)) return [];
       return [{ check: { ...check, excusable: true as const }, result }];
     });
-    if (!health.ok)
-      step.report(`The health checks will ignore what already fails before this change. ${healthText(health)}`);
+    const known = health.checks.filter(({ result }) => result.outcome !== 'fail' || !result.isLate);
+    if (!summarise(known).ok)
+      step.report(
+        `The health checks will ignore what already fails before this change. ${healthText(summarise(known))}`,
+      );
     const served = node ? [await readServed(step, node, pods)] : [];
     const checks = usable.map(({ check }) => check);
     const namePaths = await workingNamePaths(step);

@@ -38,7 +38,8 @@ export class MachineChecks {
     const all = [resolvesNames, readsTime, ...repositoriesOf(pods).map(reachesRegistry)];
     const [{ unmet }, ...troubles] = await Promise.all([
       step.session.talos.machineStatus(step.node.address),
-      ...all.map((ability) => ability(step)),
+      // One request also fails if this machine sleeps.
+      ...all.map(async (ability) => (await ability(step)) && ability(step)),
     ]);
     const working = all.filter((_, index) => troubles[index] === undefined);
     return new MachineChecks(working, unmet.map(nameOf));

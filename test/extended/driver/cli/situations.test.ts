@@ -24,10 +24,13 @@ const KINDS = ['not built', 'destroyed', 'off', 'unreachable', 'host drained', '
 /** In the order of KINDS. `.` runs, `n` names the situation and runs, `R` names it and refuses. */
 const TABLE: Record<string, string[]> = {
   '. . R n R .': ['up'],
-  'R R R n R .': ['roll', 'upgrade', 'reboot', 'rollback'],
-  'n n R n R .': ['abort'],
+  'R R R n R .': ['roll', 'upgrade'],
+  'R R R . R .': ['reboot', 'rollback'],
+  'n n R . R .': ['abort'],
+  'R R . . . .': ['secrets accept'],
   'n n R n . .': ['plan'],
-  'R R R n n n': ['health', 'verify', 'versions', 'secrets rotate'],
+  'R R R . n n': ['health', 'verify'],
+  'R R R n n n': ['versions', 'secrets rotate'],
   'R R R n . .': ['backup', 'snapshot', 'host drain', 'host resume'],
   '. n . . . .': ['kubeconfig', 'talosconfig'],
   'n n . . . .': ['shutdown'],
@@ -61,7 +64,7 @@ const TEXTS: Record<SituationKind, string> = {
     'The cluster simulated is destroyed. To build it again, empty unless you add --snapshot FILE: npx prox-ops rebuild',
   off: 'The cluster simulated is off. To start it: npx prox-ops start',
   unreachable:
-    'The cluster simulated does not answer, and Proxmox shows c1 and c3 as stopped. To start all nodes: npx prox-ops start',
+    'The cluster simulated does not answer. c1 is down, because its VM 101 is stopped. c3 is down, because its VM 103 is stopped. To start it: npx prox-ops start',
   'host drained':
     'The host loki is drained, with w2 and c2 out of service. When the work on that host is done: npx prox-ops host resume loki',
   'half rolled':
@@ -247,7 +250,7 @@ describe('the cause of a situation', () => {
     const { world } = found.site;
     const site = world.site();
     world.site = () => ({ ...site, hosts: site.hosts.map((host) => ({ ...host, online: host.name !== 'odin' })) });
-    assert.match((await found.text()) ?? '', /odin as offline.*prox-ops start$/);
+    assert.match((await found.text()) ?? '', /odin is offline\. Switch that host on/);
   });
 
   it('is unknown if Proxmox does not answer either, and then nothing is refused', async () => {
@@ -255,16 +258,17 @@ describe('the cause of a situation', () => {
     found.site.world.site = () => {
       throw new ProxmoxError('no route to host');
     };
-    assert.match((await found.text()) ?? '', /Proxmox .*no route to host.*prox-ops start$/);
+    assert.match((await found.text()) ?? '', /Proxmox .*no route to host.*prox-ops start$/s);
     for (const command of Object.keys(REACTIONS)) assert.notEqual((await found.reaction(command))[0], 'R', command);
   });
 
-  it('advises health if the control planes run and the API is silent, except in health itself', async () => {
+  it('is their API servers if the control planes run and the API is silent', async () => {
     const found = await Found.running();
     found.site.world.machines.controlPlanes.serving = () => [];
-    const cause = 'The cluster simulated does not answer, although its control planes run (connection refused).';
-    assert.equal(await found.text(), `${cause} To see what fails: npx prox-ops health`);
-    assert.deepEqual(await found.reaction('health'), ['n', cause]);
+    assert.match(
+      (await found.text()) ?? '',
+      /c1 does not serve the Kubernetes API \(connection refused\).*health c1\n/s,
+    );
   });
 
   it('is the replacement of the only control plane while that is off, so roll can finish it', async () => {

@@ -14,13 +14,13 @@ import { planCluster, targetOf } from '../../../../config/plan';
 import { VM_TYPE } from '../../../../driver/engine/state';
 import { actionFor, type ActionId, ACTIONS } from '../../../../driver/plan/drift/actions';
 import { changesByHand } from '../../../../driver/plan/drift/byHand';
-import { type Drift, inOrderOfAdvice } from '../../../../driver/plan/drift/drift';
+import type { Drift } from '../../../../driver/plan/drift/drift';
 import { handFindings } from '../../../../driver/plan/drift/findings';
 import { hostPartsByHand } from '../../../../driver/plan/drift/hostParts';
 import { findingsOfPlan } from '../../../../driver/plan/drift/inTheWay';
 import { readVm } from '../../../../driver/plan/drift/readVm';
 import type { Readers, Sides } from '../../../../driver/plan/drift/sides';
-import { powerOf } from '../../../../driver/plan/drift/vmState';
+import { withDiagnosis } from '../../../../driver/plan/drift/outages';
 import { compareVm } from '../../../../driver/plan/machines/vm';
 import type { PlannedNode } from '../../../../driver/plan/rollPlan';
 import { differenceLines } from '../../../../driver/show/differences';
@@ -28,6 +28,7 @@ import { Lab } from '../../../lab/proxmox/harness';
 import { generatedPart, markdownTable, withGeneratedPart } from '../../../support/generated-part';
 import { readPage } from '../../../support/manual';
 import { production, REPOSITORY } from '../../../support/stack-files';
+import { readFacts } from '@prox-ops/operations/diagnosis/readFacts';
 
 const config = production();
 const wanted = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
@@ -91,6 +92,18 @@ describe('what an owner does in Proxmox', () => {
   });
   afterEach(() => lab.close());
 
+  /** Kubernetes has the node as Ready, and there is another control plane. */
+  function factsOf(role: 'worker' | 'controlplane', etcdStatus?: () => Promise<object>) {
+    const members = [
+      { name: node, role, address: wanted.address, vm: { vmId, host } },
+      { name: 'other', role: 'controlplane', address: '', isOut: true } as const,
+    ];
+    const talos = { etcdStatus, machineConfiguration: () => Promise.reject(new TalosError('unreachable', 'off')) };
+    const clients = { proxmox, talos, apiServers: { notReady: () => Promise.resolve(undefined) } };
+    const ready = { metadata: { name: node }, status: { conditions: [{ type: 'Ready', status: 'True' }] } };
+    return readFacts(clients as never, { members, leaseNamespace: '' }, { kubernetes: { value: [ready] } });
+  }
+
   async function compare(): Promise<{ drifts: Drift[]; sides: Map<string, Sides>; unread: [] }> {
     const release = { ...wanted.release, schematic: 'abc' };
     const recorded = {
@@ -101,13 +114,13 @@ describe('what an owner does in Proxmox', () => {
       configuration: undefined,
       volumes: { 1: VOLUME },
     };
-    const readers = { proxmox, rows: await proxmox.list(), ownIds: [vmId], cluster } as unknown as Readers;
+    const site = await proxmox.site();
+    const readers = { proxmox, site, rows: await proxmox.list(), ownIds: [vmId], cluster } as unknown as Readers;
     const sides = { wanted, recorded, live: await readVm(readers, recorded), isOut: false };
     const state = { resources: () => [{ urn: 'template', type: VM_TYPE, inputs: TEMPLATE }] };
-    const drifts = inOrderOfAdvice([
-      ...changesByHand({ config, encrypted: [], others: [], ofImage: undefined, next: undefined }, sides),
-      ...(await hostPartsByHand(proxmox, state, Promise.resolve({ all: [sides] }))),
-    ]);
+    const changes = changesByHand({ config, encrypted: [], others: [], ofImage: undefined, next: undefined }, sides);
+    const ofHosts = await hostPartsByHand(proxmox, state, site, [sides]);
+    const { drifts } = withDiagnosis(await factsOf('worker'), { changes, ofHosts, shown: true }, [node]);
     return { drifts, sides: new Map([[node, sides]]), unread: [] };
   }
 
@@ -275,22 +288,13 @@ describe('what an owner does in Proxmox', () => {
   });
 
   it('replaces one of several control planes that was rolled back, unless its etcd runs', async () => {
-    const advised = async (etcdStatus: () => Promise<unknown>): Promise<unknown[]> => {
-      const { recorded } = (await compare()).sides.get(node)!;
-      const member = { ...recorded, node: { ...target, role: 'controlplane' as const } };
-      const readers = {
-        proxmox,
-        talos: { etcdStatus },
-        rows: await proxmox.list(),
-        ownIds: [vmId],
-        cluster,
-      } as unknown as Readers;
-      const sides = {
-        wanted: { ...wanted, role: member.node.role },
-        recorded: member,
-        live: await readVm(readers, member),
-      };
-      return powerOf(config, { ...sides, isOut: false }).map((drift) => adviceOf(drift).command?.join(' '));
+    const advised = async (etcdStatus: () => Promise<object>): Promise<unknown[]> => {
+      const { drifts } = withDiagnosis(
+        await factsOf('controlplane', etcdStatus),
+        { changes: [], ofHosts: [], shown: true },
+        [node],
+      );
+      return drifts.map((drift) => adviceOf(drift).command?.join(' '));
     };
     const fails = (): Promise<never> => Promise.reject(new TalosError('unreachable', 'no etcd'));
     await run(`qm snapshot ${vmId} monday`);
@@ -299,7 +303,7 @@ describe('what an owner does in Proxmox', () => {
     assert.deepEqual(await advised(fails), [`prox-ops roll --replace ${node}`]);
     await run(`qm start ${vmId}`);
     assert.deepEqual(await advised(fails), [`prox-ops roll --replace ${node}`]);
-    assert.deepEqual(await advised(() => Promise.resolve({})), []);
+    assert.deepEqual(await advised(() => Promise.resolve({ leader: 'a1', errors: '' })), []);
   });
 
   it('names restore-disk for a data disk that is gone, and advises no start', async () => {

@@ -45,6 +45,23 @@ describe('what prox-ops says before a change', () => {
       assert.match(await firstWords(command, spec.nodeName), /empty-dir-data-lost/);
     });
 
+  it('refuses a rollback that would lose a change by hand, and names both ways out', async () => {
+    await release('v1.12.5');
+    await ops('roll');
+    await site.byHand('w2', { what: 'memory', memory: 9216 });
+    const { exitCode, output } = await site.run(['rollback', 'w2']);
+    assert.deepEqual([exitCode, /memory: 9216.*To keep it.*To undo it/s.test(output)], [2, true], output);
+  });
+
+  it('begins with a node under pressure whose change gives it more room', async () => {
+    const { machines } = site.site.world;
+    machines.of('w2')!.broken = 'memory';
+    machines.restartKubelet(machines.of('w2')!);
+    set('roles.worker.memory', 12288);
+    const { nodes, blockers } = (await site.plan())!;
+    assert.deepEqual([nodes[0]?.name, blockers], ['w2', []]);
+  });
+
   it('says that a rollback gives the node a new VM, and how to end the rollback', async () => {
     await release('v1.12.5');
     await ops('roll');

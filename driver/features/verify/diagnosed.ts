@@ -1,0 +1,25 @@
+import { type HealthReport, summarise } from '@prox-ops/operations/checks/runner';
+import { type Check, fail } from '@prox-ops/operations/cluster/check';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Comparison } from '../../plan/drift/compare';
+
+/** The report of `health` or `verify`, with the causes of what fails. */
+export type DiagnosedReport = HealthReport & { causes?: Cause[]; lacksApi?: true };
+
+type Diagnosis = Pick<Comparison, 'facts' | 'causes'>;
+
+/** A node that is down fails the report, also before Kubernetes has noticed it. */
+export function withDiagnosis(report: HealthReport, causes: Cause[]): DiagnosedReport {
+  return causes.length === 0 ? report : { ...report, ok: report.ok && !causes.some(({ isDown }) => isDown), causes };
+}
+
+/** The report while the Kubernetes API is down, when each check would only wait for its time limit. Undefined while it answers. */
+export function withoutApi(checks: readonly Check[], { facts, causes }: Diagnosis): DiagnosedReport | undefined {
+  if ('value' in facts.kubernetes) return undefined;
+  const message = `No check could run, because the Kubernetes API does not answer (${facts.kubernetes.trouble}).`;
+  const { trouble } = facts.kubernetes;
+  const report = summarise(
+    checks.map(({ id, describe, how }) => ({ id, describe, how, result: fail(describe, trouble, message) })),
+  );
+  return { ...report, message, causes, lacksApi: true };
+}

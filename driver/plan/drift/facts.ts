@@ -1,0 +1,71 @@
+import type { Facts, Lists, Member } from '@prox-ops/operations/diagnosis/facts';
+import { readFacts } from '@prox-ops/operations/diagnosis/readFacts';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { type NodePlan, planCluster } from '../../../config/plan';
+import { type Mapping, valueAt } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
+import { connectCluster } from '../../engine/access';
+import { appliedVm } from '../../engine/appliedVm';
+import type { ReadableStack } from '../../engine/directRead';
+import { ownAuthorities } from '../../engine/owner';
+import type { StackState } from '../../engine/state';
+import { appliedConfiguration } from '../machines/compare';
+import { objects } from '../machines/documents';
+
+export interface Known {
+  config: StackConfig;
+  state: StackState;
+  /** What the caller has read already. */
+  lists?: Partial<Lists>;
+}
+
+/** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */
+export async function readClusterFacts(stack: ReadableStack, { config, state, lists }: Known): Promise<Facts> {
+  const members = membersOf(config, state);
+  const expected = {
+    members,
+    leaseNamespace: config.rollout.leaseNamespace,
+    authorities: ownAuthorities(state),
+    etcdQuota: etcdQuotaOf(state, members),
+  };
+  return readFacts(await connectCluster(stack, config), expected, lists);
+}
+
+function membersOf(config: StackConfig, state: StackState): Member[] {
+  const [planned, joined] = [planCluster(config).nodes, state.joinedNodes()];
+  const halfReplaced = state.halfReplacedNodes();
+  return state.builtNodes().map(({ name, role, address, metal, vmId, host }): Member => {
+    const wanted = planned.find((node) => node.name === name);
+    return {
+      name,
+      role,
+      address,
+      ...(metal ? { metal } : { vm: { vmId, host } }),
+      nextHost: wanted?.host,
+      isRemoved: wanted === undefined,
+      isOut: halfReplaced.includes(name),
+      isNew: !joined.some((node) => node.name === name),
+      gains: wanted ? gainsOf(wanted, appliedVm(state, name)) : [],
+    };
+  });
+}
+
+function gainsOf({ hardware }: NodePlan, vm: Mapping | undefined): NonNullable<Member['gains']> {
+  const has = { disk: objects(vm?.['disks'])[0]?.['size'], memory: valueAt(vm, ['memory', 'dedicated']) };
+  return (['disk', 'memory'] as const).filter((size) => hardware[size] > Number(has[size]));
+}
+
+const QUOTA = 'quota-backend-bytes';
+
+function etcdQuotaOf(state: StackState, members: Member[]): number | undefined {
+  const configuration = appliedConfiguration(state, members.find(({ role }) => role === 'controlplane')?.name ?? '');
+  // Most clusters do not set it, and parsing takes time.
+  if (!configuration?.includes(QUOTA)) return undefined;
+  const values = documentsOf(configuration).map((document) =>
+    valueAt(document, ['cluster', 'etcd', 'extraArgs', QUOTA]),
+  );
+  return values
+    .flat()
+    .map(Number)
+    .find((bytes) => bytes > 0);
+}

@@ -1,0 +1,92 @@
+import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import { causesOf, OF_OBSTACLE } from '@prox-ops/operations/diagnosis/causes';
+import { type Facts, guestOf, type NodeFacts, type Obstacle } from '@prox-ops/operations/diagnosis/facts';
+import { valueOf } from '@prox-ops/operations/runtime/read';
+import { secrets } from '../../run/secretFilter';
+import { type ActionId, ACTIONS } from './actions';
+import { comesBeforeStart, type Drift, inOrder, isByHand } from './drift';
+
+/* Between the comparison and the diagnosis: a change by hand can be a cause, and a node that is down is a difference. */
+
+/** The setting of a node whose machine may run, but that Kubernetes does not know. */
+export const REGISTRATION = 'registration';
+
+/**
+ * @param changes of the nodes. @param ofHosts those of their hosts. They are causes also where they are not `shown`.
+ * @param compared the nodes that should be in service.
+ */
+export function withDiagnosis(
+  read: Facts,
+  { changes, ofHosts, shown }: { changes: Drift[]; ofHosts: Drift[]; shown: boolean },
+  compared: string[],
+): { facts: Facts; causes: Cause[]; drifts: Drift[] } {
+  const facts = withObstacles(read, inOrder([...changes, ...ofHosts]));
+  const causes = secrets.clean(causesOf(facts));
+  const nodes = facts.nodes.filter(({ member }) => compared.includes(member.name));
+  const outages = nodes.flatMap((node) => outagesOf(node, facts, causes));
+  return { facts, causes, drifts: inOrder([...withCauses([...changes, ...(shown ? ofHosts : [])]), ...outages]) };
+}
+
+function placeOf({ of }: Drift): Obstacle['of'] {
+  return of === 'site' ? 'host' : of === 'disk' ? 'disk' : 'vm';
+}
+
+/** The facts with the changes by hand that keep a VM from starting. */
+function withObstacles(facts: Facts, drifts: Drift[]): Facts {
+  const first = drifts.filter(isByHand).filter((drift) => comesBeforeStart(drift, drifts));
+  const obstaclesOf = ({ member }: NodeFacts): Obstacle[] =>
+    first
+      .filter(({ node }) => node === member.name)
+      .map((drift) => {
+        const { action, setting, message = drift.text, ways } = drift;
+        const text = [ways.keep?.text, ways.undo.text].filter(Boolean).join('\n');
+        const about = { of: placeOf(drift), code: (action && ACTIONS[action].code) ?? '', object: setting, message };
+        return { ...about, way: { ...(ways.keep ?? ways.undo), text }, isOtherGuest: setting === 'id' };
+      });
+  return { ...facts, nodes: facts.nodes.map((node) => ({ ...node, obstacles: obstaclesOf(node) })) };
+}
+
+/** Lets each such change name its cause. */
+function withCauses(drifts: Drift[]): Drift[] {
+  return drifts.map((drift) =>
+    comesBeforeStart(drift, drifts)
+      ? { ...drift, cause: { kind: OF_OBSTACLE[placeOf(drift)], node: drift.node } }
+      : drift,
+  );
+}
+
+/** What was done in Proxmox, and the state of the VM. */
+const OUTAGES: Partial<Record<Cause['kind'], [action: ActionId, found: string]>> = {
+  'host removed': ['host-remove', 'unknown'],
+  'host lost': ['host-remove', 'deleted'],
+  'host offline': ['host-shutdown', 'unknown'],
+  'host silent': ['host-shutdown', 'unknown'],
+  'vm missing': ['delete', 'deleted'],
+  'vm paused': ['pause', 'paused'],
+  'vm hibernates': ['hibernate', 'stopped'],
+  'etcd too old': ['restore', 'stopped'],
+  'vm stopped': ['stop', 'stopped'],
+};
+
+/** The stack file cannot keep a node off, so there is only one way out: the first step for that node. */
+function outagesOf(node: NodeFacts, facts: Facts, causes: Cause[]): Drift[] {
+  const { name } = node.member;
+  const ways = { undo: firstCause(causes, name)?.way ?? { text: '' } };
+  return causes.flatMap(({ kind, node: own, because, message }): Drift | [] => {
+    if (own !== name) return [];
+    const about = {
+      node: name,
+      of: 'power',
+      text: because ?? message,
+      message,
+      ways,
+      cause: { kind, node: name },
+    } as const;
+    if (kind === 'unregistered') return { ...about, setting: REGISTRATION, found: 'none', wanted: 'present' };
+    const [action, found] = OUTAGES[kind] ?? [];
+    if (action === undefined) return [];
+    const reset = ['etcd too old', 'vm stopped'].includes(kind) ? valueOf(node.vm)?.wasReset : undefined;
+    const runs = kind === 'etcd too old' && guestOf(facts, node.member)?.running;
+    return { ...about, setting: 'power', found: runs ? 'running' : found, wanted: 'running', action: reset ?? action };
+  });
+}

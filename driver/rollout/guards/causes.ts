@@ -1,0 +1,56 @@
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import { causeFindings, type Command } from '@prox-ops/operations/diagnosis/gates';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { nodeSubject } from '@prox-ops/operations/workloads/accepted';
+import type { ReadableStack } from '../../engine/directRead';
+import { readState } from '../../engine/state';
+import type { Comparison } from '../../plan/drift/compare';
+import { diagnose } from '../../plan/drift/compareNow';
+import { CommandError } from '../../run/exit';
+import type { RunLog } from '../../run/runLog';
+import { stackConfig } from '../../stack/stackFile';
+import { refuse } from './blockers';
+
+/** Undefined without a cluster or its credentials. The command reports that itself, or rescues the cluster anyway. */
+export async function diagnoseIfPossible(stack: ReadableStack): Promise<Comparison | undefined> {
+  const read = async (): Promise<Comparison | undefined> =>
+    (await readState(stack)).isBuilt() ? diagnose(stack) : undefined;
+  return read().catch(onError([CommandError], () => undefined));
+}
+
+/**
+ * The preflight of a command without a plan. Its steps read everything again.
+ * @param names the nodes that it changes. Empty: those that are out of service. @throws Blocked.
+ */
+export async function refuseCauses(
+  { stack, log }: { stack: ReadableStack; log: RunLog },
+  command: Command,
+  names: string[],
+): Promise<void> {
+  const { facts, causes = [] } = (await diagnoseIfPossible(stack)) ?? {};
+  if (!facts || causes.length === 0) return;
+  const { acceptMissing } = (await stackConfig(stack)).rollout;
+  const members = facts.nodes.map(({ member }) => member);
+  const out = members.filter(({ isOut }) => isOut).map(({ name }) => name);
+  const nodes = names.length > 0 ? names : out;
+  // A node that is out of service must return, whatever is wrong with the others.
+  const returns = nodes.some((name) => out.includes(name));
+  const excused = members
+    .map(({ name }) => name)
+    .filter((name) => returns || acceptMissing.includes(nodeSubject(name)));
+  const findings = causeFindings(causes, { command, nodes, excused, lacksApi: !('value' in facts.kubernetes) });
+  report(log, findings);
+  refuse(findings.filter(({ severity }) => severity === 'blocker'));
+}
+
+/** Shows the causes that nothing else has named. */
+export function warnOfCauses(log: RunLog, causes: Cause[] = [], named: Finding[] = []): void {
+  report(log, [...causeFindings(causes, undefined, named), ...named]);
+}
+
+function report(log: RunLog, findings: Finding[]): void {
+  const having = (severity: Finding['severity']): Finding[] => findings.filter((one) => one.severity === severity);
+  if (findings.length > 0)
+    log.emit({ type: 'preflight', blockers: having('blocker'), warnings: having('warning'), replicas: {} });
+}

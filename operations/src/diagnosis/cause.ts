@@ -1,0 +1,105 @@
+import { type Finding, findingsAbout, type WayOut } from '../runtime/finding.js';
+import type { NodeFacts, Obstacle } from './facts.js';
+
+/** In the order in which things are put right: each needs those before it. */
+export const LAYERS = ['proxmox', 'host', 'vm', 'disks', 'power', 'talos', 'etcd', 'kubernetes'] as const;
+export type Layer = (typeof LAYERS)[number];
+
+export type NodeKind =
+  | `host ${'changed' | 'statistics' | 'removed' | 'lost' | 'offline' | 'silent'}`
+  | `vm ${'changed' | 'missing' | 'paused' | 'hibernates' | 'stopped'}`
+  | 'disk changed'
+  | 'etcd too old'
+  | 'other authorities'
+  | 'no configuration'
+  | 'machine silent'
+  | 'talos silent'
+  | 'etcd member down'
+  | 'api server down'
+  | 'unregistered'
+  | 'not ready'
+  | 'pressure';
+
+export type ClusterKind =
+  | 'proxmox silent'
+  | 'token refused'
+  | `certificate ${'authority' | 'name' | 'time'}`
+  | 'no quorum'
+  | 'no third vote'
+  | 'etcd full'
+  | 'etcd nearly full'
+  | 'no leader'
+  | 'api refuses'
+  | 'api silent';
+
+/** Something that is wrong with a node or with the whole cluster, and its way out. It has no secret. */
+export interface Cause extends Told {
+  kind: NodeKind | ClusterKind;
+  layer: Layer;
+  /** Absent: it is about the whole cluster. */
+  node?: string;
+  /** The node, or the cluster, does not serve. */
+  isDown: boolean;
+  /** It takes a control plane or all of them from the Kubernetes API. */
+  stopsApi: boolean;
+}
+
+/** What a row of the table says about one case. */
+export interface Told {
+  /** That of its finding. */
+  code: string;
+  object: string;
+  message: string;
+  /** Only for a node that is down: a clause that can follow "because". */
+  because?: string;
+  way: WayOut;
+}
+
+export interface Row<Case> {
+  layer: Layer;
+  isDown?: true;
+  tell: (about: Case) => Told;
+}
+
+/** A cause of a node, before it has its words. */
+export interface Found {
+  kind: NodeKind;
+  node: NodeFacts;
+  obstacle?: Obstacle;
+}
+
+/** The cause that is put right first on this node. */
+export function firstCause(causes: readonly Cause[], node: string): Cause | undefined {
+  const own = causes.filter((cause) => cause.node === node);
+  // Its host only shows old data, which keeps no node from being started or repaired.
+  return own.find(({ kind }) => kind !== 'host statistics') ?? own[0];
+}
+
+/** The fields by which a finding names its cause, and takes its way out from it. */
+export function following({ kind, node, way }: Cause): Required<Pick<Finding, 'cause' | 'next'>> {
+  return { cause: { kind, ...(node !== undefined && { node }) }, next: way };
+}
+
+export function isNamedBy(findings: readonly Finding[], { kind, node }: Cause): boolean {
+  return findings.some(({ cause }) => cause?.kind === kind && cause.node === node);
+}
+
+const TOPICS: Record<Layer, Finding['topic']> = {
+  proxmox: 'proxmox',
+  host: 'proxmox',
+  vm: 'proxmox',
+  disks: 'proxmox',
+  power: 'proxmox',
+  talos: 'node',
+  etcd: 'etcd',
+  kubernetes: 'node',
+};
+
+export function findingOf(cause: Cause, severity: Finding['severity']): Finding {
+  const { code, layer, node, object, message } = cause;
+  const about = { ...(node !== undefined && { node }), object, message };
+  return findingsAbout(code === 'unreachable' ? 'reachability' : TOPICS[layer])[severity](code, {
+    ...about,
+    ...following(cause),
+  });
+}

@@ -1,0 +1,169 @@
+import { holds } from '../clients/kubernetesObjects.js';
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
+import type { EtcdStatus } from '../clients/talosOutput.js';
+import { hasLeader } from '../cluster/etcdView.js';
+import { pressuresOn } from '../cluster/nodes.js';
+import { type Unknown, valueOf } from '../runtime/read.js';
+import { type Cause, type ClusterKind, type Found, LAYERS, type NodeKind } from './cause.js';
+import { CLUSTER_ROWS, quotaOf } from './clusterRows.js';
+import { type Facts, guestOf, isPaused, lacksVm, type NodeFacts, nodeOf } from './facts.js';
+import { NODE_ROWS } from './nodeRows.js';
+
+/**
+ * What is wrong with a cluster, from the hosts up to Kubernetes. What only follows from another cause is left out: a paused
+ * VM is not also a silent machine. Causes that need their own repair are all there. Pure.
+ */
+export function causesOf(facts: Facts): Cause[] {
+  const found = facts.nodes.flatMap((node) => foundOn(node, facts));
+  const ofCluster = [...ofProxmox(facts), ...ofEtcd(facts, found), ...ofApi(facts, found)];
+  const causes = [
+    ...ofCluster.map((kind) => clusterCause(kind, facts)),
+    ...found.map((one): Cause => {
+      const { layer, isDown = false, tell } = NODE_ROWS[one.kind];
+      const { name: node, role } = one.node.member;
+      // What keeps a control plane from starting comes before its start.
+      const stopsApi = role === 'controlplane' && found.some((it) => it.node === one.node && NODE_ROWS[it.kind].isDown);
+      return { kind: one.kind, layer, node, isDown, stopsApi, ...tell({ ...one, facts, found }) };
+    }),
+  ];
+  return causes.toSorted((left, right) => LAYERS.indexOf(left.layer) - LAYERS.indexOf(right.layer));
+}
+
+function clusterCause(kind: ClusterKind, facts: Facts): Cause {
+  const { layer, isDown = false, tell } = CLUSTER_ROWS[kind];
+  return { kind, layer, isDown, stopsApi: isDown, ...tell(facts) };
+}
+
+/** The cause for a caller that has asked only Proxmox. Undefined if that answers, and has its quorum. */
+export function proxmoxCause(proxmox: Facts['proxmox']): Cause | undefined {
+  const facts = { proxmox, kubernetes: { value: [] }, nodes: [] };
+  return causesOf(facts)[0];
+}
+
+/** The same for a caller that has asked about one host. */
+export function hostCause(site: ProxmoxSite, name: string, host: string, vmId = 0): Cause | undefined {
+  const member = { name, role: 'worker', address: '', vm: { vmId, host }, isOut: true } as const;
+  const facts = { proxmox: { value: site }, kubernetes: { value: [] }, nodes: [{ member }] };
+  return causesOf(facts).find(({ node }) => node === name);
+}
+
+export const OF_OBSTACLE = { host: 'host changed', vm: 'vm changed', disk: 'disk changed' } as const;
+
+function foundOn(node: NodeFacts, facts: Facts): Found[] {
+  const { obstacles = [] } = node;
+  const isOtherGuest = obstacles.some((one) => one.isOtherGuest);
+  const outage = isOtherGuest ? undefined : (hostOutage(node, facts) ?? vmOutage(node, facts));
+  const mayServe = !isOtherGuest && !node.member.isOut && (outage === undefined || outage === 'host silent');
+  const kinds = [...staleHost(node, facts), ...(outage ? [outage] : []), ...(mayServe ? inMachine(node, facts) : [])];
+  return [
+    ...obstacles.map((obstacle) => ({ kind: OF_OBSTACLE[obstacle.of], node, obstacle })),
+    ...kinds.map((kind) => ({ kind, node })),
+  ];
+}
+
+function hostOf({ member }: NodeFacts, facts: Facts): ProxmoxSite['hosts'][number] | undefined {
+  const name = guestOf(facts, member)?.host ?? member.vm?.host;
+  return valueOf(facts.proxmox)?.hosts.find((host) => host.name === name);
+}
+
+function staleHost(node: NodeFacts, facts: Facts): NodeKind[] {
+  return hostOf(node, facts)?.isStale ? ['host statistics'] : [];
+}
+
+function hostOutage(node: NodeFacts, facts: Facts): NodeKind | undefined {
+  const [site, host] = [valueOf(facts.proxmox), hostOf(node, facts)];
+  if (!site || !node.member.vm || host?.online) return undefined;
+  // Without a quorum, Proxmox may list only the host that answers.
+  if (host || !site.quorate) return node.machine?.machine === 'ours' ? 'host silent' : 'host offline';
+  if (guestOf(facts, node.member)) return 'host removed';
+  return node.member.isOut ? undefined : 'host lost';
+}
+
+function vmOutage({ member, vm, etcd }: NodeFacts, facts: Facts): NodeKind | undefined {
+  const [guest, details] = [guestOf(facts, member), valueOf(vm)];
+  if (guest?.running && isPaused(details)) return 'vm paused';
+  if (member.isOut) return undefined;
+  if (!member.vm) return member.isGone ? 'vm missing' : undefined;
+  if (!guest) return lacksVm(valueOf(facts.proxmox), member.vm) ? 'vm missing' : undefined;
+  if (!guest.running && guest.lock === 'suspended') return 'vm hibernates';
+  // A member that has forgotten what it had confirmed cannot follow the others. With luck, it catches up.
+  const hasOthers = facts.nodes.filter((one) => one.member.role === 'controlplane').length > 1;
+  if (details?.wasReset && member.role === 'controlplane' && hasOthers && !(guest.running && valueOf(etcd)))
+    return 'etcd too old';
+  return guest.running ? undefined : 'vm stopped';
+}
+
+function inMachine(node: NodeFacts, facts: Facts): NodeKind[] {
+  const { member, machine } = node;
+  const listed = nodeOf(facts, member);
+  const isReady = listed !== undefined && holds(listed, 'Ready');
+  if (machine?.machine === 'of other authority' || (machine?.machine === 'ours' && machine.value.length > 0))
+    return ['other authorities'];
+  if (machine?.machine === 'in maintenance') return ['no configuration'];
+  if (machine?.machine === 'silent' && isReady) return ['talos silent'];
+  // If nothing answers, the trouble may be on this side.
+  if (machine?.machine === 'silent') return answersAnything(facts) ? ['machine silent'] : [];
+  const ofControlPlane = inControlPlane(node, facts);
+  if (!('value' in facts.kubernetes)) return ofControlPlane;
+  if (!listed) return [...ofControlPlane, 'unregistered'];
+  if (!isReady) return [...ofControlPlane, 'not ready'];
+  return pressuresOn(listed).length > 0 ? [...ofControlPlane, 'pressure'] : ofControlPlane;
+}
+
+function answersAnything({ kubernetes, nodes }: Facts): boolean {
+  return 'value' in kubernetes || nodes.some(({ machine }) => machine !== undefined && machine.machine !== 'silent');
+}
+
+/** An API server that fails with etcd is not at fault, and neither is a member that only lacks the others or space. */
+function inControlPlane({ etcd, apiServer }: NodeFacts, facts: Facts): NodeKind[] {
+  if (!etcd) return [];
+  const status = valueOf(etcd);
+  if (status && (isFull(status) || (!hasLeader(status) && !statusesIn(facts).some(hasLeader)))) return [];
+  if (!status || status.learner || status.errors !== '' || !hasLeader(status)) return ['etcd member down'];
+  return apiServer !== undefined && !isRefused(facts.kubernetes) ? ['api server down'] : [];
+}
+
+function statusesIn({ nodes }: Facts): EtcdStatus[] {
+  return nodes.flatMap(({ etcd }) => valueOf(etcd) ?? []);
+}
+
+function isFull({ errors }: EtcdStatus): boolean {
+  return errors.includes('NOSPACE');
+}
+
+function isRefused(fact: object): boolean {
+  return (fact as Unknown).status === 401;
+}
+
+function ofProxmox({ proxmox }: Facts): ClusterKind[] {
+  if (!proxmox) return [];
+  if ('value' in proxmox) {
+    const { quorate, hosts } = proxmox.value;
+    return quorate ? [] : [hosts.length === 2 ? 'no third vote' : 'no quorum'];
+  }
+  if (proxmox.certificate) return [`certificate ${proxmox.certificate.of}`];
+  return [isRefused(proxmox) ? 'token refused' : 'proxmox silent'];
+}
+
+/** The part of its quota from which etcd counts as nearly full. */
+const NEARLY_FULL = 0.8;
+
+function ofEtcd(facts: Facts, found: Found[]): ClusterKind[] {
+  const statuses = statusesIn(facts);
+  if (statuses.some(isFull)) return ['etcd full'];
+  const hasNoLeader = statuses.length > 0 && !statuses.some(hasLeader) && !hasControlPlaneDown(found);
+  return [
+    ...(hasNoLeader ? (['no leader'] as const) : []),
+    ...(statuses.some(({ size = 0 }) => size >= NEARLY_FULL * quotaOf(facts)) ? (['etcd nearly full'] as const) : []),
+  ];
+}
+
+function hasControlPlaneDown(found: Found[]): boolean {
+  return found.some(({ kind, node }) => node.member.role === 'controlplane' && NODE_ROWS[kind].isDown);
+}
+
+function ofApi(facts: Facts, found: Found[]): ClusterKind[] {
+  if ('value' in facts.kubernetes || hasControlPlaneDown(found)) return [];
+  if (isRefused(facts.kubernetes)) return ['api refuses'];
+  return ofEtcd(facts, found).includes('no leader') ? [] : ['api silent'];
+}

@@ -1,0 +1,158 @@
+import type { WayOut } from '../runtime/finding.js';
+import { type Unknown, valueOf } from '../runtime/read.js';
+import { proxOps } from '../runtime/remedy.js';
+import { FULL_ETCD } from '../runtime/runbooks.js';
+import { after, inTurn, onHost, person, withText } from '../runtime/ways.js';
+import { ended, named } from '../runtime/words.js';
+import type { ClusterKind, Row, Told } from './cause.js';
+import type { Facts } from './facts.js';
+
+export const MAKE_REACHABLE = 'Make it reachable from this machine, and try again.';
+export const CORRECT_CREDENTIALS = 'Correct the credentials, and try again.';
+export const RENEW_OWN_CERTIFICATE = 'pvecm updatecerts --force && systemctl restart pveproxy';
+export const RENEW_ACME_CERTIFICATE = 'pvenode acme cert renew --force';
+
+/** What each cause of the whole cluster says, and its way out. */
+export const CLUSTER_ROWS: Record<ClusterKind, Row<Facts>> = {
+  'proxmox silent': withoutProxmox('does not answer', () =>
+    person(`${MAKE_REACHABLE} If the host in proxmox.endpoint is down, set that key to another host.`),
+  ),
+  'token refused': withoutProxmox('refuses the credentials', () =>
+    person(
+      'Put a valid API token where the old one is: in the file proxmox-token below .prox-ops/stacks/, in ' +
+        'PROXMOX_VE_API_TOKEN, or in the secret prox-ops:proxmoxToken.',
+    ),
+  ),
+  'certificate authority': withoutProxmox('has a certificate that is not trusted', () =>
+    person('Set proxmox.certificate in the stack file to the text of /etc/pve/pve-root-ca.pem'),
+  ),
+  'certificate name': withoutProxmox('has a certificate for another name or address', ({ certificate }) => {
+    if (certificate?.name === undefined)
+      return person(`If the host has got another address or name, run there: ${RENEW_OWN_CERTIFICATE}`);
+    const value = `https://${certificate.name}:8006`;
+    return {
+      text: `To use the name of its certificate, set proxmox.endpoint: ${value}`,
+      edits: [{ key: 'proxmox.endpoint', value }],
+    };
+  }),
+  'certificate time': withoutProxmox('has a certificate that is not valid now', () =>
+    person(
+      `Check the clock of this machine. To renew a certificate from ACME, run on that host: ${RENEW_ACME_CERTIFICATE}\n` +
+        `To renew Proxmox's own: ${RENEW_OWN_CERTIFICATE}`,
+    ),
+  ),
+  'no quorum': withoutQuorum('', () =>
+    person('Start the other hosts. To see which are missing, run on a host: pvecm status'),
+  ),
+  'no third vote': withoutQuorum(' Of two hosts without a third vote, both must run.', ({ proxmox }) => {
+    const hosts = valueOf(proxmox)?.hosts ?? [];
+    const [own, other] = hosts.toSorted((left, right) => Number(right.online) - Number(left.online));
+    const alone = onHost('work without it', own?.name ?? '', ['pvecm', 'expected', 1]);
+    return person(`Switch ${other?.name} on. If it must stay off, make sure that it does not run.\n${alone.text}`);
+  }),
+  'etcd full': {
+    layer: 'etcd',
+    isDown: true,
+    tell: (facts) => ({
+      code: 'etcd-full',
+      object: 'etcd',
+      message: `Kubernetes refuses every change, because etcd has reached its quota. ${usageOf(facts)}`,
+      way: makingRoom(facts, true),
+    }),
+  },
+  'etcd nearly full': {
+    layer: 'etcd',
+    tell: (facts) => ({
+      code: 'etcd-nearly-full',
+      object: 'etcd',
+      message: `Kubernetes will refuse every change once etcd reaches its quota of ${sizeText(quotaOf(facts))}. ${usageOf(facts)}`,
+      way: makingRoom(facts, false),
+    }),
+  },
+  'no leader': {
+    layer: 'etcd',
+    isDown: true,
+    tell: () => ({
+      code: 'etcd-member-unhealthy',
+      object: 'etcd',
+      message: 'etcd has no leader, although its members run.',
+      way: person('Check that the control planes reach each other on port 2380.'),
+    }),
+  },
+  'api refuses': withoutApi('refuses the credentials', () => person(CORRECT_CREDENTIALS)),
+  'api silent': withoutApi('does not answer', ({ nodes }) =>
+    nodes.some(({ etcd }) => valueOf(etcd))
+      ? person(MAKE_REACHABLE)
+      : after('Make the cluster reachable from this machine. If it is off, start it', 'start'),
+  ),
+};
+
+function unreachable(system: string, what: string, { trouble }: Unknown, way: WayOut): Told {
+  const message = `The ${system} ${what}, so no node can be changed safely: ${ended(trouble)}`;
+  return { code: 'unreachable', object: `the ${system}`, message, way };
+}
+
+function withoutProxmox(what: string, way: (why: Unknown) => WayOut): Row<Facts> {
+  const tell = ({ proxmox }: Facts): Told =>
+    unreachable('Proxmox API', what, proxmox as Unknown, way(proxmox as Unknown));
+  return { layer: 'proxmox', tell };
+}
+
+function withoutApi(what: string, way: (facts: Facts) => WayOut): Row<Facts> {
+  const tell = (facts: Facts): Told => unreachable('Kubernetes API', what, facts.kubernetes as Unknown, way(facts));
+  return { layer: 'kubernetes', isDown: true, tell };
+}
+
+function withoutQuorum(why: string, way: (facts: Facts) => WayOut): Row<Facts> {
+  return {
+    layer: 'proxmox',
+    tell: (facts) => ({
+      code: 'proxmox-quorum-lost',
+      object: 'the Proxmox cluster',
+      message: `Proxmox would refuse every change, because its cluster has no quorum.${why}`,
+      way: way(facts),
+    }),
+  };
+}
+
+const DEFAULT_QUOTA = 2 * 2 ** 30;
+/** With more of the quota in use, a defragmentation frees too little. */
+const WORTH_DEFRAGMENTING = 0.7;
+
+export function quotaOf({ etcdQuota }: Facts): number {
+  return etcdQuota ?? DEFAULT_QUOTA;
+}
+
+function largest({ nodes }: Facts, part: 'size' | 'used'): number {
+  return Math.max(0, ...nodes.map(({ etcd }) => valueOf(etcd)?.[part] ?? 0));
+}
+
+/** In the units of talosctl. */
+function sizeText(bytes: number): string {
+  return bytes >= 1e9 ? `${(bytes / 1e9).toFixed(1)} GB` : `${Math.round(bytes / 1e6)} MB`;
+}
+
+function usageOf(facts: Facts): string {
+  return `Its database has ${sizeText(largest(facts, 'size'))}, of which ${sizeText(largest(facts, 'used'))} are in use.`;
+}
+
+/** A rollout needs to write its lease, so it can raise the quota only before etcd is full. */
+function makingRoom(facts: Facts, hasAlarm: boolean): WayOut {
+  const members = facts.nodes.filter(({ etcd }) => valueOf(etcd)).map(({ member }) => member);
+  if (largest(facts, 'used') > WORTH_DEFRAGMENTING * quotaOf(facts))
+    return person(
+      `A defragmentation frees too little. Raise cluster.etcd.extraArgs.quota-backend-bytes on ${named(members.map(({ name }) => name))}: ${FULL_ETCD}`,
+    );
+  const talosctl = (purpose: string, address: string, ...words: string[]): WayOut => {
+    const all = ['talosctl', '--nodes', address, 'etcd', ...words];
+    return { text: `To ${purpose}: ${all.join(' ')}`, command: all };
+  };
+  const steps = [
+    ...members.map(({ name, address }) => talosctl(`defragment it on ${name}`, address, 'defrag')),
+    ...(hasAlarm ? [talosctl('end its alarm afterwards', members[0]?.address ?? '', 'alarm', 'disarm')] : []),
+  ];
+  return withText(
+    inTurn(steps[0]!, ...steps.slice(1)),
+    `If talosctl has no credentials: ${proxOps('talosconfig --merge')}`,
+  );
+}

@@ -1,0 +1,142 @@
+import { type Node, talosAddress } from '../clients/kubernetesObjects.js';
+import type { ProxmoxSite, SiteGuest } from '../clients/proxmox/inventory.js';
+import type { EtcdStatus } from '../clients/talosOutput.js';
+import type { Answer } from '../cluster/authorities.js';
+import type { Symptom } from '../cluster/check.js';
+import { type EtcdView, memberAt } from '../cluster/etcdView.js';
+import type { NodeTarget } from '../runtime/contract.js';
+import type { WayOut } from '../runtime/finding.js';
+import { type Read, valueOf } from '../runtime/read.js';
+import type { RolloutLease } from '../lease/leaseRecord.js';
+
+/** A node, as the state and the stack file know it. */
+export interface Member extends Pick<NodeTarget, 'name' | 'role' | 'address' | 'metal'> {
+  /** Absent: it has none, or the caller does not know which one. */
+  vm?: Pick<NodeTarget, 'vmId' | 'host'> | undefined;
+  /** Its host in the stack file. */
+  nextHost?: string | undefined;
+  /** The stack file no longer has it. */
+  isRemoved?: boolean;
+  /** A run has it out of service, so it need not run. */
+  isOut?: boolean;
+  /** Its first join is not recorded. It need not run either, unless it may be why the Kubernetes API is down. */
+  isNew?: boolean;
+  /** A plan has found that its VM no longer exists. For a caller without `vm`. */
+  isGone?: boolean;
+  /** What the stack file gives it more of. */
+  gains?: ('disk' | 'memory')[];
+}
+
+/** What the list of guests does not show about a VM. */
+export interface VmFacts {
+  /** What QEMU says about a VM that Proxmox lists as running. */
+  guestState?: string | undefined;
+  /** It has got older disks: since it last ran if it is off, and otherwise since it was created. */
+  wasReset?: 'restore' | 'rollback' | undefined;
+}
+
+/** A change by hand that must be put right before the node's VM starts. */
+export interface Obstacle {
+  of: 'host' | 'vm' | 'disk';
+  code: string;
+  object: string;
+  message: string;
+  way: WayOut;
+  /** The guest with the node's id is not its VM. */
+  isOtherGuest?: boolean;
+}
+
+/** What is absent was not asked. */
+export interface NodeFacts {
+  member: Member;
+  vm?: Read<VmFacts>;
+  obstacles?: Obstacle[];
+  /** Its value names the authorities in which the machine differs from the state. */
+  machine?: Answer<string[]>;
+  etcd?: Read<EtcdStatus>;
+  /** Why its API server is not ready. */
+  apiServer?: string | undefined;
+}
+
+/** What Proxmox, Talos and Kubernetes say about a cluster. */
+export interface Facts {
+  /** Absent: it was not asked, or the cluster has no VM. */
+  proxmox?: Read<ProxmoxSite> | undefined;
+  /** Its `status` is 401 if an API server runs, and refuses our credentials. */
+  kubernetes: Read<Node[]>;
+  lease?: RolloutLease | undefined;
+  /** Bytes. Absent: the default of etcd. */
+  etcdQuota?: number | undefined;
+  nodes: NodeFacts[];
+}
+
+/** What a caller has read already. */
+export interface Lists extends Pick<Facts, 'proxmox' | 'kubernetes' | 'lease'> {
+  etcd?: Read<EtcdView> | undefined;
+  apiServers?: Symptom[] | undefined;
+}
+
+/** The facts that those lists have about these nodes. Pure. */
+export function listedFacts(lists: Lists, members: Member[]): Facts {
+  const { proxmox, kubernetes, lease, etcd, apiServers = [] } = lists;
+  const nodes = members.map((given): NodeFacts => {
+    const isJoining = given.isNew === true && (given.role === 'worker' || 'value' in kubernetes);
+    const isOut = isJoining || lease?.inProgress.some(({ node }) => node === given.name);
+    const member = isOut ? { ...given, isOut } : given;
+    if (member.role === 'worker') return { member };
+    const { text: apiServer } = apiServers.find(({ node }) => node === member.name) ?? {};
+    return { member, apiServer, ...(etcd && { etcd: statusIn(etcd, member) }) };
+  });
+  return { proxmox, kubernetes, lease, nodes };
+}
+
+function statusIn(etcd: Read<EtcdView>, { name, address }: Member): Read<EtcdStatus> {
+  if (!('value' in etcd)) return etcd;
+  const view = etcd.value;
+  const own = view.members.find(({ hostname }) => hostname === name) ?? memberAt(view, address);
+  const status = view.live.get(own?.id ?? '')?.status;
+  return status ? { value: status } : { trouble: 'its etcd member does not answer' };
+}
+
+/**
+ * The nodes as far as Kubernetes, etcd and Proxmox list them, for a caller without the state. A VM that was restored with
+ * another id has the node's name, too, so only a name that one VM has counts.
+ */
+export function listedMembers({ kubernetes, etcd, proxmox }: Lists, gone: readonly string[] = []): Member[] {
+  const nodes = valueOf(kubernetes) ?? [];
+  const voters = valueOf(etcd)?.members.flatMap(({ hostname }) => hostname || []) ?? [];
+  return [...new Set([...nodes.map(({ metadata }) => metadata.name), ...voters])].map((name) => {
+    const node = nodes.find(({ metadata }) => metadata.name === name);
+    const [guest, ...others] = valueOf(proxmox)?.guests.filter((one) => one.name === name) ?? [];
+    return {
+      name,
+      role: voters.includes(name) ? 'controlplane' : 'worker',
+      address: (node && talosAddress(node)) ?? '',
+      isGone: gone.includes(name),
+      vm: guest && others.length === 0 && !gone.includes(name) ? { vmId: guest.vmid, host: guest.host } : undefined,
+    };
+  });
+}
+
+export function guestOf({ proxmox }: Pick<Facts, 'proxmox'>, { vm }: Member): SiteGuest | undefined {
+  return valueOf(proxmox)?.guests.find(({ vmid }) => vmid === vm?.vmId);
+}
+
+/** Undefined if Kubernetes does not list it, or does not answer. */
+export function nodeOf({ kubernetes }: Pick<Facts, 'kubernetes'>, { name }: Pick<Member, 'name'>): Node | undefined {
+  return valueOf(kubernetes)?.find(({ metadata }) => metadata.name === name);
+}
+
+/** A host that is only silent keeps its VMs, and so does a part of a Proxmox cluster without quorum. */
+export function lacksVm(site: ProxmoxSite | undefined, { vmId, host }: { vmId: number; host: string }): boolean {
+  return (
+    site?.quorate === true &&
+    !site.guests.some(({ vmid }) => vmid === vmId) &&
+    !site.hosts.some(({ name, online }) => name === host && !online)
+  );
+}
+
+/** States of QEMU in which the guest does not run, although Proxmox lists the VM as running. */
+export function isPaused({ guestState = 'running' }: VmFacts = {}): boolean {
+  return ['paused', 'suspended', 'io-error'].includes(guestState);
+}

@@ -1,0 +1,274 @@
+import { otherAuthoritiesText, takingNewSecrets } from '../cluster/authorities.js';
+import { pressuresOn } from '../cluster/nodes.js';
+import { isSilent } from '../cluster/silentNodes.js';
+import type { WayOut } from '../runtime/finding.js';
+import { valueOf } from '../runtime/read.js';
+import { proxOps } from '../runtime/remedy.js';
+import { DEAD_HOST } from '../runtime/runbooks.js';
+import { after, command, inTurn, onHost, person, withText } from '../runtime/ways.js';
+import { ended, named } from '../runtime/words.js';
+import { nodeSubject } from '../workloads/accepted.js';
+import type { Found, NodeKind, Row, Told } from './cause.js';
+import { type Facts, guestOf, nodeOf } from './facts.js';
+
+/** @property found the causes of all nodes. */
+type Case = Found & { facts: Facts; found: Found[] };
+
+/** What each cause of a node says, and its way out. */
+export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
+  'host changed': { layer: 'host', tell: byHand },
+  'host statistics': {
+    layer: 'host',
+    tell: (about) => ({
+      code: 'host-unavailable',
+      object: `host ${hostOf(about)}`,
+      message: `Proxmox has no current data about the host ${hostOf(about)}, because its service pvestatd hangs.`,
+      way: withText(
+        onHost('restart that service', hostOf(about), ['systemctl', 'restart', 'pvestatd']),
+        'If it hangs again, a storage of that host does not answer.',
+      ),
+    }),
+  },
+  'host removed': down('host', (about) => [
+    `${removedHost(about)}, which still keeps its VM id`,
+    forgettingHost(hostOf(about)),
+  ]),
+  'host lost': down('host', (about) => {
+    const { name, nextHost = hostOf(about), isRemoved } = about.node.member;
+    if (isRemoved) return [removedHost(about), removal(name)];
+    const another = person(`Set nodes.${name}.host to another host. Then run: ${proxOps('roll')}`);
+    return [removedHost(about), nextHost === hostOf(about) ? another : command(`create it on ${nextHost}`, 'roll')];
+  }),
+  'host offline': down('host', (about) => [
+    `its host ${hostOf(about)} is offline`,
+    person(`Switch that host on. If it never returns: ${DEAD_HOST}`),
+  ]),
+  'host silent': {
+    layer: 'host',
+    tell: (about) => ({
+      code: 'host-unavailable',
+      object: `host ${hostOf(about)}`,
+      message: `Proxmox cannot reach the host ${hostOf(about)}, although ${nameOf(about)} still works there.`,
+      way: person(
+        `Check the network between the hosts. To see which are missing, run on ${hostOf(about)}: pvecm status`,
+      ),
+    }),
+  },
+  'vm changed': { layer: 'vm', tell: byHand },
+  'disk changed': { layer: 'disks', tell: byHand },
+  'vm missing': down('power', (about) => {
+    const gone = goneNodes(about);
+    const way =
+      gone.length > 1 ? command('give the nodes without a VM a new one', 'roll', '--replace', ...gone) : undefined;
+    return [`${vmOf(about)} does not exist`, way ?? newVm(about, 'create it again')];
+  }),
+  'vm paused': down('power', (about) => {
+    const state = valueOf(about.node.vm)?.guestState;
+    const purpose = state === 'io-error' ? 'resume it once its storage has room and works' : 'resume it';
+    return [`${vmOf(about)} is paused${state === 'paused' ? '' : ` (${state})`}`, qm(about, purpose, 'resume')];
+  }),
+  'vm hibernates': down('power', (about) => [`${vmOf(about)} hibernates`, qm(about, 'wake it', 'start')]),
+  'etcd too old': down('power', (about) => [
+    resetOf(about),
+    newVm(about, 'give it a new VM, because its copy of etcd is too old'),
+  ]),
+  'vm stopped': down('power', (about) => [
+    valueOf(about.node.vm)?.wasReset ? resetOf(about) : `${vmOf(about)} is stopped`,
+    command('start it', 'start'),
+  ]),
+  'other authorities': {
+    layer: 'talos',
+    isDown: true,
+    tell: ({ node: { member, machine } }) => {
+      const names = machine?.machine === 'ours' ? machine.value : ['Talos'];
+      const way = takingNewSecrets(names);
+      const orStop = `If another machine has the address ${member.address}, stop VM ${member.vm?.vmId}.`;
+      return {
+        code: 'other-authorities',
+        object: 'authorities',
+        message: otherAuthoritiesText(member.name, names),
+        way: member.vm && names.includes('Talos') ? withText(way, orStop) : way,
+      };
+    },
+  },
+  'no configuration': broken('talos', 'node-unhealthy', (about) => [
+    `${nameOf(about)} is down, because its machine has lost its configuration, and is in maintenance mode.`,
+    repair(about),
+  ]),
+  'machine silent': broken('talos', 'node-unhealthy', (about) => [
+    `${nameOf(about)} is down, because its machine does not answer (${silenceOf(about)}).`,
+    repair(about),
+  ]),
+  'talos silent': {
+    layer: 'talos',
+    tell: (about) => ({
+      code: 'etcd-member-unhealthy',
+      object: `node ${nameOf(about)}`,
+      message: `The Talos API of ${nameOf(about)} does not answer, although its node is Ready (${silenceOf(about)}).`,
+      way: person(
+        `Check that this machine reaches port 50000 of ${about.node.member.address}. If it does, restart the machine.`,
+      ),
+    }),
+  },
+  'etcd member down': broken('etcd', 'etcd-member-unhealthy', (about) => {
+    const { etcd } = about.node;
+    const { errors, learner } = valueOf(etcd) ?? {};
+    const why = etcd && 'trouble' in etcd ? etcd.trouble : errors || (learner ? 'it is a learner' : 'it has no leader');
+    return [`The etcd member of ${nameOf(about)} is not healthy: ${ended(why)}`, repair(about)];
+  }),
+  'api server down': broken('kubernetes', 'api-server-down', (about) => {
+    const otherwise = repair(about);
+    const text = `If a patch is the cause, correct it and run: ${proxOps('roll')}\n${otherwise.text}`;
+    return [`${nameOf(about)} does not serve the Kubernetes API (${about.node.apiServer}).`, { ...otherwise, text }];
+  }),
+  unregistered: down('kubernetes', () => [
+    'its Node was deleted from Kubernetes',
+    command('let its kubelet register it again', 'start'),
+  ]),
+  'not ready': broken('kubernetes', 'node-unhealthy', (about) => [
+    `${nameOf(about)} is not Ready${conditionOf(about, 'Ready')}`,
+    repair(about),
+  ]),
+  pressure: broken('kubernetes', 'node-unhealthy', (about) => {
+    const pressures = pressuresOn(nodeOf(about.facts, about.node.member)!);
+    return [`${nameOf(about)} has ${named(pressures)}${conditionOf(about, pressures[0])}`, relief(about, pressures)];
+  }),
+};
+
+function down(layer: Row<Case>['layer'], tell: (about: Case) => [because: string, way: WayOut]): Row<Case> {
+  return {
+    layer,
+    isDown: true,
+    tell: (about) => {
+      const [because, way] = tell(about);
+      const message = `${nameOf(about)} is down, because ${because}.`;
+      return { code: 'vm-down', object: 'power', message, because, way };
+    },
+  };
+}
+
+function broken(layer: Row<Case>['layer'], code: string, tell: (about: Case) => [string, WayOut]): Row<Case> {
+  return {
+    layer,
+    isDown: true,
+    tell: (about) => {
+      const [message, way] = tell(about);
+      return { code, object: `node ${nameOf(about)}`, message, way };
+    },
+  };
+}
+
+function byHand({ obstacle }: Case): Told {
+  const { code, object, message, way } = obstacle!;
+  return { code, object, message, way };
+}
+
+function nameOf({ node }: Found): string {
+  return node.member.name;
+}
+
+function hostOf({ facts, node: { member } }: Case): string {
+  return guestOf(facts, member)?.host ?? member.vm?.host ?? '';
+}
+
+function vmOf({ node }: Case): string {
+  return node.member.vm ? `its VM ${node.member.vm.vmId}` : 'its VM';
+}
+
+function removedHost(about: Case): string {
+  return `its host ${hostOf(about)} was removed from the Proxmox cluster`;
+}
+
+function resetOf(about: Case): string {
+  const isRestored = valueOf(about.node.vm)?.wasReset === 'restore';
+  return `${vmOf(about)} was ${isRestored ? 'restored from a backup' : 'rolled back to a snapshot'}`;
+}
+
+function silenceOf({ node: { machine } }: Case): string {
+  return machine?.machine === 'silent' ? machine.why : '';
+}
+
+/** The message of a condition of its Node, as the end of a sentence. */
+function conditionOf({ facts, node }: Case, type: string | undefined): string {
+  const { message } = nodeOf(facts, node.member)?.status?.conditions?.find((one) => one.type === type) ?? {};
+  return message ? `: ${ended(message)}` : '.';
+}
+
+function qm(about: Case, purpose: string, verb: string): WayOut {
+  return onHost(purpose, hostOf(about), ['qm', verb, about.node.member.vm?.vmId ?? 0]);
+}
+
+/** `pvecm delnode` leaves the configurations of a host's guests, and no request can remove them. */
+function forgettingHost(host: string): WayOut {
+  return person(
+    `Make sure that ${host} never starts again. Then run on another host: mv /etc/pve/nodes/${host} /root/`,
+  );
+}
+
+function goneNodes({ found }: Pick<Case, 'found'>): string[] {
+  return found.filter(({ kind, node }) => kind === 'vm missing' && !node.member.isRemoved).map(nameOf);
+}
+
+function removal(name: string): WayOut {
+  return command('finish its removal', 'roll', '--nodes', name);
+}
+
+function newVm({ node: { member } }: Case, purpose: string): WayOut {
+  return member.isRemoved ? removal(member.name) : command(purpose, 'roll', '--replace', member.name);
+}
+
+const CURES: Record<string, 'disk' | 'memory'> = { DiskPressure: 'disk', MemoryPressure: 'memory' };
+
+function relief(about: Case, pressures: string[]): WayOut {
+  const { name, gains = [], metal } = about.node.member;
+  const needs = pressures.map((one) => CURES[one]);
+  if (needs.every((one) => one !== undefined && gains.includes(one)))
+    return command(`give it the ${named(needs as string[])} that the stack file has`, 'roll', '--nodes', name);
+  const [need] = needs;
+  const way = repair(about);
+  if (need === undefined || metal) return way;
+  return {
+    ...way,
+    text: `To give it more, raise nodes.${name}.hardware.${need}, and run: ${proxOps('roll')}\n${way.text}`,
+  };
+}
+
+const NEED_NEW_VM: NodeKind[] = [
+  'no configuration',
+  'machine silent',
+  'etcd member down',
+  'api server down',
+  'not ready',
+  'pressure',
+];
+
+/** Nothing says why the node does not work, so a new VM is the cure. Only one node can get it first. */
+function repair({ facts, found, node }: Case): WayOut {
+  const having = (...kinds: NodeKind[]): Found[] => found.filter(({ kind }) => kinds.includes(kind));
+  const { name } = node.member;
+  if (!('value' in facts.kubernetes))
+    return withText(
+      command('read its logs', 'health', name),
+      'If it hangs, restart its machine. No node can be replaced without the Kubernetes API.',
+    );
+  const gone = goneNodes({ found });
+  if (gone.length > 0) return command('give the nodes without a VM a new one first', 'roll', '--replace', ...gone);
+  const broken = [...new Set(found.filter(({ kind }) => NODE_ROWS[kind].isDown).map((one) => one.node))];
+  // No other node can leave before a control plane without a healthy member.
+  const members = broken.filter((one) => one.member.role === 'controlplane' && !valueOf(one.etcd));
+  if (members.length > 1)
+    return person('Fix it, or restart its VM in Proxmox. No node is replaced while two etcd members are down.');
+  const { member: first } =
+    members[0] ?? broken.find((one) => having(...NEED_NEW_VM).some((it) => it.node === one)) ?? node;
+  if (first.metal)
+    return command(`see why ${first.name} does not work, which has no VM to replace`, 'health', first.name);
+  const others = broken.map(({ member }) => member.name).filter((one) => one !== first.name);
+  const excusing = others.length > 0 ? ['--set', `rollout.acceptMissing=${others.map(nodeSubject).join(',')}`] : [];
+  const words = ['roll', first.isRemoved ? '--nodes' : '--replace', first.name, ...excusing];
+  const [listed, guest] = [nodeOf(facts, first), guestOf(facts, first)];
+  if (!listed || !isSilent(listed) || !guest?.running)
+    return after(`Fix it, or replace ${others.length > 0 ? 'the broken nodes one by one' : 'it first'}`, ...words);
+  // Its pods may still write to their volumes.
+  const stop = onHost(`replace ${first.name} if you cannot fix it`, guest.host, ['qm', 'stop', guest.vmid]);
+  return inTurn(stop, after('Then run', ...words));
+}

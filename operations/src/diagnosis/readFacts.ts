@@ -1,0 +1,139 @@
+import type { ApiServers } from '../clients/apiServers.js';
+import { fewAtOnce } from '../clients/askNodes.js';
+import { holds, type Node } from '../clients/kubernetesObjects.js';
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
+import { guestPath, read as readProxmox, readTasks } from '../clients/proxmox/reads.js';
+import type { Session } from '../clients/session.js';
+import { type Authorities, otherAuthorities, readAuthorities } from '../cluster/authorities.js';
+import { readLeaseRecord } from '../lease/leaseRecord.js';
+import { read, type Read, type Unknown, unknownOf, valueOf } from '../runtime/read.js';
+import {
+  type Facts,
+  guestOf,
+  isPaused,
+  listedFacts,
+  type Lists,
+  type Member,
+  type NodeFacts,
+  nodeOf,
+  type VmFacts,
+} from './facts.js';
+
+type Clients = Pick<Session, 'kubernetes' | 'apiServers' | 'talos' | 'proxmox'>;
+
+/** What the state says about a cluster. */
+export interface Expected extends Pick<Facts, 'etcdQuota'> {
+  members: Member[];
+  leaseNamespace: string;
+  /** Absent: only Talos' own refusal shows that a machine has other ones. */
+  authorities?: Authorities;
+}
+
+/**
+ * Asks Proxmox, Talos and Kubernetes about the nodes. None of them needs another, and no request is repeated, so this takes
+ * seconds also while the cluster is down. A machine is asked only if something is wrong with its node. Never throws.
+ * @param known is not read again.
+ */
+export async function readFacts(clients: Clients, expected: Expected, known: Partial<Lists> = {}): Promise<Facts> {
+  const { members, authorities: own = {}, etcdQuota } = expected;
+  const hasVms = members.some(({ vm }) => vm !== undefined);
+  const [proxmox, cluster] = await Promise.all([
+    known.proxmox ?? (hasVms ? read(() => clients.proxmox.site()) : undefined),
+    known.kubernetes ? { kubernetes: known.kubernetes } : readKubernetes(clients, expected),
+  ]);
+  const facts = { ...listedFacts({ ...known, proxmox, ...cluster }, members), etcdQuota };
+  await fewAtOnce(facts.nodes, async (node) => {
+    const { member } = node;
+    const vm = await readVm(clients, facts, member);
+    if (vm) node.vm = vm;
+    if (!mayRun(facts, node)) return;
+    if (member.role === 'controlplane') await readControlPlane(clients, facts, node);
+    if (!isSuspect(facts, node)) return;
+    const answer = await readAuthorities(clients.talos, member.address);
+    node.machine = answer.machine === 'ours' ? { ...answer, value: otherAuthorities(answer, own) } : answer;
+  });
+  return facts;
+}
+
+async function readKubernetes(clients: Clients, { members, leaseNamespace }: Expected): Promise<Lists> {
+  const addresses = members.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
+  const unknown = await apiTrouble(clients.apiServers, addresses);
+  if (unknown) return { kubernetes: unknown };
+  return listNodes(clients.kubernetes, leaseNamespace).catch((error: unknown) => ({ kubernetes: unknownOf(error) }));
+}
+
+/** With the usual retries. @throws if the Kubernetes API does not answer. */
+export async function listNodes(kubernetes: Session['kubernetes'], leaseNamespace: string): Promise<Lists> {
+  const [lease, value = []] = await Promise.all([
+    readLeaseRecord(kubernetes, leaseNamespace),
+    kubernetes.list<Node>('/api/v1/nodes'),
+  ]);
+  return { kubernetes: { value }, lease };
+}
+
+/** Undefined if an API server is ready. The other requests of the client would retry for 40 seconds. */
+export async function apiTrouble(apiServers: ApiServers, controlPlanes: string[]): Promise<Unknown | undefined> {
+  const trouble = await apiServers.notReady();
+  if (trouble === undefined) return undefined;
+  const [isRefused, ...each] = await Promise.all([
+    apiServers.refuses?.(),
+    ...controlPlanes.map((address) => apiServers.notReady(address)),
+  ]);
+  return each.includes(undefined) ? undefined : { trouble, ...(isRefused === true && { status: 401 }) };
+}
+
+const RESETS: Record<string, VmFacts['wasReset']> = { qmrestore: 'restore', qmrollback: 'rollback' };
+
+/** Undefined if no host that answers has a VM with its id. */
+async function readVm({ proxmox }: Clients, facts: Facts, member: Member): Promise<Read<VmFacts> | undefined> {
+  const guest = guestOf(facts, member);
+  if (!guest || guest.container || !isOnline(valueOf(facts.proxmox), guest.host)) return undefined;
+  const place = { host: guest.host, vmId: guest.vmid };
+  const resetSince = async (since: string): Promise<VmFacts['wasReset']> => {
+    const done = await readTasks(proxmox.writer, place, 50).catch(() => []);
+    return RESETS[done.find((type) => type === since || type in RESETS) ?? ''];
+  };
+  return read(async () => {
+    if (!guest.running) return { wasReset: await resetSince('qmstart') };
+    const [{ qmpstatus }, wasReset] = await Promise.all([
+      readProxmox<{ qmpstatus?: string }>(proxmox.writer, `${guestPath(place)}/status/current`),
+      member.role === 'controlplane' ? resetSince('qmdestroy') : undefined,
+    ]);
+    return { guestState: qmpstatus, wasReset };
+  });
+}
+
+function isOnline(site: ProxmoxSite | undefined, host: string): boolean {
+  return site?.hosts.some(({ name, online }) => name === host && online) === true;
+}
+
+/** A request to a machine that is off takes until its time limit, and another machine may have its address. */
+function mayRun(facts: Facts, { member, vm }: NodeFacts): boolean {
+  const site = valueOf(facts.proxmox);
+  if (member.isOut || member.isGone || member.address === '') return false;
+  if (!site || !member.vm) return true;
+  if (isOnline(site, guestOf(facts, member)?.host ?? member.vm.host))
+    return guestOf(facts, member)?.running === true && !isPaused(valueOf(vm));
+  // Only Proxmox may have lost the host.
+  return isReady(facts, member);
+}
+
+function isReady(facts: Facts, member: Member): boolean {
+  const node = nodeOf(facts, member);
+  return node !== undefined && holds(node, 'Ready');
+}
+
+async function readControlPlane({ talos, apiServers }: Clients, facts: Facts, node: NodeFacts): Promise<void> {
+  const { address } = node.member;
+  // With etcd, the caller has also asked the API servers, unless none of them answers.
+  if (valueOf(node.etcd) && 'value' in facts.kubernetes) return;
+  [node.etcd, node.apiServer] = await Promise.all([
+    read(() => talos.etcdStatus(address)),
+    apiServers.notReady(address),
+  ]);
+}
+
+function isSuspect(facts: Facts, { member, etcd, vm }: NodeFacts): boolean {
+  const lacksHost = member.vm !== undefined && valueOf(facts.proxmox) !== undefined && vm === undefined;
+  return !isReady(facts, member) || lacksHost || (etcd !== undefined && !('value' in etcd));
+}

@@ -1,0 +1,40 @@
+import type { WayOut } from './finding.js';
+import { proxOps } from './remedy.js';
+
+/** A command of prox-ops. @param purpose follows "To". */
+export function command(purpose: string, ...words: string[]): WayOut {
+  return after(`To ${purpose}`, ...words);
+}
+
+/** A command of prox-ops after other words. */
+export function after(lead: string, ...words: string[]): WayOut {
+  return { text: `${lead}: ${proxOps(words.join(' '))}`, command: ['prox-ops', ...words] };
+}
+
+/** A way out that no script can take. The text says what a person must do or decide. */
+export function person(text: string): WayOut {
+  return { text };
+}
+
+/** The same way with a further line. */
+export function withText(way: WayOut, line: string): WayOut {
+  return { ...way, text: `${way.text}\n${line}` };
+}
+
+/** Commands for the shell of a Proxmox host. @param purpose follows "To". */
+export function onHost(purpose: string, host: string, ...commands: (string | number)[][]): WayOut {
+  const all = commands.map((words) => words.map(String));
+  const text = `To ${purpose}, run on ${host}: ${all.map((words) => words.map(quoted).join(' ')).join(' && ')}`;
+  return { text, host, ...(all.length > 1 && { first: all.slice(0, -1) }), command: all.at(-1) ?? [] };
+}
+
+export function inTurn(way: WayOut, ...others: WayOut[]): WayOut {
+  const ways = [way, ...others];
+  const all = ways.flatMap(({ first = [], command: last }) => [...first, ...(last ? [last] : [])]);
+  return { ...way, text: ways.map(({ text }) => text).join('\n'), first: all.slice(0, -1), command: all.at(-1) ?? [] };
+}
+
+/** Names of snapshots and volumes come from people. */
+function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}

@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict';
+import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import { blocks, type Command } from '@prox-ops/operations/diagnosis/gates';
+import type { AccessPorts } from '../../../../driver/engine/access';
+import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
+import { ProxmoxOwner } from '../../../simulation/histories/proxmoxOwner';
+import { product } from '../../../simulation/product';
+import type { Options } from '../../../simulation/site';
+import { type Trouble, TROUBLES } from './troubles';
+
+const { checkSituation } = product('build/driver/cli/situation/check');
+const { healthOf, reportText } = product('build/driver/cli/commands/health');
+const { verificationOf } = product('build/driver/cli/commands/verify');
+const { refuseCauses } = product('build/driver/rollout/guards/causes');
+const { roll } = product('build/driver/rollout/commands/roll');
+const { planUp } = product('build/driver/rollout/commands/withoutDrain');
+const { planRoll } = product('build/driver/plan/rollPlan');
+const { readPlan } = product('build/driver/plan/readPlan');
+const { preflightReport } = product('build/driver/plan/preflightReport');
+const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
+const { hostPlanText, readHostPlan } = product('build/driver/features/power/host');
+const { checksText } = product('build/driver/show/checks');
+const { planText } = product('build/driver/show/planView');
+const { eventText } = product('build/driver/show/text');
+
+/** A worker on another host than the troubles. */
+const OTHER = 'w3';
+const STORAGES = { system: 'ceph', data: 'local-lvm' };
+
+/** `verify` reads the certificates in them. */
+const CREDENTIALS = {
+  talosconfig: JSON.stringify({ context: 'a', contexts: { a: { ca: 'YQ==', crt: 'YQ==', key: 'YQ==' } } }),
+  kubeconfig: JSON.stringify({
+    'current-context': 'a',
+    contexts: [{ name: 'a', context: { cluster: 'a', user: 'a' } }],
+    clusters: [{ name: 'a', cluster: { server: 'https://127.251.0.20:6443', 'certificate-authority-data': 'YQ==' } }],
+    users: [{ name: 'a', user: { 'client-certificate-data': 'YQ==', 'client-key-data': 'YQ==' } }],
+  }),
+};
+
+interface Outcome {
+  printed: string;
+  isBlocked: boolean;
+  /** Of the simulation. */
+  seconds: number;
+}
+
+/** All that a command does before its first change. @returns what it prints at its end, and whether it is blocked. */
+type Act = (run: Options, site: ProxmoxHistory) => Promise<[string?, boolean?] | void>;
+
+const gated =
+  (command: Command, ...nodes: string[]): Act =>
+  (run) =>
+    refuseCauses(run, command, nodes);
+
+const COMMANDS: Record<string, Act> = {
+  health: async ({ stack }) => [reportText(await healthOf(stack))],
+  verify: async ({ stack }) => {
+    const { ports } = stack as unknown as { ports: AccessPorts };
+    const { readAccess } = ports;
+    ports.readAccess = async (...args) => ({ ...(await readAccess(...args)), ...CREDENTIALS });
+    return [checksText(await verificationOf(stack, undefined))];
+  },
+  plan: async ({ stack }) => {
+    const context = await compareMachines(stack, await readRolloutContext(stack));
+    const plan = await readPlan(stack, await planRoll(stack), context, {});
+    return [planText(plan, await preflightReport(stack, plan, context))];
+  },
+  up: async (run, { site }) => {
+    const { byHand: warnings = [] } = (await planUp(run, site.file.read().config)).plan;
+    run.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+  },
+  roll: async (run) => {
+    const exitCode = await roll({ ...run, nodes: [OTHER], replace: [OTHER], confirm: () => Promise.resolve(false) });
+    return ['', exitCode === 2];
+  },
+  reboot: gated('reboot', OTHER),
+  rollback: gated('rollback', OTHER),
+  abort: gated('abort'),
+  'host drain': async ({ stack }) => {
+    const plan = await readHostPlan(stack, 'loki');
+    return [hostPlanText('loki', plan), plan.findings.some(({ severity }) => severity === 'blocker')];
+  },
+};
+
+async function outcomeOf(site: ProxmoxHistory, command: string, act: Act): Promise<Outcome> {
+  const { events, world } = site.site;
+  const [first, notes] = [events.length, [] as string[]];
+  const { said, isBlocked, seconds } = await site.read(command, async (run) => {
+    const began = world.clock.now();
+    const [said = '', isBlocked = false] =
+      (await checkSituation(run.stack, command, {}, (note) => notes.push(note))
+        .then(() => act(run, site))
+        .catch((error: Error) => [error.message, true] as const)) ?? [];
+    return { said, isBlocked, seconds: (world.clock.now() - began) / 1000 };
+  });
+  const printed = [...notes, ...events.slice(first).map((event) => eventText(event)), said].join('\n');
+  return { printed, isBlocked, seconds };
+}
+
+async function powered(site: ProxmoxHistory, command: 'start' | 'shutdown'): Promise<string> {
+  const first = site.site.events.length;
+  const { output } = await site.run([command]);
+  return [...site.site.events.slice(first).map((event) => eventText(event)), output].join('\n');
+}
+
+async function arranged(trouble: Trouble, api: string): Promise<ProxmoxHistory> {
+  const site = await ProxmoxHistory.start(STORAGES);
+  await trouble.make(site);
+  if (api === 'down') site.site.world.machines.controlPlanes.serving = () => [];
+  return site;
+}
+
+const ROWS = Object.entries(TROUBLES).flatMap(([kind, trouble]) =>
+  (['up', 'down'] as const).flatMap((api) => ((trouble.only ?? api) === api ? [{ kind, trouble, api }] : [])),
+);
+
+describe('I18: every command names the same cause and the same first step', () => {
+  for (const { kind, trouble, api } of ROWS)
+    it(`${kind}, with the Kubernetes API ${api}`, async () => {
+      const site = await arranged(trouble, api);
+      const { status, situation, printed } = await site.readStatus();
+      const causes: Cause[] = status?.causes ?? situation?.causes ?? [];
+      const cause = causes.find((one) => one.kind === kind && one.node === trouble.node);
+      assert.ok(cause, printed);
+      const { way, message } = trouble.node === undefined ? cause : firstCause(causes, trouble.node)!;
+      const wrong: string[] = [];
+      const expectStep = (command: string, text: string): void => {
+        if (way.text.split('\n').some((line) => !text.includes(line)))
+          wrong.push(`${command} lacks the step:\n${text}`);
+      };
+      assert.ok(printed.includes(message), printed);
+      expectStep('status', printed);
+
+      for (const [command, act] of Object.entries(COMMANDS)) {
+        const outcome = await outcomeOf(site, command, act);
+        expectStep(command, outcome.printed);
+        const intent = { command: command as Command, nodes: command === 'abort' ? [] : [OTHER] };
+        const isBlocked = causes.some((one) => blocks(one, intent));
+        if (api === 'up' && !/^(health|verify|plan)$/.test(command) && outcome.isBlocked !== isBlocked)
+          wrong.push(`${command} is ${isBlocked ? 'not ' : ''}blocked:\n${outcome.printed}`);
+        if (/^(health|reboot|rollback|abort)$/.test(command) && api === 'down' && outcome.seconds > 30)
+          wrong.push(`${command} has waited for ${outcome.seconds} s`);
+      }
+      if (trouble.node)
+        expectStep('its own reboot', (await outcomeOf(site, 'reboot', gated('reboot', trouble.node))).printed);
+      assert.deepEqual(site.violations(), []);
+      // What `start` cures needs no word of `start` or `shutdown`.
+      if (way.command?.[1] !== 'start') {
+        expectStep('start', await powered(site, 'start'));
+        expectStep('shutdown', await powered(site, 'shutdown'));
+      }
+      assert.equal(wrong.join('\n\n'), '', `The first step: ${way.text}\n\n${wrong.join('\n\n')}`);
+    });
+
+  for (const { kind, trouble } of ROWS.filter(({ trouble: { isReal }, api }) => isReal && api === 'up'))
+    it(`leads from that step to a whole cluster: ${kind}`, async () => {
+      const site = await ProxmoxHistory.start(STORAGES);
+      const owner = new ProxmoxOwner(site, () => undefined);
+      await owner.take({ does: 'settle', seed: 1 });
+      await trouble.make(site);
+      await site.inProxmox(() => undefined);
+      await owner.take({ does: 'settle', seed: 1 });
+      assert.deepEqual((await site.status()).causes, []);
+    });
+});

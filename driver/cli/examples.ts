@@ -77,6 +77,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   'secrets check': [['secrets check copy.age --identity key.txt', 'check an encrypted copy']],
   'secrets set': [['secrets set gitopsKey token.txt', 'store the token of a private Git repository']],
   'secrets rotate': [['secrets rotate', 'renew the client certificates']],
+  'secrets accept': [['secrets accept --talosconfig rotated.talosconfig', 'after talosctl rotate-ca']],
   'secrets import': [['secrets import copy.age --identity key.txt', 'restore them after the state was lost']],
   backup: [
     ['backup /mnt/usb/home.age', 'ask for a passphrase'],

@@ -327,6 +327,10 @@ function secretsCommands(program: Command): void {
     .description('renew the client certificates or the Proxmox token; restarts nothing')
     .option('--proxmox-token <file>', 'file with a new API token (-: standard input)')
     .action(run(async () => (await import('./commands/secretsRotate.js')).secretsRotateCommand));
+  confirmable(audited(talos.command('accept')))
+    .description('let the state take the authorities that talosctl rotate-ca has made; changes no machine')
+    .option('--talosconfig <file>', "talosconfig that works now (default: the state's)")
+    .action(run(async () => (await import('./commands/secretsAccept.js')).secretsAcceptCommand));
   neverAsks(identity(audited(talos.command('import <file>'))))
     .description('restore the Talos secrets from a copy after the state was lost')
     .action(run(async () => (await import('./commands/secrets.js')).secretsImportCommand));

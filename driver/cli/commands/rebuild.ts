@@ -24,6 +24,7 @@ import { planPorts } from '../../plan/ports';
 import { doubtText } from '../../engine/halfMade';
 import { askAboutNodes, givenUpIn } from '../../plan/deletions';
 import { noteGivenUp } from '../../stack/settings';
+import { formerAuthorities } from '../../features/secrets/formerAuthorities';
 
 export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
   secretsCopy?: string;
@@ -41,7 +42,8 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
   const record = new RecordFile(project.directory, stack.name);
   const state = await readState(stack);
   const unfinished = record.read(fingerprint(held.bundle));
-  const snapshot = await snapshotFor(options.snapshot, { config, held, state, unfinished });
+  const former = await formerAuthorities(project).read();
+  const snapshot = await snapshotFor(options.snapshot, { config, held, state, unfinished, former });
   const missing = missingNodes(state, planCluster(config));
   if (missing.length === 0 && unfinished === undefined) {
     if (options.json !== true) say(`Nothing to rebuild: every node exists. To check the cluster: ${proxOps('health')}`);
@@ -96,6 +98,7 @@ interface RebuildState {
   held: HeldSecrets;
   state: StackState;
   unfinished: RebuildRecord | undefined;
+  former: string[] | undefined;
 }
 
 /**
@@ -105,7 +108,7 @@ interface RebuildState {
  */
 async function snapshotFor(
   requested: string | undefined,
-  { config, held, state, unfinished }: RebuildState,
+  { config, held, state, unfinished, former }: RebuildState,
 ): Promise<ChosenSnapshot | undefined> {
   const previous = unfinished?.snapshot;
   const file = requested ?? previous?.file;
@@ -115,7 +118,7 @@ async function snapshotFor(
       'Flux or Argo CD would be installed twice, by the snapshot and by prox-ops:gitops',
       'Remove prox-ops:gitops from the stack file first.',
     );
-  const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle: held.bundle, config });
+  const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle: held.bundle, config, former });
   if (previous !== undefined && previous.sha256 !== chosen.contents.sha256)
     throw refused(
       `The unfinished rebuild must continue with its snapshot ${previous.file} (SHA-256 ${previous.sha256}), ` +

@@ -97,6 +97,19 @@ export function recordCredentials(stack: Stack, state: StackState, options: Chan
   return changeEntries(stack, options, (resources) => withOutputs(resources, credentialsIn(state)));
 }
 
+/** Records rotated authorities, and client credentials from them, in every resource and output. @param parts in base64. */
+export function replaceAuthorities(
+  stack: Stack,
+  parts: [old: string, next: string][],
+  [old, renewed]: [Credentials, Credentials],
+  options: ChangeOptions,
+): Promise<void> {
+  return changeState(stack, options, (state) => {
+    const text = JSON.stringify(withRenewed(state, old, renewed));
+    return JSON.parse(parts.reduce((all, [from, to]) => all.replaceAll(from, to), text)) as Deployment;
+  });
+}
+
 /** Allows the engine to delete the Talos secrets. */
 export function unprotectSecrets(stack: Stack, options: ChangeOptions): Promise<void> {
   return changeEntries(stack, options, (resources) =>

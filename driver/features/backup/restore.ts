@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { ProxmoxError, trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
@@ -26,6 +26,13 @@ import { followReleases } from './releases';
 import { ReadFailure, writePrivately } from './store';
 import { changeText, openPoints, type Survey, surveyProxmox } from './survey';
 import { checkFolder, otherCluster, writeProject } from './writeProject';
+import { machines as listVms } from '@prox-ops/operations/clients/proxmox/guests';
+import { markedAs, ownerHash } from '@prox-ops/operations/clients/proxmox/mark';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { ownAuthorities, ownerIn } from '../../engine/owner';
+import { parseDocument } from 'yaml';
 
 export interface Restored {
   /** gone: no node has a VM. `rebuild` continues. */
@@ -48,8 +55,9 @@ export async function restore(project: Project, archive: Archive, report: Report
   secrets.addToken(archive.access.proxmoxToken);
   secrets.addDocument(archive.secrets);
   await checkFolder(project, archive);
-  const answers = await anyMachineAnswers(archive);
-  const stack = await openProject(project, archive, report);
+  const machines = await askMachines(archive);
+  const answers = machines !== 'silent';
+  const stack = await openProject(project, archive, machines === 'rotated', report);
   const config = await stackConfig(stack);
   const keychain = keychainStep(project, config.proxmox.certificate);
   if (keychain !== undefined) report(keychain);
@@ -61,6 +69,8 @@ export async function restore(project: Project, archive: Archive, report: Report
     });
   const sinceBackup = await compare(archive.state);
   const { changed } = sinceBackup;
+  const held = await heldSecrets(stack);
+  const authority = held ? fingerprint(held.bundle) : archive.manifest.authority;
   const result: Restored = { machines: 'exist', snapshot, changed: changed.map(({ node }) => node), open: [] };
   await restoreState(stack, { report }, async (existing) => {
     if (existing) report('The stack has a state of this cluster, which is kept.');
@@ -76,7 +86,13 @@ export async function restore(project: Project, archive: Archive, report: Report
     // An interrupted replacement of the only control plane has a newer etcd.
     if (isGone && savedEtcd(stack, config) === undefined) {
       result.machines = 'gone';
-      prepareRebuild(project, archive, snapshot);
+      prepareRebuild(
+        project,
+        archive,
+        snapshot,
+        new StackState(state).hasCredentials() ? state : archive.state,
+        authority,
+      );
       return withoutCluster(current);
     }
     result.open = openPoints(survey);
@@ -89,7 +105,7 @@ export async function restore(project: Project, archive: Archive, report: Report
 }
 
 /** @throws Blocked if only machines of another cluster have the addresses. */
-async function anyMachineAnswers(archive: Archive): Promise<boolean> {
+async function askMachines(archive: Archive): Promise<'ours' | 'rotated' | 'silent'> {
   await provideTalosctl();
   const state = new StackState(archive.state);
   const talosconfig = String(state.outputs().talosconfig);
@@ -97,10 +113,25 @@ async function anyMachineAnswers(archive: Archive): Promise<boolean> {
   const talos = new TalosCli(talosconfig);
   const addresses = state.joinedNodes().map(({ address }) => address);
   const troubles = await Promise.all(addresses.map((address) => talos.version(address).then(() => 'none', troubleOf)));
-  if (troubles.some((trouble) => trouble !== 'unreachable' && trouble !== 'foreign')) return true;
+  if (troubles.some((trouble) => trouble !== 'unreachable' && trouble !== 'foreign')) return 'ours';
   const foreign = addresses.filter((_, index) => troubles[index] === 'foreign');
-  if (foreign.length === 0) return false;
+  if (foreign.length === 0) return 'silent';
+  if (await hasOurMark(archive)) return 'rotated';
   throw otherCluster(archive, `the machines at ${foreign.join(', ')} do not belong to it`, 'shut them down');
+}
+
+/** The mark of a VM outlasts a rotation of the authorities. */
+async function hasOurMark({ state, files, manifest, access }: Archive): Promise<boolean> {
+  const stackFile = files.find(({ path }) => path === `Pulumi.${manifest.stack}.yaml`)?.content.toString() ?? '';
+  const [endpoint, certificate] = ['endpoint', 'certificate'].map((key) =>
+    parseDocument(stackFile).getIn(['config', 'prox-ops:proxmox', key]),
+  );
+  if (typeof endpoint !== 'string') return false;
+  if (typeof certificate === 'string') trustProxmoxCertificate(certificate);
+  const proxmox = new ProxmoxClient(endpoint, process.env.PROXMOX_VE_API_TOKEN || access.proxmoxToken);
+  const rows = await listVms(proxmox).catch(onError([ProxmoxError], () => []));
+  const owner = ownerIn(new StackState(state));
+  return rows.some(({ tags, vmid, status }) => status === 'running' && markedAs(tagsIn(tags), owner, vmid) === 'ours');
 }
 
 /** A machine of this cluster refuses the certificate of an old archive. The next run renews it. */
@@ -109,17 +140,25 @@ function troubleOf(error: unknown): string {
 }
 
 /** Only a project can read the state in a bucket. If that is another cluster's, the project is removed again. */
-async function openProject(project: Project, archive: Archive, report: Report): Promise<Stack> {
+async function openProject(project: Project, archive: Archive, isRefused: boolean, report: Report): Promise<Stack> {
   const { notes, undo } = writeProject(project, archive, process.env.PROXMOX_VE_API_TOKEN || undefined);
   try {
     useSavedAccess(project.directory, project.stackName);
     trustStackCertificate(project);
     const stack = await openToChange(project, true);
     const held = await heldSecrets(stack);
+    const saved = new StackState(archive.state);
+    const isSameCluster = held !== undefined && ownerHash(held.bundle.cluster.id) === ownerIn(saved);
     const authority = held && fingerprint(held.bundle);
-    if (authority !== undefined && authority !== archive.manifest.authority)
+    if (authority !== undefined && authority !== archive.manifest.authority && !isSameCluster)
       throw otherCluster(archive, `the state of stack ${stack.name} has ${authority}`, 'another folder and backend');
+    const isRotated =
+      isSameCluster &&
+      (authority !== archive.manifest.authority || held.bundle.certs.k8s.crt !== ownAuthorities(saved).Kubernetes);
     for (const note of notes) report(note);
+    const warning = 'Warning: the archive is from before a rotation of the authorities.';
+    if (isRotated) report(`${warning} The newer ones in the state are kept.`);
+    else if (isRefused) report(`${warning} Next: ${proxOps('secrets accept --talosconfig FILE')}`);
     return stack;
   } catch (error) {
     undo();
@@ -141,11 +180,17 @@ async function writeSnapshot(directory: string, { manifest, etcd }: Archive): Pr
 }
 
 /** From now on, `up` refuses to start an empty etcd, and `rebuild` uses the snapshot. */
-function prepareRebuild({ directory, stackName }: Project, { manifest, state, etcd }: Archive, file: string): void {
+function prepareRebuild(
+  { directory, stackName }: Project,
+  { etcd }: Archive,
+  file: string,
+  state: Deployment,
+  authority: string,
+): void {
   const { kubeconfig, talosconfig } = new StackState(state).outputs();
   new RecordFile(directory, stackName).write({
     v: 1,
-    authority: manifest.authority,
+    authority,
     begun: false,
     since: Date.now(),
     made: [],

@@ -20,10 +20,10 @@ export interface ChosenSnapshot {
   contents: SnapshotContents;
 }
 
-/** Checks a snapshot. @throws CommandError that lists all problems. */
+/** Checks a snapshot. @param cluster `former`: see `formerAuthorities`. @throws CommandError that lists all problems. */
 export async function chooseSnapshot(
   name: string,
-  cluster: { name: string; bundle: SecretsBundle; config: StackConfig },
+  cluster: { name: string; bundle: SecretsBundle; config: StackConfig; former?: string[] | undefined },
 ): Promise<ChosenSnapshot> {
   const file = resolve(name);
   const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `${file}: ${ended(why)} Nothing was changed.`);
@@ -37,15 +37,18 @@ export async function chooseSnapshot(
 /** Compares the Kubernetes CA: with the secrets of another cluster, the data could not be decrypted. */
 function otherCluster(
   { authority, members, nodes }: SnapshotContents,
-  { name, bundle }: { name: string; bundle: SecretsBundle },
+  { name, bundle, former = [] }: { name: string; bundle: SecretsBundle; former?: string[] | undefined },
 ): string[] {
-  const own = fingerprintOf(Buffer.from(bundle.certs.k8s.crt, 'base64').toString());
+  const [own, ...earlier] = [bundle.certs.k8s.crt, ...former].map((crt) =>
+    fingerprintOf(Buffer.from(crt, 'base64').toString()),
+  );
   const cluster = `cluster ${name} (Kubernetes CA ${own})`;
   const contents = `members ${members.map((member) => member.name).join(', ')}; nodes ${nodes.join(', ') || 'none'}`;
   if (authority === undefined)
     return [`This snapshot may not belong to ${cluster}, because it has no Kubernetes CA (${contents})`];
   const other = fingerprintOf(authority);
-  if (other === own) return [];
+  // A rotation changes neither the key that encrypts the data, nor that of the service accounts.
+  if (other === own || earlier.includes(other)) return [];
   return [`This snapshot is not of ${cluster}, but of another cluster (Kubernetes CA ${other}; ${contents})`];
 }
 

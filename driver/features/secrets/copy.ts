@@ -90,6 +90,8 @@ export function mustBeSame(file: string, found: SecretsBundle, expected: Secrets
   const wrong = differences(expected, found);
   if (wrong.length === 0) return;
   const [theirs, ours] = [fingerprint(found), fingerprint(expected)];
+  if (found.cluster.id === expected.cluster.id && wrong.every((path) => /^certs\.(os|k8s)\./.test(path)))
+    throw refused(file, 'has other authorities than this stack, because it is from before or after a rotation');
   if (theirs !== ours) throw refused(file, `has the secrets of another cluster (OS authority ${theirs}, not ${ours})`);
   throw refused(file, `has other values than this stack for ${named(wrong)}`);
 }

@@ -1,7 +1,8 @@
-import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
+import { KubernetesClient, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
+import { until } from '@prox-ops/operations/runtime/waiting';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { Blocked, type CommandError, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
@@ -12,9 +13,13 @@ import { type Credentials } from '../../engine/repairs/credentials';
 /**
  * Creates client credentials from the same authorities and tests them: a control plane must accept the talosconfig and
  * create a kubeconfig, and the Kubernetes API must accept that. Changes nothing.
- * @throws CommandError if one of them does not work.
+ * @param patience how long the Kubernetes API may stay silent, in milliseconds. @throws CommandError if one of them does not work.
  */
-export async function newCredentials(bundle: SecretsBundle, controlPlanes: string[]): Promise<Credentials> {
+export async function newCredentials(
+  bundle: SecretsBundle,
+  controlPlanes: string[],
+  patience = 0,
+): Promise<Credentials> {
   const talosconfig = await newTalosconfig(bundle);
   const talos = new TalosCli(talosconfig);
   const kubeconfig = await firstAnswer(controlPlanes, (address) => talos.kubeconfig(address)).catch(
@@ -24,11 +29,22 @@ export async function newCredentials(bundle: SecretsBundle, controlPlanes: strin
   );
   secrets.addDocument(kubeconfig);
   assertSignedBy(bundle.certs.k8s.crt, kubeconfigClient(kubeconfig).client.clientCertificate, 'kubeconfig');
-  try {
-    await new KubernetesClient(kubeconfig, realClock, 0).list('/api/v1/nodes');
-  } catch (error) {
-    throw refused(`The Kubernetes API does not accept the new kubeconfig: ${messageOf(error)}`);
-  }
+  const client = new KubernetesClient(kubeconfig, realClock, 0);
+  const refuse = (why: string): never => {
+    throw refused(`The Kubernetes API does not accept the new kubeconfig: ${why}`);
+  };
+  await until({
+    clock: realClock,
+    timeout: patience,
+    every: 2_000,
+    look: () =>
+      client.list('/api/v1/nodes').then(
+        () => ({ done: true }),
+        (error: unknown) =>
+          error instanceof KubernetesUnreachable ? { waiting: error.message } : refuse(messageOf(error)),
+      ),
+    onTimeout: ({ waiting }) => refuse(waiting),
+  });
   return { talosconfig, kubeconfig };
 }
 

@@ -1,6 +1,7 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { SecretAge } from './ages';
 import { textTable } from '../../show/table';
+import { AFTER_LEAK } from '@prox-ops/operations/runtime/runbooks';
 
 /**
  * The result of a rotation for the operator: a table of the ages before and after, and notes.
@@ -32,7 +33,7 @@ function formerCertificates(before: SecretAge[], after: SecretAge[]): string[] {
     if (expires === undefined || now === undefined || now.getTime() === expires.getTime()) return [];
     return [
       `${name}: the new one expires on ${date(now)}. The old one cannot be revoked, and gives access until ` +
-        `${date(expires)}. If it was stolen, only a new cluster with new authorities helps.`,
+        `${date(expires)}. If it was stolen, see ${AFTER_LEAK}`,
     ];
   });
 }

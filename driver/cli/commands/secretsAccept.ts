@@ -1,0 +1,65 @@
+import { silenceOf } from '@prox-ops/operations/node/unlessDown';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
+import { talosAccess } from '../../engine/access';
+import { clusterPorts } from '../../engine/ports';
+import { openToChange } from '../../engine/project';
+import { replaceAuthorities } from '../../engine/repairs/repairs';
+import { decryptedOutputs, forgetOutputs } from '../../engine/stackSecrets';
+import { readState } from '../../engine/state';
+import { readTalosconfig } from '../../features/power/access';
+import { notRevoked, readRotation, replacedParts } from '../../features/secrets/accept';
+import { mustBeSame } from '../../features/secrets/copy';
+import { formerAuthorities } from '../../features/secrets/formerAuthorities';
+import { newCredentials } from '../../features/secrets/newCredentials';
+import { appliedConfiguration } from '../../plan/machines/compare';
+import { ExitCode } from '../../run/exit';
+import { confirmed } from '../ask';
+import { inSession } from '../inSession';
+import { openWithConfig, type RunOptions } from './options';
+import { requireSecrets } from './secrets';
+
+/** The API servers restart after a rotation. */
+const API_RESTART = 180_000;
+
+/** `prox-ops secrets accept`: lets the state take the authorities that `talosctl rotate-ca` has made. Changes no machine. */
+export async function secretsAcceptCommand(options: RunOptions & { talosconfig?: string }): Promise<ExitCode> {
+  const { project, stack, config } = await openWithConfig(options, openToChange);
+  const [{ bundle: held }, state] = await Promise.all([requireSecrets(stack), readState(stack)]);
+  const { name: cluster } = config.cluster;
+  const file = options.talosconfig;
+  const talos = clusterPorts(stack).talos(file ? readTalosconfig(file, cluster, false) : await talosAccess(stack));
+  return inSession({ project, stack, command: 'secrets accept', options }, async ({ log, signal, aside }) => {
+    const nodes = state.builtNodes().filter(({ name }) => !config.rollout.acceptMissing.includes(silenceOf(name)));
+    const applied = (node: string): string | undefined => appliedConfiguration(state, node);
+    const { bundle, names } = await readRotation({ talos, nodes, held, applied });
+    if (names.length === 0) return { done: 'There is nothing to accept, because the state has these authorities.' };
+    const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
+    log.progress('testing new credentials with Talos and Kubernetes');
+    const renewed = await newCredentials(bundle, controlPlanes, API_RESTART);
+    const question = `Let the state of ${cluster} take the new authority for ${named(names)}?`;
+    if (!(await aside(() => confirmed(question, 'yes', options.yes)))) return ExitCode.interrupted;
+    // First, because the state forgets it.
+    const note = formerAuthorities(project);
+    await note.write([...new Set([...((await note.read()) ?? []), held.certs.k8s.crt])]);
+    const outputs = await decryptedOutputs(stack);
+    const old = { talosconfig: String(outputs.talosconfig), kubeconfig: String(outputs.kubeconfig) };
+    await replaceAuthorities(stack, replacedParts(held, bundle), [old, renewed], { report: log.progress, signal });
+    log.noteChange();
+    forgetOutputs(stack);
+    mustBeSame("the stack's state", (await requireSecrets(stack)).bundle, bundle);
+    log.notice('secrets', notRevoked(names));
+    log.notice('secrets', `Update your copies: ${proxOps('kubeconfig --merge')} && ${proxOps('talosconfig --merge')}`);
+    log.notice(
+      'backup',
+      `Earlier archives and exported secrets have the old keys. Save a new one now: ${proxOps('backup FILE')}`,
+    );
+    const { importSecrets } = config.talos;
+    if (importSecrets !== undefined)
+      log.notice(
+        'secrets',
+        `${importSecrets} has the old keys, too. To get its successor: ${proxOps('secrets export FILE')}`,
+      );
+    return { done: `The state has the new authority for ${named(names)}. No machine was changed.` };
+  });
+}

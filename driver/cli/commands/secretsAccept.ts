@@ -50,6 +50,13 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
     mustBeSame("the stack's state", (await requireSecrets(stack)).bundle, bundle);
     log.notice('secrets', notRevoked(names));
     log.notice('secrets', `Update your copies: ${proxOps('kubeconfig --merge')} && ${proxOps('talosconfig --merge')}`);
+    if (names.includes('Kubernetes'))
+      log.notice(
+        'secrets',
+        'Running pods still trust the old authority, so Services and DNS may fail. Restart all that use the Kubernetes API, ' +
+          'first of all: kubectl --namespace kube-system rollout restart daemonset,deployment\n' +
+          `Run that again if ${proxOps('health')} still fails: new pods get the new authority only once the controller manager is back.`,
+      );
     log.notice(
       'backup',
       `Earlier archives and exported secrets have the old keys. Save a new one now: ${proxOps('backup FILE')}`,

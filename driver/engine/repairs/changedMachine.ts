@@ -33,6 +33,11 @@ export function recordMachine(
   });
 }
 
+/** With the hash of an earlier configuration, the provider would send the current one again. */
+export function hashOf(configuration: string): string {
+  return createHash('sha256').update(configuration).digest('hex');
+}
+
 function withMachine(entry: StateEntry, machine: ChangedMachine): StateEntry {
   const { configuration, release, ranBefore, description, templateVmId: vmId } = machine;
   const { type, inputs = {}, outputs = {} } = entry;
@@ -43,8 +48,7 @@ function withMachine(entry: StateEntry, machine: ChangedMachine): StateEntry {
   });
   if (type === CONFIGURATION_TYPE && configuration !== undefined) {
     const text = secret(configuration);
-    // With the old hash, the provider would send the configuration again.
-    const machineConfigurationHash = createHash('sha256').update(configuration).digest('hex');
+    const machineConfigurationHash = hashOf(configuration);
     return edited({ machineConfigurationInput: text }, { machineConfiguration: text, machineConfigurationHash });
   }
   if (type === IDENTITY_TYPE && ranBefore)

@@ -7,6 +7,7 @@ import {
   SECRETS_TYPE,
   PROXMOX_PROVIDER,
 } from '../stateEntries';
+import { hashOf } from './changedMachine';
 
 /** Credentials of an administrator. They are secrets and must never be logged. */
 export interface Credentials {
@@ -95,6 +96,18 @@ export function withRenewed(state: Deployment, old: Credentials, renewed: Creden
     JSON.stringify(state),
   );
   return JSON.parse(text) as Deployment;
+}
+
+/** The decrypted state with other certificates and keys of authorities. @param parts in base64. */
+export function withAuthorities(state: Deployment, parts: [old: string, next: string][]): Deployment {
+  const text = parts.reduce((all, [old, next]) => all.replaceAll(old, next), JSON.stringify(state));
+  const { deployment, ...rest } = JSON.parse(text) as Deployment;
+  const resources = (deployment.resources ?? []).map((entry) => {
+    const configuration = plain(entry.outputs?.['machineConfiguration']);
+    if (typeof configuration !== 'string' || entry.outputs?.['machineConfigurationHash'] === undefined) return entry;
+    return { ...entry, outputs: { ...entry.outputs, machineConfigurationHash: hashOf(configuration) } };
+  });
+  return { ...rest, deployment: { ...deployment, resources } };
 }
 
 /** The text with the certificate and key of `renewed` in place of those of `old`. Names and addresses stay. */

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { lifecycleType, providerCode, STEP, stepsOf } from '@prox-ops/operations/runtime/table';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -9,6 +8,7 @@ import { vmAddress } from '../doomed';
 import { CONFIGURATION_TYPE, guardOf, IDENTITY_TYPE, VM_TYPE } from '../state';
 import type { ChangeOptions } from '../stateChange';
 import { changeEntries } from './repairs';
+import { hashOf } from './changedMachine';
 
 /**
  * Records that a node has joined after its run had ended. From then on, its lifecycle steps guard it like any other node.
@@ -59,7 +59,7 @@ function configurationEntry(
 ): StateEntry {
   const own = { node: address, machineConfigurationInput: secret(text) };
   // With the hash of the model, the provider would send the configuration again.
-  const machineConfigurationHash = createHash('sha256').update(text).digest('hex');
+  const machineConfigurationHash = hashOf(text);
   const outputs = { ...own, endpoint: address, machineConfiguration: secret(text), machineConfigurationHash };
   return {
     ...{ urn: siblingUrn(vm.urn, model.type, `${name}-config`), type: model.type, custom: true, id: model.id ?? '' },

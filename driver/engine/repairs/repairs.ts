@@ -9,7 +9,14 @@ import { NODE_READY_TYPE, StackState, VM_TYPE } from '../state';
 import { changeState, type ChangeOptions } from '../stateChange';
 import { SECRETS_TYPE } from '../stateEntries';
 import { withBootstrap } from './bootstrap';
-import { type Credentials, withCredentials, withCredentialsOf, withRenewed, withTokenSince } from './credentials';
+import {
+  type Credentials,
+  withAuthorities,
+  withCredentials,
+  withCredentialsOf,
+  withRenewed,
+  withTokenSince,
+} from './credentials';
 import { NOT_REFRESHED } from '../appliedVm';
 import { credentialsIn, withOutputs, withoutBootstrap } from './unfinishedBuild';
 import { Blocked } from '../../run/exit';
@@ -104,10 +111,7 @@ export function replaceAuthorities(
   [old, renewed]: [Credentials, Credentials],
   options: ChangeOptions,
 ): Promise<void> {
-  return changeState(stack, options, (state) => {
-    const text = JSON.stringify(withRenewed(state, old, renewed));
-    return JSON.parse(parts.reduce((all, [from, to]) => all.replaceAll(from, to), text)) as Deployment;
-  });
+  return changeState(stack, options, (state) => withAuthorities(withRenewed(state, old, renewed), parts));
 }
 
 /** Allows the engine to delete the Talos secrets. */

@@ -105,5 +105,5 @@ export function notRevoked(names: string[]): string {
     "etcd's encryption key",
     'your own Secrets',
   ];
-  return `The rotation has not revoked ${named(all, Infinity)}. Whoever has used a leaked credential may have these, and then only a new cluster helps: ${AFTER_LEAK}`;
+  return `The rotation has not revoked ${named(all, Infinity)}. An intruder who has used a leaked credential may have these, and then only a new cluster helps: ${AFTER_LEAK}`;
 }

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { secret } from '../../../../driver/engine/deployment';
+import { withAuthorities } from '../../../../driver/engine/repairs/credentials';
 import { readRotation, replacedParts } from '../../../../driver/features/secrets/accept';
 import { bundleText, type SecretsBundle } from '../../../../driver/features/secrets/bundle';
 import { mustBeSame } from '../../../../driver/features/secrets/copy';
@@ -54,5 +57,18 @@ describe('a rotation of the authorities', () => {
   it('differs from another cluster, also in an exported copy', async () => {
     await assert.rejects(read(configurationOf(other), other), /cluster\.id.*another cluster/);
     assert.throws(() => mustBeSame('copy', held, rotated), /before or after a rotation/);
+  });
+
+  it('leaves no update for the provider, which compares the hash of a configuration', () => {
+    const outputsOf = (bundle: SecretsBundle) => ({
+      machineConfiguration: secret(configurationOf(bundle)),
+      machineConfigurationHash: createHash('sha256').update(configurationOf(bundle)).digest('hex'),
+    });
+    const state = {
+      version: 3,
+      deployment: { resources: [{ urn: 'u', type: 't', custom: true, outputs: outputsOf(held) }] },
+    };
+    const { deployment } = withAuthorities(state, replacedParts(held, rotated));
+    assert.deepEqual(deployment.resources?.[0]?.outputs, outputsOf(rotated));
   });
 });

@@ -58,8 +58,9 @@ function withWays(lost: Finding[], byHand: Finding[]): Finding[] {
   const twinOf = (one: Finding, others: Finding[]): Finding | undefined =>
     others.find(({ node, object }) => node === one.node && object === one.object);
   const withTwins = lost.map((one): Finding => {
-    const { ways } = twinOf(one, byHand) ?? {};
-    return ways ? { ...one, ways } : one;
+    const { ways, advice } = twinOf(one, byHand) ?? {};
+    if (!ways || one.ways) return one;
+    return { ...one, ways, ...(one.severity === 'blocker' && advice !== undefined && { advice }) };
   });
   return [...withTwins, ...byHand.filter((one) => !twinOf(one, lost))];
 }

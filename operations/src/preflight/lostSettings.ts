@@ -45,8 +45,14 @@ export function lostSettingFindings(
     const keep = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
     const only = resources.length > 1 ? ' (leave out the resources of other devices)' : '';
     const accept = howToAccept(subjects);
-    const advice = `${adviceOf({ remedy: keep })}\nTo let it go${only}: ${accept}`;
-    return blocker('setting-lost', { ...details, remedy: `${keep}. To let it go: ${accept}${only}`, advice });
+    const ways = { keep: { text: adviceOf({ remedy: keep }) }, undo: { text: `To let it go${only}: ${accept}` } };
+    return blocker('setting-lost', {
+      ...details,
+      remedy: `${keep}. To let it go: ${accept}${only}`,
+      advice: `${ways.keep.text}\n${ways.undo.text}`,
+      // The comparison of the machines has the ways out for other settings. It does not know a card's resources.
+      ...(resources.length > 0 && { ways }),
+    });
   });
 }
 

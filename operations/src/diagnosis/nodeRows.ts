@@ -37,7 +37,9 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     const { name, nextHost = hostOf(about), isRemoved } = about.node.member;
     if (isRemoved) return [removedHost(about), removal(name)];
     const another = person(`Set nodes.${name}.host to another host. Then run: ${proxOps('roll')}`);
-    return [removedHost(about), nextHost === hostOf(about) ? another : command(`create it on ${nextHost}`, 'roll')];
+    if (nextHost === hostOf(about)) return [removedHost(about), another];
+    // Without --nodes, an edit that waits for a healthy node would block the run, because these nodes are down.
+    return [removedHost(about), command(`create it on ${nextHost}`, 'roll', '--nodes', leavingHost(about).join(','))];
   }),
   'host offline': down('host', (about) => [
     `its host ${hostOf(about)} is offline`,
@@ -134,6 +136,14 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     return [`${nameOf(about)} has ${named(pressures)}${conditionOf(about, pressures[0])}`, relief(about, pressures)];
   }),
 };
+
+/** The nodes on this node's host to which the stack file gives another host. */
+function leavingHost(about: Case): string[] {
+  const host = hostOf(about);
+  return about.facts.nodes.flatMap(({ member: { name, vm, nextHost = host, isRemoved } }) =>
+    vm?.host === host && nextHost !== host && !isRemoved ? name : [],
+  );
+}
 
 function down(layer: Row<Case>['layer'], tell: (about: Case) => [because: string, way: WayOut]): Row<Case> {
   return {

@@ -114,6 +114,7 @@ export const ACTIONS = {
   'holder-delete': blocking('holder', 'Remove, Restore', HOLDER, 'If the disk is left, a new holder finds it.'),
   'holder-migrate': blocking('holder', 'Migrate, with a local disk', HOLDER, 'Move only its configuration back.'),
   'template-clone': harmless('template', 'Clone, Move Storage', 'New VMs are cloned as before.'),
+  'template-unused-disk': open('template', 'Move Storage without _Delete source_', TEMPLATE, 'Remove the unused disk.'),
   'template-delete': open('template', 'Remove', TEMPLATE, '`roll` creates it again.'),
   'template-rename': blocking('template', 'Name', TEMPLATE, 'Give it its name back.'),
   'template-migrate': blocking('template', 'Migrate', TEMPLATE, 'Migrate it back.'),

@@ -13,7 +13,7 @@ import { type StackState, VM_TYPE } from '../../engine/state';
 import type { ActionId } from './actions';
 import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
-import { command, onHost } from '@prox-ops/operations/runtime/ways';
+import { command, onHost, person } from '@prox-ops/operations/runtime/ways';
 
 type Proxmox = Pick<ProxmoxClient, 'writer'>;
 
@@ -117,7 +117,14 @@ async function ofTemplate(
     const back = onHost('migrate it back', guest.host, ['qm', 'migrate', vmId, host]);
     return drift('template-migrate', `was migrated to ${guest.host}`, back);
   }
-  return (await lacksDisk(proxmox.writer, template))
-    ? drift('template-disk', 'has lost its disk', removal(template))
-    : [];
+  if (await lacksDisk(proxmox.writer, template)) return drift('template-disk', 'has lost its disk', removal(template));
+  const unused = Object.keys(await readConfig(proxmox.writer, template)).filter((key) => /^unused\d+$/.test(key));
+  return unused.map((key) =>
+    driftBy(
+      'template-unused-disk',
+      { node, of: 'site', setting: `template ${vmId}` },
+      `The template ${vmId} (${name}) cannot be replaced or deleted, because its disk ${key} may hold data.`,
+      { undo: person('Give that disk to another VM (Disk Action, Reassign Owner), or remove it.') },
+    ),
+  );
 }

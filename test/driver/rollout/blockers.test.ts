@@ -23,7 +23,7 @@ describe('driver/rollout/guards/blockers: Proxmox refuses the first request', ()
     assert.match(advice('UNABLE_TO_VERIFY_LEAF_SIGNATURE'), /Next: Set proxmox\.certificate/);
   });
 
-  it('advises the name of a certificate from ACME, and a new one of its own for another address', () => {
+  it("advises the name of a certificate from ACME, and to renew Proxmox's own for another address", () => {
     const mismatch = 'ERR_TLS_CERT_ALTNAME_INVALID';
     assert.match(advice(mismatch, 'DNS:pve.example.org'), /set proxmox\.endpoint: https:\/\/pve\.example\.org:8006$/);
     assert.match(advice(mismatch, 'IP Address:10.0.0.1, DNS:pve'), /pvecm updatecerts --force && systemctl restart/);

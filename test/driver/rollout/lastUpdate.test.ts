@@ -79,8 +79,9 @@ describe('whether up can skip its update', () => {
       ...{ op: 'update', diffs: ['machineConfigurationInput'], old: { inputs }, new: { inputs, parent: OWN } },
       ...more,
     });
+    const logged = { log: {} as never, signal: new AbortController().signal };
     const skips = async (changes = preview(configuration()), more = {}, isComplete = true) =>
-      (await prepareSkip(run({ planDigest: 'edited files', ...more }), changes))(
+      (await prepareSkip({ ...run({ planDigest: 'edited files', ...more }), ...logged }, changes))(
         new Map([['work-1', { isComplete } as never]]),
       );
 
@@ -88,7 +89,7 @@ describe('whether up can skip its update', () => {
 
     it('cannot if the update would still send something to the machine', async () => {
       assert.equal(await skips(undefined, {}, false), false);
-      assert.equal(await (await prepareSkip(run(), preview(configuration())))(new Map()), false);
+      assert.equal(await (await prepareSkip({ ...run(), ...logged }, preview(configuration())))(new Map()), false);
       assert.equal(await skips(preview(configuration({ diffs: ['clientConfiguration'] }))), false);
       const otherMode = { inputs: { ...inputs, applyMode: 'auto' }, parent: OWN };
       assert.equal(await skips(preview(configuration({ new: otherMode }))), false);

@@ -107,7 +107,8 @@ export const IN_PROXMOX: Record<ActionId, Act> = {
   'template-clone': (scene) =>
     scene.random.chance(0.5)
       ? scene.qm(scene.template(), `clone ID ${scene.freeId()} --full 1`)
-      : moveDisk(scene, scene.template(), 'scsi0'),
+      : scene.moveTemplate(scene.template(), ' --delete 1'),
+  'template-unused-disk': (scene) => scene.moveTemplate(scene.template()),
   'template-delete': onTemplate('destroy ID'),
   'template-rename': onTemplate('set ID --name mine'),
   'template-migrate': (scene) => {

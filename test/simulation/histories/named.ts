@@ -248,4 +248,29 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph' },
   ],
+  'a host is lost while an edit waits for every node': [
+    [
+      { does: 'in Proxmox', what: 'host-remove', seed: 1698588258 },
+      { does: 'edit', kinds: ['extension'], seed: 1802396112 },
+      { does: 'settle', seed: 1806058592 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a replacement would lose a device that was added by hand': [
+    [
+      { does: 'in Proxmox', what: 'mapping-remove', seed: 51795259 },
+      { does: 'in Proxmox', what: 'resize-system-disk', seed: 1865656719 },
+      { does: 'edit', kinds: ['address'], seed: 1835339819 },
+      { does: 'settle', seed: 330404085 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'the disk of a template is moved without deleting its source, and then refreshed': [
+    [
+      { does: 'in Proxmox', what: 'template-unused-disk', seed: 121938289 },
+      { does: 'refresh', seed: 1 },
+      { does: 'settle', seed: 1 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
 };

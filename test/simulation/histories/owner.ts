@@ -18,7 +18,7 @@ const BLOCKED = 2;
 const ROUNDS = 25;
 
 /** The blockers that refuse the edit itself. After any other, the edit is valid, and the advice must lead on with it. */
-const REFUSES_EDIT = ['last-copy', 'control-plane-address'];
+const REFUSES_EDIT = ['last-copy', 'control-plane-address', 'talos-minor-skipped'];
 
 /**
  * Lives through a history. To get anywhere, it has only what prox-ops prints. It takes the commands from the JSON, and only

@@ -187,6 +187,14 @@ export class Scene {
     );
   }
 
+  async moveTemplate(template: Vm, flags = ''): Promise<void> {
+    await this.qm(template, `disk move ID scsi0 ${this.otherStorage(template, 'scsi0')}${flags}`);
+    if (flags !== '') return;
+    this.canRepair('template-unused-disk template-changed vm-not-deletable', () =>
+      this.qm(template, 'set ID --delete unused0'),
+    );
+  }
+
   async removeBridge(host: string, iface: string): Promise<void> {
     await this.send('DELETE', `/nodes/${host}/network/${iface}`);
     this.canRepair('bridge-remove bridge-missing', () =>

@@ -86,6 +86,7 @@ export class SimulatedHistory implements HistorySite {
         const flags = withPlanOptions(options.stack, {
           ...values,
           ...maxNodes,
+          ...(values.nodes && { nodes: values.nodes.flatMap((list) => list.split(',')) }),
           parallel: Number(values.parallel ?? 1),
         });
         return `exit code ${await roll({ ...options, ...flags, confirm: () => Promise.resolve(true) })}`;

@@ -258,7 +258,7 @@ describe('the cause of a situation', () => {
     found.site.world.site = () => {
       throw new ProxmoxError('no route to host');
     };
-    assert.match((await found.text()) ?? '', /Proxmox .*no route to host.*prox-ops start$/s);
+    assert.match((await found.text()) ?? '', /Proxmox API does not answer.*no route to host\. Make it reachable/);
     for (const command of Object.keys(REACTIONS)) assert.notEqual((await found.reaction(command))[0], 'R', command);
   });
 

@@ -244,6 +244,8 @@ describe('talosctl client', () => {
         raftAppliedIndex: 1230,
         learner: false,
         errors: 'NOSPACE, CORRUPT',
+        size: 2_000_000,
+        used: 1_000_000,
         version: '3.6',
         storageVersion: '3.6',
       });

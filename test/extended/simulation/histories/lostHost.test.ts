@@ -55,7 +55,7 @@ describe('a node that is down for a reason that Proxmox shows', () => {
     assert.equal((await site.run(['roll'])).exitCode, 0);
     assert.match(
       JSON.stringify(site.site.events.filter(({ type }) => type === 'notice')),
-      /still down.*roll --replace w3/,
+      /w3 is down.*roll --replace w3/,
     );
   });
 

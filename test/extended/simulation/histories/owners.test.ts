@@ -255,7 +255,7 @@ describe("an owner's cluster", () => {
     for (const node of ['c2', 'c3']) await site.byHand(node, { what: 'stop' });
     const { exitCode, output } = await site.run(['rollback', 'c1']);
     assert.equal(exitCode, 2);
-    assert.match(output, /Kubernetes.*prox-ops status/s);
+    assert.match(output, /c2 is down, because its VM 102 is stopped.*prox-ops start/s);
     assert.doesNotMatch(output, /Talos API|acceptMissing/);
     await ops('start');
     await ops('rollback', 'c1');

@@ -94,7 +94,8 @@ describe('I15: a run does what its plan showed', () => {
         assert.notEqual(exitCode, 0, output);
         site.wrongDiffs.clear();
         await succeeds();
-        assert.deepEqual(await site.status(), { differences: [], unread: [], isUnfinished: false });
+        const { differences, unread, causes, isUnfinished } = await site.status();
+        assert.deepEqual([differences, unread, causes, isUnfinished], [[], [], [], false]);
       });
   });
 });

@@ -50,12 +50,11 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
     mustBeSame("the stack's state", (await requireSecrets(stack)).bundle, bundle);
     log.notice('secrets', notRevoked(names));
     log.notice('secrets', `Update your copies: ${proxOps('kubeconfig --merge')} && ${proxOps('talosconfig --merge')}`);
+    // A restart of only the pods is not enough: kube-proxy 1.33 keeps the rules that its predecessor has emptied.
     if (names.includes('Kubernetes'))
       log.notice(
         'secrets',
-        'Running pods still trust the old authority, so Services and DNS may fail. Restart all that use the Kubernetes API, ' +
-          'first of all: kubectl --namespace kube-system rollout restart daemonset,deployment\n' +
-          `Run that again if ${proxOps('health')} still fails: new pods get the new authority only once the controller manager is back.`,
+        `Running pods still trust the old authority, so Services and DNS may fail. Reboot each node, workers first: ${proxOps('reboot NODE')}`,
       );
     log.notice(
       'backup',

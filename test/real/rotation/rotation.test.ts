@@ -68,10 +68,8 @@ describe('real Talos nodes whose authorities are rotated', function () {
     assert.match(output, /has not revoked.*Save a new one now/);
     assert.notEqual((await talosctl('old', 'version')).code, 0);
     assert.match((await flat('secrets', 'accept', '--yes')).output, /nothing to accept/);
-    await lab.proxOps('kubeconfig', lab.target.directory.kubeconfig, '--overwrite');
-    const [, restart = ''] = /kubectl (--namespace \S+ rollout restart \S+)/.exec(output) ?? [];
-    await lab.kubectl(...restart.split(' '));
-    if ((await flat('health', '--wait')).code !== 0) await lab.kubectl(...restart.split(' '));
+    assert.match(output, /Reboot each node, workers first/);
+    for (const node of ['lab-work-1', 'lab-ctrl-1']) await lab.proxOps('reboot', node, '--yes');
     await lab.proxOps('health', '--wait');
     await lab.proxOps('status', '--exit-code');
     await lab.proxOps('plan', '--exit-code');

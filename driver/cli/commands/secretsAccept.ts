@@ -16,6 +16,7 @@ import { appliedConfiguration } from '../../plan/machines/compare';
 import { ExitCode } from '../../run/exit';
 import { confirmed } from '../ask';
 import { inSession } from '../inSession';
+import type { RunLog } from '../../run/runLog';
 import { openWithConfig, type RunOptions } from './options';
 import { requireSecrets } from './secrets';
 
@@ -33,21 +34,34 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
     const nodes = state.builtNodes().filter(({ name }) => !config.rollout.acceptMissing.includes(silenceOf(name)));
     const applied = (node: string): string | undefined => appliedConfiguration(state, node);
     const { bundle, names } = await readRotation({ talos, nodes, held, applied });
-    if (names.length === 0) return { done: 'There is nothing to accept, because the state has these authorities.' };
+    const note = formerAuthorities(project);
+    const former = (await note.read()) ?? [];
+    if (names.length === 0) {
+      // The run that has accepted them may have been killed before it said what follows.
+      const last = former.at(-1);
+      if (last !== undefined)
+        adviseAfter(last === held.certs.k8s.crt ? ['Talos'] : ['Kubernetes'], config.talos.importSecrets, log);
+      return { done: 'There is nothing to accept, because the state has these authorities.' };
+    }
     const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
     log.progress('testing new credentials with Talos and Kubernetes');
-    const renewed = await newCredentials(bundle, controlPlanes, API_RESTART);
+    const renewed = await newCredentials(bundle, controlPlanes, API_RESTART, signal);
     const question = `Let the state of ${cluster} take the new authority for ${named(names)}?`;
     if (!(await aside(() => confirmed(question, 'yes', options.yes)))) return ExitCode.interrupted;
     // First, because the state forgets it.
-    const note = formerAuthorities(project);
-    await note.write([...new Set([...((await note.read()) ?? []), held.certs.k8s.crt])]);
+    await note.write([...new Set([...former, held.certs.k8s.crt])]);
     const outputs = await decryptedOutputs(stack);
     const old = { talosconfig: String(outputs.talosconfig), kubeconfig: String(outputs.kubeconfig) };
     await replaceAuthorities(stack, replacedParts(held, bundle), [old, renewed], { report: log.progress, signal });
     log.noteChange();
     forgetOutputs(stack);
     mustBeSame("the stack's state", (await requireSecrets(stack)).bundle, bundle);
+    adviseAfter(names, config.talos.importSecrets, log);
+    return { done: `The state has the new authority for ${named(names)}. No machine was changed.` };
+  });
+}
+
+function adviseAfter(names: string[], importSecrets: string | undefined, log: RunLog): void {
     log.notice('secrets', notRevoked(names));
     log.notice('secrets', `Update your copies: ${proxOps('kubeconfig --merge')} && ${proxOps('talosconfig --merge')}`);
     // A restart of only the pods is not enough: kube-proxy 1.33 keeps the rules that its predecessor has emptied.
@@ -60,12 +74,9 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
       'backup',
       `Earlier archives and exported secrets have the old keys. Save a new one now: ${proxOps('backup FILE')}`,
     );
-    const { importSecrets } = config.talos;
     if (importSecrets !== undefined)
       log.notice(
         'secrets',
         `${importSecrets} has the old keys, too. To get its successor: ${proxOps('secrets export FILE')}`,
       );
-    return { done: `The state has the new authority for ${named(names)}. No machine was changed.` };
-  });
 }

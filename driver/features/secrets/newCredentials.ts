@@ -19,6 +19,7 @@ export async function newCredentials(
   bundle: SecretsBundle,
   controlPlanes: string[],
   patience = 0,
+  signal?: AbortSignal,
 ): Promise<Credentials> {
   const talosconfig = await newTalosconfig(bundle);
   const talos = new TalosCli(talosconfig);
@@ -36,6 +37,7 @@ export async function newCredentials(
   await until({
     clock: realClock,
     timeout: patience,
+    ...(signal && { signal }),
     every: 2_000,
     look: () =>
       client.list('/api/v1/nodes').then(

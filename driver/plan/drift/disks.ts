@@ -39,6 +39,20 @@ export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
   ];
 }
 
+/** The ways to create the holders again that were deleted. `restore-disk` needs them. */
+export function recreatingHolders({ live }: Sides): WayOut[] {
+  return (live.disks ?? []).flatMap((disk) => {
+    const { holder, owner, volume, user } = disk;
+    return holder || owner || volume === undefined || isOwnedByVm(disk) ? [] : newHolder(user, ownerOf(volume) ?? 0, `create the deleted VM ${holderName(user)} again`);
+  });
+}
+
+function newHolder(user: LiveDisk['user'], id: number, purpose = 'create it again'): WayOut {
+  const create = ['qm', 'create', id, '--name', holderName(user), '--tags', holderTags(user, id).join(';')];
+  const rescan = ['qm', 'disk', 'rescan', '--vmid', id];
+  return onHost(purpose, user.host, [...create, '--protection', 1], rescan);
+}
+
 /** Whether a restart would give a data disk of the node back to its holder. */
 export function awaitsProtection({ live }: Sides): boolean {
   // One that is off may have been restored, and is started first.
@@ -151,14 +165,7 @@ function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): 
     );
   const set = (...words: (string | number)[]): (string | number)[] => ['qm', 'set', id, ...words];
   const [tags, rescan] = [holderTags(user, id).join(';'), ['qm', 'disk', 'rescan', '--vmid', id]];
-  if (!holder && !owner) {
-    const create = ['qm', 'create', id, '--name', name, '--tags', tags, '--protection', 1];
-    return drift(
-      'holder-delete',
-      'was deleted, but the disk still exists',
-      onHost('create it again', host, create, rescan),
-    );
-  }
+  if (!holder && !owner) return drift('holder-delete', 'was deleted, but the disk still exists', newHolder(user, id));
   if (!holder && owner?.node === host && owner.name === name)
     return drift('holder-retag', 'has lost its tags', onHost('give them back', host, set('--tags', tags)));
   if (!holder) {

@@ -124,7 +124,7 @@ async function ofTemplate(
       'template-unused-disk',
       { node, of: 'site', setting: `template ${vmId}` },
       `The template ${vmId} (${name}) cannot be replaced or deleted, because its disk ${key} may hold data.`,
-      { undo: person('Give that disk to another VM (Disk Action, Reassign Owner), or remove it.') },
+      { undo: person('Give that disk to another VM (Disk Action, Reassign Owner).') },
     ),
   );
 }

@@ -5,7 +5,7 @@ import type { ActionId } from './actions';
 import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
 import { command, inTurn, onHost } from '@prox-ops/operations/runtime/ways';
-import { ownUnused } from './disks';
+import { ownUnused, recreatingHolders } from './disks';
 
 /** No data disk has this slot, so no holder has the id that follows from it. */
 const SLOT_OF_CLONE = 32;
@@ -77,6 +77,7 @@ function fromTemplate(sides: Sides, host: string): WayOut {
     ['qm', 'destroy', vmId],
   ];
   return inTurn(
+    ...recreatingHolders(sides),
     onHost(`copy its disks to VM ${clone}, and free its id`, host, ...commands),
     ...(keepsDataDisk ? [command('give the node its data', 'restore-disk', name, '--from', String(clone))] : []),
     command('give the node a new VM', 'roll', '--replace', name),

@@ -10,7 +10,7 @@ import { endMemberships } from '../vm/memberships.js';
 import { memberOf } from '../cluster/etcdView.js';
 import { leaveEtcd, tryReadEtcd } from '../etcd/etcd.js';
 import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
-import { onOtherMachine, plannedVm, OTHER_MACHINE } from '../vm/plannedVm.js';
+import { plannedVm, refuseOtherMachine } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
 import { refuseImpossibleVm } from './possibleVm.js';
@@ -30,10 +30,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   await waitForVmLock(step);
   const vm = await plannedVm(step);
   const node = await readNode(step);
-  const uuid = node?.status?.nodeInfo?.systemUUID?.toLowerCase();
-  if (uuid !== undefined && uuid !== step.node.uuid.toLowerCase()) {
-    throw new PreconditionFailed({ message: onOtherMachine(step.node, uuid), remedy: OTHER_MACHINE });
-  }
+  refuseOtherMachine(step, node, vm);
   if (step.node.metal) return checkBeforeRemoval(step, node);
   let isOnlyControlPlane = false;
   let isShutDown = false;

@@ -13,7 +13,7 @@ import { haManagerFindings } from '../preflight/haManager.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
 import { refuseImpossibleVm } from './possibleVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
-import { plannedVm, refuseProtectedVm } from '../vm/plannedVm.js';
+import { plannedVm, refuseOtherMachine, refuseProtectedVm } from '../vm/plannedVm.js';
 import { refuseFailingBoot } from '../node/bootGuard.js';
 import { recordServed } from '../node/servedRecords.js';
 import { refuseLastCopies } from '../storageSteps/storageGuard.js';
@@ -57,6 +57,9 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   if (hasVm && (!ctx.keepsVm || ctx.stopsVm || ctx.host !== undefined))
     refuseBlockers(await haManagerFindings(session.proxmox, [step.node]));
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+  const own = nodes.find(({ metadata }) => metadata.name === step.node.name);
+  // The last check would refuse it only after the node has left etcd.
+  if (!ctx.keepsVm && lease.wasInService) refuseOtherMachine(step, own, hasVm);
   if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);
   const health = await checkCluster(step, lease, nodes, failedFlux);
   if (lease.wasInService) await refuseUnbootable(step);

@@ -7,7 +7,7 @@ import { expectWithin, type Step } from '../step/step.js';
 import { nodePath, readNode } from '../node/cordon.js';
 import { waitUntilHealthyWithout, removeDeadMember } from '../etcd/etcd.js';
 import { memberOf, readEtcd } from '../cluster/etcdView.js';
-import { onOtherMachine, plannedVm } from '../vm/plannedVm.js';
+import { refuseOtherMachine, plannedVm } from '../vm/plannedVm.js';
 import { guardedLinstor, LINSTOR_POLL, reach, reachTimeout } from '../storageSteps/linstor/guard.js';
 import { reportBackupJobs } from '../vm/memberships.js';
 import { fenced, acquireLease } from '../lease/rolloutLease.js';
@@ -102,9 +102,7 @@ async function waitUntilSatelliteOffline(step: Step, linstor: Linstor): Promise<
 export async function forgetKubernetesNode(step: Step): Promise<void> {
   const node = await readNode(step);
   if (!node) return;
-  const uuid = node.status?.nodeInfo?.systemUUID?.toLowerCase();
-  if (uuid !== undefined && uuid !== step.node.uuid.toLowerCase())
-    throw new PreconditionFailed({ message: onOtherMachine(step.node, uuid) });
+  refuseOtherMachine(step, node, false);
   await fenced(step, () => step.session.kubernetes.delete(nodePath(step.node.name)));
   step.report('Kubernetes node removed');
 }

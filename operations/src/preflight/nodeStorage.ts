@@ -176,11 +176,14 @@ export function evacuationFindings(
   return distinct(
     systemsOf(snapshot).flatMap((system) =>
       waiting.flatMap((change) => {
-        const earlier = changes
-          .slice(0, changes.indexOf(change))
-          .filter((other) => leaves(other) && !stays(system, other, snapshot))
-          .map(({ name }) => name);
-        return system.evacuation?.findings(change.name, settings, stays(system, change, snapshot), earlier) ?? [];
+        const before = changes.slice(0, changes.indexOf(change));
+        const earlier = before.filter((other) => leaves(other) && !stays(system, other, snapshot));
+        const removed = before.some(({ action }) => action === 'add')
+          ? []
+          : [...earlier, change].filter(({ action }) => action === 'remove');
+        const kept = stays(system, change, snapshot);
+        const names = (some: NodeChange[]): string[] => some.map(({ name }) => name);
+        return system.evacuation?.findings(change.name, settings, kept, names(earlier), names(removed)) ?? [];
       }),
     ),
   );

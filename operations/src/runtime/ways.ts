@@ -28,10 +28,9 @@ export function onHost(purpose: string, host: string, ...commands: (string | num
   return { text, host, ...(all.length > 1 && { first: all.slice(0, -1) }), command: all.at(-1) ?? [] };
 }
 
-export function inTurn(way: WayOut, ...others: WayOut[]): WayOut {
-  const ways = [way, ...others];
+export function inTurn(...ways: WayOut[]): WayOut {
   const all = ways.flatMap(({ first = [], command: last }) => [...first, ...(last ? [last] : [])]);
-  return { ...way, text: ways.map(({ text }) => text).join('\n'), first: all.slice(0, -1), command: all.at(-1) ?? [] };
+  return { ...ways[0], text: ways.map(({ text }) => text).join('\n'), first: all.slice(0, -1), command: all.at(-1) ?? [] };
 }
 
 /** Names of snapshots and volumes come from people. */

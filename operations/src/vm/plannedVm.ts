@@ -1,3 +1,5 @@
+import type { Node } from '../clients/kubernetesObjects.js';
+import { isSilent } from '../cluster/silentNodes.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { DEAD_HOST } from '../runtime/runbooks.js';
 import type { Step } from '../step/step.js';
@@ -44,6 +46,17 @@ export async function refuseProtectedVm({ session, node: { vmId, host } }: Step)
     message: `VM ${vmId} is protected, so Proxmox would refuse to delete it after it was stopped.`,
     remedy: { fix: `on ${host}: qm set ${vmId} --protection 0` },
   });
+}
+
+/**
+ * A copy of the VM may have registered under the node's name. Once it is silent and the planned VM is gone, only the Node is left.
+ * @throws PreconditionFailed otherwise: a drain says nothing about the planned machine then.
+ */
+export function refuseOtherMachine(step: Step, node: Node | undefined, hasVm: boolean): void {
+  const uuid = node?.status?.nodeInfo?.systemUUID?.toLowerCase();
+  if (!node || uuid === undefined || uuid === step.node.uuid.toLowerCase()) return;
+  if (!hasVm && !step.node.metal && isSilent(node)) return;
+  throw new PreconditionFailed({ message: onOtherMachine(step.node, uuid), remedy: OTHER_MACHINE });
 }
 
 /** @param uuid of the machine that Kubernetes reports for the node. */

@@ -273,4 +273,7 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph' },
   ],
+  'a converted node whose holder was deleted': [[{"does":"in Proxmox","what":"holder-delete","seed":2119863753},{"does":"in Proxmox","what":"convert","seed":1589004317},{"does":"edit","kinds":["system disk"],"seed":2040531561},{"does":"settle","seed":1288895205}],{"system":"ceph","data":"ceph"}],
+  'a removed worker that would have taken the replicas of a replaced one': [[{"does":"edit","kinds":["control plane exchanged","other slot"],"seed":1259649281},{"does":"edit in a run","kinds":["merged release"],"seed":1278255507},{"does":"killed run","seed":57559235},{"does":"whole run","seed":326596469},{"does":"edit","kinds":["worker removed"],"seed":103450905},{"does":"edit in a run","kinds":["merged release","merged release","timeout"],"seed":1380040079},{"does":"edit","kinds":["Kubernetes patch","worker removed"],"seed":1805949126},{"does":"take back","seed":1335124980},{"does":"edit","kinds":["worker removed","host","worker removed"],"seed":1932313652},{"does":"settle","seed":1048879232}],true],
+  'a started clone of a control plane, which is then converted': [[{"does":"in Proxmox","what":"clone-start","seed":1653289124},{"does":"in Proxmox","what":"convert","seed":1898813774},{"does":"refresh","seed":73284769},{"does":"settle","seed":697924591}],{"system":"ceph","data":"ceph"}],
 };

@@ -1,6 +1,6 @@
 import type { Settings } from '../../runtime/contract.js';
 import { guardedPools } from '../../runtime/settings.js';
-import { findingsAbout, type Finding, type Found } from '../../runtime/finding.js';
+import { findingsAbout, type Finding, type Found, type WayOut } from '../../runtime/finding.js';
 import { listed } from '../../runtime/errors.js';
 import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';
@@ -19,6 +19,7 @@ import {
 import { snapshotFindings, withoutSnapshotsOn } from './snapshotFindings.js';
 import { lastSnapshots, snapshotName } from './snapshots.js';
 import { counted, named } from '../../runtime/words.js';
+import { command } from '../../runtime/ways.js';
 import { howToRestoreDisk } from '../acceptance.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -55,12 +56,15 @@ export function evacuationOf(view: LinstorView): Evacuation {
       const replicas = replicasToMove(view, node, guardedPools(settings));
       return { count: replicas.length, bytes: replicas.reduce((sum, replica) => sum + sizeOf(replica), 0) };
     },
-    findings: (node, settings, kept, earlier = []) =>
+    findings: (node, settings, kept, earlier = [], removed = []) =>
       kept
         ? [ownFlags(view, node), autoDiskful(view)].flat()
         : settings.goneNodes?.includes(node)
           ? lostNodeFindings(view, node)
-          : evacuationFindings(withoutSnapshotsOn(view, earlier), node, settings),
+          : [
+              ...evacuationFindings(withoutSnapshotsOn(view, earlier), node, settings),
+              ...afterRemovals(view, node, settings, removed),
+            ],
     left: (node, settings) => [
       ...replicasToMove(view, node, guardedPools(settings)).map(({ name }) => name),
       ...lastSnapshots(view, node).map((snapshot) => `snapshot ${snapshotName(snapshot)}`),
@@ -162,13 +166,30 @@ function autoDiskful({ props, nodes, groups, definitions, resources }: LinstorVi
 
 function placement(view: LinstorView, node: string, settings: Settings, apart: readonly string[]): Finding[] {
   return placementTogether(view, [node], guardedPools(settings), apart).map(([resource, found]) =>
-    blocker('linstor-no-target', {
-      node,
-      object: `LINSTOR resource ${resource}`,
-      message: `${node} cannot be evacuated, because its replica of the LINSTOR resource ${resource} cannot move to another node (${found}).`,
-      remedy: 'free space in the pool, add a node, or change the resource group',
-    }),
+    noTarget(node, resource, found),
   );
+}
+
+function noTarget(node: string, resource: string, found: string, undo?: WayOut): Finding {
+  return blocker('linstor-no-target', {
+    node,
+    object: `LINSTOR resource ${resource}`,
+    message: `${node} cannot be evacuated, because its replica of the LINSTOR resource ${resource} cannot move to another node (${found}).`,
+    ...(undo ? { advice: undo.text, ways: { undo } } : { remedy: 'free space in the pool, add a node, or change the resource group' }),
+  });
+}
+
+/** The replicas of nodes that leave for good may move to this node, and those nodes take none of its own. */
+function afterRemovals(view: LinstorView, node: string, settings: Settings, removed: readonly string[]): Finding[] {
+  const others = removed.filter((name) => name !== node);
+  if (others.length === 0) return [];
+  const unplaced = (nodes: readonly string[]): [string, string][] =>
+    placementTogether(view, nodes, guardedPools(settings));
+  const reported = [...unplaced(others), ...unplaced([node])].map(([resource]) => resource);
+  const first = removed.includes(node) ? undefined : command(`change ${node} first`, 'roll', '--nodes', node);
+  return [...new Map(unplaced([...others, node]))]
+    .filter(([resource]) => !reported.includes(resource))
+    .map(([resource, found]) => noTarget(node, resource, `after the removal of ${named(others)}: ${found}`, first));
 }
 
 function onlyCopies(view: LinstorView, node: string, settings: Settings): Finding[] {

@@ -44,6 +44,7 @@ interface Room {
   bytes: number;
 }
 
+type Placed = Pick<LinstorResource, 'name' | 'node_name'>;
 type Unplaced = [resource: string, why: string];
 
 /**
@@ -60,10 +61,13 @@ export function placementTogether(
   const rooms = openRooms(view, [...nodes, ...apart]);
   const replicas = nodes.flatMap((node) => replicasToMove(view, node, pools));
   replicas.sort((a, b) => sizeOf(b) - sizeOf(a));
-  return replicas.flatMap((replica) => placeOne(view, replica, rooms).map((why): Unplaced => [replica.name, why]));
+  const placed: Placed[] = [];
+  return replicas.flatMap((replica) =>
+    placeOne(view, replica, rooms, placed).map((why): Unplaced => [replica.name, why]),
+  );
 }
 
-function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[]): string[] {
+function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[], placed: Placed[]): string[] {
   const group = groupOf(view, replica.name);
   if (!group) return ['its resource group is unknown'];
   const others = diskfulOf(view.resources, replica.name).filter((copy) => copy !== replica);
@@ -71,7 +75,7 @@ function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[]): s
   if (others.filter(isUpToDate).length >= (group.select_filter?.place_count ?? 1)) return [];
   if (!isDrbd(replica)) return ['not replicated by DRBD, so LINSTOR cannot move it'];
   const wanted = group.select_filter?.storage_pool_list ?? [];
-  const taken = others.map((copy) => copy.node_name);
+  const taken = [...others, ...placed].filter(({ name }) => name === replica.name).map((copy) => copy.node_name);
   const fits = rooms
     .filter((room) => (wanted.length === 0 || isAmong(room.pool, wanted)) && !isAmong(room.node, taken))
     .sort((a, b) => b.bytes - a.bytes)[0];
@@ -80,6 +84,7 @@ function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[]): s
   if (fits.bytes < size)
     return [`needs ${gib(size)}, the emptiest pool (${fits.pool} on ${fits.node}) has ${gib(fits.bytes)}`];
   fits.bytes -= size;
+  placed.push({ name: replica.name, node_name: fits.node });
   return [];
 }
 

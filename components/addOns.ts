@@ -8,7 +8,7 @@ import type { StackConfig } from '../config/schema';
 import { taintsOf } from '../config/values/taints';
 import { Component } from './component';
 import { Automation, driverAccounts } from './automation';
-import { Bootstrap } from './bootstrap';
+import { FirstAddOns } from './firstAddOns';
 import { DriverAccess } from './driverAccess';
 import { installOnce } from './firstRelease';
 import { GitOps } from './gitops';
@@ -68,18 +68,18 @@ export class AddOns extends Component<AddOnsArgs> {
    */
   installGitOps(nodes: pulumi.Resource[], firstBuild?: FirstBuild): void {
     const { config, plan, gitopsKey: key } = this.args;
-    const prepared = firstBuild && this.createBootstrap(nodes, firstBuild).done;
+    const prepared = firstBuild && this.createFirstAddOns(nodes, firstBuild).done;
     if (!plan.addons.gitops || !config.gitops) return;
     const hooks = this.guards.gitops(config.gitops.tool);
     const args = { config: config.gitops, key, object: this.object, hooks, nodes, prepared };
     new GitOps(`${this.prefix}-gitops`, args, { parent: this });
   }
 
-  private createBootstrap(nodes: pulumi.Resource[], firstBuild: FirstBuild): Bootstrap {
+  private createFirstAddOns(nodes: pulumi.Resource[], firstBuild: FirstBuild): FirstAddOns {
     const { guards, object } = this;
     const { bootstrap: entries = [], rollout } = forThisRun(this.args.config);
     const args = { entries, firstBuild, nodes, guards, object, timeout: rollout.nodeReadyTimeout };
-    return new Bootstrap(`${this.prefix}-bootstrap`, args, { parent: this });
+    return new FirstAddOns(`${this.prefix}-bootstrap`, args, { parent: this });
   }
 
   /** Gives containers access to the GPU. `nvidia` is the handler that the Talos toolkit extension adds to containerd. */

@@ -2,7 +2,7 @@ import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import type { ClusterPlan } from '../config/plan';
 import { Component } from './component';
-import { bootstrapEtcd } from './etcdBootstrap';
+import { EtcdBootstrap } from './etcdBootstrap';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import type { TalosSecrets } from './talosSecrets';
 import type { Dependencies } from './after';
@@ -28,7 +28,7 @@ export class ControlPlane extends Component<ControlPlaneArgs> {
     const { plan, secrets, provider } = this.args;
     const hooks = { beforeCreate: [guard, ...(firstBuild?.hooks.beforeCreate ?? [])] };
     const options = { parent: this, provider, dependsOn, hooks };
-    const bootstrap = bootstrapEtcd(`${this.prefix}-bootstrap`, plan.first.address, secrets, options);
+    const bootstrap = new EtcdBootstrap(`${this.prefix}-bootstrap`, plan.first.address, secrets, options);
     firstBuild?.follow(bootstrap);
     return { bootstrap, kubeconfig: this.createKubeconfig(bootstrap) };
   }

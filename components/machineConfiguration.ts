@@ -4,6 +4,7 @@ import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { local } from '@pulumi/command';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
+import semver from 'semver';
 import { withoutOwnValues } from '../config/machines/alikeNodes';
 import { contractOf } from '../config/releases/contract';
 import { installerImage, type NodePlan } from '../config/plan';
@@ -24,6 +25,51 @@ export interface MachineConfigurationArgs {
   talos: talos.Provider;
 }
 
+interface AppliedText {
+  address: pulumi.Input<string>;
+  /** From `machineConfiguration`. */
+  text: pulumi.Output<string>;
+  secrets: TalosSecrets;
+  /** Seconds for a new machine to take it. */
+  timeout: number;
+}
+
+/** Create gives a new machine its configuration, and update changes it without a reboot. Delete leaves the machine as it is. */
+export class MachineConfiguration extends talos.machine.ConfigurationApply {
+  constructor(node: NodePlan, { address, text, secrets, timeout }: AppliedText, options: pulumi.CustomResourceOptions) {
+    super(
+      `${node.name}-config`,
+      {
+        node: address,
+        clientConfiguration: secrets.clientConfiguration,
+        machineConfigurationInput: text,
+        applyMode: applyMode(node.release.talos),
+        // Set all three: if one is missing, the provider fails after it has configured the machine.
+        timeouts: { create: `${timeout}s`, update: '5m', delete: '5m' },
+      },
+      { ...options, deleteBeforeReplace: true, replaceOnChanges: ['node'], ignoreChanges: ignoredOfConfiguration(node) },
+    );
+  }
+}
+
+/**
+ * In mode `auto`, Talos reboots for some changes, all machines at once. Mode `no_reboot` refuses these changes instead. But
+ * before Talos 1.13, a new machine does not support it: its maintenance mode answers `Unimplemented`. For those releases,
+ * only `bootConfiguration` prevents the reboots.
+ */
+function applyMode(release: string): 'no_reboot' | 'auto' {
+  return semver.gte(release, '1.13.0') ? 'no_reboot' : 'auto';
+}
+
+/**
+ * Never `node`. The state keeps this list, and the engine asks it at the next replacement of the VM. It would then update the
+ * configuration of the deleted machine, and never start the new one.
+ */
+function ignoredOfConfiguration({ kept, found }: NodePlan): string[] {
+  if (kept) return ['machineConfigurationInput', 'clientConfiguration', 'applyMode', 'timeouts'];
+  return found?.keepConfiguration === true ? ['machineConfigurationInput'] : [];
+}
+
 /** The id of the schematic that the node should run after this update, or its own installer. */
 export function schematicOf({ node, templates }: MachineConfigurationArgs): pulumi.Output<string> {
   const kept = node.inPlace?.release?.schematic ?? node.installer;
@@ -37,7 +83,7 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
   const inputs = pulumi.secret(pulumi.all([secrets.machineSecrets, schematicOf(args)]));
   return inputs.apply(async ([machineSecrets, schematic]) => {
     // An update of only other resources may run before the secrets exist (prox-ops adopt). No node changes in it.
-    const { cluster } = (machineSecrets as Partial<talos.types.MachineSecrets> | undefined) ?? {};
+    const { cluster } = (machineSecrets as Partial<talos.types.output.machine.MachineSecrets> | undefined) ?? {};
     if (typeof cluster?.id !== 'string') return '';
     try {
       const patches = patchLayers(config, node, installerImage(config, schematic, node.release.talos, node));

@@ -32,7 +32,7 @@ const DOWNLOAD_TIMEOUT = 6 * 3600;
 
 /** Schematics, their images on each host that needs them, and template VMs, for both release slots. */
 export class NodeTemplates extends Component<NodeTemplatesArgs> {
-  private readonly schematics = new Map<Variant, talos.imageFactory.Schematic>();
+  private readonly schematics = new Map<Variant, talos.imagefactory.Schematic>();
   private readonly images = new Map<string, proxmox.download.File>();
   private readonly templates = new Map<string, pulumi.Resource>();
 
@@ -64,10 +64,10 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
   }
 
   /** Both release slots share a schematic, because extensions depend only on the variant. */
-  private schematic(variant: Variant): talos.imageFactory.Schematic {
+  private schematic(variant: Variant): talos.imagefactory.Schematic {
     const known = this.schematics.get(variant);
     if (known) return known;
-    const schematic = new talos.imageFactory.Schematic(
+    const schematic = new talos.imagefactory.Schematic(
       `schematic-${variant}`,
       { schematic: schematicText(this.args.config, variant) },
       {

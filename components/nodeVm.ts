@@ -1,4 +1,4 @@
-import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
+import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type * as pulumi from '@pulumi/pulumi';
 import { hasSecureBoot } from '../config/nodes/images';
@@ -29,6 +29,22 @@ const LINKED = { full: false };
 
 /** A linked clone must not be replaced for being linked. A new storage still replaces it: `disks[0].datastoreId`. */
 const KIND_OF_CLONE = ['clone.full', 'clone.datastoreId'];
+
+/**
+ * Create clones the node's template and starts the clone. Delete removes the VM with its system disk, after the resources of
+ * lifecycle/steps.ts have taken the node out of the cluster. A kept data disk stays.
+ */
+export class NodeVm extends proxmox.VmLegacy {
+  constructor(node: NodePlan, args: proxmox.VmLegacyArgs, options: pulumi.CustomResourceOptions) {
+    super(`${node.name}-vm`, args, {
+      ...options,
+      // The next VM has the same id and address.
+      deleteBeforeReplace: true,
+      replaceOnChanges: replacingPaths(node),
+      ignoreChanges: [...ignoredPaths(node), ...ignoredTags(node.vmId)],
+    });
+  }
+}
 
 /**
  * Inputs of a node's VM.

@@ -1,4 +1,4 @@
-import * as proxmox from '@muhlba91/pulumi-proxmoxve';
+import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { LifecycleInputs, NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { STEP, stepsOf } from '@prox-ops/operations/runtime/table';
@@ -6,10 +6,9 @@ import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { deviceSlots } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
-import * as talos from '@pulumiverse/talos';
-import semver from 'semver';
+import type * as talos from '@pulumiverse/talos';
 import { noNewVm, whyNoDisk } from '../config/nodes/images';
-import { targetOf, type NodePlan } from '../config/plan';
+import { targetOf } from '../config/plan';
 import { taintsOf } from '../config/values/taints';
 import { needsOf, nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
 import { after, resolved } from './after';
@@ -17,22 +16,20 @@ import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
 import { diskGuard } from './lifecycle/diskGuard';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
-import { LifecycleResource } from './lifecycle/lifecycleResource';
+import { RESOURCE_OF } from './lifecycle/steps';
 import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
 import { forThisRun } from '../config/run/overrides';
 import { permanentSettingsGuard } from './permanentSettings';
 import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
-import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
+import { MachineConfiguration, machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
 import {
   guardedNode,
-  ignoredPaths,
-  ignoredTags,
   markedTags,
   nodeDescription,
+  NodeVm,
   nodeVmArgs,
   recordedHardware,
-  replacingPaths,
 } from './nodeVm';
 import type { DataDiskPlan } from '../config/nodes/placement';
 import { ownMachineWait } from './lifecycle/bootWait';
@@ -56,7 +53,7 @@ export interface TalosNodeArgs extends MachineConfigurationArgs {
 export class TalosNode extends pulumi.ComponentResource {
   readonly configured: talos.machine.ConfigurationApply;
   private readonly machine: pulumi.Output<string>;
-  private readonly vm: proxmox.VmLegacy | undefined;
+  private readonly vm: NodeVm | undefined;
   private readonly deletionGuard: DeletionGuard | undefined;
   /** The id of its VM, or a constant. */
   private readonly machineId: pulumi.Output<string>;
@@ -118,7 +115,7 @@ export class TalosNode extends pulumi.ComponentResource {
         ...(step === STEP.NodeReady && hardware && { hardware }),
         ...(step === STEP.HealthGate && { deletesOnlyItself: true as const }),
       };
-      last = new LifecycleResource(step, { ...args, ...more }, { parent: this, dependsOn: inner });
+      last = new RESOURCE_OF[step]({ ...args, ...more }, { parent: this, dependsOn: inner });
       inner = [last];
     }
     this.registerOutputs({});
@@ -185,7 +182,7 @@ export class TalosNode extends pulumi.ComponentResource {
     return settingsGuards({ inputs, kind: `${node.role} ${node.variant}`, times: config.rollout }, access, WHILE_OFF);
   }
 
-  private createVm(): proxmox.VmLegacy {
+  private createVm(): NodeVm {
     const { node, config, templates, guards, ownerGuards, secrets } = this.args;
     // In the state, the VM may still depend on the template of the other release slot. If this update also replaces that
     // one, the engine would write the VM before it, and refuse its own state.
@@ -199,9 +196,6 @@ export class TalosNode extends pulumi.ComponentResource {
     const options: pulumi.CustomResourceOptions = {
       parent: this,
       provider: this.args.proxmox,
-      deleteBeforeReplace: true,
-      replaceOnChanges: replacingPaths(node),
-      ignoreChanges: [...ignoredPaths(node), ...ignoredTags(node.vmId)],
       dependsOn: after(others, [this.identity, ...valid, ...template]),
       hooks: {
         beforeCreate: [
@@ -216,7 +210,7 @@ export class TalosNode extends pulumi.ComponentResource {
     };
     const args = nodeVmArgs(config, node, schematic, this.volumes);
     const tags = markedTags((args.tags ?? []) as string[], secrets.owner, node.vmId);
-    return new proxmox.VmLegacy(`${node.name}-vm`, { ...args, tags }, options);
+    return new NodeVm(node, { ...args, tags }, options);
   }
 
   private createDeletionGuard(): DeletionGuard {
@@ -225,7 +219,7 @@ export class TalosNode extends pulumi.ComponentResource {
     return new DeletionGuard(`${node.name}-vm`, args, { parent: this });
   }
 
-  private createConfiguration(): talos.machine.ConfigurationApply {
+  private createConfiguration(): MachineConfiguration {
     const { node, secrets, ownerGuards } = this.args;
     // With an address that depends on the VM, the configuration is replaced together with the VM.
     const address = this.machineId.apply(() => (node.kept ?? node).address);
@@ -233,22 +227,12 @@ export class TalosNode extends pulumi.ComponentResource {
     const booted = this.vm ? this.args.booted : ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
     const disk = node.awaitsDisk ? [systemDiskHook(nextVmOf(node), this.proxmoxAccess())] : [];
     const permanent = permanentSettingsGuard(this.args.config, node, this.machine, secrets.talosconfig);
-    return new talos.machine.ConfigurationApply(
-      `${node.name}-config`,
-      {
-        node: address,
-        clientConfiguration: secrets.clientConfiguration,
-        machineConfigurationInput: this.machine,
-        applyMode: applyMode(node.release.talos),
-        // Set all three: if one is missing, the provider fails after it has configured the machine.
-        timeouts: { create: `${nodeReadyTimeout}s`, update: '5m', delete: '5m' },
-      },
+    return new MachineConfiguration(
+      node,
+      { address, text: this.machine, secrets, timeout: nodeReadyTimeout },
       {
         parent: this,
         provider: this.args.talos,
-        deleteBeforeReplace: true,
-        replaceOnChanges: ['node'],
-        ignoreChanges: ignoredOfConfiguration(node),
         dependsOn: [this.vm ?? this.identity, ...(this.deletionGuard ? [this.deletionGuard] : [])],
         hooks: {
           beforeCreate: [
@@ -263,22 +247,4 @@ export class TalosNode extends pulumi.ComponentResource {
       },
     );
   }
-}
-
-/**
- * In mode `auto`, Talos reboots for some changes, all machines at once. Mode `no_reboot` refuses these changes instead. But
- * before Talos 1.13, a new machine does not support it: its maintenance mode answers `Unimplemented`. For those releases,
- * only `bootConfiguration` prevents the reboots.
- */
-function applyMode(talos: string): 'no_reboot' | 'auto' {
-  return semver.gte(talos, '1.13.0') ? 'no_reboot' : 'auto';
-}
-
-/**
- * Never `node`. The state keeps this list, and the engine asks it at the next replacement of the VM. It would then update the
- * configuration of the deleted machine, and never start the new one.
- */
-function ignoredOfConfiguration({ kept, found }: NodePlan): string[] {
-  if (kept) return ['machineConfigurationInput', 'clientConfiguration', 'applyMode', 'timeouts'];
-  return found?.keepConfiguration === true ? ['machineConfigurationInput'] : [];
 }

@@ -15,8 +15,8 @@ export interface TalosSecretsArgs {
 
 /** The cluster's identity. Protected and retained: without it the cluster must be rebuilt, even if all disks are intact. */
 export class TalosSecrets extends pulumi.ComponentResource {
-  readonly machineSecrets: pulumi.Output<talos.types.MachineSecrets>;
-  readonly clientConfiguration: pulumi.Output<talos.types.ClientConfiguration>;
+  readonly machineSecrets: pulumi.Output<talos.types.output.machine.MachineSecrets>;
+  readonly clientConfiguration: pulumi.Output<talos.types.output.machine.ClientConfiguration>;
   /** Secret. It depends only on the Talos secrets, so it exists before the first node. */
   readonly talosconfig: pulumi.Output<string>;
   /**

@@ -1,33 +1,16 @@
 import type * as pulumi from '@pulumi/pulumi';
+import type * as machine from './machine.js';
 
-/** Client credentials of the machine API, base64-encoded PEM. */
-export interface ClientConfiguration {
-  caCertificate: string;
-  clientCertificate: string;
-  /** Secret. */
-  clientKey: string;
-}
+export * as output from './output.js';
+
+/** @deprecated Use `output.machine.ClientConfiguration`. */
+export type ClientConfiguration = machine.ClientConfiguration;
+/** @deprecated Use `output.machine.Certificate`. */
+export type Certificate = machine.Certificate;
+/** @deprecated Use `output.machine.MachineSecrets`. */
+export type MachineSecrets = machine.MachineSecrets;
 
 export type ClientConfigurationArgs = { [K in keyof ClientConfiguration]: pulumi.Input<ClientConfiguration[K]> };
-
-export interface Certificate {
-  cert: string;
-  key: string;
-}
-
-/** Everything a cluster's identity consists of; the same shape as talosctl's secrets.yaml. */
-export interface MachineSecrets {
-  cluster: { id: string; secret: string };
-  secrets: { bootstrapToken: string; secretboxEncryptionSecret: string; aescbcEncryptionSecret?: string };
-  trustdinfo: { token: string };
-  certs: {
-    etcd: Certificate;
-    k8s: Certificate;
-    k8sAggregator: Certificate;
-    k8sServiceaccount: { key: string };
-    os: Certificate;
-  };
-}
 
 export interface KubernetesClientConfiguration {
   host: string;

@@ -1,0 +1,1 @@
+export * as machine from './machine.js';

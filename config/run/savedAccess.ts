@@ -4,6 +4,8 @@ import { join } from 'node:path';
 export interface SavedAccess {
   /** Folder of Pulumi's state. */
   state: string;
+  /** File that names the backend instead, if the state is not in that folder. */
+  backend: string;
   /** File with the passphrase that encrypts the secrets in the state. */
   passphrase: string;
   /** File with the API token of Proxmox. */
@@ -16,6 +18,7 @@ export function savedAccess(directory: string, stackName: string): SavedAccess {
   const folder = join(directory, SAVED_STACKS, stackName);
   return {
     state: join(folder, 'state'),
+    backend: join(folder, 'backend.json'),
     passphrase: join(folder, 'passphrase'),
     token: join(folder, 'proxmox-token'),
   };

@@ -6,7 +6,7 @@ import { OWN_NODE, STRATEGIES } from '../run/choices';
 export function common(command: Command): Command {
   return command
     .option('-C, --cwd <directory>', 'project directory (default: the working directory or a parent of it)')
-    .option('-s, --stack <name>', 'name of the stack (default: PULUMI_STACK, or the only one)')
+    .option('-s, --stack <name>', 'STACK or ORG/PROJECT/STACK (default: PULUMI_STACK, or the only one)')
     .option('--json', 'print JSON instead of text');
 }
 

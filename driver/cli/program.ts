@@ -74,6 +74,7 @@ function build(program: Command): void {
         .default('flux'),
     )
     .option('--image-factory <url>', 'image factory, if it is not the public one')
+    .option('--use-login', 'keep the state on the backend of pulumi login (default: a folder in the project)')
     .option('--project-only', 'write only Pulumi.yaml, index.ts and .gitignore, for a stack file that you have')
     .option('-y, --yes', 'accept every proposal without asking')
     .action(run(async () => (await import('./commands/init.js')).initCommand));

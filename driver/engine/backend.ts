@@ -2,10 +2,9 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { Blocked } from '../run/exit';
-import { stateLocation } from './locks/location';
+import { secrets } from '../run/secretFilter';
 
 /** Where Pulumi keeps the state. */
 interface Backend {
@@ -15,7 +14,7 @@ interface Backend {
 }
 
 const CLOUD = 'https://api.pulumi.com';
-const NEXT = `Next: set PULUMI_BACKEND_URL to file://FOLDER or s3://BUCKET. To move an existing state there: ${packagePath('docs/state.md#move-the-state-into-a-bucket')}`;
+const KINDS = ['file', 's3', 'gs', 'azblob', 'postgres', 'https', 'http'];
 
 /** `backend.url` of the project's Pulumi.yaml. */
 export function projectBackend(directory: string): string | undefined {
@@ -40,28 +39,37 @@ export function namedBackend(directory: string, environment = process.env): Back
   return undefined;
 }
 
-/** The same. @throws Blocked without one. */
+/** The same. @throws Blocked without one, or if Pulumi knows no such backend. */
 export function requireBackend(directory: string, environment = process.env): Backend {
   const backend = namedBackend(directory, environment);
-  if (backend) return backend;
-  throw new Blocked(
-    'No folder or S3 bucket is set for the state. Pulumi would use Pulumi Cloud, which prox-ops cannot ' +
-      `lock. Nothing was changed. ${NEXT}`,
-  );
+  if (!backend)
+    throw new Blocked(
+      'Nothing was changed, because no backend is set for the state. Run pulumi login, or set PULUMI_BACKEND_URL.',
+    );
+  const { url, source } = backend;
+  if (!KINDS.some((kind) => url.startsWith(`${kind}://`)))
+    throw new Blocked(
+      `Nothing was changed, because Pulumi has no backend like ${shownBackend(url)}. ` +
+        `Correct ${source}: its address must begin with one of ${KINDS.map((kind) => `${kind}://`).join(', ')}`,
+    );
+  if (url !== withoutPassword(url)) secrets.add(passwordIn(url));
+  return backend;
 }
 
-/** Call before a command that changes the cluster or the state. @throws Blocked for other backends than files and S3. */
-export function requireLockableBackend(directory: string, environment = process.env): void {
-  const backend = requireBackend(directory, environment);
-  if (!stateLocation(backend.url, directory)) throw notLockable(backend);
+/** Pulumi Cloud, or a server with its API. */
+export function isService(url: string): boolean {
+  return /^https?:/.test(url);
 }
 
-export function notLockable({ url, source }: Backend): Blocked {
-  const found = /^https?:/.test(url) ? `Pulumi Cloud at ${shownBackend(url)}` : shownBackend(url);
-  return new Blocked(
-    `State backend (${source}): expected file:// or s3://, found ${found}. prox-ops repairs the state of an interrupted ` +
-      `run under the stack's lock, and cannot take that lock there. Nothing was changed. ${NEXT}`,
-  );
+const PASSWORD = /(?<=^\w+:\/\/[^:/@]*):(.*)(?=@)|(?<=[?&])password=([^&]*)&?/g;
+
+export function withoutPassword(url: string): string {
+  return url.replaceAll(PASSWORD, '');
+}
+
+function passwordIn(url: string): string {
+  const [found] = url.matchAll(PASSWORD);
+  return found?.[1] ?? found?.[2] ?? '';
 }
 
 /** The address of a database may have a password. */

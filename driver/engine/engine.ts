@@ -12,6 +12,7 @@ import { packConfigs } from './policyPacks';
 import { withNeededPlugins } from './pluginDownloads';
 import { doing } from '../run/activity';
 import { CommandError, ExitCode } from '../run/exit';
+import type { Locks } from './locks/store';
 import { waitForFreeLock } from './locks/wait';
 import { stackConfig, stackFileOf } from '../stack/stackFile';
 import { linstorAccess } from '../../config/addOns/linstorAccess';
@@ -256,8 +257,13 @@ export async function waitForStackLock(
   signal: AbortSignal = new AbortController().signal,
 ): Promise<void> {
   const ports = backendPorts(stack);
-  const store = await ports.lockStore(stack);
+  const store = await locksOf(stack);
   const { lockTimeout } = (await stackConfig(stack)).rollout;
   const { clock } = clusterPorts(stack);
   await waitForFreeLock({ store, clock, ownership: ports.ownership, signal, timeout: lockTimeout * 1000, report });
+}
+
+/** The stack's locks, on every backend. */
+export async function locksOf(stack: Stack): Promise<Locks> {
+  return (await backendPorts(stack).lockStore(stack)) ?? (await import('./locks/throughCli.js')).cliLocks(stack);
 }

@@ -8,8 +8,9 @@ import { CommandError } from '../run/exit';
 import { cliEnvironment } from './cliEnvironment';
 import { endedBy, passphraseProblem } from './engineFailure';
 import { ownEngines } from './locks/owner';
-import { enginePrograms } from './programs';
+import { enginePrograms, pulumiCli } from './programs';
 import { fallsSilent } from './silentBucket';
+import { withFullName } from './stackName';
 
 /** The Automation API's result of a CLI call. */
 interface CallResult {
@@ -23,8 +24,8 @@ interface CallResult {
 /** The API's exit code for a call that has none. */
 const NOT_STARTED = -2;
 
-/** Calls that only read, so that they can be ended at any moment. The CLI itself waits for a silent backend without a limit. */
-const READS = /^(whoami|config (get|-)|stack (export|select|output|history|ls))/;
+/** Calls that write no state, so that they can be ended at any moment. The CLI itself waits for a silent backend without a limit. */
+const READS = /^(whoami|config (get|-)|stack (export|select|output|history|ls|tag|rename))/;
 /** Milliseconds for a read. Other calls end when their bucket has been silent that long. */
 const READ_TIMEOUT = 300_000;
 
@@ -37,6 +38,7 @@ type Run = (
   onOutput?: Listener,
   onError?: Listener,
   signal?: AbortSignal,
+  input?: string,
 ) => Promise<CallResult>;
 
 /** Recognizes a held lock and a missing stack in the CLI's output. */
@@ -49,7 +51,35 @@ const { createCommandError } = automationErrors as unknown as { createCommandErr
  */
 export async function engineCommand(readTimeout = READ_TIMEOUT): Promise<PulumiCommand> {
   const cli = await enginePrograms();
-  return Object.assign(cli, { run: runOf(cli.command, readTimeout) });
+  const run = runOf(cli.command, readTimeout);
+  const afterTags: Run = async (args, ...rest) => {
+    if (!READS.test(args.join(' '))) await tagWrites;
+    return run(args, ...rest);
+  };
+  return Object.assign(cli, { run: afterTags });
+}
+
+export interface CliPlace {
+  directory: string;
+  environment?: NodeJS.ProcessEnv;
+}
+
+let ownCli: Promise<PulumiCommand> | undefined;
+
+/** A call that the Automation API lacks, with the same errors. Pass secrets only in `input`. @returns what it has printed. */
+export async function callPulumi({ directory, environment }: CliPlace, args: string[], input?: string): Promise<string> {
+  const { command } = await (ownCli ??= pulumiCli());
+  const variables = { PULUMI_SKIP_UPDATE_CHECK: 'true', ...environment };
+  return (await runOf(command, READ_TIMEOUT)(args, directory, variables, undefined, undefined, undefined, input)).stdout;
+}
+
+let tagWrites: Promise<unknown> = Promise.resolve();
+
+/** An update on a service writes back the tags that it has read at its start. So it waits, like a further write. */
+export function whileTagsAreWritten(write: () => Promise<void>): Promise<void> {
+  const writing = tagWrites.then(write);
+  tagWrites = writing.catch(() => undefined);
+  return writing;
 }
 
 const updates = new Set<number>();
@@ -74,10 +104,11 @@ function supervise(child: ChildProcess, [command]: string[]): void {
 }
 
 function runOf(command: string, timeout: number): Run {
-  return (args, cwd, environment, onOutput, onError, signal) =>
+  return (args, cwd, environment, onOutput, onError, signal, input) =>
     new Promise((resolve, reject) => {
       const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
-      const { child, ended } = startProgram(command, [...args, '--non-interactive'], { cwd, env });
+      const all = [...withFullName(args, cwd, env), '--non-interactive'];
+      const { child, ended } = startProgram(command, all, { cwd, env, ...(input !== undefined && { input }) });
       supervise(child, args);
       if (onOutput) child.stdout?.on('data', onOutput);
       if (onError) child.stderr?.on('data', onError);

@@ -5,9 +5,10 @@ import type { LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../run/exit';
 import { keepingLayout } from '../stack/keepLayout';
 import { stackFilesIn } from '../stack/stackText';
-import { requireBackend, requireLockableBackend } from './backend';
+import { requireBackend } from './backend';
 import { stateWithoutCli, type ReadableStack } from './directRead';
 import { savedStacks, trustStackCertificate, useSavedAccess } from './savedAccess';
+import { shortName, useOrganization } from './stackName';
 import { unreadableState } from './unreadableState';
 import { forgetKeptFile } from '../../config/reading/keptFiles';
 
@@ -40,9 +41,10 @@ export function projectIn(directory: string, stackName: string | undefined): Pro
         ? `Several stacks: ${saved.join(', ')}. Choose one with --stack.`
         : `No stack name. Pass --stack NAME or set PULUMI_STACK. ${withoutAccess(directory)}`,
     );
-  useSavedAccess(directory, name);
-  const stackFile = join(directory, `Pulumi.${name}.yaml`);
-  return { directory, stackName: name, stackFile };
+  const short = shortName(name);
+  useSavedAccess(directory, short);
+  useOrganization(name, directory);
+  return { directory, stackName: short, stackFile: join(directory, `Pulumi.${short}.yaml`) };
 }
 
 /** Git has the stack file, but neither the state nor the access to it. */
@@ -100,12 +102,6 @@ async function workspaceOf({ directory }: Project): Promise<LocalWorkspace> {
   const { LocalWorkspace } = await import('@pulumi/pulumi/automation/index.js');
   // The host of dynamic providers resolves modules from the update's working directory: it must be the project's.
   return LocalWorkspace.create({ workDir: directory, pulumiCommand });
-}
-
-/** Opens the stack for a command that needs its lock. @throws CommandError if the backend does not allow that. */
-export function openToChange(project: Project, create = false): Promise<Stack> {
-  requireLockableBackend(project.directory);
-  return openStack(project, create);
 }
 
 /** A stack for commands that only read. Pulumi is loaded and its CLI started only if the state needs them. */

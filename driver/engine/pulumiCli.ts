@@ -2,6 +2,7 @@ import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { startProgram } from '@prox-ops/operations/runtime/startProgram';
 import { CommandError } from '../run/exit';
 import { cliEnvironment } from './cliEnvironment';
+import { withFullName } from './stackName';
 
 /**
  * Replaces a stack's state. Passes it to the CLI through a pipe. The Automation API would write it, with its
@@ -25,7 +26,7 @@ export async function runPulumi(
   environment: NodeJS.ProcessEnv,
   input = '',
 ): Promise<string> {
-  const all = [...args, '--non-interactive', '--color', 'never'];
+  const all = [...withFullName(args, cwd, environment), '--non-interactive', '--color', 'never'];
   const env = cliEnvironment(args, environment);
   const { code, stdout, stderr } = await startProgram('pulumi', all, { cwd, env, input }).ended.catch(
     (error: Error) => {

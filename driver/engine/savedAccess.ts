@@ -8,7 +8,8 @@ import { SAVED_STACKS, savedAccess } from '../../config/run/savedAccess';
 import { pastedToken } from '../../config/values/secretKeys';
 import { yamlValue } from '../../config/reading/yaml';
 import { readStackText } from '../stack/stackText';
-import { projectBackend } from './backend';
+import { namedBackend, projectBackend, withoutPassword } from './backend';
+import { ORGANIZATION } from './stackName';
 
 export { savedAccess };
 
@@ -24,14 +25,35 @@ export function savedStacks(directory: string): string[] {
 /** Sets the variables of a stack from what `init` has saved. Variables that are already set are kept. */
 export function useSavedAccess(directory: string, stackName: string, environment = process.env): void {
   forgetShellStack(environment);
-  const { state, passphrase, token } = savedAccess(directory, stackName);
+  const { state, backend, passphrase, token } = savedAccess(directory, stackName);
   if (environment.PROXMOX_VE_API_TOKEN)
     environment.PROXMOX_VE_API_TOKEN = pastedToken(environment.PROXMOX_VE_API_TOKEN);
   if (!existsSync(passphrase)) return;
   const wasMoved = !existsSync(state) && projectBackend(directory) !== undefined;
-  if (!wasMoved) environment.PULUMI_BACKEND_URL ??= pathToFileURL(state).href;
+  if (!existsSync(state) && existsSync(backend)) useSavedBackend(backend, directory, environment);
+  else if (!wasMoved) environment.PULUMI_BACKEND_URL ??= pathToFileURL(state).href;
   environment.PULUMI_CONFIG_PASSPHRASE_FILE ??= passphrase;
   if (existsSync(token)) environment.PROXMOX_VE_API_TOKEN ??= pastedToken(readFileSync(token, 'utf8').trim());
+}
+
+interface SavedBackend {
+  /** Without a password. */
+  url: string;
+  organization?: string | undefined;
+}
+
+/** Says where the state is, so that a later `pulumi login` does not lead to an empty stack. */
+export function backendText(url: string, environment = process.env): string {
+  const saved: SavedBackend = { url: withoutPassword(url), organization: environment[ORGANIZATION] };
+  return `${JSON.stringify(saved)}\n`;
+}
+
+function useSavedBackend(file: string, directory: string, environment: NodeJS.ProcessEnv): void {
+  const { url, organization } = JSON.parse(readFileSync(file, 'utf8')) as SavedBackend;
+  // The login may have the password.
+  const isNamed = withoutPassword(namedBackend(directory, environment)?.url ?? '') === url;
+  if (!isNamed && projectBackend(directory) === undefined) environment.PULUMI_BACKEND_URL ??= url;
+  if (organization !== undefined) environment[ORGANIZATION] = organization;
 }
 
 /** What `prox-ops env` has set is not the user's choice: a command for another stack must not get that state. */

@@ -7,6 +7,7 @@ import { secrets } from '../run/secretFilter';
 import { type ReadableStack } from './directRead';
 import { runPulumi } from './pulumiCli';
 import { keepingLayout } from '../stack/keepLayout';
+import { refuseMergedSettings } from '../stack/otherSources';
 import { stackConfig, stackFileOf } from '../stack/stackFile';
 import { CREDENTIALS, lastOutputs, readState } from './state';
 import { backendPorts } from './ports';
@@ -27,13 +28,13 @@ export function decryptedConfig(stack: ReadableStack): Promise<ConfigMap> {
 }
 
 async function configFromCli(stack: ReadableStack): Promise<ConfigMap> {
-  try {
-    return await stack.getAllConfig();
-  } catch (error) {
+  const merged = await stack.getAllConfig().catch(async (error: unknown) => {
     // If the file is invalid, this lists its problems with their lines.
     await stackConfig(stack);
     throw error;
-  }
+  });
+  refuseMergedSettings(stackFileOf(stack), merged);
+  return merged;
 }
 
 /** The stack's decrypted outputs. Never print them. @throws CommandError when the state cannot be read. */

@@ -1,8 +1,10 @@
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
+import type { Stack } from '@pulumi/pulumi/automation';
 import { StackNotFoundError } from '@pulumi/pulumi/automation/errors';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { CommandError, type ExitCode } from '../run/exit';
+import { CommandError, ExitCode } from '../run/exit';
 import { shownBackend } from './backend';
+import type { Deployment } from './deployment';
 
 /** The backend has answered that it has no such stack. */
 export class NoState extends CommandError {}
@@ -21,4 +23,13 @@ export function unreadableState(stackName: string, error: unknown, exitCode: Exi
     `The state of stack '${stackName}' cannot be read. Nothing can be changed without it.\nBackend: ${backend}\n${reason.trim()}`,
     exitCode,
   );
+}
+
+/** The state with its secrets in plain text. @throws CommandError. */
+export async function exportWithCli(stack: Stack): Promise<Deployment> {
+  try {
+    return await stack.exportStack();
+  } catch (error) {
+    throw unreadableState(stack.name, error, ExitCode.blocked);
+  }
 }

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { projectName, requireBackend } from './backend';
+import type { CliPlace } from './engineCommand';
 import { type BackendFiles, filesAt } from './locks/files';
 import { stateLocation } from './locks/location';
 import type { Project } from './project';
@@ -16,8 +17,14 @@ const shape = z.object({
   config: z.unknown(),
 });
 
-/** `id`: a later update has a greater one. `isDirect`: prox-ops has not started it. */
-export type PastUpdate = z.infer<typeof shape> & { id: string; isDirect: boolean };
+export type PastUpdate = z.infer<typeof shape> & {
+  /** A later update has a greater one. */
+  id: string;
+  /** prox-ops has not started it. */
+  isDirect: boolean;
+  /** Keys with a secret, whose values `config` lacks. */
+  hidden?: string[];
+};
 
 /** Each is a request to the bucket. */
 export const UPDATES_READ = 20;
@@ -38,17 +45,53 @@ interface History {
 /** The stack's last updates after the one with this id, the oldest first. Pulumi also records those that fail. */
 export async function updatesAfter(project: Project, after = ''): Promise<PastUpdate[]> {
   const history = historyOf(project);
-  if (!history) return [];
+  if (!history) return (await fromCli(project)).filter(({ id }) => id > after);
   const { files } = history;
   const all = await files.list(history.path);
   const paths = all.filter((path) => path.endsWith('.history.json') && basename(path) > after).sort();
   const updates = paths.slice(-UPDATES_READ).map(async (path): Promise<PastUpdate[]> => {
     const text = await files.read(path);
     const update = orUndefined(() => shape.parse(JSON.parse(text ?? '')));
-    if (!update) return [];
-    // Without a message, Pulumi takes the title of the last commit.
-    const isDirect = update.environment?.['exec.kind'] === 'cli' || !update.message.startsWith('prox-ops');
-    return [{ ...update, id: basename(path), isDirect }];
+    return update ? [{ ...update, id: basename(path), isDirect: isDirect(update) }] : [];
   });
   return (await Promise.all(updates)).flat();
+}
+
+/** Without a message, Pulumi takes the title of the last commit. */
+function isDirect({ environment, message }: Pick<PastUpdate, 'environment' | 'message'>): boolean {
+  return environment?.['exec.kind'] === 'cli' || !message.startsWith('prox-ops');
+}
+
+/** As `pulumi stack history` prints it. */
+interface Printed extends Pick<PastUpdate, 'environment' | 'message'> {
+  version: number;
+  kind: string;
+  startTime: string;
+  result?: string;
+  config?: Record<string, { value?: string; objectValue?: unknown; secret: boolean }>;
+}
+
+/** The newest first. */
+export async function updatesFromCli(place: CliPlace, stackName: string, count: number): Promise<Printed[]> {
+  const { callPulumi } = await import('./engineCommand.js');
+  const args = ['stack', 'history', '--json', '--page-size', String(count), '--stack', stackName];
+  return (JSON.parse(await callPulumi(place, args)) as Printed[] | null) ?? [];
+}
+
+async function fromCli({ directory, stackName }: Project): Promise<PastUpdate[]> {
+  const printed = await updatesFromCli({ directory }, stackName, UPDATES_READ);
+  const updates = printed.filter(({ kind }) => kind === 'update').reverse();
+  return updates.map(({ startTime, message, environment, config = {} }) => {
+    const entries = Object.entries(config);
+    return {
+      kind: 'update',
+      id: startTime,
+      startTime: Date.parse(startTime) / 1000,
+      message,
+      environment,
+      isDirect: isDirect({ environment, message }),
+      config: Object.fromEntries(entries.map(([key, { value, objectValue }]) => [key, objectValue ?? value])),
+      hidden: entries.flatMap(([key, { secret }]) => (secret ? key : [])),
+    };
+  });
 }

@@ -53,7 +53,7 @@ const NEWEST_RUNS = 20;
 
 /** Event logs stay on their machine, and a timer's runs with nothing to do soon fill the newest ones. */
 function shared(project: Pick<Project, 'directory' | 'stackName'>): StackNote<MeasuredReplacement[]> {
-  return new StackNote(project, 'durations', z.array(measuredReplacement));
+  return new StackNote(project, 'durations', z.array(measuredReplacement), { mayBeLocal: true });
 }
 
 /**

@@ -132,8 +132,8 @@ export async function readClusterSnapshot(
 
 /** A lock whose owner is gone is only a warning: the rollout clears it. */
 async function stackLocks(stack: Stack): Promise<Finding[]> {
-  const read = async (): Promise<StackLock[]> => (await backendPorts(stack).lockStore(stack)).list();
-  // None for a backend whose locks cannot be read: the engine reports a held lock when the rollout begins.
+  const read = async (): Promise<StackLock[]> => (await backendPorts(stack).lockStore(stack))?.list() ?? [];
+  // Other backends show a lock only to a call that takes it, which a plan must not. The rollout waits for it.
   const locks = await read().catch(onError([CommandError], () => []));
   return locks.map((lock): Finding => {
     const state = backendPorts(stack).ownership(lock);

@@ -23,6 +23,7 @@ import type { StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
 import { readStackText } from './stackText';
 import { withValue } from './yamlEdit';
+import { refuseProjectSettings } from './otherSources';
 import { portsOr } from './ports';
 import { keptFile } from '../../config/reading/keptFiles';
 
@@ -49,7 +50,11 @@ export async function readStackFile(path: string, reading: Reading = {}): Promis
 
 /** Reads a stack file and returns its problems. @throws CommandError if the file cannot be read. */
 export function checkStackFile(path: string, { runsSops = false }: Reading = {}): Promise<CheckedStack> {
-  return Promise.resolve().then(() => current(path, runsSops && encryptedFilesOf(path).length > 0));
+  return Promise.resolve().then(() => {
+    const checked = current(path, runsSops && encryptedFilesOf(path).length > 0);
+    refuseProjectSettings(path);
+    return checked;
+  });
 }
 
 /** The patch files that a stack file names, relative to its folder. @throws CommandError if it cannot be read. */

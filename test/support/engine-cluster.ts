@@ -199,7 +199,7 @@ export function familyOf(child: ChildProcess): number[] {
 }
 
 /** Sends a signal to a process and its descendants. */
-function signalFamily(child: ChildProcess, signal: NodeJS.Signals): void {
+export function signalFamily(child: ChildProcess, signal: NodeJS.Signals): void {
   for (const pid of familyOf(child).reverse()) {
     try {
       process.kill(pid, signal);

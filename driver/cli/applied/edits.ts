@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
-import { updatesAfter } from '../../engine/updateHistory';
+import { type PastUpdate, updatesAfter } from '../../engine/updateHistory';
 import { configFingerprint, type Fingerprint, PROGRAM } from './fingerprint';
 
 /*
@@ -78,18 +78,25 @@ export async function readApplied(project: Project, seen: Seen | undefined, own:
   // Releases up to 0.6.0 wrote no note.
   const first = noted ? undefined : (updates.findLast(({ isDirect }) => !isDirect) ?? updates[0]);
   const others = seen?.files ?? { [PROGRAM]: own[PROGRAM] ?? '' };
-  let applied = noted ?? { files: first ? withConfig(others, first.config) : (seen?.files ?? own), edits: {} };
-  for (const { id, isDirect, config, startTime, environment } of updates) {
+  let applied = noted ?? { files: first ? withConfig({ ...ofHidden(own, first), ...others }, first) : (seen?.files ?? own), edits: {} };
+  for (const update of updates) {
+    const { id, isDirect, startTime, environment } = update;
     const origin = { by: 'A direct `pulumi up`', at: startTime * 1000, commit: environment?.['git.head'] };
     if (isDirect && id > (first?.id ?? ''))
-      applied = withRun(applied, seen, { ...origin, files: withConfig(applied.files, config), isComplete: false });
+      applied = withRun(applied, seen, { ...origin, files: withConfig(applied.files, update), isComplete: false });
     applied.update = id;
   }
   return applied;
 }
 
 /** Pulumi's history has the stack file, but no other file. */
-function withConfig(files: Fingerprint, config: unknown): Fingerprint {
+function withConfig(files: Fingerprint, update: PastUpdate): Fingerprint {
   const ofOtherFiles = Object.entries(files).filter(([path]) => path.startsWith('@'));
-  return { ...Object.fromEntries(ofOtherFiles), ...configFingerprint(config) };
+  return { ...Object.fromEntries(ofOtherFiles), ...configFingerprint(update.config), ...ofHidden(files, update) };
+}
+
+/** A section that the history does not show counts as unchanged. */
+function ofHidden(files: Fingerprint, { hidden = [] }: PastUpdate): Fingerprint {
+  const prefixes = hidden.map((key) => `${key.replace(/^prox-ops:/, '')}.`);
+  return Object.fromEntries(Object.entries(files).filter(([path]) => prefixes.some((one) => path.startsWith(one))));
 }

@@ -10,10 +10,10 @@ import { adopt } from '../../features/adopt/adopt';
 import { text } from '../../features/adopt/liveCluster';
 import { adoptionText, allDifferences } from '../../features/adopt/view';
 import { refuseExistingStack, valuesIn, writeAdoption } from '../../features/adopt/write';
-import { namedBackend, requireLockableBackend } from '../../engine/backend';
+import { namedBackend, requireBackend } from '../../engine/backend';
 import { enginePrograms } from '../../engine/programs';
 import { enclosingProject, type Project, projectIn } from '../../engine/project';
-import { useSavedAccess } from '../../engine/savedAccess';
+import { savedAccess, useSavedAccess } from '../../engine/savedAccess';
 import { askAccess } from '../../features/init/access';
 import { keychainStep } from '../../features/init/keychain';
 import { saveAccess } from '../../features/init/save';
@@ -43,8 +43,9 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   const isNew = enclosingProject(directory) === undefined;
   const project = projectIn(directory, options.stack ?? (isNew ? process.env.PULUMI_STACK || 'home' : undefined));
   const { dryRun = false, json = false, secrets, linstorUrl } = options;
-  const hasBackend = isNew ? Boolean(process.env.PULUMI_BACKEND_URL) : namedBackend(directory) !== undefined;
-  if (!dryRun && hasBackend) requireLockableBackend(directory);
+  const isNamed = Boolean(process.env.PULUMI_BACKEND_URL) || (options.stack ?? '').includes('/');
+  const hasBackend = isNew ? isNamed : namedBackend(directory) !== undefined;
+  if (!dryRun && hasBackend) requireBackend(directory);
   const overwrite = dryRun || options.overwrite === true || (await refuseExistingStack(project));
   const talos = talosAccess(options);
   const proxmox = options.metal === true ? undefined : await proxmoxAccess(project, options);
@@ -79,9 +80,9 @@ function withAccess(project: Project, token: string, hasBackend: boolean): strin
   const { env } = process;
   const hasPassphrase = (env.PULUMI_CONFIG_PASSPHRASE ?? env.PULUMI_CONFIG_PASSPHRASE_FILE) !== undefined;
   const isComplete = hasPassphrase && (token === '' || env.PROXMOX_VE_API_TOKEN === token);
-  // Only the variable wins over the state that is saved here.
-  if (hasBackend && (isComplete || !env.PULUMI_BACKEND_URL)) return [];
-  saveAccess(project, token);
+  if (hasBackend && (isComplete || (hasPassphrase && !env.PULUMI_BACKEND_URL))) return [];
+  const isLocal = !hasBackend || existsSync(savedAccess(project.directory, project.stackName).state);
+  saveAccess(project, token, isLocal ? undefined : requireBackend(project.directory).url);
   useSavedAccess(project.directory, project.stackName);
   return [`the credentials in .prox-ops/stacks/${project.stackName}`];
 }

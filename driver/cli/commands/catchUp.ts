@@ -6,7 +6,6 @@ import { planCluster } from '../../../config/plan';
 import { followReleases } from '../../features/backup/releases';
 import { changeText, openPoints, surveyProxmox } from '../../features/backup/survey';
 import { proxmoxToken } from '../../engine/access';
-import { openToChange } from '../../engine/project';
 import { restoreState, withMachines } from '../../engine/repairs/restored';
 import { StackState } from '../../engine/state';
 import { Blocked, ExitCode, failAs } from '../../run/exit';
@@ -20,7 +19,7 @@ const nextText = (): string =>
 
 /** `prox-ops catch-up`: writes to the state and the stack file what another folder has changed, as `restore` does. */
 export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openToChange);
+  const { project, stack, config } = await openWithConfig(options);
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
   return inSession({ project, stack, command: 'catch-up', options }, async ({ log, signal }) => {
     let open: string[] = [];

@@ -16,7 +16,6 @@ import { deletedVms, planTeardown, runNodes, shownMachines, tearDown } from '../
 import { planText } from '../../features/destroy/view';
 import { waitForStackLock } from '../../engine/engine';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { openToChange } from '../../engine/project';
 import { RecordFile } from '../../features/rebuild/record';
 import { inSession } from '../inSession';
 import { AFTER_DESTROY, nextText } from '../situation/read';
@@ -45,7 +44,7 @@ export interface DestroyCommandOptions extends RunOptions {
 
 /** `prox-ops destroy`: deletes the whole cluster but keeps the Talos secrets, so that it can be rebuilt. */
 export async function destroyCommand(options: DestroyCommandOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openToChange);
+  const { project, stack, config } = await openWithConfig(options);
   const { name } = config.cluster;
   const deletesSecrets = shouldDeleteSecrets(process.env, name, options.loseSecrets);
   const held = await heldSecrets(stack);

@@ -1,7 +1,8 @@
 import { delimiter, dirname } from 'node:path';
 import { installPlugins } from '../../engine/programs';
-import { openToChange } from '../../engine/project';
+import { openStack } from '../../engine/project';
 import { SHELL_STACK } from '../../engine/savedAccess';
+import { fullName } from '../../engine/stackName';
 import { exportLines, shellChanges } from '../shellVariables';
 import { projectFrom, type CommonOptions } from './options';
 
@@ -10,12 +11,12 @@ export async function envCommand(options: CommonOptions): Promise<void> {
   const before = { ...process.env };
   const project = projectFrom(options);
   // Also installs the Pulumi CLI and talosctl, and creates the stack, which `init` does not.
-  await openToChange(project, true);
+  await openStack(project, true);
   await installPlugins(project.directory);
   const { PATH, PROX_OPS_TALOSCTL: talosctl } = process.env;
   const changes = shellChanges(before, {
     ...process.env,
-    PULUMI_STACK: project.stackName,
+    PULUMI_STACK: fullName(project.stackName, project.directory),
     [SHELL_STACK]: project.stackFile,
     // PROX_OPS_TALOSCTL would keep later commands on this version.
     ...(!before.PROX_OPS_TALOSCTL && talosctl && { PATH: [dirname(talosctl), PATH].join(delimiter) }),

@@ -1,13 +1,12 @@
-import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { say } from '../../../tools/print';
-import { requireLockableBackend } from '../../engine/backend';
+import { shownBackend } from '../../engine/backend';
 import { openStack, projectIn } from '../../engine/project';
 import { programStep } from '../../features/init/existingProgram';
 import { type Answers, propose } from '../../features/init/init';
 import { keychainStep } from '../../features/init/keychain';
-import { saveStack } from '../../features/init/save';
+import { backendFor, hasSettings, saveStack } from '../../features/init/save';
 import { addCiliumValues, projectDirectory, scaffold } from '../../features/init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
@@ -21,25 +20,25 @@ export interface InitCommandOptions extends Omit<Answers, 'token'> {
   tokenFile?: string;
   repositoryToken?: string;
   projectOnly?: boolean;
+  useLogin?: boolean;
   yes?: boolean;
 }
 
 /** `prox-ops init`: describes a new cluster in a stack file. Changes nothing in Proxmox. */
 export async function initCommand(options: InitCommandOptions): Promise<ExitCode> {
-  const { cwd, stack, tokenFile, repositoryToken, projectOnly = false, yes = false, ...answers } = options;
+  const { cwd, stack, tokenFile, repositoryToken, projectOnly = false, useLogin = false, yes = false, ...answers } = options;
   const directory = projectDirectory(cwd ?? process.cwd());
   if (projectOnly) return onlyProject(directory);
   const project = projectIn(directory, stack ?? (process.env.PULUMI_STACK || 'home'));
   const { stackName, stackFile } = project;
   const inProject = (words: string): string =>
     proxOps(words, { stackFlags: cwd === undefined ? [] : [`--cwd ${shellWord(cwd)}`] });
-  if (existsSync(stackFile))
+  if (hasSettings(stackFile))
     throw new Blocked(
       `${stackFile} already exists. Nothing was changed.\nTo build its cluster: ${inProject(`up --stack ${stackName}`)}\n` +
         `To describe another cluster: ${inProject('init --stack NAME')}\nTo add a missing Pulumi.yaml: ${inProject('init --project-only')}`,
     );
-  // Only this variable wins over the state that is saved here.
-  if (process.env.PULUMI_BACKEND_URL) requireLockableBackend(directory);
+  const backend = backendFor(project, useLogin || (stack ?? '').includes('/'));
   const proxmox = answers.proxmox ?? process.env.PROXMOX_VE_ENDPOINT;
   const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
   const key = repositoryToken === undefined ? undefined : secretFrom(repositoryToken, '--repository-token');
@@ -50,11 +49,12 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
     interactive: !yes && process.stdin.isTTY,
   });
   const written = [...scaffold(directory), ...(proposal.config.cilium ? addCiliumValues(directory) : [])];
-  saveStack(project, proposal.text, proposal.token);
+  saveStack(project, proposal.text, proposal.token, backend);
   say(`\n${stackText(proposal.config)}`);
   say(
     `Wrote ${[relative(process.cwd(), stackFile), ...written].join(', ')}, and the credentials in ${relative(process.cwd(), directory) || '.'}/.prox-ops/stacks/${stackName}.`,
   );
+  if (backend !== undefined) say(`The state will be in ${shownBackend(backend)}.`);
   if (key !== undefined) await setSecret(await openStack(projectIn(directory, stackName), true), GITOPS_KEY, key);
   for (const step of [keychainStep(project, proposal.config.proxmox.certificate), programStep(directory)])
     if (step !== undefined) say(step);

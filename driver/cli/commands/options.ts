@@ -3,7 +3,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { CommandError } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
-import { findProject, type Project } from '../../engine/project';
+import { findProject, openStack, type Project } from '../../engine/project';
 
 /** Options of every command. */
 export interface CommonOptions {
@@ -33,13 +33,9 @@ export interface OpenedStack {
   config: StackConfig;
 }
 
-/** @param open `openToChange` for a command that needs the stack's lock, and otherwise `openStack`. */
-export async function openWithConfig(
-  options: CommonOptions,
-  open: (project: Project) => Promise<Stack>,
-): Promise<OpenedStack> {
+export async function openWithConfig(options: CommonOptions): Promise<OpenedStack> {
   const project = projectFrom(options);
-  const stack = await open(project);
+  const stack = await openStack(project);
   return { project, stack, config: await stackConfig(stack) };
 }
 

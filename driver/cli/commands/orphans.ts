@@ -6,7 +6,6 @@ import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { finishRemoval, interruptedRemoval, removeOrphans } from '../../features/orphans/remove';
 import { survey } from '../../features/orphans/survey';
 import { surveyText } from '../../features/orphans/view';
-import { openStack } from '../../engine/project';
 import { inSession } from '../inSession';
 import { openWithConfig, type RunOptions } from './options';
 
@@ -18,7 +17,7 @@ export interface OrphansCommandOptions extends RunOptions {
 
 /** `prox-ops orphans`: lists leftovers of this stack that no VM uses; --delete deletes proven orphans. */
 export async function orphansCommand(options: OrphansCommandOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openStack);
+  const { project, stack, config } = await openWithConfig(options);
   const exclusive = checkedStorages(options.exclusive, config);
   const surveyed = { stack, config, directory: project.directory, exclusive };
   const found = await survey(surveyed);

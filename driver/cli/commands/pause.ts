@@ -1,6 +1,5 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { sayResult } from '../../../tools/print';
-import { requireLockableBackend } from '../../engine/backend';
 import { readableStack } from '../../engine/project';
 import { readState } from '../../engine/state';
 import { pauseNote } from '../../rollout/guards/pause';
@@ -15,7 +14,6 @@ export interface PauseOptions extends CommonOptions {
 /** `prox-ops pause`: stops a rollout between two nodes, wherever it runs, and keeps unattended ones from starting. */
 export async function pauseCommand(options: PauseOptions): Promise<void> {
   const project = projectFrom(options);
-  requireLockableBackend(project.directory);
   // With the address of another backend, the note would reach no run.
   await readState(readableStack(project));
   const { reason, clear = false } = options;

@@ -2,7 +2,7 @@ import { confirmed, requireTerminal } from '../ask';
 import type { ExitCode } from '../../run/exit';
 import { nodeInputs, runningNode } from '../../rollout/node/runningNode';
 import { refuseOwnNode } from '../../rollout/guards/ownNode';
-import { openToChange } from '../../engine/project';
+import { openStack } from '../../engine/project';
 import { type RebootOptions, rebootNode } from '../../rollout/commands/reboot';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import { inSession, reconcileFirst } from '../inSession';
@@ -16,7 +16,7 @@ export interface RebootCommandOptions extends RunOptions, RebootOptions {
 export async function rebootCommand(name: string, options: RebootCommandOptions): Promise<ExitCode> {
   refuseOwnNode(name, 'reboot');
   const project = projectFrom(options);
-  const stack = await openToChange(project);
+  const stack = await openStack(project);
   if (options.set) overrideSettings(stack, settingsFrom(options.set));
   // Refuses an unknown name.
   await nodeInputs(stack, name);

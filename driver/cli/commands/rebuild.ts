@@ -6,7 +6,6 @@ import { say, warn } from '../../../tools/print';
 import { confirmed } from '../ask';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { Blocked, type CommandError, ExitCode } from '../../run/exit';
-import { openToChange } from '../../engine/project';
 import { keptDataDisks, missingNodes, rebuild } from '../../features/rebuild/rebuild';
 import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
@@ -35,7 +34,7 @@ export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
 
 /** `prox-ops rebuild`: rebuilds a destroyed cluster with the same secrets, so that old credentials stay valid. */
 export async function rebuildCommand(options: RebuildCommandOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openToChange);
+  const { project, stack, config } = await openWithConfig(options);
   const held = await requireSecrets(stack);
   const { secretsCopy } = options;
   if (secretsCopy !== undefined) mustBeSame(secretsCopy, await copyFrom(secretsCopy, options), held.bundle);

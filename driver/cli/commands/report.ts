@@ -10,6 +10,7 @@ import { reportOf, type RunReport } from '../../run/runReport';
 import { metricsText } from '../../show/report/prometheus';
 import { actorText, reportText } from '../../show/report/table';
 import { duration } from '../../run/format';
+import { shortName } from '../../engine/stackName';
 import { findDirectory } from '../../engine/project';
 import type { CommonOptions } from './options';
 import { textTable } from '../../show/table';
@@ -33,7 +34,7 @@ export async function reportCommand(run: string | undefined, options: ReportComm
   // `--json` works as in every other command.
   const format = options.json === true ? 'json' : options.format;
   const text = options.list
-    ? await listText(project, options.stack, format)
+    ? await listText(project, options.stack && shortName(options.stack), format)
     : FORMATS[format](await runEvents(project, run));
   if (options.output === undefined && format === 'text') say(text);
   else if (options.output === undefined) process.stdout.write(text);

@@ -8,6 +8,7 @@ import { ageText, lastBackup } from '../../features/backup/lastBackup';
 import { restore, type Restored } from '../../features/backup/restore';
 import { findArchive, placeAt } from '../../features/backup/store';
 import { projectDirectory } from '../../features/init/scaffold';
+import { shortName } from '../../engine/stackName';
 import { Blocked, ExitCode } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import { shellWord } from '../../run/shellWord';
@@ -31,7 +32,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const { manifest } = archive;
   const { cluster, stack: stackName, created } = manifest;
   const wanted = options.stack ?? (process.env.PULUMI_STACK || stackName);
-  if (wanted !== stackName)
+  if (shortName(wanted) !== stackName)
     throw new Blocked(
       `${address} is an archive of the stack ${stackName}, but --stack or PULUMI_STACK asks for ${wanted}. Nothing was written.`,
     );
@@ -43,7 +44,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const directory = projectDirectory(options.cwd ?? process.cwd());
   const project = { directory, stackName, stackFile: join(directory, `Pulumi.${stackName}.yaml`) };
   if (isAbsolute(address)) keepOutOfGit(address);
-  const restored = await restore(project, archive, report);
+  const restored = await restore(project, archive, report, wanted);
   const last = lastBackup(project);
   if (!(await last.read())) await last.write({ address, created });
   finish(

@@ -12,7 +12,6 @@ import type { StackConfig } from '../../../config/schema';
 import { proxmoxToken } from '../../engine/access';
 import { plain } from '../../engine/deployment';
 import { waitForStackLock } from '../../engine/engine';
-import { openToChange } from '../../engine/project';
 import { DATA_DISK_TYPE, readState } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stateEntries } from '../../features/secrets/held';
@@ -28,7 +27,7 @@ export interface RestoreDiskOptions extends RunOptions {
 
 /** `prox-ops restore-disk NODE --from VMID`: gives a node the data disks of a VM that Proxmox has restored. */
 export async function restoreDiskCommand(node: string, options: RestoreDiskOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openToChange);
+  const { project, stack, config } = await openWithConfig(options);
   const disks = await disksOf(stack, config, node, options);
   const api = new ProxmoxWriter(config.proxmox.endpoint, await proxmoxToken(stack), realClock);
   const [first] = await Promise.all(disks.map((disk) => checkRestoredDisk(api, disk))).catch(refuse);

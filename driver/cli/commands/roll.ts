@@ -10,7 +10,7 @@ import type { FailedRelease } from '../../rollout/common/failedReleases';
 import { noteFullUpdate } from '../../rollout/common/lastUpdate';
 import { refuseOtherCluster } from '../../rollout/guards/otherCluster';
 import { watchPause } from '../../rollout/guards/pause';
-import { openToChange, type Project } from '../../engine/project';
+import { openStack, type Project } from '../../engine/project';
 import { roll } from '../../rollout/commands/roll';
 import { PlannedFiles } from '../applied/plannedFiles';
 import { inSession } from '../inSession';
@@ -50,7 +50,7 @@ export async function rollCommand(
     const unattended = await UnattendedRun.read(project, Date.now(), given.onlyInWindows);
     const skipped = await unattended.skipIfBehind(await PlannedFiles.read(project), own);
     if (skipped !== undefined) return skipped;
-    const notNow = await unattended.whyNotNow(() => openToChange(project));
+    const notNow = await unattended.whyNotNow(() => openStack(project));
     if (notNow !== undefined) return unattended.skip(notNow, own, isStored);
     return unattended.started(rollNow({ project, given: own, command, previewed, unattended }));
   });
@@ -67,7 +67,7 @@ async function rollNow({ project, given, command, previewed, unattended }: Reque
   if (!unattended) await refuseOtherCluster(project);
   const options = unattended ? { ...given, yes: true } : given;
   requireTerminal(options.yes);
-  const stack = await openToChange(project);
+  const stack = await openStack(project);
   const planned = withPlanOptions(stack, options);
   const isTemporary = unattended !== undefined || isTemporaryRun();
   return inSession({ project, stack, command, options: given, unattended }, async (session) => {

@@ -6,7 +6,6 @@ import { forgetFailures, isTemporaryRun, withMemory } from '../../features/backu
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { CommandError, ExitCode } from '../../run/exit';
 import { refuseOwnNode } from '../../rollout/guards/ownNode';
-import { openToChange } from '../../engine/project';
 import { forgetKeptSlot, PlannedFiles } from '../applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import { rollBackOnRequest } from '../../rollout/commands/requestedRollback';
@@ -18,7 +17,7 @@ export async function rollbackCommand(
   node: string,
   options: RunOptions & PolicyOptions & { clear?: boolean },
 ): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openToChange);
+  const { project, stack, config } = await openWithConfig(options);
   if (!config.nodes[node])
     throw new CommandError(`The stack file has no node ${node}. It has ${Object.keys(config.nodes).join(', ')}.`);
   if (options.clear === true) {

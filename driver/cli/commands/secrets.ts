@@ -4,7 +4,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { say, sayResult } from '../../../tools/print';
 import { Blocked, ExitCode } from '../../run/exit';
-import { openStack, openToChange } from '../../engine/project';
+import { openStack } from '../../engine/project';
 import { inSession } from '../inSession';
 import { agesOf, ROTATION_DAYS, type SecretAge } from '../../features/secrets/ages';
 import { fingerprint, type SecretsBundle } from '../../features/secrets/bundle';
@@ -32,7 +32,7 @@ export async function secretsCommand(options: CommonOptions): Promise<void> {
 
 /** `prox-ops secrets export FILE`: saves a verified copy of the secrets. */
 export async function secretsExportCommand(file: string, options: ExportOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openStack);
+  const { project, stack, config } = await openWithConfig(options);
   return inSession({ project, stack, command: 'secrets export', arguments: [file], options }, async ({ log }) => {
     const held = await requireSecrets(stack);
     const path = resolve(file);
@@ -60,7 +60,7 @@ export async function secretsImportCommand(file: string, options: ImportOptions)
   const project = projectFrom(options);
   // Read the copy before the stack is created: an unusable copy must change nothing.
   const copy = await copyFrom(file, options);
-  const stack = await openToChange(project, true);
+  const stack = await openStack(project, true);
   return inSession({ project, stack, command: 'secrets import', arguments: [file], options }, async ({ log }) => {
     const before = await heldSecrets(stack);
     if (before) {

@@ -3,7 +3,6 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { talosAccess } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
-import { openToChange } from '../../engine/project';
 import { replaceAuthorities } from '../../engine/repairs/repairs';
 import { decryptedOutputs, forgetOutputs } from '../../engine/stackSecrets';
 import { readState } from '../../engine/state';
@@ -25,7 +24,7 @@ const API_RESTART = 180_000;
 
 /** `prox-ops secrets accept`: lets the state take the authorities that `talosctl rotate-ca` has made. Changes no machine. */
 export async function secretsAcceptCommand(options: RunOptions & { talosconfig?: string }): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openToChange);
+  const { project, stack, config } = await openWithConfig(options);
   const [{ bundle: held }, state] = await Promise.all([requireSecrets(stack), readState(stack)]);
   const { name: cluster } = config.cluster;
   const file = options.talosconfig;

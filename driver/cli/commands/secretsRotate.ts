@@ -2,7 +2,6 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { say } from '../../../tools/print';
 import { confirmed, secretFrom } from '../ask';
 import { Blocked, ExitCode } from '../../run/exit';
-import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';
 import { agesOf } from '../../features/secrets/ages';
 import { checkToken, tokenName } from '../../features/secrets/proxmoxToken';
@@ -18,7 +17,7 @@ export interface RotateOptions extends RunOptions {
 
 /** `prox-ops secrets rotate`: renews the client certificates or the Proxmox token. Restarts no machine. */
 export async function secretsRotateCommand(options: RotateOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options, openToChange);
+  const { project, stack, config } = await openWithConfig(options);
   const held = await requireSecrets(stack);
   if (held.kubeconfigCertificate === undefined)
     throw new Blocked(

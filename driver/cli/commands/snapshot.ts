@@ -7,14 +7,13 @@ import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';
 import { ExitCode, failAs } from '../../run/exit';
 import { keepMatchesOutOfGit, keepOutOfGit, keepSnapshotsOutOfGit } from '../../run/outOfGit';
-import { openStack } from '../../engine/project';
 import { bytesText } from '../../run/format';
 import { openWithConfig, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 
 /** `prox-ops snapshot [FILE]`: saves an etcd snapshot and verifies it. Changes nothing in the cluster. */
 export async function snapshotCommand(file: string | undefined, options: CommonOptions): Promise<void> {
-  const { project, stack, config } = await openWithConfig(options, openStack);
+  const { project, stack, config } = await openWithConfig(options);
   const { controlPlanes } = planCluster(config);
   const stamp = new Date().toISOString().replaceAll(/[:.]/g, '-');
   const defaultPath = resolve(

@@ -6,8 +6,9 @@ import { connectKubernetes } from '../../engine/access';
 import { confirmed } from '../ask';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { describeLock, ownerOf, ownership, type Ownership } from '../../engine/locks/owner';
-import { lockStore, type StackLock } from '../../engine/locks/store';
-import { openToChange } from '../../engine/project';
+import { locksOf } from '../../engine/engine';
+import type { StackLock } from '../../engine/locks/store';
+import { openStack } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { readSituation, situationText } from '../situation/read';
 import { projectFrom, type CommonOptions } from './options';
@@ -40,8 +41,8 @@ const DECISIONS: Record<Exclude<Ownership, 'elsewhere'>, Decision> = {
 export async function unlockCommand(options: UnlockCommandOptions): Promise<ExitCode> {
   if (options.yes === true && options.owner === undefined)
     throw new CommandError('--yes needs --owner USER@HOST, which names the owner of the lock to remove.');
-  const stack = await openToChange(projectFrom(options));
-  const store = await lockStore(stack);
+  const stack = await openStack(projectFrom(options));
+  const store = await locksOf(stack);
   const rollout = await rolloutText(stack);
   const verdicts: Verdict[] = [];
   for (const lock of await store.list()) {

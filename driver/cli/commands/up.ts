@@ -19,7 +19,7 @@ import { digestOf, isUpToDate, noteFullUpdate, prepareSkip } from '../../rollout
 import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, NeedsRollout, permissionsOfUp } from '../../rollout/commands/withoutDrain';
-import { openToChange } from '../../engine/project';
+import { openStack } from '../../engine/project';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
 import { refuseFailures, refuseMissingPrivileges } from '../../rollout/guards/blockers';
@@ -57,7 +57,7 @@ export type UpCommandOptions = RunOptions & PolicyOptions;
 /** `prox-ops up`: builds the cluster, or applies changes that drain no node. At a terminal, it offers `roll` for all others. */
 export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
-  const stack = await openToChange(project, true);
+  const stack = await openStack(project, true);
   const canAsk = process.stdin.isTTY && process.stdout.isTTY && !options.json && !options.yes;
   let previewed: RollOptions['previewed'];
   const exitCode = await inSession({ project, stack, command: 'up', options }, async (session) => {

@@ -4,7 +4,6 @@ import { clusterChecks, runVerification } from '@prox-ops/operations/verify/veri
 import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';
 import { ExitCode } from '../../run/exit';
-import { openStack } from '../../engine/project';
 import { diagnose } from '../../plan/drift/compareNow';
 import { expectedCluster } from '../../features/verify/expected';
 import { comparedChecks } from '../../features/verify/machines';
@@ -18,7 +17,7 @@ import { stackConfig } from '../../stack/stackFile';
 
 /** `prox-ops verify`: compares the cluster with the stack file and shows the source of each answer. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
-  const { project, stack } = await openWithConfig(options, openStack);
+  const { project, stack } = await openWithConfig(options);
   const report = await verificationOf(stack, await keptBackup(project));
   sayResult(options, report, checksText(report, true));
   return report.ok ? ExitCode.ok : ExitCode.blocked;

@@ -26,7 +26,7 @@ export const ownEngines = new Set<number>();
 
 /** @param sees the PID namespace of this process. In a container, it sees no processes of the others. */
 export function ownership(lock: Pick<StackLock, 'host' | 'pid' | 'since'>, sees = pidNamespace()): Ownership {
-  if (lock.host !== hostname()) return 'elsewhere';
+  if (lock.host !== hostname() || lock.pid === 0) return 'elsewhere';
   const found = lookAtProcess(lock.pid);
   if (!found || startTime(found) > lock.since.getTime() + SLACK)
     // Another container may have the same host name.
@@ -35,8 +35,12 @@ export function ownership(lock: Pick<StackLock, 'host' | 'pid' | 'since'>, sees 
 }
 
 /** `root@host (pid 12), since 2026-11-21T15:00:00.000Z, 3 min ago`. */
-export function describeLock({ user, host, pid, since }: StackLock, now = Date.now()): string {
-  return `${ownerOf({ user, host })} (pid ${pid}), since ${since.toISOString()}, ${age(now - since.getTime())} ago`;
+export function describeLock(lock: StackLock, now = Date.now()): string {
+  return `${processOf(lock)}, since ${lock.since.toISOString()}, ${age(now - lock.since.getTime())} ago`;
+}
+
+export function processOf(lock: StackLock): string {
+  return lock.pid === 0 ? ownerOf(lock) : `${ownerOf(lock)} (pid ${lock.pid})`;
 }
 
 export function ownerOf({ user, host }: Pick<StackLock, 'user' | 'host'>): string {

@@ -5,7 +5,6 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { CommandError } from '../../run/exit';
-import { notLockable } from '../backend';
 import { filesAt, type BackendFiles } from './files';
 import { stateLocation } from './location';
 
@@ -15,24 +14,27 @@ export interface StackLock {
   id: string;
   user: string;
   host: string;
+  /** 0 for the update of a service. */
   pid: number;
   since: Date;
 }
 
-/** Cached, because finding the backend starts the CLI. */
-const stores = new WeakMap<Stack, Promise<StackLocks>>();
+export type Locks = Pick<StackLocks, 'list' | 'remove'>;
 
-/** @throws CommandError for a backend that is neither files nor S3. */
-export function lockStore(stack: Stack): Promise<StackLocks> {
+/** Cached, because finding the backend starts the CLI. */
+const stores = new WeakMap<Stack, Promise<StackLocks | undefined>>();
+
+/** Undefined for a backend that is neither files nor S3. */
+export function lockStore(stack: Stack): Promise<StackLocks | undefined> {
   const store = stores.get(stack) ?? openStore(stack);
   stores.set(stack, store);
   return store;
 }
 
-async function openStore(stack: Stack): Promise<StackLocks> {
+async function openStore(stack: Stack): Promise<StackLocks | undefined> {
   const { url } = await stack.workspace.whoAmI();
   const location = stateLocation(url ?? '', stack.workspace.workDir);
-  if (!location) throw notLockable({ url: url ?? 'no address', source: 'pulumi whoami' });
+  if (!location) return undefined;
   const { name: project } = await stack.workspace.projectSettings();
   return new StackLocks(filesAt(location), `.pulumi/locks/organization/${project}/${stack.name}`);
 }

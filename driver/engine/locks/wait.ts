@@ -2,11 +2,11 @@ import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { CommandError, ExitCode } from '../../run/exit';
-import { describeLock, type Ownership } from './owner';
-import type { StackLock, StackLocks } from './store';
+import { describeLock, type Ownership, processOf } from './owner';
+import type { Locks, StackLock } from './store';
 
 export interface LockWait {
-  store: Pick<StackLocks, 'list' | 'remove'>;
+  store: Locks;
   clock: Clock;
   signal: AbortSignal;
   /** Milliseconds. */
@@ -91,7 +91,7 @@ class LockWatcher {
       throw held(`held by ${describeLock(lock, now)}, which took it again: a rollout is in progress`);
     this.other = lock;
     this.freeSince = undefined;
-    return `held by ${lock.user}@${lock.host} (pid ${lock.pid}) since ${lock.since.toISOString()}${state === 'elsewhere' ? ', on another machine' : ', still running'}`;
+    return `held by ${processOf(lock)} since ${lock.since.toISOString()}${state === 'elsewhere' ? ', on another machine' : ', still running'}`;
   }
 
   private free(): { done: void } | { waiting: string } {

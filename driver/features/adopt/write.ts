@@ -64,13 +64,13 @@ export async function writeAdoption(
   { overwrite, prepare }: WriteOptions,
 ): Promise<string[]> {
   const { directory, stackName, stackFile } = project;
-  const { token, passphrase } = savedAccess(directory, stackName);
+  const { token, passphrase, backend } = savedAccess(directory, stackName);
   let copy = `${stackFile}.before-adopt`;
   while (existsSync(copy)) copy += '~';
   const ofProject = ['.prox-ops', '.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) =>
     join(directory, name),
   );
-  const undo = undoOf([stackFile, copy, token, passphrase, dirname(token), ...ofProject]);
+  const undo = undoOf([stackFile, copy, token, passphrase, backend, dirname(token), ...ofProject]);
   try {
     const written = [basename(stackFile), `the state of stack ${stackName}`, ...prepare()];
     if (describesCluster(stackFile)) {

@@ -13,6 +13,8 @@ import { folderAt, folderInStateBucket } from './store';
 
 const NO_KEY = 'there is no key to encrypt it. Set backup.recipients, or the secret backupPassphrase';
 
+const NO_BUCKET = 'the files of this run will be gone, and the state is in no S3 bucket. Set backup.destination';
+
 /** Archives that stay next to the state. */
 const KEPT_WITH_STATE = 10;
 
@@ -68,7 +70,9 @@ export class RunBackups {
   private async saveWithState(): Promise<void> {
     const { project, stack, log } = this;
     if (!this.isTemporary || this.skips || (await stackConfig(stack)).backup?.destination !== undefined) return;
-    const store = folderInStateBucket(requireBackend(project.directory).url, project);
+    const { url } = requireBackend(project.directory);
+    const store = folderInStateBucket(url, project);
+    if (!store && !url.startsWith('file:')) throw new Error(NO_BUCKET);
     if (!store || unfinishedWork(await readState(stack)) !== undefined) return;
     // With this passphrase, the state already opens the whole cluster.
     const passphrase = await passphraseIn(process.env, project.directory);

@@ -8,7 +8,7 @@ import { planCluster } from '../../../config/plan';
 import { proxmoxToken, savedEtcd, settingsOfSteps } from '../../engine/access';
 import type { Deployment } from '../../engine/deployment';
 import { provideTalosctl } from '../../engine/talosctl';
-import { openToChange, type Project } from '../../engine/project';
+import { openStack, type Project } from '../../engine/project';
 import { restoreState, withMachines, withoutCluster, withToken } from '../../engine/repairs/restored';
 import { staleFindings } from '../../engine/repairs/staleState';
 import { savedAccess, trustStackCertificate, useSavedAccess } from '../../engine/savedAccess';
@@ -19,6 +19,7 @@ import { Blocked, messageOf } from '../../run/exit';
 import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
 import { secrets } from '../../run/secretFilter';
 import { fingerprint } from '../secrets/bundle';
+import { useOrganization } from '../../engine/stackName';
 import { heldSecrets } from '../secrets/held';
 import { stackConfig } from '../../stack/stackFile';
 import type { Archive } from './archive';
@@ -51,13 +52,13 @@ type Report = (line: string) => void;
  * Makes a folder control the cluster of an archive. Only reads from Proxmox and Talos. Safe to repeat: it keeps files and a
  * state that exist, and writes the state last, in one piece. @throws CommandError.
  */
-export async function restore(project: Project, archive: Archive, report: Report): Promise<Restored> {
+export async function restore(project: Project, archive: Archive, report: Report, name = project.stackName): Promise<Restored> {
   secrets.addToken(archive.access.proxmoxToken);
   secrets.addDocument(archive.secrets);
   await checkFolder(project, archive);
   const machines = await askMachines(archive);
   const answers = machines !== 'silent';
-  const stack = await openProject(project, archive, machines === 'rotated', report);
+  const stack = await openProject(project, archive, machines === 'rotated', report, name);
   const config = await stackConfig(stack);
   const keychain = keychainStep(project, config.proxmox.certificate);
   if (keychain !== undefined) report(keychain);
@@ -140,12 +141,13 @@ function troubleOf(error: unknown): string {
 }
 
 /** Only a project can read the state in a bucket. If that is another cluster's, the project is removed again. */
-async function openProject(project: Project, archive: Archive, isRefused: boolean, report: Report): Promise<Stack> {
-  const { notes, undo } = writeProject(project, archive, process.env.PROXMOX_VE_API_TOKEN || undefined);
+async function openProject(project: Project, archive: Archive, isRefused: boolean, report: Report, name: string): Promise<Stack> {
+  const { notes, undo } = writeProject(project, archive, process.env.PROXMOX_VE_API_TOKEN || undefined, name);
   try {
     useSavedAccess(project.directory, project.stackName);
+    useOrganization(name, project.directory);
     trustStackCertificate(project);
-    const stack = await openToChange(project, true);
+    const stack = await openStack(project, true);
     const held = await heldSecrets(stack);
     const saved = new StackState(archive.state);
     const isSameCluster = held !== undefined && ownerHash(held.bundle.cluster.id) === ownerIn(saved);

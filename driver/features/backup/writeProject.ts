@@ -1,10 +1,11 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
-import { projectBackend } from '../../engine/backend';
+import { namedBackend, projectBackend, requireBackend, shownBackend } from '../../engine/backend';
 import { passphraseIn } from '../../engine/passphrase';
 import type { Project } from '../../engine/project';
-import { savedAccess, useSavedAccess } from '../../engine/savedAccess';
+import { backendText, savedAccess, useSavedAccess } from '../../engine/savedAccess';
+import { useOrganization } from '../../engine/stackName';
 import { scaffold } from '../init/scaffold';
 import { Blocked } from '../../run/exit';
 import { writeAtomically } from '../../show/report/files';
@@ -46,10 +47,11 @@ export async function checkFolder(project: Project, archive: Archive, environmen
     ? projectBackend(directory) !== undefined
     : archived('Pulumi.yaml').has('backend');
   // A second state on this machine would compete with the one that others still use.
-  if (!backend.startsWith('file:') && !environment.PULUMI_BACKEND_URL && !inProject)
+  const isLoggedIn = shownBackend(namedBackend(directory, variables)?.url ?? '') === backend;
+  if (!backend.startsWith('file:') && !environment.PULUMI_BACKEND_URL && !inProject && !isLoggedIn)
     throw new Blocked(
-      `The state of this cluster is in ${backend}. Nothing was written. Next: set PULUMI_BACKEND_URL to that, or to a new ` +
-        'place if it is lost',
+      `The state of this cluster is in ${backend}. Nothing was written. Next: log in there, or set ` +
+        'PULUMI_BACKEND_URL to that, or to a new place if it is lost',
     );
 }
 
@@ -59,8 +61,9 @@ export async function checkFolder(project: Project, archive: Archive, environmen
  */
 export function writeProject(
   { directory, stackName }: Project,
-  { files, access }: Archive,
+  { files, access, manifest }: Archive,
   token = access.proxmoxToken,
+  name = stackName,
 ): { notes: string[]; undo: () => void } {
   const created: string[] = [];
   const folder = (path: string): void => {
@@ -90,7 +93,13 @@ export function writeProject(
   created.push(...scaffolded.filter((path) => !existsSync(path)));
   scaffold(directory);
   const saved = savedAccess(directory, stackName);
-  if (projectBackend(directory) === undefined && !process.env.PULUMI_BACKEND_URL) folder(saved.state);
+  const isChosen = projectBackend(directory) !== undefined || Boolean(process.env.PULUMI_BACKEND_URL);
+  if (!isChosen && manifest.backend.startsWith('file:')) folder(saved.state);
+  else if (!existsSync(saved.state) && !existsSync(saved.backend)) {
+    // With the organization, which a later command may not name.
+    useOrganization(name, directory);
+    write(saved.backend, backendText(requireBackend(directory).url));
+  }
   if (!existsSync(saved.token)) write(saved.token, `${token}\n`);
   if (!existsSync(saved.passphrase)) write(saved.passphrase, `${access.passphrase ?? ''}\n`);
   return { notes, undo: () => created.forEach((path) => rmSync(path, { recursive: true, force: true })) };

@@ -29,6 +29,9 @@ export interface Permission {
 /** Name of the lease that allows only one rollout per cluster. */
 export const LEASE_NAME = 'prox-ops-rollout';
 
+/** Name of the lease that allows one edit of the state at a time, on a backend that the driver cannot lock. */
+export const STATE_LEASE_NAME = 'prox-ops-state';
+
 /** The driver's namespace. A condition in its status shows whether a rollout is in progress. */
 export const STATUS_NAMESPACE = 'prox-ops';
 
@@ -137,6 +140,8 @@ const TABLE = [
   // Only one rollout at a time: the first one creates the lease, and every write checks it.
   ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'create'],
   ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'get watch update', LEASE_NAME],
+  // Only one edit of the state at a time.
+  ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'get update', STATE_LEASE_NAME],
   // Health of the network: a probe on the replaced node, leftovers of killed runs, and why a probe has no pod.
   ['lease', '/apis/batch/v1', 'jobs', 'create list delete'],
   ['lease', '/api/v1', 'events', 'list watch'],

@@ -1,0 +1,63 @@
+import type { Stack } from '@pulumi/pulumi/automation';
+import { ConcurrentUpdateError, StackAlreadyExistsError } from '@pulumi/pulumi/automation/errors';
+import { CommandError, ExitCode } from '../../run/exit';
+import { isService, requireBackend } from '../backend';
+import { callPulumi, type CliPlace } from '../engineCommand';
+import { unreadableState } from '../unreadableState';
+import { updatesFromCli } from '../updateHistory';
+import { describeLock, ownership } from './owner';
+import type { Locks, StackLock } from './store';
+
+/** The locks of a stack whose files the driver cannot reach. */
+export function cliLocks({ name, workspace }: Pick<Stack, 'name' | 'workspace'>): Locks {
+  const place = { directory: workspace.workDir, environment: workspace.envVars };
+  const { url } = requireBackend(place.directory, { ...process.env, ...place.environment });
+  const list = (): Promise<StackLock[]> => (isService(url) ? runningUpdate(place, name, url) : lasting(place, name));
+  return {
+    list,
+    // `pulumi cancel` removes all locks, so it must not meet one that another run has taken since.
+    remove: async (lock) => {
+      const all = await list();
+      if (!all.some(({ id }) => id === lock.id)) return;
+      const other = all.find((one) => one.id !== lock.id && ownership(one) !== 'gone');
+      if (other)
+        throw new CommandError(
+          `The stack's lock stays, because Pulumi could only remove it together with that of ${describeLock(other)}. ` +
+            `When both runs have ended: pulumi cancel --stack ${name}`,
+          ExitCode.held,
+        );
+      await callPulumi(place, ['cancel', '--yes', '--stack', name]);
+    },
+  };
+}
+
+/** A service knows neither the machine nor the process of an update. */
+async function runningUpdate(place: CliPlace, name: string, url: string): Promise<StackLock[]> {
+  const [last] = await updatesFromCli(place, name, 1);
+  if (last?.result !== 'in-progress') return [];
+  const user = `update-${last.version}`;
+  return [{ id: user, user, host: new URL(url).hostname, pid: 0, since: new Date(last.startTime) }];
+}
+
+/** Without those of other runs that only ask, too. */
+async function lasting(place: CliPlace, name: string): Promise<StackLock[]> {
+  const first = await locksInError(place, name);
+  if (first.length === 0) return [];
+  return (await locksInError(place, name)).filter(({ id }) => first.some((one) => one.id === id));
+}
+
+const LOCK_IN_ERROR = /([\w-]+)\.json\S*: created by (.*)@(\S+) \(pid (\d+)\) at (\S+)/g;
+
+/**
+ * Pulumi names the locks only when it fails to take one. A rename to the same name is the call that takes the lock and then
+ * does nothing, because that stack exists.
+ */
+async function locksInError(place: CliPlace, name: string): Promise<StackLock[]> {
+  const error = await callPulumi(place, ['stack', 'rename', name, '--stack', name]).catch((found: unknown) => found);
+  if (error instanceof StackAlreadyExistsError) return [];
+  const locks = [...(error instanceof ConcurrentUpdateError ? error.message : '').matchAll(LOCK_IN_ERROR)].map(
+    ([, id = '', user = '', host = '', pid, since = '']) => ({ id, user, host, pid: Number(pid), since: new Date(since) }),
+  );
+  if (locks.length > 0) return [...new Map(locks.map((lock) => [lock.id, lock])).values()];
+  throw unreadableState(name, error instanceof Error ? error : new Error('Pulumi has named no lock.'), ExitCode.blocked);
+}

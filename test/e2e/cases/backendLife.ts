@@ -1,0 +1,132 @@
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { LAB_STACK } from '../../../lab/inventory/project';
+import { clusterVms, generations, powerCut, runUntil, setKey, signalFamily } from '../../support/engine-cluster';
+import { EngineLab } from '../../support/engine-lab';
+import { testNetwork } from '../../support/network';
+import { phaseOf } from '../../support/run-events';
+import { REPOSITORY } from '../../support/stack-files';
+
+export interface TestBackend {
+  environment: Record<string, string>;
+  /** For `pulumi stack init`. */
+  flags: string[];
+  /** No command may print these. */
+  secrets: string[];
+  /** A service does not know which process an update belongs to. */
+  isService?: boolean;
+  stop: () => Promise<void>;
+}
+
+const [FIRST, SECOND] = ['k8s-work-1', 'k8s-work-2'];
+
+/** A cluster's life, with its state on a backend whose files the driver cannot reach. */
+export function testLifeOn(base: number, startBackend: () => Promise<TestBackend>): void {
+  let engine: EngineLab;
+  let backend: TestBackend;
+  const exits = async (code: number, ...args: string[]) => {
+    const output = await engine.exits(code, ...args);
+    for (const secret of backend.secrets) assert.ok(!output.includes(secret), output);
+    return output;
+  };
+  const folder = (name: string) => join(dirname(engine.project), name);
+  const clone = (name: string) => {
+    const filter = (path: string) => !path.endsWith('.prox-ops');
+    cpSync(engine.project, folder(name), { recursive: true, verbatimSymlinks: true, filter });
+    return ['--cwd', folder(name)];
+  };
+  const loseState = () => engine.pulumiSucceeds('stack', 'rm', '--force', '--yes', '--preserve-config');
+
+  before(async () => {
+    backend = await startBackend();
+    engine = await EngineLab.start({ base, nodes: ['k8s-ctrl-1', FIRST, SECOND], rollout: { lockTimeout: 5 } });
+    Object.assign(engine.environment, backend.environment);
+    await engine.pulumiSucceeds('stack', 'init', LAB_STACK, ...backend.flags);
+  });
+
+  after(async () => {
+    await engine.close();
+    await backend.stop();
+  });
+
+  it('builds the cluster', async () => {
+    await exits(0, 'up', '--yes');
+    await engine.lab.armed();
+    assert.equal(clusterVms(engine).length, 3);
+  });
+
+  it('changes a setting, and records it in the state', async () => {
+    const before = generations(engine);
+    setKey(engine, `nodes.${FIRST}.patches`, [{ machine: { sysctls: { 'vm.max_map_count': '262147' } } }]);
+    await exits(0, 'up', '--yes');
+    assert.deepEqual(generations(engine), before);
+    await engine.pulumiSucceeds('preview', '--expect-no-changes');
+    const kept = readFileSync(join(engine.project, '.prox-ops', `state-before-edit-${LAB_STACK}.json`), 'utf8');
+    assert.match(kept, /"ciphertext"/);
+    assert.doesNotMatch(kept, /"plaintext"/);
+  });
+
+  it('refuses a second run while an update runs, and finishes the replacement after a kill', async () => {
+    const before = generations(engine);
+    const other = clone('second');
+    const { driver, finished } = await runUntil(engine, phaseOf(FIRST, 'create VM'), 'roll', '-y', '--replace', FIRST);
+    signalFamily(driver, 'SIGSTOP');
+    assert.match(await exits(5, 'abort', '--yes', ...other), /The stack is locked: held by/);
+    await exits(5, 'unlock', ...other);
+    powerCut(driver);
+    await finished;
+    if (backend.isService) {
+      const [advice] = /unlock --yes --owner \S+/.exec(await exits(5, 'unlock')) ?? assert.fail();
+      await exits(0, ...advice.split(' '));
+    }
+    await exits(0, 'roll', '--yes');
+    const after = generations(engine);
+    assert.ok(after[FIRST]! > before[FIRST]!);
+    assert.equal(after[SECOND], before[SECOND]);
+    assert.match(await exits(0, 'unlock'), /not locked/);
+  });
+
+  it('shows a pause to another folder, whose unattended run obeys it', async () => {
+    const other = clone('third');
+    const reason = 'The photos are being copied to the new disk. '.repeat(12);
+    await exits(0, 'pause', '--reason', reason);
+    assert.ok((await exits(0, 'roll', '--unattended', ...other)).replaceAll(/\s+/g, ' ').includes(reason));
+    await exits(0, 'pause', '--clear', ...other);
+    assert.doesNotMatch(await exits(0, 'status'), /paused/);
+  });
+
+  it('restores a lost state from a backup into an empty folder', async () => {
+    const [archive, passphrase, empty] = [folder('home.age'), folder('phrase'), folder('empty')];
+    writeFileSync(passphrase, 'a passphrase for this archive');
+    await exits(0, 'backup', archive, '--passphrase-file', passphrase);
+    await engine.pulumiSucceeds('stack', 'import', '--file', emptyState(folder('empty.json')));
+    mkdirSync(empty);
+    cpSync(join(engine.project, 'Pulumi.yaml'), join(empty, 'Pulumi.yaml'));
+    for (const name of ['node_modules', 'lab']) symlinkSync(join(REPOSITORY, name), join(empty, name));
+    await exits(0, 'restore', archive, '--passphrase-file', passphrase, '--cwd', empty);
+    await engine.pulumiSucceeds('preview', '--expect-no-changes', '--cwd', empty);
+  });
+
+  it('adopts the cluster after its stack is lost, and destroys it', async () => {
+    await exits(0, 'talosconfig', 'talosconfig');
+    const { imageFactoryUrl, linstorUrl } = testNetwork(base);
+    await loseState();
+    rmSync(engine.stackFile);
+    await engine.pulumiSucceeds('stack', 'init', LAB_STACK, ...backend.flags);
+    const more = ['--image-factory', imageFactoryUrl, '--linstor-url', linstorUrl];
+    const before = generations(engine);
+    await exits(0, 'adopt', '--yes', '--talosconfig', 'talosconfig', ...more);
+    await exits(0, 'up', '--yes');
+    assert.deepEqual(generations(engine), before);
+    const { invariants } = await engine.lab.monitor.judgement();
+    assert.deepEqual(invariants.flatMap(({ violations }) => violations), []);
+    await exits(0, 'destroy', '--yes');
+    assert.deepEqual(clusterVms(engine), []);
+  });
+}
+
+function emptyState(file: string): string {
+  writeFileSync(file, '{"version":3,"deployment":{}}');
+  return file;
+}

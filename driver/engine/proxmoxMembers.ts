@@ -71,8 +71,9 @@ function urlOf(host: string): string {
 
 /** Anyone can get a certificate from a public authority, so those that Proxmox lists for the host must include that name. */
 async function isNameOf(proxmox: ProxmoxClient, host: string, name: string): Promise<boolean> {
-  const listed = await proxmox.get<{ san?: string[] }[]>(`/nodes/${host}/certificates/info`).catch(() => []);
-  return listed.some(({ san = [] }) => san.includes(name));
+  const listed = await proxmox.get<{ san?: string[] }[]>(`/nodes/${host}/certificates/info`).catch(() => undefined);
+  // If it lists none, the name must at least be that of the host.
+  return listed?.length === 0 ? name.startsWith(`${host}.`) : (listed ?? []).some(({ san = [] }) => san.includes(name));
 }
 
 /**

@@ -1,6 +1,6 @@
-import { nodeOf } from '../../run/urn';
+import { isUsersResource, nodeOf } from '../../run/urn';
 import { lostInRefresh, NOT_REFRESHED } from '../appliedVm';
-import { type Deployment, editedOutputs } from '../deployment';
+import { type Deployment, editedOutputs, type StateEntry } from '../deployment';
 import { StackState, VM_TYPE } from '../state';
 
 /**
@@ -11,6 +11,10 @@ export function restoreRefreshedVms(exported: Deployment, report: (what: string)
   const state = new StackState(exported);
   let hasChanged = false;
   for (const entry of (exported.deployment.resources ?? []).filter(({ type }) => type === VM_TYPE)) {
+    if (forgetImage(entry)) {
+      report(`pulumi refresh has found the template ${entry.id} without a disk: the next update creates it again`);
+      hasChanged = true;
+    }
     const node = nodeOf(entry.urn, entry.parent);
     const lost = node === undefined ? {} : lostInRefresh(state, node);
     if (Object.keys(lost).length === 0) continue;
@@ -22,4 +26,14 @@ export function restoreRefreshedVms(exported: Deployment, report: (what: string)
     hasChanged = true;
   }
   return hasChanged;
+}
+
+/** The description names a template's image, and another one replaces it. An update would only add a disk that is too small. */
+function forgetImage(entry: StateEntry): boolean {
+  const { template, disks, description } = entry.inputs ?? {};
+  if (template !== true || isUsersResource(entry.urn) || [disks ?? []].flat().length > 0 || description === '')
+    return false;
+  entry.inputs = { ...entry.inputs, description: '' };
+  entry.outputs = editedOutputs({ ...entry.outputs, description: '' });
+  return true;
 }

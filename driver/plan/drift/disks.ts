@@ -19,6 +19,7 @@ import { SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { hardwareOf } from '../../../config/nodes/placement';
 import type { StackConfig } from '../../../config/schema';
+import { DEFAULT_AIO } from '@prox-ops/operations/clients/diskSlots';
 import { oneLine } from '../machines/shown';
 import { type Drift, driftBy } from './drift';
 import type { LiveDisk } from './liveDisks';
@@ -43,7 +44,9 @@ export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
 export function recreatingHolders({ live }: Sides): WayOut[] {
   return (live.disks ?? []).flatMap((disk) => {
     const { holder, owner, volume, user } = disk;
-    return holder || owner || volume === undefined || isOwnedByVm(disk) ? [] : newHolder(user, ownerOf(volume) ?? 0, `create the deleted VM ${holderName(user)} again`);
+    return holder || owner || volume === undefined || isOwnedByVm(disk)
+      ? []
+      : newHolder(user, ownerOf(volume) ?? 0, `create the deleted VM ${holderName(user)} again`);
   });
 }
 
@@ -213,7 +216,7 @@ function detached(sides: Sides, { user, attached }: LiveDisk, volume: string): D
 
 /** With the options of the last update. */
 function driveOf({ recorded }: Sides, option: string, volume: string): string {
-  const parts = Object.entries(plannedOptions(recorded.vm ?? {})[option] ?? {});
+  const parts = Object.entries({ aio: DEFAULT_AIO, ...plannedOptions(recorded.vm ?? {})[option] });
   const options = parts.filter(([part]) => !['storage', 'size', 'interface'].includes(part));
   return [volume, ...options.map(([part, value]) => `${part}=${value}`)].join(',');
 }

@@ -28,3 +28,6 @@ export function serialOf(slot = 1): string {
 export function holderName({ node, slot }: Slots & { node: string }): string {
   return `${node}-${serialOf(slot)}`;
 }
+
+/** The provider writes it, although it is Proxmox's default. For a disk without it, its next update wants to stop the VM. */
+export const DEFAULT_AIO = 'io_uring';

@@ -21,7 +21,7 @@ import {
   type DiskUser,
 } from './holder.js';
 import { tagsIn } from '../clients/proxmox/options.js';
-import { eachDisk, holderName, keyOf, serialOf } from '../clients/diskSlots.js';
+import { DEFAULT_AIO, eachDisk, holderName, keyOf, serialOf } from '../clients/diskSlots.js';
 import {
   type GuestConfig,
   guestPath,
@@ -403,7 +403,7 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
 
 /** A data disk in the configuration of a VM, as the VM's provider sets it. */
 export function driveOf(volume: string, slot: number | undefined, backup: boolean): string {
-  return `${volume},backup=${Number(backup)},discard=on,iothread=1,ssd=1,serial=${serialOf(slot)}`;
+  return `${volume},aio=${DEFAULT_AIO},backup=${Number(backup)},discard=on,iothread=1,ssd=1,serial=${serialOf(slot)}`;
 }
 
 function notHeld({ vmid }: ProxmoxRow, found = 'no disk'): string {

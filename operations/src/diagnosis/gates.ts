@@ -9,6 +9,8 @@ interface Gate {
   all?: Command[];
   own?: Command[];
   others?: Command[];
+  /** Only a new VM cures it, so it blocks every change of its node that keeps the VM. */
+  needsNewVm?: true;
 }
 
 const DRAINS: Command[] = ['roll', 'reboot', 'rollback', 'host drain'];
@@ -38,7 +40,7 @@ export const GATES: Record<Cause['kind'], Gate> = {
   'vm missing': OFF,
   'vm paused': { own: ['reboot', 'abort', 'start'], others: DRAINS },
   'vm hibernates': OFF,
-  'etcd too old': OFF,
+  'etcd too old': { ...OFF, needsNewVm: true },
   'vm stopped': { own: ['reboot'], others: DRAINS },
   'other authorities': always('up', 'abort', 'start', ...DRAINS),
   'no configuration': OFF,
@@ -60,6 +62,8 @@ export interface Intent {
   command: Command;
   /** The nodes that it changes. */
   nodes: readonly string[];
+  /** Those of them that keep their VM in a rollout. */
+  kept?: readonly string[];
   /** Other nodes that do not block it, whatever is wrong with them. */
   excused?: readonly string[];
   /** The Kubernetes API does not answer. Then only what keeps it from returning blocks a rescue. */
@@ -68,14 +72,14 @@ export interface Intent {
 
 const NEED_API: Command[] = ['reboot', 'rollback', 'abort'];
 
-export function blocks(cause: Cause, { command, nodes, excused = [], lacksApi = false }: Intent): boolean {
+export function blocks(cause: Cause, { command, nodes, kept = [], excused = [], lacksApi = false }: Intent): boolean {
   const { kind, node, layer, stopsApi } = cause;
-  const { all = [], own = [], others = [] } = GATES[kind];
+  const { all = [], own = [], others = [], needsNewVm = false } = GATES[kind];
   if (node === undefined || all.includes(command)) return all.includes(command);
   // An API server that does not answer may only be late, but a machine that does not run stays so.
   if (lacksApi && stopsApi && NEED_API.includes(command) && LAYERS.indexOf(layer) < LAYERS.indexOf('talos'))
     return true;
-  if (nodes.includes(node)) return own.includes(command);
+  if (nodes.includes(node)) return own.includes(command) || (needsNewVm && kept.includes(node));
   return !lacksApi && others.includes(command) && nodes.length > 0 && !excused.includes(node);
 }
 
@@ -86,7 +90,8 @@ export function blocks(cause: Cause, { command, nodes, excused = [], lacksApi = 
 export function causeFindings(causes: readonly Cause[], intent?: Intent, named: readonly Finding[] = []): Finding[] {
   const blocking = causes.filter((cause) => intent !== undefined && blocks(cause, intent));
   const first = blocking.flatMap(({ node }) => (node === undefined ? [] : (firstCause(causes, node) ?? [])));
+  const blockers = named.filter(({ severity }) => severity === 'blocker');
   return causes
-    .filter((cause) => !isNamedBy(named, cause))
+    .filter((cause) => !isNamedBy(blocking.includes(cause) && GATES[cause.kind].needsNewVm ? blockers : named, cause))
     .map((cause) => findingOf(cause, blocking.includes(cause) || first.includes(cause) ? 'blocker' : 'warning'));
 }

@@ -273,7 +273,68 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph' },
   ],
-  'a converted node whose holder was deleted': [[{"does":"in Proxmox","what":"holder-delete","seed":2119863753},{"does":"in Proxmox","what":"convert","seed":1589004317},{"does":"edit","kinds":["system disk"],"seed":2040531561},{"does":"settle","seed":1288895205}],{"system":"ceph","data":"ceph"}],
-  'a removed worker that would have taken the replicas of a replaced one': [[{"does":"edit","kinds":["control plane exchanged","other slot"],"seed":1259649281},{"does":"edit in a run","kinds":["merged release"],"seed":1278255507},{"does":"killed run","seed":57559235},{"does":"whole run","seed":326596469},{"does":"edit","kinds":["worker removed"],"seed":103450905},{"does":"edit in a run","kinds":["merged release","merged release","timeout"],"seed":1380040079},{"does":"edit","kinds":["Kubernetes patch","worker removed"],"seed":1805949126},{"does":"take back","seed":1335124980},{"does":"edit","kinds":["worker removed","host","worker removed"],"seed":1932313652},{"does":"settle","seed":1048879232}],true],
-  'a started clone of a control plane, which is then converted': [[{"does":"in Proxmox","what":"clone-start","seed":1653289124},{"does":"in Proxmox","what":"convert","seed":1898813774},{"does":"refresh","seed":73284769},{"does":"settle","seed":697924591}],{"system":"ceph","data":"ceph"}],
+  'a converted node whose holder was deleted': [
+    [
+      { does: 'in Proxmox', what: 'holder-delete', seed: 2119863753 },
+      { does: 'in Proxmox', what: 'convert', seed: 1589004317 },
+      { does: 'edit', kinds: ['system disk'], seed: 2040531561 },
+      { does: 'settle', seed: 1288895205 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a removed worker that would have taken the replicas of a replaced one': [
+    [
+      { does: 'edit', kinds: ['control plane exchanged', 'other slot'], seed: 1259649281 },
+      { does: 'edit in a run', kinds: ['merged release'], seed: 1278255507 },
+      { does: 'killed run', seed: 57559235 },
+      { does: 'whole run', seed: 326596469 },
+      { does: 'edit', kinds: ['worker removed'], seed: 103450905 },
+      { does: 'edit in a run', kinds: ['merged release', 'merged release', 'timeout'], seed: 1380040079 },
+      { does: 'edit', kinds: ['Kubernetes patch', 'worker removed'], seed: 1805949126 },
+      { does: 'take back', seed: 1335124980 },
+      { does: 'edit', kinds: ['worker removed', 'host', 'worker removed'], seed: 1932313652 },
+      { does: 'settle', seed: 1048879232 },
+    ],
+    true,
+  ],
+  'a started clone of a control plane, which is then converted': [
+    [
+      { does: 'in Proxmox', what: 'clone-start', seed: 1653289124 },
+      { does: 'in Proxmox', what: 'convert', seed: 1898813774 },
+      { does: 'refresh', seed: 73284769 },
+      { does: 'settle', seed: 697924591 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a template without a disk, which pulumi refresh has read': [
+    [
+      { does: 'in Proxmox', what: 'template-disk', seed: 654739476 },
+      { does: 'refresh', seed: 1659810188 },
+      { does: 'edit', kinds: ['address'], seed: 1145085902 },
+      { does: 'whole run', seed: 1233115914 },
+      { does: 'settle', seed: 863356803 },
+      { does: 'replace', seed: 1343473114 },
+      { does: 'settle', seed: 515036795 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a rolled back control plane whose disk has grown': [
+    [
+      { does: 'in Proxmox', what: 'resize-system-disk', seed: 437809812 },
+      { does: 'in Proxmox', what: 'rollback', seed: 76749624 },
+      { does: 'edit', kinds: ['memory'], seed: 1155972646 },
+      { does: 'killed run', seed: 1426627820 },
+      { does: 'settle', seed: 1865348200 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a data disk that is attached again, and a grown system disk': [
+    [
+      { does: 'in Proxmox', what: 'resize-system-disk', seed: 975900505 },
+      { does: 'in Proxmox', what: 'detach-data-disk', seed: 1744100179 },
+      { does: 'edit', kinds: ['data disk'], seed: 2125709307 },
+      { does: 'settle', seed: 750867487 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
 };

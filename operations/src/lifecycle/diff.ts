@@ -134,17 +134,18 @@ export function diffStep(
 ): LifecycleDiff {
   // In a preview, and in an update that does not change the node, the provider host gets no other call.
   processes.endWithEngine();
+  // The engine asks this in a destroy, too, to find what depends on a deleted resource. Then all nodes go.
+  const goes = isTornDown(olds.access.clusterName, env, processes);
   if (olds.vm === news.vm) {
-    if (olds.node.metal) refuseChangeOfMachine(olds, news, env);
+    if (olds.node.metal && !goes) refuseChangeOfMachine(olds, news, env);
     // Otherwise all adopted machines would get their new kubelet and API server at the same time.
-    if (step === STEP.HealthGate && olds.release.kubernetes !== news.release.kubernetes)
+    if (step === STEP.HealthGate && !goes && olds.release.kubernetes !== news.release.kubernetes)
       announceReplacement(olds.node.name, env);
     const changes = differs(olds, news, COMPARED);
     return { changes, replaces: [], deleteBeforeReplace: true };
   }
   const replaced = { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
-  // The engine asks this in a destroy, too, to find what depends on a deleted VM. Then all nodes go.
-  if (isTornDown(olds.access.clusterName, env, processes)) return replaced;
+  if (goes) return replaced;
   // The engine asks before it deletes anything, also for steps that an interrupted update has run and it would skip.
   if (news.vm === UNKNOWN) requirePermission(olds.node.name, 'delete', permissionIn(env, olds.node.name));
   if (step === STEP.HealthGate) {

@@ -67,6 +67,15 @@ describe('a node without a VM', () => {
   describe('in an update', () => {
     const processes = { endWithEngine: () => undefined, engineDestroys: () => false };
 
+    it('is not refused in a destroy, whose engine makes the release of all nodes unknown', () => {
+      const destroying = { ...processes, engineDestroys: () => true };
+      for (const olds of [metal('w1'), metal('w2')]) {
+        const news = { ...olds, release: { talos: '', kubernetes: '', schematic: '' } };
+        const env = { PROX_OPS_TEARDOWN: olds.access.clusterName };
+        assert.deepEqual(diffStep('turn', olds, news, destroying, env).replaces, []);
+      }
+    });
+
     it('gets another release only from a run that has installed it', () => {
       const olds = metal('w1');
       const news = { ...olds, release: { ...olds.release, talos: 'v1.99.0' } };

@@ -41,11 +41,16 @@ export function withoutDisks({ spec, status }: LonghornNode, dataDiskKept: boole
   );
 }
 
-/** Disks that Longhorn can read, and whether it may create replicas there. */
-export function readyDisks({ metadata, spec, status }: LonghornNode): (Disk & { schedulable: boolean })[] {
-  return Object.entries(status?.diskStatus ?? {}).flatMap(([name, { diskUUID, conditions }]) => {
+/** Disks that Longhorn can read, and whether it may create or reuse replicas there. @param minimalFree percent. */
+export function readyDisks(
+  { metadata, spec, status }: LonghornNode,
+  minimalFree = 25,
+): (Disk & { schedulable: boolean })[] {
+  return Object.entries(status?.diskStatus ?? {}).flatMap(([name, { diskUUID, conditions, ...space }]) => {
     const disk = spec.disks[name];
     if (!disk || conditions.some((condition) => condition.status === 'False')) return [];
-    return [{ nodeID: metadata?.name ?? '', diskID: diskUUID, diskPath: disk.path, schedulable: disk.allowScheduling }];
+    const { storageMaximum = 1, storageAvailable = storageMaximum } = space;
+    const schedulable = disk.allowScheduling && 100 * storageAvailable > minimalFree * storageMaximum;
+    return [{ nodeID: metadata?.name ?? '', diskID: diskUUID, diskPath: disk.path, schedulable }];
   });
 }

@@ -49,9 +49,22 @@ export class Longhorn {
       await this.reportDisks(node, alignDisks(node, objects.replicas));
       await this.instanceManager(node, objects);
     }
+    await this.csiBudgets(objects);
     await this.markLastReplicas(objects);
     for (const volume of objects.volumes) await this.volume(volume, objects);
     await this.deleteWithVolumes(objects);
+  }
+
+  /** As Longhorn's controller/kubernetes_pdb_controller.go: they exist while a volume is attached. */
+  private async csiBudgets({ budgets, volumes }: Objects): Promise<void> {
+    const isUsed = volumes.some(({ status }) => status?.state === 'attached');
+    for (const app of ['csi-attacher', 'csi-provisioner']) {
+      const exists = budgets.some((budget) => nameOf(budget) === app);
+      const spec = { minAvailable: 1, selector: { matchLabels: { app } } };
+      const budget = { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name: app }, spec };
+      if (isUsed && !exists) await this.session.connection.create(BUDGETS, budget);
+      if (!isUsed && exists) await this.session.connection.delete(`${BUDGETS}/${app}`);
+    }
   }
 
   /** The replicas of a deleted volume are deleted, too. A new replica may be listed before its volume. */
@@ -131,7 +144,8 @@ export class Longhorn {
     const name = nameOf(volume);
     const own = replicas.filter(({ spec }) => spec.volumeName === name);
     const running = nodes.map(nameOf).filter((node) => this.isRunning(node));
-    const disks = nodes.flatMap(readyDisks);
+    const minimalFree = Number(valueOf(settings, 'storage-minimal-available-percentage') || 25);
+    const disks = nodes.flatMap((node) => readyDisks(node, minimalFree));
     const load = (disk: Disk): number => replicas.filter(({ spec }) => spec.diskID === disk.diskID).length;
     const { status, changed, created, deleted } = reconcileVolume(volume, own, {
       now: this.world.clock.now(),

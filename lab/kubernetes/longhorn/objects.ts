@@ -46,6 +46,9 @@ export interface LonghornNode extends KubernetesObject {
 export interface DiskStatus {
   diskUUID: string;
   storageScheduled: number;
+  /** Bytes. The lab's volumes have no data, so only a test sets these. */
+  storageMaximum?: number;
+  storageAvailable?: number;
   conditions: { type: 'Ready'; status: 'True' | 'False'; reason: string }[];
 }
 

@@ -36,6 +36,8 @@ interface Pass extends Rebuild {
   deleted: Replica[];
 }
 
+const DETACHED = { state: 'detached', currentNodeID: '' } as const;
+
 /** Seconds to send the differences to an existing replica, and to copy a whole one. */
 const REUSE = 40;
 const COPY = 400;
@@ -49,7 +51,7 @@ const SALVAGE = 60;
 export function reconcileVolume({ spec, status }: Volume, replicas: readonly Replica[], site: Site): Pass {
   const { now, second, user } = site;
   const idle = { state: user === undefined ? 'detached' : 'attached', currentNodeID: user ?? '' } as const;
-  if (user === undefined && !replicas.some(isEvicted))
+  if (user === undefined && !replicas.some(isEvicted) && status?.robustness !== 'faulted')
     return { status: { ...idle, robustness: 'unknown', lastDegradedAt: '' }, changed: [], created: [], deleted: [] };
 
   const time = new Date(now).toISOString();
@@ -71,7 +73,8 @@ export function reconcileVolume({ spec, status }: Volume, replicas: readonly Rep
       ? replenish(left, working, isDegraded ? Date.parse(since) : 0, site)
       : { changed: [], created: [] };
   return {
-    status: { ...idle, robustness, lastDegradedAt: isDegraded ? since : '' },
+    // Longhorn detaches a faulted volume, although its pod still exists.
+    status: { ...(good.length === 0 ? DETACHED : idle), robustness, lastDegradedAt: isDegraded ? since : '' },
     changed: [...changesOf(sorted, time), ...rebuild.changed],
     created: rebuild.created,
     deleted,

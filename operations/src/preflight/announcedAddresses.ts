@@ -57,7 +57,7 @@ function announcedWithoutPod(drains: Drain[], state: KubernetesState): Finding[]
     return warning('address-without-pod', {
       object: `Service ${fullName(service)}`,
       message: `The Service ${fullName(service)} may stop answering at ${address} after a drain. It has externalTrafficPolicy: Local, and Cilium may announce the address from a node without its pod.`,
-      remedy: `set externalTrafficPolicy: Cluster, or update Cilium to ${FOLLOWS_PODS} or later`,
+      remedy: `set externalTrafficPolicy: Cluster, or update Cilium to ${FOLLOWS_PODS} or later. One report says that ${FOLLOWS_PODS} does not announce a Gateway with the policy Local`,
     });
   });
 }

@@ -2,7 +2,9 @@ import { podProblems } from '../checks/pods.js';
 import { type Budget, type Pod, fullName, holds } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import type { Settings } from '../runtime/contract.js';
-import { workloadOf } from '../workloads/objects.js';
+import { DRIVER } from '../storage/longhorn/objects.js';
+import type { KubernetesState } from './snapshot.js';
+import { uses, workloadOf } from '../workloads/objects.js';
 import { isPrimary } from '../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
@@ -32,10 +34,11 @@ const ADAPTED = [
 /** Evictions of a drain that PodDisruptionBudgets will not allow. */
 export function budgetFindings(
   leaving: Leaving,
-  { budgets, pods }: { budgets: Budget[]; pods: Pod[] },
+  state: Pick<KubernetesState, 'budgets' | 'pods' | 'volumes'>,
   { operatorBudgets = [] }: Settings,
   now: number,
 ): Finding[] {
+  const { budgets, pods } = state;
   // The eviction API asks no budget for a pod that has not started.
   const running = leaving.evict.filter((pod) => isLiving(pod) && pod.status?.phase !== 'Pending');
   const several = running.flatMap((pod) => twoBudgets(pod, leaving.node, budgets));
@@ -43,12 +46,25 @@ export function budgetFindings(
     const covered = running.filter((pod) => covers(budget, pod) && !isAdapted(pod) && isGuarded(pod, budget));
     const [first] = covered;
     if (!first || operatorBudgets.includes(fullName(budget))) return [];
+    if (OF_LONGHORN_CSI.includes(budget.metadata.name) && detachesAll(leaving, state)) return [];
     const isOfPrimary = pods.every((pod) => !isLiving(pod) || !covers(budget, pod) || isPrimary(pod));
     return isOfPrimary && !budget.status?.disruptionsAllowed
       ? switchover(budget, first, leaving, pods, now)
       : oneBudget(budget, covered, leaving, pods, now);
   });
   return [...several, ...single];
+}
+
+/** Longhorn deletes these budgets once no volume is attached. */
+const OF_LONGHORN_CSI = ['csi-attacher', 'csi-provisioner'];
+
+/** Whether no pod with a volume of Longhorn runs after the drain. */
+function detachesAll({ unplaceable }: Leaving, { pods, volumes }: Pick<KubernetesState, 'pods' | 'volumes'>): boolean {
+  const claims = volumes.flatMap(({ spec }) =>
+    spec?.csi?.driver === DRIVER ? `${spec.claimRef?.namespace}/${spec.claimRef?.name}` : [],
+  );
+  const running = pods.filter((pod) => isLiving(pod) && pod.spec?.nodeName !== undefined && !unplaceable.includes(pod));
+  return !running.some((pod) => claims.some((claim) => uses(pod, claim)));
 }
 
 /** CloudNativePG lets its primary go when all other instances are Ready on other nodes. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { usedVolumes } from '../../../operations/src/storage/longhorn/longhorn';
 import { budget } from '../support/preflight';
 import { claiming, HOST, LivedIn, ownedBy } from './livedIn';
 import { KEPT } from './nodeSteps';
@@ -73,6 +74,29 @@ describe('Longhorn: the plan and the first step agree', () => {
     world.clock.after(900_000, () => replica('w1'));
     await home.lastStep();
     assert.ok(world.clock.now() >= rebuilt);
+  });
+
+  it('refuse to keep a disk on which Longhorn would not reuse the replica, by its own setting', async () => {
+    volume(['w1', 'w2', 'w3']);
+    const conditions = [{ type: 'Ready', status: 'True' }];
+    home.put(API, 'nodes', 'w1', {
+      spec: { disks: { main: { path: '/var/mnt/data' } } },
+      status: { diskStatus: { main: { diskUUID: 'w1', storageMaximum: 100, storageAvailable: 20, conditions } } },
+    });
+    assert.ok((await codes()).includes('longhorn-disk-full'));
+    await assert.rejects(home.firstStep(KEPT), /only 20 % of its disk is free/);
+    assert.doesNotMatch(await home.plan(['w1']), /longhorn-disk-full/);
+    home.put(API, 'settings', 'storage-minimal-available-percentage', { value: '10' });
+    assert.ok(!(await codes()).includes('longhorn-disk-full'));
+  });
+
+  it('count a faulted volume, which Longhorn has detached', async () => {
+    volume(['w1'], { state: 'detached', robustness: 'faulted' });
+    const used = await usedVolumes(home.world.kubernetes as never);
+    assert.deepEqual(
+      used?.map(({ state }) => state),
+      ['faulted'],
+    );
   });
 
   const daemon = () => home.world.pod('d', 'w1', { metadata: ownedBy('DaemonSet', 'd'), spec: claiming('notes') });

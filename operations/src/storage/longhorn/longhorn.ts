@@ -278,7 +278,7 @@ function percent(progress: number | undefined): string {
   return progress === undefined ? '' : `: ${progress} %`;
 }
 
-/** A volume that a pod uses. */
+/** A volume that a pod uses, or a faulted one, which Longhorn detaches. */
 export interface UsedVolume {
   name: string;
   /** Longhorn's word for its replicas: `healthy`, `degraded` or `faulted`, and the progress of a rebuild. */
@@ -311,7 +311,7 @@ export async function usedVolumes(kubernetes: Kubernetes): Promise<UsedVolume[] 
 function usedIn(objects: Pick<LonghornObjects, 'volumes' | 'engines' | 'replicas'>): UsedVolume[] {
   const { volumes, engines, replicas } = objects;
   return volumes
-    .filter(({ status }) => status?.state === 'attached')
+    .filter(({ status }) => status?.state === 'attached' || status?.robustness === 'faulted')
     .map(({ metadata: { name }, spec, status: { robustness = 'unknown' } = {} }) => ({
       name,
       robustness,

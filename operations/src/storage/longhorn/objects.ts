@@ -69,6 +69,9 @@ export interface DiskStatus {
   diskUUID?: string;
   /** Bytes of replicas and backing images. */
   storageScheduled?: number;
+  /** Bytes of its file system. */
+  storageMaximum?: number;
+  storageAvailable?: number;
   conditions?: Condition[];
 }
 

@@ -3,7 +3,7 @@ import { hasEnded } from '../../clients/podLife.js';
 import type { Departure, Obstacle } from '../backend.js';
 import { type ClusterObjects, stayingUsers, uses } from '../../workloads/objects.js';
 import { identify, isGood, placeOfDisk, type LonghornObjects, type LonghornVolume } from './objects.js';
-import { REBUILD_LIMIT, type Replicas } from './replicas.js';
+import { MINIMAL_FREE, REBUILD_LIMIT, type Replicas } from './replicas.js';
 import { named } from '../../runtime/words.js';
 
 /** Volumes that no drain detaches. Longhorn keeps the budget of a node's instance manager while one is attached there. */
@@ -63,7 +63,19 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
     const { volumeName = '', diskPath } = replica.spec ?? {};
     // Longhorn is set to wait for a replica on a kept disk, and creates no other one.
     const isKept = keepsDataDisk && !deletes(placeOfDisk(diskPath));
-    if (replicas.isReusable(replica) || (!isKept && replicas.hasSpareNode(volumeName))) return [];
+    if (!isKept && replicas.hasSpareNode(volumeName)) return [];
+    // A new disk is empty.
+    const shortage = deletes(placeOfDisk(diskPath)) ? undefined : replicas.shortage(replica);
+    if (shortage)
+      return [
+        {
+          code: 'longhorn-disk-full',
+          object: `Longhorn volume ${volumeName}`,
+          message: `Longhorn would never rebuild the replica of ${volumeName} on ${node}, because only ${Math.floor(shortage.free)} % of its disk is free. It needs more than ${shortage.needed} %.`,
+          remedy: `free space on that disk, enlarge it, or lower Longhorn's setting ${MINIMAL_FREE}`,
+        },
+      ];
+    if (replicas.isAllowed(replica)) return [];
     return [
       {
         code: 'longhorn-scheduling-off',

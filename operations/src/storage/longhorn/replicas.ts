@@ -13,12 +13,17 @@ import {
 /** With the value 0, Longhorn rebuilds no replica. */
 export const REBUILD_LIMIT = 'concurrent-replica-rebuild-per-node-limit';
 
+/** Percent of a disk that must be free, or Longhorn neither creates nor reuses a replica there. */
+export const MINIMAL_FREE = 'storage-minimal-available-percentage';
+
 interface Disk {
   node: string;
   uuid: string | undefined;
   /** Longhorn may put replicas on it, and reuse failed ones. */
   allowed: boolean;
   full: boolean;
+  /** Percent. Undefined if Longhorn has not measured it. */
+  free: number | undefined;
 }
 
 /** Where Longhorn's replicas are, which of them count, and which it will rebuild. */
@@ -111,8 +116,19 @@ export class Replicas {
     return own === 'ignored' ? this.setting('replica-soft-anti-affinity') === 'true' : own === 'enabled';
   }
 
-  isReusable({ spec }: Replica): boolean {
+  isReusable(replica: Replica): boolean {
+    return this.isAllowed(replica) && this.shortage(replica) === undefined;
+  }
+
+  isAllowed({ spec }: Replica): boolean {
     return !this.disks.some(({ uuid, allowed }) => uuid === spec?.diskID && !allowed);
+  }
+
+  /** Percent, if the replica's disk has too little free space. The condition `Schedulable` also counts space that is only promised. */
+  shortage({ spec }: Replica): { free: number; needed: number } | undefined {
+    const { free } = this.disks.find(({ uuid }) => uuid === spec?.diskID) ?? {};
+    const needed = Number(this.setting(MINIMAL_FREE) ?? 25);
+    return free !== undefined && free <= needed ? { free, needed } : undefined;
   }
 
   private setting(name: string): string | undefined {
@@ -127,10 +143,11 @@ export class Replicas {
 function readyDisks({ metadata, spec, status }: LonghornNode): Disk[] {
   return Object.entries(status?.diskStatus ?? {})
     .filter(([, disk]) => holds({ status: disk }, 'Ready'))
-    .map(([name, { diskUUID, conditions = [] }]) => ({
+    .map(([name, { diskUUID, storageAvailable = 0, storageMaximum, conditions = [] }]) => ({
       node: metadata.name,
       uuid: diskUUID,
       allowed: spec?.allowScheduling !== false && spec?.disks?.[name]?.allowScheduling !== false,
+      free: storageMaximum ? (100 * storageAvailable) / storageMaximum : undefined,
       full: conditions.some(({ type, status: is }) => type === 'Schedulable' && is === 'False'),
     }));
 }

@@ -5,6 +5,7 @@ import { driverHosts, HOSTS_FOR_HANDOVER } from '../machines/driverHosts';
 import { appendedLists } from '../patches/appended';
 import { missingDns } from '../patches/clusterDns';
 import { repeatedInterfaces } from '../patches/interfaces';
+import { unchosenKubeProxy } from '../patches/kubeProxy';
 import { loadBalancerLabel } from '../patches/loadBalancerLabel';
 import { overwrittenSettings } from '../patches/overwritten';
 import { missingKernelArguments } from '../patches/kernelArguments';
@@ -29,6 +30,7 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...installersWithoutDigest(config),
     ...loadBalancerLabel(config),
     ...missingDns(config),
+    ...unchosenKubeProxy(config),
     ...tooFewDriverHosts(config),
     ...volumesWithoutDisk(onlyVms(config)),
   ];

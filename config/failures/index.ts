@@ -8,11 +8,15 @@ import { disksByName } from './diskNames';
 import { foreignDnsAddress, wrongNameServers } from './dnsAddress';
 import { waitingExtensions } from './extensions';
 import { refusedFiles } from './files';
+import { twoInstallDisks } from './installDisk';
 import { ipvsWithoutModules } from './ipvs';
 import { missingOptions, pinnedImages } from './kubernetesOptions';
+import { refusedLabels } from './labels';
 import { machinesOf, type Failure } from './machine';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
 import { collidingFlags } from './newFlags';
+import { runtimeConfigRule } from './runtimeConfig';
+import { unfilledTemplates } from './templates';
 
 /** A failure, with all nodes that have it. */
 export interface NodesFailure extends Failure {
@@ -22,8 +26,14 @@ export interface NodesFailure extends Failure {
 /**
  * What fails on the machines. These are no rules of the stack file, because those also stop `health`, `backup` and
  * `rollback`. @param directory of the stack file. @param cilium the settings of the running Cilium, if they are known.
+ * @param running Kubernetes of the nodes that have joined.
  */
-export function failuresOf(config: StackConfig, directory: string, cilium?: object): NodesFailure[] {
+export function failuresOf(
+  config: StackConfig,
+  directory: string,
+  cilium?: object,
+  running: Record<string, string> = {},
+): NodesFailure[] {
   const machines = machinesOf(config);
   // The file only describes the first Cilium.
   const values = cilium ? undefined : ciliumValues(config, directory);
@@ -32,6 +42,10 @@ export function failuresOf(config: StackConfig, directory: string, cilium?: obje
     waitingExtensions,
     missingOptions,
     collidingFlags,
+    runtimeConfigRule(running),
+    refusedLabels,
+    twoInstallDisks,
+    unfilledTemplates,
     pinnedImages,
     foreignDnsAddress,
     masqueradingRule(machines, directory, values, cilium),

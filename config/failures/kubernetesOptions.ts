@@ -89,7 +89,7 @@ function explained({ why, since, lockedTo }: RefusedOption, option: string): [wh
 }
 
 /** With the gates of the kubelet's configuration file, over which those of the flag win. */
-function flagsOf(section: string, { setting }: Machine): Map<string, string> {
+export function flagsOf(section: string, { setting }: Machine): Map<string, string> {
   const args = Object.entries(mapping(setting(`${section}.extraArgs`)));
   const flags = new Map(args.map(([flag, value]) => [flag, textsIn([value].flat()).join()]));
   const gates = Object.entries(mapping(setting(`${section}.extraConfig.featureGates`)));

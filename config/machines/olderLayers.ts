@@ -49,6 +49,11 @@ function ofOwnDocument(earlier: Mapping[], patch: Mapping, later: Mapping[]): Ma
 /** Talos and prox-ops write this document too. So each patch keeps its place, without what a later one takes back. */
 function ofGeneratedDocument(earlier: Mapping[], patch: Mapping, later: Mapping[], role: string): Mapping[] {
   const { fields = {}, keepsSettings, renewed = [], lastOnly } = formOf(patch) ?? {};
+  // Talos skips the deletion of a document that the node lacks. In the older form, it would refuse that.
+  if (role === 'worker' && OF_API_SERVER.includes(String(patch['kind'])) && hasDeletion(patch)) return [];
+  const all = [...earlier, patch, ...later];
+  if (patch['kind'] === POD_SECURITY['kind'] && !all.some(isDeletion) && all.some(hasDeletion))
+    return earlier.length > 0 ? [] : withKeysDeleted(all);
   if (later.some(isDeletion)) {
     const stays = keepsSettings === true && isDeletion(later.at(-1));
     return translated(patch).filter((part) => ('kind' in part ? !isNewDocument(part) : stays));
@@ -64,6 +69,35 @@ function ofGeneratedDocument(earlier: Mapping[], patch: Mapping, later: Mapping[
     ...(isRenewed ? renewed.map((settings) => withSettings({}, settings)) : []),
     ...translated(overruled.reduce(without, patch)),
   ];
+}
+
+const OF_API_SERVER = ['KubeAdmissionControlConfig', 'KubeAuditPolicyConfig'];
+
+const LEVELS = { enforce: 'baseline', audit: 'restricted', warn: 'restricted' };
+
+/** As `talosctl gen config` writes it. */
+const POD_SECURITY: Mapping = {
+  apiVersion: 'v1alpha1',
+  kind: 'KubeAdmissionControlConfig',
+  name: 'PodSecurity',
+  configuration: {
+    apiVersion: 'pod-security.admission.config.k8s.io/v1alpha1',
+    kind: 'PodSecurityConfiguration',
+    defaults: { ...LEVELS, ...Object.fromEntries(Object.keys(LEVELS).map((mode) => [`${mode}-version`, 'latest'])) },
+    exemptions: { namespaces: ['kube-system'], runtimeClasses: [], usernames: [] },
+  },
+};
+
+/** The older form cannot delete a key within an entry of a list. So the entry is deleted, and written again. */
+function withKeysDeleted(patches: Mapping[]): Mapping[] {
+  const { apiVersion, kind, name } = POD_SECURITY;
+  return [{ apiVersion, kind, name, $patch: 'delete' }, ...mergedDocuments([POD_SECURITY, ...patches])].flatMap(
+    translated,
+  );
+}
+
+function hasDeletion(value: unknown): boolean {
+  return isDeletion(value) || Object.values(mapping(value)).some(hasDeletion);
 }
 
 /** The controller manager refuses the mask of a family without a pod subnet, so Talos leaves it out. */

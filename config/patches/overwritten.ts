@@ -22,10 +22,28 @@ function* overwrittenIn(layers: Layer[]): Generator<Problem> {
           [...at, ...setting],
           'a setting that a patch can change',
           `one that prox-ops overwrites with ${patchJson(value)}`,
-          `This setting has no effect, because prox-ops overwrites it with ${patchJson(value)}. Remove it from the patch.`,
+          `This setting has no effect, because prox-ops overwrites it with ${patchJson(value)}. ${insteadOf(patch, setting)}`,
         );
     }
   }
+}
+
+/** The key of the stack file that sets it, by the beginning of the setting's path. */
+const KEYS: Record<string, string> = {
+  'cluster.allowSchedulingOnControlPlanes': 'cluster.allowSchedulingOnControlPlanes',
+  'machine.install.disk': 'nodes.NAME.metal.installDisk, if the node has no VM',
+  'machine.install.image': 'talos.extensions, or releases.SLOT.images for your own image',
+  'machine.kubelet.image': 'releases.SLOT.kubernetes',
+  'machine.network.hostname': "the node's name in nodes",
+  'machine.nodeLabels': 'nodes.NAME.labels',
+  'machine.nodeTaints': 'nodes.NAME.taints',
+  HostnameConfig: "the node's name in nodes",
+};
+
+function insteadOf(patch: object, setting: string[]): string {
+  const path = [mapping(patch).kind, ...setting].filter(Boolean).join('.');
+  const [, key] = Object.entries(KEYS).find(([start]) => `${path}.`.startsWith(`${start}.`)) ?? [];
+  return `Remove it from the patch${key === undefined ? '' : `, and use this in the stack file instead: ${key}`}.`;
 }
 
 function documentOf(patch: object): string {

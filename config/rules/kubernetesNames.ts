@@ -13,32 +13,21 @@ const ALLOWED = [
   'kubernetes.io/os',
   'topology.kubernetes.io/zone',
   'topology.kubernetes.io/region',
+  'failure-domain.beta.kubernetes.io/zone',
+  'failure-domain.beta.kubernetes.io/region',
+  'beta.kubernetes.io/arch',
+  'beta.kubernetes.io/os',
+  'beta.kubernetes.io/instance-type',
 ];
-const ALLOWED_PREFIX = /^(node|kubelet)\.kubernetes\.io\//;
+const ALLOWED_PREFIX = /^([a-z0-9.-]+\.)?(node|kubelet)\.kubernetes\.io\//;
 const RESERVED_PREFIX = /^([a-z0-9.-]+\.)?(kubernetes|k8s)\.io\//;
 
 /** Valid labels and taints. Kubernetes refuses others only when the node joins. */
 export const LABEL_RULES: Rule[] = [
   rule(['nodes'], function* (config) {
-    for (const [name, { labels }] of nodesOf(config))
-      for (const [key, value] of Object.entries(labels)) {
-        const at = ['nodes', name, 'labels', key];
-        if (!isQualifiedName(key)) yield new Problem(at, KEY, key);
-        else if (value !== '' && !NAME.test(value)) yield new Problem(at, VALUE, `"${value}"`);
-      }
-  }),
-
-  rule(['nodes'], function* (config) {
     for (const [name, { role, labels }] of nodesOf(config))
-      for (const key of Object.keys(labels))
-        if (role === 'worker' && RESERVED_PREFIX.test(key) && !ALLOWED.includes(key) && !ALLOWED_PREFIX.test(key))
-          yield new Problem(
-            ['nodes', name, 'labels', key],
-            'a label that a worker may set on itself (NodeRestriction)',
-            key,
-            `Kubernetes lets no worker give itself the label ${key} (NodeRestriction). ` +
-              'Use a label with another prefix, like example.org/.',
-          );
+      for (const [key, value] of Object.entries(labels))
+        yield* labelProblems(['nodes', name, 'labels', key], role, key, value);
   }),
 
   rule(['nodes'], function* (config) {
@@ -55,6 +44,17 @@ export const LABEL_RULES: Rule[] = [
 
 const KEY = 'a Kubernetes name (letters, digits, -_. up to 63, after an optional domain and /)';
 const VALUE = 'a Kubernetes label value (letters, digits, -_. up to 63)';
+
+/** Why Kubernetes would refuse this label from a node. */
+export function labelProblems(at: PropertyKey[], role: string, key: string, value: string): Problem[] {
+  if (!isQualifiedName(key)) return [new Problem(at, KEY, key)];
+  if (value !== '' && !NAME.test(value)) return [new Problem(at, VALUE, `"${value}"`)];
+  if (role !== 'worker' || !RESERVED_PREFIX.test(key) || ALLOWED.includes(key) || ALLOWED_PREFIX.test(key)) return [];
+  const sentence =
+    `Kubernetes lets no worker give itself the label ${key} (NodeRestriction). ` +
+    'Use a label with another prefix, like example.org/.';
+  return [new Problem(at, 'a label that a worker may set on itself (NodeRestriction)', key, sentence)];
+}
 
 function isQualifiedName(key: string): boolean {
   const parts = key.split('/');

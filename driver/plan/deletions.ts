@@ -26,7 +26,7 @@ import { nodeOf } from '../run/urn';
 import { permissionsOf } from './permissions';
 import type { RollPlan } from './rollPlan';
 import { doubtText, type HalfMade } from '../engine/halfMade';
-import { shellWord } from '../run/shellWord';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/proxmox';
 
 type Plan = Pick<RollPlan, 'nodes' | 'changes'>;

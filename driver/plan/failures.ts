@@ -32,11 +32,14 @@ export async function failureFindings(
   };
   const readable = isEncrypted(config) ? withPlaintexts(config, await nestedSecrets(stack)) : config;
   const live = snapshot && kubernetesIn({ snapshot });
+  // The API server of a control plane is at least as new as its kubelet, and the same outside of an upgrade.
+  const versions = (live?.nodes ?? []).map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.kubeletVersion]);
+  const running = Object.fromEntries(versions.filter(([, version]) => version !== undefined)) as Record<string, string>;
   // The node may still become Ready, so nothing else in a plan would show it.
   const ofNics = repeatedInterfaces(readable).map(({ path, expected, found, message }) =>
     warning('patched-nic', { object: path, expected, found, message, advice: '' }),
   );
-  const findings = failuresOf(readable, stack.workspace.workDir, live?.cilium).map((failure) => {
+  const findings = failuresOf(readable, stack.workspace.workDir, live?.cilium, running).map((failure) => {
     const failing = failure.nodes.filter(fails[failure.certain]);
     const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, failure.nodes];
     const { path, expected, found } = problemOf(failure);

@@ -16,6 +16,7 @@ import { connectKubernetes } from '../engine/access';
 import { besideHalfMade, halfMadeFindings } from '../engine/halfMade';
 import { actionFindings } from './actionNeeds';
 import { apiRestart } from './apiRestart';
+import { storedOnly } from './storedOnly';
 import type { PlannedBatch } from './batches';
 import { withWaysOut } from './causes';
 import { etcdPathFindings } from './etcdPath';
@@ -98,6 +99,7 @@ export async function preflightReport(
     ...nextBoots(plan.nodes, snapshot, request.settings),
     ...kubeletRestarts(plan, live?.pods),
     ...apiRestart(plan.nodes, controlPlanes.length),
+    ...storedOnly(plan.nodes),
     ...(await staleState(stack, plan, context, machines.findings)),
     ...(await unknownReleases(plan, config, planPorts(stack).factoryList)),
     ...(await failureFindings(stack, context, plan.nodes)),
@@ -142,6 +144,7 @@ function otherCauses(causes: Cause[], changes: PlannedNode[], named: Finding[]):
   const intent = {
     command: 'roll',
     nodes: changes.map(({ name }) => name),
+    kept: changes.map(({ name }) => name).filter((name) => !renewed.includes(name)),
     excused: causes.flatMap(({ node }) => node ?? []),
   } as const;
   return causeFindings(causes, intent, named).filter(

@@ -27,7 +27,8 @@ const URL_WITH_ACCESS = /:\/\/([^/\s]+@|\S*\?\S+=)/;
  * @param path without positions in lists.
  */
 export function isSecret(path: string[], text: string): boolean {
-  if (SECRET_KEY.test(path.at(-1) ?? '') || KEY_OF_PAIR.test(path.join('.'))) return true;
+  const key = path.at(-1) ?? '';
+  if ((SECRET_KEY.test(key) && key !== 'topologyKey') || KEY_OF_PAIR.test(path.join('.'))) return true;
   if (secretShape(text) !== undefined || ASSIGNED_SECRET.test(text) || URL_WITH_ACCESS.test(text)) return true;
   return isFreeText(path) && !PUBLIC_PLACE.test(path.join('.')) && !ADDRESS.test(text);
 }
@@ -52,7 +53,9 @@ export function mapTexts(value: unknown, path: string[], change: (text: string, 
 /** A plan may be posted in a public pull request, so it hides all free text and certificates, too. */
 export function withoutSecrets(value: unknown, path: string[]): unknown {
   return mapTexts(value, path, (text, at) =>
-    isSecret(at, text) || text.includes('\n') || isFreeText(at) || at.includes('crt') ? HIDDEN : text,
+    isSecret(at, text) || text.includes('\n') || (isFreeText(at) && !at.includes('pluginConfig')) || at.includes('crt')
+      ? HIDDEN
+      : text,
   );
 }
 

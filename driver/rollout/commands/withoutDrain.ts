@@ -16,6 +16,7 @@ import { actionBlockers } from '../../plan/actionNeeds';
 import type { Comparison } from '../../plan/drift/compare';
 import { diagnose } from '../../plan/drift/compareNow';
 import { apiRestart } from '../../plan/apiRestart';
+import { storedOnly } from '../../plan/storedOnly';
 import { kubeletRestarts, restartingKubelets } from '../../plan/kubeletRestarts';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
@@ -92,6 +93,7 @@ export async function planUp(
     ...causes,
     ...ofPods,
     ...apiRestart(nodes, planCluster(config).controlPlanes.length),
+    ...storedOnly(nodes),
     ...(await pauses(stack, config, plan)),
   ];
   if (warnings.length > 0 && halfMade.length === 0)

@@ -1,0 +1,20 @@
+import type { Failure, Machine } from './machine';
+
+const SELECTOR = 'machine.install.diskSelector';
+
+/** Talos prefers the selector to the disk's name. It installs only on a machine that has no Talos yet. */
+export function twoInstallDisks({ node: { metal }, setting, placeOf }: Machine): Failure[] {
+  if (metal?.installDisk === undefined || setting(SELECTOR) === undefined) return [];
+  return [
+    {
+      certain: 'unless it has booted',
+      at: placeOf('diskSelector', 'machine.install'),
+      expected: `no ${SELECTOR} beside metal.installDisk`,
+      found: 'both',
+      message: (nodes) =>
+        `An installation on ${nodes} would erase the disk that ${SELECTOR} finds, and not ${metal.installDisk} (metal.installDisk).`,
+      remedy:
+        'Remove the selector from the patch, and set metal.installDisk to the link of that disk in /dev/disk/by-id.',
+    },
+  ];
+}

@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+import { storedOnly } from '../../../driver/plan/storedOnly';
+
+const said = (role: 'controlplane' | 'worker', ...names: string[]) =>
+  storedOnly([
+    { role, differences: names.map((name) => ({ kind: 'setting', name, effect: 'at once', because: '' })) },
+  ]).map(({ message, advice }) => `${message} ${advice}`);
+
+describe('a setting that Talos stores, and does not bring to an existing object', () => {
+  it('is named with what stays, and how to change that', () => {
+    assert.match(
+      said('controlplane', 'cluster.proxy.extraArgs').join(),
+      /kube-proxy keeps its flags.*edit daemonset kube-proxy/,
+    );
+    assert.match(said('controlplane', 'cluster.coreDNS.disabled').join(), /keeps running.*delete deployment coredns/);
+    assert.match(said('controlplane', 'cluster.inlineManifests').join(), /stay as they are/);
+  });
+
+  it('is not an image, which a rollout applies, nor a setting of a worker', () => {
+    assert.deepEqual([said('controlplane', 'cluster.proxy.image'), said('worker', 'cluster.proxy.mode')], [[], []]);
+  });
+});

@@ -7,7 +7,12 @@ import type { TalosSecrets } from './talosSecrets';
  * nothing.
  */
 export class EtcdBootstrap extends talos.machine.Bootstrap {
-  constructor(name: string, address: string, { clientConfiguration }: TalosSecrets, options: pulumi.CustomResourceOptions) {
+  constructor(
+    name: string,
+    address: string,
+    { clientConfiguration }: TalosSecrets,
+    options: pulumi.CustomResourceOptions,
+  ) {
     super(
       name,
       { node: address, clientConfiguration, timeouts: { create: '10m' } },

@@ -47,7 +47,12 @@ export class MachineConfiguration extends talos.machine.ConfigurationApply {
         // Set all three: if one is missing, the provider fails after it has configured the machine.
         timeouts: { create: `${timeout}s`, update: '5m', delete: '5m' },
       },
-      { ...options, deleteBeforeReplace: true, replaceOnChanges: ['node'], ignoreChanges: ignoredOfConfiguration(node) },
+      {
+        ...options,
+        deleteBeforeReplace: true,
+        replaceOnChanges: ['node'],
+        ignoreChanges: ignoredOfConfiguration(node),
+      },
     );
   }
 }

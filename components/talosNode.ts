@@ -22,15 +22,13 @@ import { forThisRun } from '../config/run/overrides';
 import { permanentSettingsGuard } from './permanentSettings';
 import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
-import { MachineConfiguration, machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
 import {
-  guardedNode,
-  markedTags,
-  nodeDescription,
-  NodeVm,
-  nodeVmArgs,
-  recordedHardware,
-} from './nodeVm';
+  MachineConfiguration,
+  machineConfiguration,
+  schematicOf,
+  type MachineConfigurationArgs,
+} from './machineConfiguration';
+import { guardedNode, markedTags, nodeDescription, NodeVm, nodeVmArgs, recordedHardware } from './nodeVm';
 import type { DataDiskPlan } from '../config/nodes/placement';
 import { ownMachineWait } from './lifecycle/bootWait';
 import { WHILE_OFF } from '../config/planner/vmProperties';

@@ -1,8 +1,9 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ciliumRelease, type CiliumRelease } from './addOns/ciliumRelease';
+import { readSavedText } from './reading/textFile';
 import { savedAccess } from './run/savedAccess';
 import { STACK_KEYS, type StackConfig } from './schema';
 import { pastedToken, PROXMOX_TOKEN } from './values/secretKeys';
@@ -102,5 +103,5 @@ function proxmoxToken(source: pulumi.Config): pulumi.Output<string> {
 
 function savedToken(): string {
   const { token } = savedAccess(pulumi.getRootDirectory(), pulumi.getStack());
-  return existsSync(token) ? readFileSync(token, 'utf8').trim() : '';
+  return existsSync(token) ? readSavedText(token, 'an API token').trim() : '';
 }

@@ -13,7 +13,7 @@ let cached: Pins | undefined;
 
 /** versions.yaml, which pins the versions of all tools and images. */
 function pins(): Pins {
-  cached ??= parse(readFileSync(pinsFile(), 'utf8')) as Pins;
+  cached ??= parse(readFileSync(pinsFile(), 'utf8').replaceAll(/\r\n?/g, '\n')) as Pins;
   return cached;
 }
 

@@ -31,7 +31,12 @@ export function terminalWidth(output: Output = process.stdout): number {
 
 /** Prints text for a person, and ends the line. JSON and other data go to the stream directly. */
 export function say(text: string, output: Output = process.stdout): void {
-  if (text !== '') output.write(wrapped(text.endsWith('\n') ? text : `${text}\n`, terminalWidth(output)));
+  if (text !== '') output.write(wrapped(inert(text.endsWith('\n') ? text : `${text}\n`), terminalWidth(output)));
+}
+
+/** Text from a file or a cluster could otherwise move the cursor, hide or reorder words, or set the clipboard. */
+export function inert(text: string): string {
+  return stripVTControlCharacters(text).replaceAll(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, '');
 }
 
 /** Like `say`, on standard error. */

@@ -21,15 +21,20 @@ export interface RunOptions {
  * @throws Error when it cannot be started (code ENOENT, EACCES) or when `signal` is aborted (name AbortError).
  */
 export function run(program: string, args: readonly string[], options: RunOptions = {}): Promise<Finished> {
-  const { cwd, env, signal, killAfterMs: timeout } = options;
-  const killSignal = timeout === undefined ? 'SIGTERM' : 'SIGKILL';
+  const { cwd, env, signal, killAfterMs } = options;
+  const killSignal = killAfterMs === undefined ? 'SIGTERM' : 'SIGKILL';
   return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], cwd, env, signal, timeout, killSignal });
+    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], cwd, env, signal, killSignal });
+    // The timer of `spawn` would outlive a program that cannot start, and keep this process from ending.
+    const timer = killAfterMs === undefined ? undefined : setTimeout(() => child.kill(killSignal), killAfterMs).unref();
     let stdout = '';
     let stderr = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
     child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
     child.on('error', reject);
-    child.on('close', (code) => resolve({ code: code ?? undefined, stdout, stderr }));
+    child.on('close', (code) => {
+      clearTimeout(timer);
+      resolve({ code: code ?? undefined, stdout, stderr });
+    });
   });
 }

@@ -1,7 +1,7 @@
 import type { ManifestObject } from '@prox-ops/operations/addOns/firstManifest';
 import { notDecrypted, unreadableAt } from '../reading/expand';
 import { readPatchFile } from '../reading/patchFiles';
-import { documentsIn, patchJson } from '../reading/patchText';
+import { kubernetesValues } from '../reading/patchText';
 import type { Problem } from '../problem';
 import { CannotDecrypt, decryptedText, isSopsText } from '../reading/sops';
 import { Unreadable } from '../reading/textFile';
@@ -46,7 +46,7 @@ export function readEntry(
   const found = problemsOfFile(['bootstrap', index, manifest === undefined ? 'values' : 'manifest'], file, () => {
     const stored = readPatchFile(directory, file, 'a file');
     const text = decryptedText(stored, file, directory);
-    const documents = JSON.parse(patchJson(documentsIn(text, 'Kubernetes'))) as unknown[];
+    const documents = kubernetesValues(text);
     if (manifest === undefined) content.values = valuesIn(documents);
     else content.objects = objectsIn(documents);
     content.isEncrypted = isSopsText(stored);

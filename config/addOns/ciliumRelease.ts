@@ -1,11 +1,10 @@
 import { existsSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { parseDocument } from 'yaml';
 import { familyOf } from '../values/ip';
 import { ConfigError, Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { isMapping, valueAt, type Mapping } from '../reading/values';
-import { readOldBooleans, yamlErrorText } from '../reading/yaml';
+import { kubernetesValues } from '../reading/patchText';
 import { keptFile } from '../reading/keptFiles';
 import { readTextFile, Unreadable } from '../reading/textFile';
 
@@ -108,21 +107,16 @@ export function isPath(chart: string): boolean {
 const MOST_MIB = 1;
 
 function readValues(file: string, directory: string): Mapping | Problem {
-  const wrong = (expected: string, found: string): Problem => new Problem(['cilium', 'values'], expected, found);
-  let text: string;
   try {
-    text = readTextFile(keptFile(resolve(directory, file)), 'a readable file', MOST_MIB);
+    const text = readTextFile(keptFile(resolve(directory, file)), 'a readable file', MOST_MIB);
+    const [values, ...others] = kubernetesValues(text);
+    if (others.length > 0) throw new Unreadable('one YAML document', 'several');
+    return isMapping(values) ? values : new Problem(['cilium', 'values'], 'Helm values', `${file} without any`);
   } catch (error) {
     if (!(error instanceof Unreadable)) throw error;
-    return wrong(error.expected, `${file}: ${error.found}`);
+    const { expected, found, sentence } = error;
+    return new Problem(['cilium', 'values'], expected, `${file}: ${found}`, sentence && `${file}: ${sentence}`);
   }
-  const document = parseDocument(text);
-  const [error] = document.errors;
-  // The rest of the message quotes the file.
-  if (error) return wrong('YAML', `${file}: ${yamlErrorText(error).replace(/:?\n[^]*/, '')}`);
-  readOldBooleans(document);
-  const values: unknown = document.toJS();
-  return isMapping(values) ? values : wrong('Helm values', `${file} without any`);
 }
 
 function* missingValues(needed: Needed[], values: Mapping, file: string): Generator<Problem> {

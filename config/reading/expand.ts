@@ -13,8 +13,8 @@ export interface Expanded {
   encryptedFiles: string[];
   /** The encrypted patches that were left out, because this machine lacks sops or the key. */
   undecrypted: Problem[];
-  /** Patch files without settings. They are no problem, because earlier releases accepted them. */
-  empty: Problem[];
+  /** Patch files without settings, and text that does not mean what it shows. They are no problem, because earlier releases accepted them. */
+  doubts: Problem[];
   /** Moves a problem of an expanded patch to the entry that it came from. */
   asWritten: (problem: Problem) => Problem;
 }
@@ -35,7 +35,7 @@ export function patchLists({ talos, nodes }: { talos?: unknown; nodes?: unknown 
 export function expandPatches(stack: Mapping, directory: string | undefined, decrypts = false): Expanded {
   const problems: Problem[] = [];
   const undecrypted: Problem[] = [];
-  const empty: Problem[] = [];
+  const doubts: Problem[] = [];
   const files = new Set<string>();
   const encrypted = new Set<string>();
   const read = (file: string): string => {
@@ -55,9 +55,11 @@ export function expandPatches(stack: Mapping, directory: string | undefined, dec
       if (file !== undefined && isInProject(file)) files.add(file);
       try {
         const content = file === undefined ? entry : read(file);
-        const documents = typeof content === 'string' ? documentsIn(content) : [content];
+        // Nodes may run with this patch already.
+        const warn = (doubt: Unreadable): void => void doubts.push(unreadableAt([...at, index], doubt, file));
+        const documents = typeof content === 'string' ? documentsIn(content, 'Talos', warn) : [content];
         const wasRead = file !== undefined && directory !== undefined && !encrypted.has(file);
-        if (wasRead && documents.length === 0) empty.push(emptyFile([...at, index], file));
+        if (wasRead && documents.length === 0) doubts.push(emptyFile([...at, index], file));
         for (const patch of documents.map(patchFrom)) {
           origins.set([...at, patches.length].join(' '), { index, file });
           patches.push(patch);
@@ -78,7 +80,7 @@ export function expandPatches(stack: Mapping, directory: string | undefined, dec
     const parts = [at.with(3, origin.index), shown(expected), withFile(shown(found), origin.file)] as const;
     return new Problem(...parts, sentence && inFile(shown(sentence), origin.file));
   };
-  return { problems, files: [...files].sort(), encryptedFiles: [...encrypted].sort(), undecrypted, empty, asWritten };
+  return { problems, files: [...files].sort(), encryptedFiles: [...encrypted].sort(), undecrypted, doubts, asWritten };
 }
 
 export function notDecrypted(at: PropertyKey[], { message }: CannotDecrypt): Problem {

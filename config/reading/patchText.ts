@@ -1,8 +1,9 @@
-import { parseAllDocuments, stringify, visit, type ScalarTag } from 'yaml';
+import { stringify, visit, type ScalarTag } from 'yaml';
 import { plainValue } from './plainScalar';
-import { Unreadable } from './textFile';
+import type { Unreadable } from './textFile';
 import { mapping } from './values';
-import { contentOf, hasImpliedType, readOldBooleans, yamlErrorText } from './yaml';
+import { hasImpliedType, readOldBooleans } from './yaml';
+import { valuesOf, yamlDocuments } from './yamlDocuments';
 
 /*
  * Talos reads `0644` or `1.10` as a number or as text, whichever the setting needs. So such a value in the text of a patch
@@ -35,13 +36,15 @@ export function patchJson(patch: unknown): string {
   });
 }
 
-/** The documents in the text of a patch, without empty ones. @throws Unreadable */
-export function documentsIn(text: string, reader: 'Talos' | 'Kubernetes' = 'Talos'): unknown[] {
-  return parseAllDocuments(text.replaceAll(/\r\n?/g, '\n'), { schema: 'core', merge: true })
+/**
+ * The documents in the text of a patch, or of a manifest or of Helm values, without empty ones.
+ * @param doubt gets what does not mean what it shows. Default: that is refused. @throws Unreadable
+ */
+export function documentsIn(text: string, reader: 'Talos' | 'Kubernetes' = 'Talos', doubt = refuse): unknown[] {
+  const { documents, doubts } = yamlDocuments(text);
+  for (const one of doubts) doubt(one);
+  return documents
     .map((document) => {
-      const [error] = document.errors;
-      // The rest of the message repeats text of the patch.
-      if (error) throw new Unreadable('YAML', yamlErrorText(error).replace(/, column [^]*/, ''));
       visit(document, {
         Scalar: (place, node) => {
           if (!hasImpliedType(node)) return;
@@ -52,16 +55,16 @@ export function documentsIn(text: string, reader: 'Talos' | 'Kubernetes' = 'Talo
         },
       });
       if (reader === 'Kubernetes') readOldBooleans(document);
-      try {
-        return contentOf(document);
-      } catch {
-        throw new Unreadable(
-          'aliases and merge keys that can be resolved',
-          'others',
-          'An alias (*) or a merge key (<<) in this YAML cannot be resolved. ' +
-            'Check that its anchor (&) comes first, in the same document.',
-        );
-      }
+      return valuesOf(document);
     })
     .filter((content) => content !== null);
+}
+
+/** The values that Helm or kubectl reads. @throws Unreadable */
+export function kubernetesValues(text: string): unknown[] {
+  return JSON.parse(patchJson(documentsIn(text, 'Kubernetes'))) as unknown[];
+}
+
+function refuse(doubt: Unreadable): void {
+  throw doubt;
 }

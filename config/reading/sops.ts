@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { parseAllDocuments } from 'yaml';
 import { Unreadable } from './textFile';
 import { isMapping, valueAt } from './values';
@@ -75,7 +76,7 @@ function runSops(file: string, directory: string): string {
   const options = { cwd: directory, encoding: 'utf8', timeout: TIMEOUT, maxBuffer: Infinity } as const;
   const { status, stdout, error } = spawnSync('sops', args, { ...options, stdio: ['ignore', 'pipe', 'ignore'] });
   if (status === 0) return stdout;
-  const why = `\`sops --decrypt ${file}\` shows why`;
+  const why = `\`sops --decrypt ${shellWord(file)}\` shows why`;
   const cannot = (reason: string): Error => new CannotDecrypt(`${file} cannot be decrypted, because ${reason}.`);
   if ((error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT')
     throw cannot('the program sops is not on PATH. Install it from https://getsops.io');
@@ -89,7 +90,9 @@ function runSops(file: string, directory: string): string {
 }
 
 function contentsOf(text: string): unknown[] {
-  return parseAllDocuments(text, { logLevel: 'silent' }).map((document) => orUndefined((): unknown => document.toJS()));
+  return parseAllDocuments(text, { logLevel: 'silent', uniqueKeys: false }).map((document) =>
+    orUndefined((): unknown => document.toJS()),
+  );
 }
 
 function valuesIn(text: string): string[] {

@@ -1,7 +1,8 @@
 import { isMap, isPair, isScalar, isSeq, parseDocument, visit } from 'yaml';
-import type { Document, LineCounter, Pair, Scalar, YAMLError } from 'yaml';
+import type { Document, LineCounter, Pair, Scalar } from 'yaml';
 import { plainValue, type Plain } from './plainScalar';
 import { wordAmong } from './typed';
+import { CAREFUL, noteDuplicateKeys, yamlErrorText } from './yamlProblems';
 
 /** A value without quotes whose text is lost when it is read: `020`, `1.10`, a date. */
 export interface Respelled {
@@ -15,7 +16,13 @@ export interface Respelled {
 
 /** Parses YAML as Pulumi does. Never print the document: change the text with `withValue`. */
 export function readYaml(text: string, lineCounter?: LineCounter): { document: Document; respelled: Respelled[] } {
-  const document = parseDocument(text, { schema: 'core', merge: true, ...(lineCounter && { lineCounter }) });
+  const document = parseDocument(text, {
+    ...CAREFUL,
+    schema: 'core',
+    merge: true,
+    ...(lineCounter && { lineCounter }),
+  });
+  noteDuplicateKeys(document);
   const isEmptyRest = (offset: number): boolean =>
     text
       .slice(offset)
@@ -64,11 +71,6 @@ export function readOldBooleans(document: Document): void {
   });
 }
 
-/** The parser's own message for a full stack does not name the cause. */
-export function yamlErrorText({ code, message }: Pick<YAMLError, 'code' | 'message'>): string {
-  return code === 'RESOURCE_EXHAUSTION' ? 'It is nested too deeply' : message;
-}
-
 function pathOf(nodes: unknown[]): string[] {
   return nodes.flatMap((node, index) => {
     if (isSeq(node)) return [String(node.items.indexOf(nodes[index + 1]))];
@@ -87,14 +89,23 @@ export function pairOf(node: unknown, key: string): Pair | undefined {
   return pairs.find((pair) => keyOf(pair) === typed);
 }
 
+/** Twice what the API of Talos accepts. */
+const MOST_CHARACTERS = 64 * 2 ** 20;
+
 /** The values, with a copy for each alias. @throws Error for aliases and merge keys that cannot be resolved. */
 export function contentOf(document: Document): unknown {
-  return JSON.parse(JSON.stringify(document.toJS({ maxAliasCount: 1000 })));
+  let size = 0;
+  const counted = (_: string, value: unknown): unknown => {
+    size += typeof value === 'string' ? value.length : 1;
+    if (size > MOST_CHARACTERS) throw new RangeError('The aliases expand to too much data.');
+    return value;
+  };
+  return JSON.parse(JSON.stringify(document.toJS({ maxAliasCount: 1000 }), counted));
 }
 
 /** The values that Pulumi reads from a text. @throws Error if it is not YAML. */
 export function yamlValue(text: string): unknown {
   const { document } = readYaml(text);
-  if (document.errors[0]) throw document.errors[0];
+  if (document.errors[0]) throw new Error(yamlErrorText(document.errors[0]));
   return contentOf(document);
 }

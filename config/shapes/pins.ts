@@ -1,7 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseDocument } from 'yaml';
 import { z } from 'zod';
+import { readSavedText, Unreadable } from '../reading/textFile';
+import { firstValues } from '../reading/yamlDocuments';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { form, version } from './scalars';
 import { valueAt } from '../reading/values';
@@ -60,7 +61,10 @@ let cached: Pins | undefined;
 /** The pinned versions. @throws PinsError with all problems of the file. */
 export function pins(): Pins {
   const file = pinsFile();
-  cached ??= parsePins(readFileSync(file, 'utf8'), file);
+  cached ??= parsePins(
+    orPinsError(file, () => readSavedText(file, 'a file')),
+    file,
+  );
   return cached;
 }
 
@@ -82,14 +86,19 @@ export function pinnedChart(chart: string): { chart: string; version: string } {
 
 /** @throws PinsError with all problems of the text. */
 export function parsePins(text: string, file: string): Pins {
-  const document = parseDocument(text);
-  const syntax = document.errors.map(({ message }) => message);
-  if (syntax.length > 0) throw new PinsError(file, syntax);
-  const raw: unknown = document.toJS();
+  const raw = orPinsError(file, () => firstValues(text));
   const { success, data, error } = shape.safeParse(raw);
   if (success) return data;
   const wrong = error.issues.flatMap((issue) => problems(issue, raw));
   throw new PinsError(file, wrong);
+}
+
+function orPinsError<T>(file: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof Unreadable ? new PinsError(file, [error.message]) : error;
+  }
 }
 
 function problems(issue: z.core.$ZodIssue, raw: unknown): string[] {

@@ -1,10 +1,11 @@
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { readSavedBytes, savedTextOf, Unreadable } from '../../config/reading/textFile';
 import { pastedToken } from '../../config/values/secretKeys';
-import { warn, wrapped } from '../../tools/print';
-import { CommandError, ExitCode } from '../run/exit';
+import { inert, warn, wrapped } from '../../tools/print';
+import { CommandError, ExitCode, orFail } from '../run/exit';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../run/outOfGit';
 import { secrets } from '../run/secretFilter';
 
@@ -53,7 +54,7 @@ export async function answerTo(
   { default: proposed, hidden = false }: { default?: string; hidden?: boolean } = {},
 ): Promise<string | undefined> {
   if (!process.stdin.isTTY) return proposed;
-  process.stdout.write(`${wrapped(`${question}${proposed === undefined ? '' : ` [${proposed}]`}:`)} `);
+  process.stdout.write(`${wrapped(inert(`${question}${proposed === undefined ? '' : ` [${proposed}]`}:`))} `);
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input: process.stdin, output: hidden ? silent : process.stdout, terminal: hidden });
   const answer = await answerOf(lines, '');
@@ -66,17 +67,34 @@ export async function answerTo(
  * @throws CommandError without one.
  */
 export function secretFrom(file: string, option: string): string {
-  let found = 'an empty file';
-  try {
-    const secret = pastedToken(readFileSync(file === '-' ? '/dev/stdin' : file, 'utf8').trim());
-    secrets.addToken(secret);
-    if (secret !== '') {
-      if (file === '-') keepRedirectionOutOfGit(0);
-      else keepOutOfGit(file);
-      return secret;
-    }
-  } catch (error) {
-    found = `one that cannot be read (${(error as Error).message})`;
-  }
-  throw new CommandError(`${option}: expected a file with a secret, found ${found}.`);
+  return secretIn(bytesOfSecret(file, option), option);
+}
+
+/** The passphrase of an archive, and what 0.7 and earlier have made of the same file. @throws CommandError without one. */
+export function passphrasesFrom(file: string, option: string): string[] {
+  const bytes = bytesOfSecret(file, option);
+  const earlier = pastedToken(bytes.toString().trim());
+  secrets.add(earlier);
+  return [
+    ...new Set([
+      earlier === '' ? secretIn(bytes, option) : earlier,
+      orUndefined(() => secretIn(bytes, option)) ?? earlier,
+    ]),
+  ];
+}
+
+const SECRET = 'a file with a secret';
+
+function bytesOfSecret(file: string, option: string): Buffer {
+  const bytes = orFail(Unreadable, () => readSavedBytes(file === '-' ? '/dev/stdin' : file, SECRET), `${option}: `);
+  if (file === '-') keepRedirectionOutOfGit(0);
+  else keepOutOfGit(file);
+  return bytes;
+}
+
+function secretIn(bytes: Buffer, option: string): string {
+  const secret = pastedToken(orFail(Unreadable, () => savedTextOf(bytes, SECRET), `${option}: `).trim());
+  secrets.addToken(secret);
+  if (secret !== '') return secret;
+  throw new CommandError(`${option}: expected ${SECRET}, found an empty file.`);
 }

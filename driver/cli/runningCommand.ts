@@ -1,5 +1,5 @@
 import type { RunningCommand } from '@prox-ops/operations/runtime/runContext';
-import { shellWord } from '../run/shellWord';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 
 type Value = string | number | boolean | string[] | undefined;
 

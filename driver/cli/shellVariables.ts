@@ -1,4 +1,5 @@
 import { delimiter } from 'node:path';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { SHELL_STACK } from '../engine/savedAccess';
 
 /** None has a secret. The program reads the token from its file. */
@@ -32,12 +33,8 @@ export function shellChanges(before: NodeJS.ProcessEnv, after: NodeJS.ProcessEnv
 /** For `eval` in a POSIX shell. */
 export function exportLines({ variables, path }: ShellChanges): string {
   const lines = Object.entries(variables).map(([name, value]) =>
-    value === null ? `unset ${name}` : `export ${name}=${quoted(value)}`,
+    value === null ? `unset ${name}` : `export ${name}=${shellWord(value)}`,
   );
-  if (path.length > 0) lines.push(`export PATH=${quoted(path.join(delimiter))}"${delimiter}$PATH"`);
+  if (path.length > 0) lines.push(`export PATH=${shellWord(path.join(delimiter))}"${delimiter}$PATH"`);
   return lines.join('\n');
-}
-
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
 }

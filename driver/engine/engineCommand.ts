@@ -67,10 +67,15 @@ export interface CliPlace {
 let ownCli: Promise<PulumiCommand> | undefined;
 
 /** A call that the Automation API lacks, with the same errors. Pass secrets only in `input`. @returns what it has printed. */
-export async function callPulumi({ directory, environment }: CliPlace, args: string[], input?: string): Promise<string> {
+export async function callPulumi(
+  { directory, environment }: CliPlace,
+  args: string[],
+  input?: string,
+): Promise<string> {
   const { command } = await (ownCli ??= pulumiCli());
   const variables = { PULUMI_SKIP_UPDATE_CHECK: 'true', ...environment };
-  return (await runOf(command, READ_TIMEOUT)(args, directory, variables, undefined, undefined, undefined, input)).stdout;
+  return (await runOf(command, READ_TIMEOUT)(args, directory, variables, undefined, undefined, undefined, input))
+    .stdout;
 }
 
 let tagWrites: Promise<unknown> = Promise.resolve();

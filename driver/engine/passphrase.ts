@@ -2,6 +2,7 @@ import { createCipheriv, createDecipheriv, pbkdf2, randomBytes } from 'node:cryp
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { utf8Text } from '../../config/reading/textFile';
 
 /** Decrypts a secret of a state or of a stack file. @throws Error if it was changed or encrypted with another key. */
 export type Decrypt = (ciphertext: string) => string;
@@ -68,7 +69,9 @@ export async function passphraseIn(environment: NodeJS.ProcessEnv, directory: st
   const { PULUMI_CONFIG_PASSPHRASE: phrase, PULUMI_CONFIG_PASSPHRASE_FILE: file = '' } = environment;
   if (phrase !== undefined) return phrase;
   if (file === '') return undefined;
-  return (await readFile(resolve(directory, file), 'utf8')).trim();
+  // As in Go, a byte order mark is no space. So it is part of the passphrase.
+  const text = utf8Text(await readFile(resolve(directory, file)), `the passphrase of the state (${file})`);
+  return text.replaceAll(/^\p{White_Space}+|\p{White_Space}+$/gu, '');
 }
 
 function decrypted(ciphertext: string, key: Buffer): string {

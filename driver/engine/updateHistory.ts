@@ -1,4 +1,6 @@
 import { basename } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import zlib from 'node:zlib';
 import { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { projectName, requireBackend } from './backend';
@@ -48,13 +50,21 @@ export async function updatesAfter(project: Project, after = ''): Promise<PastUp
   if (!history) return (await fromCli(project)).filter(({ id }) => id > after);
   const { files } = history;
   const all = await files.list(history.path);
-  const paths = all.filter((path) => path.endsWith('.history.json') && basename(path) > after).sort();
+  const paths = all.filter((path) => /\.history\.json(\.gz|\.zst)?$/.test(path) && basename(path) > after).sort();
   const updates = paths.slice(-UPDATES_READ).map(async (path): Promise<PastUpdate[]> => {
-    const text = await files.read(path);
+    const text = await textOf(files, path);
     const update = orUndefined(() => shape.parse(JSON.parse(text ?? '')));
     return update ? [{ ...update, id: basename(path), isDirect: isDirect(update) }] : [];
   });
   return (await Promise.all(updates)).flat();
+}
+
+/** Pulumi compresses its files if it is asked to. Node reads zstd since 22.15. */
+async function textOf(files: BackendFiles, path: string): Promise<string | undefined> {
+  if (path.endsWith('.json')) return files.read(path);
+  const { gunzipSync, zstdDecompressSync } = zlib as typeof zlib & { zstdDecompressSync?: typeof zlib.gunzipSync };
+  const bytes = await buffer(files.readStream(path));
+  return orUndefined(() => (path.endsWith('.gz') ? gunzipSync : zstdDecompressSync)?.(bytes).toString());
 }
 
 /** Without a message, Pulumi takes the title of the last commit. */

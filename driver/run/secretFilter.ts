@@ -37,7 +37,7 @@ export class SecretFilter {
    * Registers the keys, tokens and passwords of a kubeconfig or talosconfig, but not its certificates and addresses.
    */
   addDocument(yaml: string): void {
-    for (const value of secretValues(parse(yaml))) this.add(value);
+    for (const value of secretValues(parse(yaml, { logLevel: 'error', prettyErrors: false }))) this.add(value);
   }
 
   /** Registers a value. Of a file or manifest only what may be a key, because its other words occur in messages. */

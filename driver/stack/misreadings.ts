@@ -4,15 +4,10 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { Problem } from '../../config/problem';
 import { valueAt } from '../../config/reading/values';
 import type { Respelled } from '../../config/reading/yaml';
+import { SPACES } from '../../config/reading/yamlProblems';
 
 /** What is wrong at a position in the text. */
 type TextProblem = Mismatch & { offset: number };
-
-const SPACES = {
-  expected: 'ordinary spaces',
-  found: 'a non-breaking one. Type the spaces of this line again',
-  message: 'This line has a non-breaking space, which YAML reads as text. Type its spaces again.',
-};
 
 /** Causes that the message of a YAML reader misses. */
 const CAUSES: (Mismatch & { pattern: RegExp; onlyIfBroken?: true })[] = [

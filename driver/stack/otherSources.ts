@@ -40,7 +40,13 @@ export function refuseMergedSettings(stackFile: string, merged: ConfigMap): void
   const further = sections().flatMap((key) => {
     const text = merged[key]?.value;
     if (!(key in merged)) return [];
-    return key in own ? lacking(own[key], orUndefined((): unknown => JSON.parse(text ?? '')), key) : key;
+    return key in own
+      ? lacking(
+          own[key],
+          orUndefined((): unknown => JSON.parse(text ?? '')),
+          key,
+        )
+      : key;
   });
   refuse(stackFile, 'An ESC environment', further);
 }

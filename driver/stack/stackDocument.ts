@@ -5,7 +5,8 @@ import { ciliumFileProblems } from '../../config/addOns/ciliumRelease';
 import { meantKey, unknownKeyAt } from '../../config/rules/issues';
 import { Problem } from '../../config/problem';
 import { mapping } from '../../config/reading/values';
-import { contentOf, pairOf, readYaml, yamlErrorText } from '../../config/reading/yaml';
+import { contentOf, pairOf, readYaml } from '../../config/reading/yaml';
+import { LOST_VALUE, misreadingsIn, yamlErrorText } from '../../config/reading/yamlProblems';
 import type { StackConfig } from '../../config/schema';
 import { SECRET_KEYS } from '../../config/values/secretKeys';
 import { withoutSecret } from '../../config/values/secretShapes';
@@ -63,7 +64,7 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
   const content = resolved(document, lines);
   if ('problem' in content) return { ...unread, problems: [...syntax, content.problem] };
   const inspected = contentProblems(content.value, directory, runsSops);
-  const { config, problems, files, encryptedFiles, undecrypted, empty, asWritten } = inspected;
+  const { config, problems, files, encryptedFiles, undecrypted, doubts, asWritten } = inspected;
   const inConfig = (problem: Problem): FileProblem => placed(fromTop(problem));
   const disputed = disputedValues(respelled);
   const located = [...problems.map((problem) => withCause(problem, disputed)), ...changedTexts(respelled, config)];
@@ -73,7 +74,7 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
     problems: [...syntax, ...lostNegations(document, lines), ...located.map(placed)].sort(
       (left, right) => (left.line ?? 0) - (right.line ?? 0),
     ),
-    warnings: [...disputed.map(placed), ...empty.map(inConfig)],
+    warnings: [...disputed.map(placed), ...lostValues(document, lines), ...doubts.map(inConfig)],
     patchFiles: files,
     encryptedFiles,
     undecrypted: undecrypted.map(inConfig),
@@ -89,7 +90,7 @@ function resolved(document: Document, lines: LineCounter): { value: unknown } | 
     const missing = aliasesOf(document).find((alias) => alias.resolve(document) === undefined);
     const [offset = 0] = (missing ?? aliasesOf(document)[0])?.range ?? [];
     const other = /Merge/.test(String(error)) ? '<< without a mapping' : 'aliases that expand to too much data';
-    const found = missing ? `no anchor before *${missing.source}` : other;
+    const found = missing ? 'one without an anchor before it. If a text starts with *, put it in quotes' : other;
     const expected = 'aliases that can be resolved';
     return { problem: { line: lines.linePos(offset).line, path: '', expected, found } };
   }
@@ -112,6 +113,13 @@ function lostNegations(document: Document, lines: LineCounter): FileProblem[] {
   );
 }
 
+/** A non-breaking space makes an unknown key, which has its own problem. */
+function lostValues(document: Document, lines: LineCounter): FileProblem[] {
+  return misreadingsIn(document)
+    .filter(({ message }) => message === LOST_VALUE.message)
+    .map(({ offset }) => ({ line: lines.linePos(offset).line, path: '', ...LOST_VALUE }));
+}
+
 function aliasesOf(document: Document): Alias[] {
   const found: Alias[] = [];
   visit(document, { Alias: (_, alias) => void found.push(alias) });
@@ -130,10 +138,9 @@ function syntaxProblems(document: Document, text: string, lines: LineCounter): F
   const broken = document.errors.find(({ code }) => code !== 'DUPLICATE_KEY');
   const tab = document.errors.find(({ code }) => code === 'TAB_AS_INDENT');
   const shown = tab ? [tab] : document.errors.filter((error) => error === broken || error.code === 'DUPLICATE_KEY');
-  return shown.map(({ code, message: reason, pos }) => {
+  return shown.map(({ code, pos }) => {
     const line = lines.linePos(pos[0]).line;
-    // The rest of the message repeats text of the file.
-    const description = withoutSecret(yamlErrorText({ code, message: reason }).replace(/ at line [^]*/, ''));
+    const description = yamlErrorText({ code });
     if (code !== 'DUPLICATE_KEY')
       return {
         line,

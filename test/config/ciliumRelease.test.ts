@@ -28,7 +28,7 @@ describe('config: the files of the first Cilium', () => {
   it('reports one problem for a missing, invalid or empty file', () => {
     const at = 'cilium.values: expected';
     assert.deepEqual(problemsWith(undefined), [`${at} a readable file, found cilium.yaml: no such file`]);
-    assert.match(problemsWith('a: [1').join(), /^cilium\.values: expected YAML, found cilium\.yaml: /);
+    assert.match(problemsWith('a: [1').join(), /^cilium\.values: cilium\.yaml: This is not valid YAML at line 1/);
     assert.deepEqual(problemsWith('# nothing'), [`${at} Helm values, found cilium.yaml without any`]);
   });
 

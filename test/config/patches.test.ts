@@ -59,7 +59,7 @@ describe('config/patches', () => {
     symlinkSync(join(folder({ 'a.yaml': TWO }), 'a.yaml'), join(directory, 'link.yaml'));
     for (const [entry, message] of [
       ['"@no.yaml"', /expected a patch file, found no such file \(no.yaml\)/],
-      ['tab.yaml', /expected YAML, found Tabs .* line 2 \(tab.yaml\)/],
+      ['tab.yaml', /tab.yaml: This is not valid YAML at line 2: Tabs/],
       ['key.yaml', /key.yaml: .* age key/],
       ['../a.yaml', /outside the folder/],
       ['link.yaml', /outside the folder/],

@@ -14,7 +14,8 @@ export const REFUSALS: Record<string, string> = {
     'line 22, prox-ops:nodes.work-1.address: expected an address in 10.0.0.0/24, found 10.0.1.2',
   'address-twice':
     'line 22, prox-ops:nodes.work-1.address: 10.0.0.1 is already used by ctrl-1. Each address may be used only once.',
-  'alias-without-anchor': 'line 6: expected aliases that can be resolved, found no anchor before *pve',
+  'alias-without-anchor':
+    'line 6: expected aliases that can be resolved, found one without an anchor before it. If a text starts with *, put it in quotes',
   'bridge-missing-on-host':
     'line 23, prox-ops:nodes.work-1.host: work-1 cannot be created, because thor has no bridge vmbr0 (proxmox.bridge). Set bridge of this host in proxmox.hosts to one that it has: vmbr1.',
   'bridge-unknown': 'line 9, prox-ops:proxmox.bridge: expected a bridge that a host has (vmbr0), found vmbr9',
@@ -145,7 +146,7 @@ export const REFUSALS: Record<string, string> = {
     'line 22, prox-ops:nodes.work-1.release: work-1 is held on the slot b, which has no release. Add releases.b, or remove this key.',
   'non-breaking-space': 'line 4: This line has a non-breaking space, which YAML reads as text. Type its spaces again.',
   'not-yaml':
-    'line 14: This is not valid YAML: Flow map in block collection must be sufficiently indented and end with a }.',
+    'line 14: This is not valid YAML: The indentation does not fit the lines before, or a bracket is not closed.',
   'number-too-small':
     'line 19, prox-ops:roles.worker.memory: expected a whole number of at least 2048 (MiB, or with a unit like 8GiB), found 1024',
   'pci-not-on-host': 'line 22, prox-ops:nodes.work-1.pci.0: expected a PCI mapping of odin (odin-gpu), found thor-gpu',

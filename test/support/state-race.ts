@@ -16,7 +16,7 @@ const PASSWORD = 'hunter2-of-the-state';
 
 /** Changes a stack's state while another run waits to change it as well, and asserts that both changes are kept. */
 export async function assertBothChangesKept(stack: Stack, project: string): Promise<void> {
-  const store = await lockStore(stack);
+  const store = (await lockStore(stack)) ?? assert.fail('expected a folder or a bucket');
   const file = `.pulumi/stacks/${project}/${stack.name}.json`;
   const type = 'pulumi:pulumi:Stack';
   const resource = {

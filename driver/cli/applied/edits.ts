@@ -78,7 +78,10 @@ export async function readApplied(project: Project, seen: Seen | undefined, own:
   // Releases up to 0.6.0 wrote no note.
   const first = noted ? undefined : (updates.findLast(({ isDirect }) => !isDirect) ?? updates[0]);
   const others = seen?.files ?? { [PROGRAM]: own[PROGRAM] ?? '' };
-  let applied = noted ?? { files: first ? withConfig({ ...ofHidden(own, first), ...others }, first) : (seen?.files ?? own), edits: {} };
+  let applied = noted ?? {
+    files: first ? withConfig({ ...ofHidden(own, first), ...others }, first) : (seen?.files ?? own),
+    edits: {},
+  };
   for (const update of updates) {
     const { id, isDirect, startTime, environment } = update;
     const origin = { by: 'A direct `pulumi up`', at: startTime * 1000, commit: environment?.['git.head'] };

@@ -1,10 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { valueAt } from '../../../config/reading/values';
+import { stringify } from 'yaml';
+import { mapping, valueAt } from '../../../config/reading/values';
 import { warn, sayResult } from '../../../tools/print';
 import { adopt } from '../../features/adopt/adopt';
 import { text } from '../../features/adopt/liveCluster';
@@ -20,6 +21,7 @@ import { saveAccess } from '../../features/init/save';
 import { projectDirectory, scaffold } from '../../features/init/scaffold';
 import { Blocked, CommandError } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
+import { savedYaml } from '../../stack/savedFile';
 import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
 
@@ -115,11 +117,11 @@ function proxmoxAccess(project: Project, options: AdoptCommandOptions): ReturnTy
 
 function talosAccess(options: AdoptCommandOptions): { talosconfig: string; controlPlane: string } {
   const file = options.talosconfig ?? process.env.TALOSCONFIG ?? join(homedir(), '.talos', 'config');
-  const config = valuesIn(file);
+  const config = existsSync(file) ? mapping(savedYaml(file, 'a talosconfig').values) : {};
   const controlPlane = text(valueAt(config, ['contexts', String(config['context']), 'endpoints', 0]));
   if (controlPlane !== undefined) {
     keepOutOfGit(file);
-    return { talosconfig: readFileSync(file, 'utf8'), controlPlane };
+    return { talosconfig: stringify(config, { lineWidth: 0 }), controlPlane };
   }
   throw new CommandError(
     existsSync(file)

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { parseDocument, type Document } from 'yaml';
@@ -6,8 +6,9 @@ import { say } from '../../../tools/print';
 import { openStack } from '../../engine/project';
 import { validCredentials } from '../../features/secrets/renewal';
 import { Blocked, CommandError } from '../../run/exit';
-import { shellWord } from '../../run/shellWord';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../../run/outOfGit';
+import { savedText } from '../../stack/savedFile';
 import { KUBECONFIG, merged, TALOSCONFIG, type ClientConfig } from '../../features/secrets/clientConfig';
 import { writeAtomically } from '../../show/report/files';
 import { projectFrom, type CommonOptions } from './options';
@@ -52,7 +53,7 @@ export function save(
     throw new Blocked(
       `${file} already exists. It was not changed. Add --merge to keep its other clusters, or --overwrite to replace it.`,
     );
-  const text = exists && merge ? readFileSync(file, 'utf8') : '';
+  const text = exists && merge ? savedText(file, `a ${kind.output}`) : '';
   const result = merged(kind, text, own, { file, overwrite });
   keepOutOfGit(file);
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });

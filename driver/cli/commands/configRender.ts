@@ -2,6 +2,7 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import { named } from '@prox-ops/operations/runtime/words';
 import { foundNode } from '../../../config/nodes/adopted';
 import { warn } from '../../../tools/print';
+import { namedBackend } from '../../engine/backend';
 import { readableStack } from '../../engine/project';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { readState, StackState } from '../../engine/state';
@@ -20,13 +21,16 @@ import { type CommonOptions, projectFrom } from './options';
 export async function configRenderCommand(name: string, options: CommonOptions): Promise<void> {
   const project = projectFrom(options);
   const stack = readableStack(project);
-  await previewRollbacks(project, stack);
+  // A stack file that was only copied here has no state yet.
+  const hasState = namedBackend(project.directory) !== undefined;
+  if (hasState) await previewRollbacks(project, stack);
   const config = await stackConfig(stack);
   const names = Object.keys(config.nodes);
   if (!names.includes(name))
     throw new CommandError(`The stack file has no node ${name}. Its nodes are ${named(names, Infinity)}.`);
+  const unbuilt = new StackState({ version: 3, deployment: {} });
   const [state, plaintexts] = await Promise.all([
-    readState(stack).catch(onError([NoState], () => new StackState({ version: 3, deployment: {} }))),
+    hasState ? readState(stack).catch(onError([NoState], () => unbuilt)) : unbuilt,
     nestedSecrets(stack),
     provideTalosctl(),
   ]);

@@ -9,7 +9,7 @@ import { keychainStep } from '../../features/init/keychain';
 import { backendFor, hasSettings, saveStack } from '../../features/init/save';
 import { addCiliumValues, projectDirectory, scaffold } from '../../features/init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
-import { shellWord } from '../../run/shellWord';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { setSecret } from '../../engine/stackSecrets';
 import { stackText } from '../../show/stackCheck';
 import { answerTo, secretFrom } from '../ask';
@@ -26,7 +26,16 @@ export interface InitCommandOptions extends Omit<Answers, 'token'> {
 
 /** `prox-ops init`: describes a new cluster in a stack file. Changes nothing in Proxmox. */
 export async function initCommand(options: InitCommandOptions): Promise<ExitCode> {
-  const { cwd, stack, tokenFile, repositoryToken, projectOnly = false, useLogin = false, yes = false, ...answers } = options;
+  const {
+    cwd,
+    stack,
+    tokenFile,
+    repositoryToken,
+    projectOnly = false,
+    useLogin = false,
+    yes = false,
+    ...answers
+  } = options;
   const directory = projectDirectory(cwd ?? process.cwd());
   if (projectOnly) return onlyProject(directory);
   const project = projectIn(directory, stack ?? (process.env.PULUMI_STACK || 'home'));

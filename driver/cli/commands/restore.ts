@@ -11,9 +11,9 @@ import { projectDirectory } from '../../features/init/scaffold';
 import { shortName } from '../../engine/stackName';
 import { Blocked, ExitCode } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
-import { shellWord } from '../../run/shellWord';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { readIdentities } from '../../features/secrets/copy';
-import { answerTo, secretFrom } from '../ask';
+import { answerTo, passphrasesFrom } from '../ask';
 import type { CommonOptions } from './options';
 
 export interface RestoreOptions extends CommonOptions {
@@ -60,9 +60,9 @@ async function keyFor(address: string, hasPassphrase: boolean, options: RestoreO
     new Blocked(`${address} is encrypted ${kind}. Nothing was written. Pass ${option} FILE to open it.`);
   if (!hasPassphrase) {
     if (identity === undefined) throw missing('for an age key', '--identity');
-    return { identities: await readIdentities(identity) };
+    return { identities: readIdentities(identity) };
   }
-  if (passphraseFile !== undefined) return { passphrase: secretFrom(passphraseFile, '--passphrase-file') };
+  if (passphraseFile !== undefined) return { passphrase: passphrasesFrom(passphraseFile, '--passphrase-file') };
   const passphrase = await answerTo('Passphrase of the archive', { hidden: true });
   if (passphrase === undefined) throw missing('with a passphrase', '--passphrase-file');
   return { passphrase };

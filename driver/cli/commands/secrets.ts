@@ -87,7 +87,7 @@ export async function requireSecrets(stack: Stack): Promise<HeldSecrets> {
 }
 
 export async function copyFrom(file: string, { identity }: ImportOptions): Promise<SecretsBundle> {
-  return readCopy(resolve(file), identity === undefined ? [] : await readIdentities(identity));
+  return readCopy(resolve(file), identity === undefined ? [] : readIdentities(identity));
 }
 
 export function agesText(held: HeldSecrets, ages: SecretAge[]): string {

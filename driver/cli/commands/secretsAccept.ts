@@ -61,21 +61,21 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
 }
 
 function adviseAfter(names: string[], importSecrets: string | undefined, log: RunLog): void {
-    log.notice('secrets', notRevoked(names));
-    log.notice('secrets', `Update your copies: ${proxOps('kubeconfig --merge')} && ${proxOps('talosconfig --merge')}`);
-    // A restart of only the pods is not enough: kube-proxy 1.33 keeps the rules that its predecessor has emptied.
-    if (names.includes('Kubernetes'))
-      log.notice(
-        'secrets',
-        `Running pods still trust the old authority, so Services and DNS may fail. Reboot each node, workers first: ${proxOps('reboot NODE')}`,
-      );
+  log.notice('secrets', notRevoked(names));
+  log.notice('secrets', `Update your copies: ${proxOps('kubeconfig --merge')} && ${proxOps('talosconfig --merge')}`);
+  // A restart of only the pods is not enough: kube-proxy 1.33 keeps the rules that its predecessor has emptied.
+  if (names.includes('Kubernetes'))
     log.notice(
-      'backup',
-      `Earlier archives and exported secrets have the old keys. Save a new one now: ${proxOps('backup FILE')}`,
+      'secrets',
+      `Running pods still trust the old authority, so Services and DNS may fail. Reboot each node, workers first: ${proxOps('reboot NODE')}`,
     );
-    if (importSecrets !== undefined)
-      log.notice(
-        'secrets',
-        `${importSecrets} has the old keys, too. To get its successor: ${proxOps('secrets export FILE')}`,
-      );
+  log.notice(
+    'backup',
+    `Earlier archives and exported secrets have the old keys. Save a new one now: ${proxOps('backup FILE')}`,
+  );
+  if (importSecrets !== undefined)
+    log.notice(
+      'secrets',
+      `${importSecrets} has the old keys, too. To get its successor: ${proxOps('secrets export FILE')}`,
+    );
 }

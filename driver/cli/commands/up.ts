@@ -14,7 +14,7 @@ import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { doing } from '../../run/activity';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { shellWord } from '../../run/shellWord';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { digestOf, isUpToDate, noteFullUpdate, prepareSkip } from '../../rollout/common/lastUpdate';
 import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';

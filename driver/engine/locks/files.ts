@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { StateLocation } from './location';
@@ -10,6 +11,8 @@ export interface BackendFiles {
   list(folder: string): Promise<string[]>;
   /** @returns undefined when the file does not exist. */
   read(path: string): Promise<string | undefined>;
+  /** For a compressed file. @throws Error when it does not exist. */
+  readStream(path: string): AsyncIterable<Uint8Array>;
   /** Replaces the whole file at once: no reader sees a part of it. */
   write(path: string, content: string | Buffer): Promise<void>;
   remove(path: string): Promise<void>;
@@ -29,6 +32,10 @@ class LocalFiles implements BackendFiles {
 
   async read(path: string): Promise<string | undefined> {
     return readFile(join(this.root, path), 'utf8').catch(unlessMissing<string>);
+  }
+
+  readStream(path: string): AsyncIterable<Uint8Array> {
+    return createReadStream(join(this.root, path));
   }
 
   async write(path: string, content: string | Buffer): Promise<void> {

@@ -56,8 +56,18 @@ async function locksInError(place: CliPlace, name: string): Promise<StackLock[]>
   const error = await callPulumi(place, ['stack', 'rename', name, '--stack', name]).catch((found: unknown) => found);
   if (error instanceof StackAlreadyExistsError) return [];
   const locks = [...(error instanceof ConcurrentUpdateError ? error.message : '').matchAll(LOCK_IN_ERROR)].map(
-    ([, id = '', user = '', host = '', pid, since = '']) => ({ id, user, host, pid: Number(pid), since: new Date(since) }),
+    ([, id = '', user = '', host = '', pid, since = '']) => ({
+      id,
+      user,
+      host,
+      pid: Number(pid),
+      since: new Date(since),
+    }),
   );
   if (locks.length > 0) return [...new Map(locks.map((lock) => [lock.id, lock])).values()];
-  throw unreadableState(name, error instanceof Error ? error : new Error('Pulumi has named no lock.'), ExitCode.blocked);
+  throw unreadableState(
+    name,
+    error instanceof Error ? error : new Error('Pulumi has named no lock.'),
+    ExitCode.blocked,
+  );
 }

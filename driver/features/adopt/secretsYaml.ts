@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
-import { parse } from 'yaml';
-import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { stringify } from 'yaml';
+import { readSavedText, Unreadable } from '../../../config/reading/textFile';
+import { firstValues } from '../../../config/reading/yamlDocuments';
 import { named } from '@prox-ops/operations/runtime/words';
 import { mainDocument } from '../../plan/machines/documents';
 import { decryptedFile } from '../../stack/encryptedFiles';
@@ -31,17 +31,19 @@ export async function readSecrets(
   const controlPlane = nodes.find(({ role }) => role === 'controlplane');
   if (!controlPlane) return '';
   if (file === undefined) return talos.secretsOf(controlPlane.configuration);
-  const stored = await readFile(file, 'utf8').catch((error: Error) => {
+  try {
+    const text = decryptedFile(readSavedText(file, 'a secrets.yaml'), file);
+    const secrets = firstValues(text);
+    checkSecrets(secrets, controlPlane, findings);
+    return stringify(secrets, { lineWidth: 0 });
+  } catch (error) {
+    if (!(error instanceof Unreadable)) throw error;
     findings.problem(`The file of --secrets cannot be read: ${error.message}`);
     return '';
-  });
-  const text = decryptedFile(stored, file);
-  if (text !== '') checkSecrets(text, controlPlane, findings);
-  return text;
+  }
 }
 
-function checkSecrets(content: string, controlPlane: LiveNode, findings: Findings): void {
-  const secrets = orUndefined((): unknown => parse(content));
+function checkSecrets(secrets: unknown, controlPlane: LiveNode, findings: Findings): void {
   const main = mainDocument(controlPlane.documents);
   const differing = SAME.filter(([mine, theirs]) => at(secrets, ...mine.split('.')) !== at(main, ...theirs.split('.')));
   const wrong = differing.map(([mine]) => mine);

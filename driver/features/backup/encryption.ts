@@ -10,7 +10,7 @@ import { Blocked, CommandError, messageOf } from '../../run/exit';
 import type { Bytes } from './archive';
 
 export type EncryptionKey = { recipients: string[] } | { passphrase: string };
-export type DecryptionKey = { identities: string[] } | { passphrase: string };
+export type DecryptionKey = { identities: string[] } | { passphrase: string | string[] };
 
 type Chunks = ReadableStream<Uint8Array>;
 
@@ -65,7 +65,7 @@ export function needsPassphrase(start: Buffer, where: string): boolean {
 export async function* decrypt(sealed: Bytes, key: DecryptionKey, where: string): Bytes {
   const decrypter = new Decrypter();
   try {
-    if ('passphrase' in key) decrypter.addPassphrase(key.passphrase);
+    if ('passphrase' in key) for (const passphrase of [key.passphrase].flat()) decrypter.addPassphrase(passphrase);
     else for (const identity of key.identities) decrypter.addIdentity(identity);
   } catch {
     throw new Blocked(

@@ -52,7 +52,12 @@ type Report = (line: string) => void;
  * Makes a folder control the cluster of an archive. Only reads from Proxmox and Talos. Safe to repeat: it keeps files and a
  * state that exist, and writes the state last, in one piece. @throws CommandError.
  */
-export async function restore(project: Project, archive: Archive, report: Report, name = project.stackName): Promise<Restored> {
+export async function restore(
+  project: Project,
+  archive: Archive,
+  report: Report,
+  name = project.stackName,
+): Promise<Restored> {
   secrets.addToken(archive.access.proxmoxToken);
   secrets.addDocument(archive.secrets);
   await checkFolder(project, archive);
@@ -141,7 +146,13 @@ function troubleOf(error: unknown): string {
 }
 
 /** Only a project can read the state in a bucket. If that is another cluster's, the project is removed again. */
-async function openProject(project: Project, archive: Archive, isRefused: boolean, report: Report, name: string): Promise<Stack> {
+async function openProject(
+  project: Project,
+  archive: Archive,
+  isRefused: boolean,
+  report: Report,
+  name: string,
+): Promise<Stack> {
   const { notes, undo } = writeProject(project, archive, process.env.PROXMOX_VE_API_TOKEN || undefined, name);
   try {
     useSavedAccess(project.directory, project.stackName);

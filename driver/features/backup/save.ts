@@ -7,6 +7,8 @@ import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stringify } from 'yaml';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { Unreadable } from '../../../config/reading/textFile';
 import { counted, ended } from '@prox-ops/operations/runtime/words';
 import { connectKubernetes, proxmoxToken, settingsOfSteps, talosAccess } from '../../engine/access';
 import { requireBackend, shownBackend } from '../../engine/backend';
@@ -150,12 +152,23 @@ async function collect(project: Project, stack: Stack, folder: string): Promise<
       authority: fingerprint(held.bundle),
       backend: shownBackend(requireBackend(project.directory).url),
     },
-    access: { proxmoxToken: await proxmoxToken(stack), passphrase: await passphraseIn(process.env, project.directory) },
+    access: { proxmoxToken: await proxmoxToken(stack), passphrase: await exactPassphrase(project) },
     state: state.withoutPending() as Deployment,
     secrets: bundleText(held.bundle),
     files: projectFiles(project, config),
     etcd: await etcdSnapshot(stack, cluster, state.controlPlanes(), folder),
   };
+}
+
+function exactPassphrase({ directory }: Project): Promise<string | undefined> {
+  return passphraseIn(process.env, directory).catch(
+    onError([Unreadable], () => {
+      throw new Blocked(
+        'No backup was saved, because the file with the passphrase of the state is not UTF-8, so the archive could not open ' +
+          'the state. Choose a new passphrase, and save it as UTF-8: pulumi stack change-secrets-provider passphrase',
+      );
+    }),
+  );
 }
 
 /** Empty if the cluster has no objects of Flux. */

@@ -36,7 +36,7 @@ export async function checkFolder(project: Project, archive: Archive, environmen
   const variables = { ...environment };
   useSavedAccess(directory, stackName, variables);
   const [own, saved] = [await passphraseIn(variables, directory), archive.access.passphrase];
-  if (own !== undefined && saved !== undefined && own !== saved)
+  if (own !== undefined && saved !== undefined && own.trim() !== saved.trim())
     throw otherCluster(
       archive,
       'its state has another passphrase than this folder or this shell',

@@ -2,7 +2,7 @@ import type { GivenUp } from '@prox-ops/operations/runtime/consent';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { Blocked, CommandError } from '../../run/exit';
-import { shellWord } from '../../run/shellWord';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import type { Machine } from './machines';
 
 /**

@@ -1,3 +1,4 @@
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Project } from '../../engine/project';
@@ -18,6 +19,6 @@ export function keychainStep(
   writeFileSync(file, certificate);
   return (
     'On macOS, the Proxmox plugin trusts only the keychain. Add the certificate of Proxmox before you build the cluster:\n' +
-    `  security add-trusted-cert -p ssl -k ~/Library/Keychains/login.keychain-db '${file.replaceAll("'", `'\\''`)}'`
+    `  security add-trusted-cert -p ssl -k ~/Library/Keychains/login.keychain-db ${shellWord(file)}`
   );
 }

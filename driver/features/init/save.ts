@@ -17,10 +17,14 @@ export function saveStack(project: Project, text: string, proxmoxToken: string, 
   const { stackFile } = project;
   saveAccess(project, proxmoxToken, backend);
   // Last, because its existence means that everything else is complete. `wx` never replaces a file.
-  if (!existsSync(stackFile)) return writeFileSync(stackFile, text, { flag: 'wx' });
+  if (!existsSync(stackFile) || hasSettings(stackFile)) return writeFileSync(stackFile, text, { flag: 'wx' });
   const settings = mapping(yamlValue(readStackText(stackFile)));
   delete settings['config'];
-  writeAtomically(stackFile, text + (Object.keys(settings).length > 0 ? stringify(settings, { lineWidth: 0 }) : ''), 0o644);
+  writeAtomically(
+    stackFile,
+    text + (Object.keys(settings).length > 0 ? stringify(settings, { lineWidth: 0 }) : ''),
+    0o644,
+  );
 }
 
 /** `pulumi stack init` writes a file that has only the encryption of the secrets. */

@@ -1,10 +1,9 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import { parse } from 'yaml';
 import { mapping, type Mapping } from '@prox-ops/operations/runtime/values';
-import { CommandError, messageOf } from '../../run/exit';
+import { CommandError } from '../../run/exit';
+import { savedYaml } from '../../stack/savedFile';
 import { secrets } from '../../run/secretFilter';
 
 export interface CredentialOptions {
@@ -81,16 +80,8 @@ function credential(context: string, document: object): Credential {
   return { context, text };
 }
 
-/** The error of a parser quotes the file, which has keys. So an invalid file counts as one without contexts. */
 function readYaml(path: string): Mapping {
-  let text: string;
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch (error) {
-    throw new CommandError(`Could not read ${path}: ${messageOf(error)}`);
-  }
-  const document = orUndefined((): unknown => parse(text, { logLevel: 'error' }));
-  return mapping(document);
+  return mapping(savedYaml(path, 'a file with credentials').values);
 }
 
 function withFullPaths(fields: Mapping, file: string): Mapping {

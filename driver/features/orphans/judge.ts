@@ -8,7 +8,7 @@ import { judgeBootImages, judgeImages, judgeSnippets } from './judgeVolumes';
 import { byKind, type Leftover, type Verdict } from './leftover';
 import type { Own } from './own';
 import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
-import { shellWord } from '../../run/shellWord';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 
 /**
  * Volumes and templates on Proxmox without an owner. If one source could not be read, nothing counts as an orphan.

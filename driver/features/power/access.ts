@@ -1,9 +1,11 @@
-import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { isMap, parseDocument } from 'yaml';
+import { stringify } from 'yaml';
+import { readSavedText } from '../../../config/reading/textFile';
+import { isMapping, mapping } from '../../../config/reading/values';
+import { firstValues } from '../../../config/reading/yamlDocuments';
 import { linstorAccess } from '../../../config/addOns/linstorAccess';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { planCluster } from '../../../config/plan';
@@ -97,19 +99,19 @@ export async function findTalosconfig(
 export function readTalosconfig(file: string, cluster: string, required: boolean): string {
   const wrong = (problem: string): CommandError =>
     new CommandError(`${file} ${problem}. To save the talosconfig of this cluster: ${proxOps('talosconfig FILE')}`);
-  let text: string;
+  let values: unknown;
   try {
-    text = readFileSync(file, 'utf8');
+    values = firstValues(readSavedText(file, 'a talosconfig'));
   } catch (error) {
-    throw wrong(`cannot be read (${messageOf(error)})`);
+    throw wrong(`is not a talosconfig: ${messageOf(error).replace(/\.$/, '')}`);
   }
-  const document = parseDocument(text);
-  if (document.errors.length > 0 || !isMap(document.get('contexts'))) throw wrong('is not a talosconfig');
+  const { contexts } = mapping(values);
+  if (!isMapping(contexts)) throw wrong('is not a talosconfig');
+  const text = stringify({ ...mapping(values), ...(cluster in contexts && { context: cluster }) }, { lineWidth: 0 });
   secrets.addDocument(text);
   keepOutOfGit(file);
-  if (document.hasIn(['contexts', cluster])) document.set('context', cluster);
-  else if (required) throw wrong(`has no context named ${cluster}`);
-  return document.toString({ lineWidth: 0 });
+  if (required && !(cluster in contexts)) throw wrong(`has no context named ${cluster}`);
+  return text;
 }
 
 /** @throws Error if it takes longer than a power cut allows. */

@@ -1,5 +1,7 @@
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
-import { parse, stringify } from 'yaml';
+import { stringify } from 'yaml';
+import { Unreadable } from '../../../config/reading/textFile';
+import { firstValues } from '../../../config/reading/yamlDocuments';
 import { z } from 'zod';
 
 const value = z.string().min(1);
@@ -65,9 +67,10 @@ export function bundleText(bundle: SecretsBundle): string {
 export function readBundle(text: string): { bundle: SecretsBundle } | { problems: string[] } {
   let document: unknown;
   try {
-    document = parse(text);
-  } catch {
-    return { problems: ['it is not YAML'] };
+    document = firstValues(text);
+  } catch (error) {
+    if (!(error instanceof Unreadable)) throw error;
+    return { problems: [error.message] };
   }
   if (typeof document === 'object' && document !== null && 'sops' in document)
     return { problems: ['it is encrypted with sops'] };

@@ -1,7 +1,9 @@
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { isMap, isSeq, parse, parseDocument, type Document, type YAMLMap } from 'yaml';
-import { Blocked, CommandError } from '../../run/exit';
+import { isMap, isScalar, isSeq, parse, type Document, type YAMLMap } from 'yaml';
+import { Unreadable } from '../../../config/reading/textFile';
+import { yamlDocuments } from '../../../config/reading/yamlDocuments';
+import { Blocked, CommandError, orFail } from '../../run/exit';
 
 /** A file with the credentials of several clusters, as kubectl and talosctl read it. */
 export interface ClientConfig {
@@ -43,7 +45,10 @@ export const KUBECONFIG: ClientConfig = {
     return own;
   },
   merge(file, own, overwrite) {
-    const [ours, theirs] = [own.toJS() as Kubeconfig, parse(file.toString()) as Partial<Kubeconfig>];
+    const [ours, theirs] = [
+      own.toJS() as Kubeconfig,
+      parse(file.toString(), { logLevel: 'error' }) as Partial<Kubeconfig>,
+    ];
     const [cluster] = ours.clusters;
     const existing = theirs.clusters?.find(({ name }) => name === cluster?.name);
     const authority = (entry?: KubeEntry) => entry?.cluster?.['certificate-authority-data'];
@@ -68,7 +73,10 @@ export const TALOSCONFIG: ClientConfig = {
     return own;
   },
   merge(file, own, overwrite) {
-    const [ours, theirs] = [own.toJS() as Talosconfig, parse(file.toString()) as Partial<Talosconfig>];
+    const [ours, theirs] = [
+      own.toJS() as Talosconfig,
+      parse(file.toString(), { logLevel: 'error' }) as Partial<Talosconfig>,
+    ];
     const { context } = ours;
     const existing = theirs.contexts?.[context];
     if (existing && !overwrite && existing.ca !== ours.contexts[context]?.ca)
@@ -87,8 +95,10 @@ export const TALOSCONFIG: ClientConfig = {
 export function merged(kind: ClientConfig, text: string, own: Document, options: { file: string; overwrite: boolean }) {
   if (text.trim() === '') return own.toString();
   // Keeps each value as it is written: a password may look like a number.
-  const file = parseDocument(text, { schema: 'failsafe' });
-  if (file.errors.length > 0 || !isMap(file.contents))
+  const prefix = `${options.file} was not changed, because it is not a ${kind.output}: `;
+  const { documents } = orFail(Unreadable, () => yamlDocuments(text, 'failsafe'), prefix);
+  const [file, ...others] = documents.filter(({ contents }) => !isScalar(contents) || contents.source !== '');
+  if (!file || others.length > 0 || !isMap(file.contents))
     throw new CommandError(
       `${options.file} is not a ${kind.output}, so nothing can be merged into it. It was not changed.`,
     );

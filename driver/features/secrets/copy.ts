@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { chmod, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
+import { chmod, mkdir, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import { armor, Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
@@ -10,6 +10,7 @@ import { Blocked, CommandError, messageOf } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import { secrets } from '../../run/secretFilter';
 import { decryptedFile } from '../../stack/encryptedFiles';
+import { savedText } from '../../stack/savedFile';
 import { bundleText, differences, fingerprint, readBundle, type SecretsBundle } from './bundle';
 
 export interface CopyTarget {
@@ -18,7 +19,7 @@ export interface CopyTarget {
   recipients: string[];
 }
 
-const SUM = /^# sha256: ([0-9a-f]{64})\n/m;
+const SUM = /^# sha256: ([0-9a-f]{64})[ \t]*\n/m;
 const ARMOR = '-----BEGIN AGE ENCRYPTED FILE-----';
 
 /**
@@ -71,14 +72,20 @@ export async function readCopy(file: string, identities: string[], directory?: s
 }
 
 async function bundleIn(file: string, identities: string[], directory?: string): Promise<SecretsBundle> {
-  const raw = await readFile(file, 'utf8').catch((error: unknown) => {
-    throw new CommandError(`The copy of the Talos secrets in ${file} cannot be read: ${messageOf(error)}`);
-  });
-  const text = raw.startsWith(ARMOR) ? await decrypted(file, raw, identities) : decryptedFile(raw, file, directory);
+  const raw = savedText(file, 'a copy of the Talos secrets');
+  const text = raw.trimStart().startsWith(ARMOR)
+    ? await decrypted(file, raw, identities)
+    : decryptedFile(raw, file, directory);
   // sops changes the layout, and has its own checksum.
   const head = isSopsText(raw) ? null : SUM.exec(text);
-  if (head && sum(text.slice(head.index + head[0].length)) !== head[1])
-    throw refused(file, 'has a wrong checksum, so it was truncated or changed');
+  // Password managers and editors trim text.
+  const body =
+    head &&
+    `${text
+      .slice(head.index + head[0].length)
+      .trim()
+      .replaceAll(/[ \t]+$/gm, '')}\n`;
+  if (body && sum(body) !== head[1]) throw refused(file, 'has a wrong checksum, so it was truncated or changed');
   const read = readBundle(text);
   if ('problems' in read) throw refused(file, ['is not a complete secrets.yaml:', ...read.problems].join('\n  '));
   secrets.addDocument(bundleText(read.bundle));
@@ -114,18 +121,16 @@ async function decrypted(file: string, armored: string, identities: string[]): P
   const decrypter = new Decrypter();
   for (const identity of identities) decrypter.addIdentity(identity);
   try {
-    return await decrypter.decrypt(armor.decode(armored.trim()), 'text');
+    return await decrypter.decrypt(armor.decode(armored.trim().replaceAll(/[ \t]+$/gm, '')), 'text');
   } catch (error) {
     throw refused(file, `is damaged, or was encrypted for another identity: ${messageOf(error)}`);
   }
 }
 
 /** The identities in a file of age-keygen. @throws CommandError if it has none. */
-export async function readIdentities(file: string): Promise<string[]> {
-  const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    throw new CommandError(`The file of --identity cannot be read: ${messageOf(error)}`);
-  });
-  const identities = text.split('\n').flatMap((line) => (line.startsWith('AGE-SECRET-KEY-') ? [line.trim()] : []));
+export function readIdentities(file: string): string[] {
+  const lines = savedText(file, 'a file of age-keygen').split('\n');
+  const identities = lines.map((line) => line.trim()).filter((line) => line.startsWith('AGE-SECRET-KEY-'));
   for (const identity of identities) secrets.add(identity);
   if (identities.length === 0)
     throw new CommandError(`--identity: expected a line AGE-SECRET-KEY-1... in ${file}, found none`);

@@ -1,3 +1,4 @@
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { wrapped } from '../../../tools/print';
 import { ALL_PHASES, shownPhase, type Phase } from '../../run/phases';
 import { shownOutcome } from '../direction';
@@ -80,13 +81,14 @@ export function actorText(actor: NonNullable<RunReport['actor']>): string {
 
 /** Reconstructs the command line. */
 export function commandLine(report: RunReport): string {
-  const text = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value));
+  const text = (value: unknown) => shellWord(typeof value === 'string' ? value : JSON.stringify(value));
   const flag = (name: string) => `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
   const options = Object.entries(report.options).map(([name, value]) => {
     if (value === true) return flag(name);
-    return [flag(name), ...(Array.isArray(value) ? value : [value]).map(text)].join(' ');
+    const words = (Array.isArray(value) ? value : [value]).map(text);
+    return name === 'set' ? words.map((word) => `--set ${word}`).join(' ') : [flag(name), ...words].join(' ');
   });
-  return ['prox-ops', report.command, ...report.arguments, ...options].join(' ');
+  return ['prox-ops', report.command, ...report.arguments.map(shellWord), ...options].join(' ');
 }
 
 function endings(report: RunReport): string[] {

@@ -10,6 +10,9 @@ export interface HttpAnswer {
 
 type Request = (options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest;
 
+/** Of an answer. The largest real one is the list of all pods, with about 10 KiB for each. */
+const LARGEST_MIB = 256;
+
 /**
  * Sends one request with node:http or node:https and reads the whole answer. @throws Error after the timeout.
  * @param repeatable Send it again if the server had closed the idle connection.
@@ -24,7 +27,12 @@ export async function exchange(
   return new Promise((resolve, reject) => {
     const sent = request(options, (response) => {
       const chunks: Buffer[] = [];
-      response.on('data', (chunk: Buffer) => chunks.push(chunk));
+      let size = 0;
+      response.on('data', (chunk: Buffer) => {
+        size += chunk.length;
+        if (size <= LARGEST_MIB * 2 ** 20) chunks.push(chunk);
+        else sent.destroy(new Error(`the answer is larger than ${LARGEST_MIB} MiB`));
+      });
       response.on('error', fail);
       response.on('end', () => {
         clearTimeout(timer);

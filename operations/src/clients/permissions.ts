@@ -140,8 +140,6 @@ const TABLE = [
   // Only one rollout at a time: the first one creates the lease, and every write checks it.
   ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'create'],
   ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'get watch update', LEASE_NAME],
-  // Only one edit of the state at a time.
-  ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'get update', STATE_LEASE_NAME],
   // Health of the network: a probe on the replaced node, leftovers of killed runs, and why a probe has no pod.
   ['lease', '/apis/batch/v1', 'jobs', 'create list delete'],
   ['lease', '/api/v1', 'events', 'list watch'],
@@ -155,6 +153,15 @@ const TABLE = [
 
 /** Client certificate for the LINSTOR controller: only if the stack file sets `linstor.clientSecret`. */
 const SECRET = ['linstor', '/api/v1', 'secrets', 'get'] as const satisfies Row;
+
+/** It is taken with the administrator's kubeconfig from the state, so no role needs it. */
+const STATE_LEASE = [
+  'lease',
+  '/apis/coordination.k8s.io/v1',
+  'leases',
+  'get update',
+  STATE_LEASE_NAME,
+] as const satisfies Row;
 
 export const PERMISSIONS: readonly Permission[] = TABLE.map(permissionOf);
 export const CLIENT_SECRET = permissionOf(SECRET);
@@ -191,12 +198,15 @@ type PathTo<P extends Row, V extends Verb> = P extends Row
   : never;
 
 /** An API path, starting with /api or /apis, that the table allows for this verb. */
-export type ApiPath<V extends Verb> = PathTo<(typeof TABLE)[number] | typeof SECRET, V>;
+export type ApiPath<V extends Verb> = PathTo<(typeof TABLE)[number] | typeof SECRET | typeof STATE_LEASE, V>;
 
 /** The permission for a request; undefined if the table has none. */
 export function permissionFor(verb: Verb, path: string): Permission | undefined {
   const target = parseApiPath(path);
-  return target && [...PERMISSIONS, CLIENT_SECRET].find((permission) => covers(permission, verb, target));
+  return (
+    target &&
+    [...PERMISSIONS, CLIENT_SECRET, permissionOf(STATE_LEASE)].find((permission) => covers(permission, verb, target))
+  );
 }
 
 /** @throws Error if the table does not allow the request. The API server would refuse it with the driver's role. */

@@ -1,5 +1,6 @@
 import type { WayOut } from './finding.js';
 import { proxOps } from './remedy.js';
+import { shellWord } from './shellWord.js';
 
 /** A command of prox-ops. @param purpose follows "To". */
 export function command(purpose: string, ...words: string[]): WayOut {
@@ -8,7 +9,7 @@ export function command(purpose: string, ...words: string[]): WayOut {
 
 /** A command of prox-ops after other words. */
 export function after(lead: string, ...words: string[]): WayOut {
-  return { text: `${lead}: ${proxOps(words.join(' '))}`, command: ['prox-ops', ...words] };
+  return { text: `${lead}: ${proxOps(words.map(shellWord).join(' '))}`, command: ['prox-ops', ...words] };
 }
 
 /** A way out that no script can take. The text says what a person must do or decide. */
@@ -24,16 +25,16 @@ export function withText(way: WayOut, line: string): WayOut {
 /** Commands for the shell of a Proxmox host. @param purpose follows "To". */
 export function onHost(purpose: string, host: string, ...commands: (string | number)[][]): WayOut {
   const all = commands.map((words) => words.map(String));
-  const text = `To ${purpose}, run on ${host}: ${all.map((words) => words.map(quoted).join(' ')).join(' && ')}`;
+  const text = `To ${purpose}, run on ${host}: ${all.map((words) => words.map(shellWord).join(' ')).join(' && ')}`;
   return { text, host, ...(all.length > 1 && { first: all.slice(0, -1) }), command: all.at(-1) ?? [] };
 }
 
 export function inTurn(...ways: WayOut[]): WayOut {
   const all = ways.flatMap(({ first = [], command: last }) => [...first, ...(last ? [last] : [])]);
-  return { ...ways[0], text: ways.map(({ text }) => text).join('\n'), first: all.slice(0, -1), command: all.at(-1) ?? [] };
-}
-
-/** Names of snapshots and volumes come from people. */
-function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return {
+    ...ways[0],
+    text: ways.map(({ text }) => text).join('\n'),
+    first: all.slice(0, -1),
+    command: all.at(-1) ?? [],
+  };
 }

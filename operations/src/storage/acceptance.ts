@@ -1,3 +1,4 @@
+import { shellWord } from '../runtime/shellWord.js';
 import type { Settings } from '../runtime/contract.js';
 import type { LastCopy } from './backend.js';
 import { proxOps } from '../runtime/remedy.js';
@@ -71,7 +72,7 @@ export function wayOutOfSilence(copies: readonly LastCopy[]): string {
 /** The setting that accepts the loss of these copies, quoted for a shell. */
 export function expendable(copies: readonly LastCopy[]): string {
   const names = [...new Set(copies.map(({ name }) => name))].join(',');
-  return `'rollout.expendableVolumes=${names.replaceAll("'", "'\\''")}'`;
+  return shellWord(`rollout.expendableVolumes=${names}`);
 }
 
 function setting(key: keyof Accepting, values: readonly string[]): string {

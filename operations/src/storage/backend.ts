@@ -129,7 +129,13 @@ export interface Evacuation {
    * @param kept the node's copies stay on its data disk. @param earlier nodes that the same run evacuates first.
    * @param removed which of them and this node do not return, unless a new node joins before.
    */
-  findings: (node: string, settings: Settings, kept: boolean, earlier?: readonly string[], removed?: readonly string[]) => Finding[];
+  findings: (
+    node: string,
+    settings: Settings,
+    kept: boolean,
+    earlier?: readonly string[],
+    removed?: readonly string[],
+  ) => Finding[];
   /** What must still be moved before the VM is deleted. */
   left: (node: string, settings: Settings) => string[];
 }

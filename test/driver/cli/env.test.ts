@@ -16,7 +16,7 @@ describe('prox-ops env', () => {
       PROXMOX_VE_API_TOKEN: 'hidden',
       PULUMI_CONFIG_PASSPHRASE: 'hidden',
     };
-    assert.equal(exportLines(shellChanges(before, after)), "export PULUMI_STACK='home'");
+    assert.equal(exportLines(shellChanges(before, after)), 'export PULUMI_STACK=home');
   });
 
   it('gives a shell any path as text, adds only new folders to PATH, and removes old variables', () => {

@@ -5,7 +5,7 @@ import { runningCommandOf } from '../../../driver/cli/runningCommand';
 describe('the advice of a rollout', () => {
   const given = { stack: 'prod', replace: ['w1', 'w2'], set: ['rollout.acceptMissing=node/w3'], yes: true };
   const command = runningCommandOf('roll', given);
-  const consent = "--set 'rollout.acceptMissing=node/w3'";
+  const consent = '--set rollout.acceptMissing=node/w3';
 
   it('keeps what the user has allowed, in rollouts only', () => {
     assert.equal(proxOps('roll', command), `npx prox-ops roll ${consent} --stack prod`);

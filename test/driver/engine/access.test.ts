@@ -5,7 +5,11 @@ import { lastOutputs } from '../../../driver/engine/state';
 import { production } from '../../support/stack-files';
 
 describe('a stack without credentials in its outputs', () => {
-  const stack = { getAllConfig: () => Promise.resolve({}) } as unknown as ReadableStack;
+  const stack = {
+    name: 'home',
+    workspace: { workDir: '/missing' },
+    getAllConfig: () => Promise.resolve({}),
+  } as unknown as ReadableStack;
   before(() => void lastOutputs.set(stack, {}));
 
   it('must be built first', () => assert.rejects(clusterAccess(stack, production()), /prox-ops up\n.*index\.ts/));

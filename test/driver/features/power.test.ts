@@ -49,7 +49,7 @@ describe('the credentials for a shutdown without a state', () => {
   it('refuse a given file that is no talosconfig, without showing it', async () => {
     for (const text of ['hunter2', 'hunter2: [', '']) {
       writeFileSync(file, text);
-      await assert.rejects(access(file), /talosconfig is not a talosconfig\. To save/);
+      await assert.rejects(access(file), /talosconfig is not a talosconfig[.:].*To save/);
     }
   });
 

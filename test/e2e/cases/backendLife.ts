@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { LAB_STACK } from '../../../lab/inventory/project';
-import { clusterVms, generations, powerCut, runUntil, setKey, signalFamily } from '../../support/engine-cluster';
+import { generations, powerCut, runUntil, setKey, signalFamily } from '../../support/engine-cluster';
 import { EngineLab } from '../../support/engine-lab';
 import { testNetwork } from '../../support/network';
 import { phaseOf } from '../../support/run-events';
@@ -40,7 +40,11 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
 
   before(async () => {
     backend = await startBackend();
-    engine = await EngineLab.start({ base, nodes: ['k8s-ctrl-1', FIRST, SECOND], rollout: { lockTimeout: 5 } });
+    engine = await EngineLab.start({
+      base,
+      nodes: ['k8s-ctrl-1', FIRST, SECOND, 'k8s-work-3'],
+      rollout: { lockTimeout: 5 },
+    });
     Object.assign(engine.environment, backend.environment);
     await engine.pulumiSucceeds('stack', 'init', LAB_STACK, ...backend.flags);
   });
@@ -53,7 +57,7 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
   it('builds the cluster', async () => {
     await exits(0, 'up', '--yes');
     await engine.lab.armed();
-    assert.equal(clusterVms(engine).length, 3);
+    assert.equal(engine.lab.status().machines.length, 4);
   });
 
   it('changes a setting, and records it in the state', async () => {
@@ -105,7 +109,7 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
     cpSync(join(engine.project, 'Pulumi.yaml'), join(empty, 'Pulumi.yaml'));
     for (const name of ['node_modules', 'lab']) symlinkSync(join(REPOSITORY, name), join(empty, name));
     await exits(0, 'restore', archive, '--passphrase-file', passphrase, '--cwd', empty);
-    await engine.pulumiSucceeds('preview', '--expect-no-changes', '--cwd', empty);
+    assert.match(await exits(0, 'status', '--exit-code', '--cwd', empty), new RegExp(FIRST));
   });
 
   it('adopts the cluster after its stack is lost, and destroys it', async () => {
@@ -120,9 +124,12 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
     await exits(0, 'up', '--yes');
     assert.deepEqual(generations(engine), before);
     const { invariants } = await engine.lab.monitor.judgement();
-    assert.deepEqual(invariants.flatMap(({ violations }) => violations), []);
+    assert.deepEqual(
+      invariants.flatMap(({ violations }) => violations),
+      [],
+    );
     await exits(0, 'destroy', '--yes');
-    assert.deepEqual(clusterVms(engine), []);
+    assert.deepEqual(engine.lab.status().machines, []);
   });
 }
 

@@ -97,7 +97,7 @@ describe('data on the disks of a node', () => {
     home.world.machine('w1').reachable = false;
     home.world.proxmox.off.add(8011);
     usedOnW1({ local: { path: '/var/mnt/data/albums' }, ...admitting('w1') });
-    const advice = /--set 'rollout.expendableVolumes=default\/albums'/;
+    const advice = /--set rollout.expendableVolumes=default\/albums/;
     assert.match(await home.plan(['w1'], { keepsDataDisk: true }), advice);
     await assert.rejects(home.firstStep({ keepsDataDisk: true }), advice);
   });

@@ -98,7 +98,7 @@ describe('the firewall of a VM in Proxmox', () => {
     });
     await assert.rejects(
       new NewFirewall(node, Promise.resolve(DMZ), refusing, realClock).finish(),
-      /w1 was not configured[^]*--action 'talos'.* \(400 no such security group\)\n.*'DROP'.*\n.*'ACCEPT'/,
+      /w1 was not configured[^]*--action talos .* \(400 no such security group\)\n.*DROP.*\n.*ACCEPT.* 'Anna'\\''s'/,
     );
     assert.deepEqual((await firewall())?.rules, DMZ.rules.slice(-1));
   });

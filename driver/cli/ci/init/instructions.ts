@@ -1,3 +1,4 @@
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
@@ -51,7 +52,7 @@ function secretsStep({ branch, hasEncryptedPatches }: CiFacts, { directory, stac
   const { passphrase, token } = savedAccess(directory, stackName);
   const from = (file: string): string => {
     const path = relative(process.cwd(), file);
-    return existsSync(file) && !path.includes("'") ? ` < '${path}'` : '';
+    return existsSync(file) ? ` < ${shellWord(path)}` : '';
   };
   const sops =
     hasEncryptedPatches === true

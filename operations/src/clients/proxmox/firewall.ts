@@ -1,3 +1,4 @@
+import { shellWord } from '../../runtime/shellWord.js';
 import { isDeepStrictEqual } from 'node:util';
 import { guestPath, read, type GuestPlace, type Reader } from './reads.js';
 import { ProxmoxError } from './request.js';
@@ -105,6 +106,6 @@ function posts(path: string, entries: Entry[]): Change[] {
 }
 
 function commandFor(base: string, [method, path, values]: Change): string {
-  const flags = Object.entries(values).map(([key, value]) => `--${key} '${String(value).replaceAll("'", "'\\''")}'`);
+  const flags = Object.entries(values).map(([key, value]) => `--${key} ${shellWord(String(value))}`);
   return `pvesh ${method === 'PUT' ? 'set' : 'create'} ${base}/${path} ${flags.join(' ')}`;
 }

@@ -175,7 +175,9 @@ function noTarget(node: string, resource: string, found: string, undo?: WayOut):
     node,
     object: `LINSTOR resource ${resource}`,
     message: `${node} cannot be evacuated, because its replica of the LINSTOR resource ${resource} cannot move to another node (${found}).`,
-    ...(undo ? { advice: undo.text, ways: { undo } } : { remedy: 'free space in the pool, add a node, or change the resource group' }),
+    ...(undo
+      ? { advice: undo.text, ways: { undo } }
+      : { remedy: 'free space in the pool, add a node, or change the resource group' }),
   });
 }
 

@@ -45,7 +45,7 @@ describe('the credentials of prox-ops inspect', () => {
     assert.throws(() => findTalosconfig({ talosconfig: absent }), /There is no talosconfig at .*absent/);
     assert.throws(() => findTalosconfig({ talosconfig: kubeconfig('home') }), /is not a talosconfig/);
     assert.throws(() => findKubeconfig({ kubeconfig: broken }), {
-      message: `${broken} is not a kubeconfig with a context. Pass --kubeconfig FILE.`,
+      message: `${broken}: This is not valid YAML at line 1: A key lacks its colon, or the space after it.`,
     });
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { requireBackend, requireLockableBackend } from '../../../../driver/engine/backend';
+import { requireBackend } from '../../../../driver/engine/backend';
 import { savedAccess, useSavedAccess } from '../../../../driver/engine/savedAccess';
 import { REPOSITORY } from '../../../support/stack-files';
 import { temporaryFolder } from '../../../tools/fakes';
@@ -11,11 +11,11 @@ describe('the state backend', () => {
   const project = temporaryFolder();
   const write = (file: string, text: string) => writeFileSync(join(project.path, file), text);
   const check = (url: string) => () =>
-    requireLockableBackend(project.path, { PULUMI_HOME: project.path, PULUMI_BACKEND_URL: url });
+    requireBackend(project.path, { PULUMI_HOME: project.path, PULUMI_BACKEND_URL: url });
 
   it('is that of the variable, else of the project, else of the login', () => {
     const chosen = (env = {}) => requireBackend(project.path, { PULUMI_HOME: project.path, ...env }).url;
-    assert.throws(chosen, { exitCode: 2, message: /Pulumi Cloud.*PULUMI_BACKEND_URL/ });
+    assert.throws(chosen, { exitCode: 2, message: /pulumi login.*PULUMI_BACKEND_URL/ });
     write('credentials.json', '{"current": "file://login"}');
     assert.equal(chosen(), 'file://login');
     write('Pulumi.yaml', 'backend: { url: "s3://project" }');
@@ -23,12 +23,10 @@ describe('the state backend', () => {
     assert.equal(chosen({ PULUMI_BACKEND_URL: 'file://variable' }), 'file://variable');
   });
 
-  it('is refused with the reason, and without its password, unless it is a folder or S3', () => {
-    for (const url of ['file://~', 's3://states']) assert.doesNotThrow(check(url));
-    for (const url of ['gs://states', 'azblob://states'])
-      assert.throws(check(url), /lock.*docs\/state\.md#move-the-state-into-a-bucket/);
-    assert.throws(check('https://pulumi.example'), /found Pulumi Cloud at/);
-    assert.throws(check('postgres://me:p@ss@db/states?password=word'), /found postgres:\/\/db\/states\. /);
+  it('may be any that Pulumi has, and another one is refused without its password', () => {
+    for (const url of ['file://~', 's3://a', 'gs://a', 'azblob://a', 'postgres://db/a', 'https://pulumi.example'])
+      assert.doesNotThrow(check(url));
+    assert.throws(check('mysql://me:p@ss@db/states?password=word'), /like mysql:\/\/db\/states\. /);
   });
 
   it('is refused before a command writes a file', () => {
@@ -39,7 +37,7 @@ describe('the state backend', () => {
     for (const command of ['up -s prod', 'roll -y -s prod', 'destroy -y -s prod', 'init -s new', 'adopt -s new']) {
       const args = [join(REPOSITORY, 'driver/bin/prox-ops.js'), ...command.split(' ')];
       const { status, stderr } = spawnSync(process.execPath, args, { cwd: project.path, env, encoding: 'utf8' });
-      assert.match(stderr, /^prox-ops: .*PULUMI_BACKEND_URL.*other:\/\/states/, command);
+      assert.match(stderr, /^prox-ops: .*other:\/\/states.*PULUMI_BACKEND_URL/, command);
       assert.equal(status, 2);
     }
     assert.deepEqual(readdirSync(project.path).sort(), ['Pulumi.prod.yaml', 'Pulumi.yaml']);

@@ -9,7 +9,7 @@ export function twoInstallDisks({ node: { metal }, setting, placeOf }: Machine):
     {
       certain: 'unless it has booted',
       at: placeOf('diskSelector', 'machine.install'),
-      expected: `no ${SELECTOR} beside metal.installDisk`,
+      expected: `no ${SELECTOR} next to metal.installDisk`,
       found: 'both',
       message: (nodes) =>
         `An installation on ${nodes} would erase the disk that ${SELECTOR} finds, and not ${metal.installDisk} (metal.installDisk).`,

@@ -39,7 +39,7 @@ export function namedBackend(directory: string, environment = process.env): Back
   return undefined;
 }
 
-/** The same. @throws Blocked without one, or if Pulumi knows no such backend. */
+/** The same. @throws Blocked without one, or if Pulumi has no such backend. */
 export function requireBackend(directory: string, environment = process.env): Backend {
   const backend = namedBackend(directory, environment);
   if (!backend)

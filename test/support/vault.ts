@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 
-/** Stands in for the two calls of Vault's transit engine that Pulumi's secrets provider `hashivault` makes. */
+/** Answers the two calls of Vault's transit engine that Pulumi's secrets provider `hashivault` makes. */
 export async function startVault() {
   const token = randomUUID();
   const plaintexts = new Map<string, string>();

@@ -1,11 +1,10 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { CommandError, ExitCode } from '../../run/exit';
 import { keepOwnFolderOutOfGit } from '../../run/outOfGit';
-import { writeAtomically } from '../../show/report/files';
 import { type Deployment as ExportedState, plain } from '../deployment';
 import { waitForStackLock } from '../engine';
 import { callPulumi } from '../engineCommand';
@@ -45,7 +44,7 @@ async function replace(stack: Stack, before: ExportedState, next: Deployment, op
       throw held('Another run has changed the state since this one read it, so this one has not written it.');
     keepOwnFolderOutOfGit(workspace.workDir);
     await mkdir(dirname(copy), { recursive: true, mode: 0o700 });
-    writeAtomically(copy, encrypted, 0o600);
+    await writeFile(copy, encrypted, { mode: 0o600 });
     try {
       await callPulumi(place, ['stack', 'import', '--stack', name], JSON.stringify(marked));
       break;

@@ -181,7 +181,7 @@ function noTarget(node: string, resource: string, found: string, undo?: WayOut):
   });
 }
 
-/** The replicas of nodes that leave for good may move to this node, and those nodes take none of its own. */
+/** The replicas of nodes that leave for good may move to this node, and those nodes cannot take its replicas. */
 function afterRemovals(view: LinstorView, node: string, settings: Settings, removed: readonly string[]): Finding[] {
   const others = removed.filter((name) => name !== node);
   if (others.length === 0) return [];

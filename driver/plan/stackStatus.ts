@@ -19,6 +19,7 @@ import type { Drift } from './drift/drift';
 export interface StackStatus
   extends Pick<Comparison, 'drifts' | 'unread' | 'proxmoxTrouble'>, Partial<Pick<Comparison, 'causes'>> {
   nodes: NodePlan[];
+  /** What Kubernetes and LINSTOR show. It is not Pulumi's state. */
   state: ClusterState;
   installed: Schematics;
   /** Nodes that the stack file keeps on the slot that is not active. */
@@ -37,7 +38,7 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus & W
   const noteWhy = onError([LinstorUnreachable, LinstorError], ({ message }): undefined => {
     linstorTrouble = message;
   });
-  const [{ sides, facts, ...compared }, stored] = await Promise.all([
+  const [{ sides, facts, ...compared }, replicas] = await Promise.all([
     clusterPorts(stack)
       .provideTalosctl()
       .then(() => compareNow(stack, 'all')),
@@ -45,7 +46,7 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus & W
   ]);
   const { kubernetes, lease } = facts;
   const cluster = { nodes: (valueOf(kubernetes) ?? []).map(nodeState), ...(lease && { lease }) };
-  const state = { ...cluster, ...(stored && { faulty: faults(stored) }) };
+  const state = { ...cluster, ...(replicas && { faulty: faults(replicas) }) };
   const installed = Object.fromEntries(
     [...sides].flatMap(([name, { live }]) => (live.image ? [[name, live.image]] : [])),
   );

@@ -17,19 +17,8 @@ const IDENTITY: Record<string, (inputs: unknown) => unknown> = {
 
 /** What is not known to be possible in place counts as a reason for a new VM, if the engine would create one. */
 export function propertyDifferences(vm: Change): Difference[] {
-  const { before, after, ops, paths = [] } = vm;
-  const isReplaced = ops.some((op) => op.includes('replace'));
-  // An adopted VM that the stack file no longer describes differs in all that it had kept.
-  const isForeign = readDescription(before?.description).talos === undefined;
-  const methodOf = (path: string): VmMethod => {
-    const identity = IDENTITY[propertyOf(path)];
-    // The template follows the release. An adopted VM gets the default downDelay with its next release.
-    if (!paths.includes(path) || /^(clone|startup)\b/.test(path)) return 'none';
-    if (isReplaced && (isForeign || !isDeepStrictEqual(identity?.(before), identity?.(after)))) return 'replace';
-    const method = vmMethodsOf(path).find((one) => isReplaced || one !== 'replace');
-    if (method === 'apply' && unplugsNic(before?.networkDevices, after?.networkDevices)) return 'restart';
-    return isReplaced && (!method || (method === 'none' && systemDiskGrowth(vm) < 0)) ? 'replace' : (method ?? 'none');
-  };
+  const { before, after, paths = [] } = vm;
+  const methodOf = (path: string): VmMethod => methodFor(path, vm);
   // Of a clone, only the template counts, not whether it is linked.
   const valueOf = (inputs: unknown, key: string): unknown => valueAt(inputs, key === 'clone' ? [key, 'vmId'] : [key]);
   const differs = (key: string): boolean => !isDeepStrictEqual(valueOf(before, key), valueOf(after, key));
@@ -39,6 +28,26 @@ export function propertyDifferences(vm: Change): Difference[] {
   return [...new Set(['clone', 'nodeName', 'vmId', ...(isExplained ? causes : paths)])]
     .map((path) => ({ kind: 'vm' as const, path, method: methodOf(path), ...sizesAt(path, vm) }))
     .filter(({ path, method }) => path !== 'description' && (method !== 'none' || differs(propertyOf(path))));
+}
+
+function methodFor(path: string, vm: Change): VmMethod {
+  const { before, after, ops, paths = [] } = vm;
+  // The template follows the release. An adopted VM gets the default downDelay with its next release.
+  if (!paths.includes(path) || /^(clone|startup)\b/.test(path)) return 'none';
+  const engineReplaces = ops.some((op) => op.includes('replace'));
+  if (engineReplaces && becomesOtherMachine(path, vm)) return 'replace';
+  const method = vmMethodsOf(path).find((one) => engineReplaces || one !== 'replace');
+  if (method === 'apply' && unplugsNic(before?.networkDevices, after?.networkDevices)) return 'restart';
+  if (!engineReplaces) return method ?? 'none';
+  const shrinksSystemDisk = method === 'none' && systemDiskGrowth(vm) < 0;
+  return method === undefined || shrinksSystemDisk ? 'replace' : method;
+}
+
+function becomesOtherMachine(path: string, { before, after }: Change): boolean {
+  // Once its entry in `adopted` is removed, an adopted VM lacks our description, and cannot get our settings in place.
+  const isAdopted = readDescription(before?.description).talos === undefined;
+  const identity = IDENTITY[propertyOf(path)];
+  return isAdopted || !isDeepStrictEqual(identity?.(before), identity?.(after));
 }
 
 const SIZES: [Size['of'], path: string, read: (inputs: unknown) => number][] = [

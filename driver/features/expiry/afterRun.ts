@@ -12,7 +12,7 @@ import { ExitCode, messageOf } from '../../run/exit';
 import { type Recorded, type RunLog, runsDirectory } from '../../run/runLog';
 import { writeAtomically } from '../../show/report/files';
 import { readStackFile } from '../../stack/stackFile';
-import { expire, type GrowingFolder, type Occasion, type Stored } from './expiring';
+import { expire, type GrowingFolder, type CleanUp, type FileGroup } from './expiring';
 
 interface Run {
   project: Project;
@@ -36,7 +36,7 @@ export async function expireOldFiles({ project, runId, log, isUnattended }: Run,
   // While runs fail, a recovery may need a copy from before the first of them.
   const mayDelete = events.findLast((event) => event.type === 'run.finished')?.exitCode === ExitCode.ok;
   const hasLooked = events.every(({ type }) => WITHOUT_CHANGE.includes(type));
-  const ofLog: Occasion = { isOwn: ({ name }) => isUnattended && hasLooked && name === runId, now, mayDelete: true };
+  const ofLog: CleanUp = { isOwn: ({ name }) => isUnattended && hasLooked && name === runId, now, mayDelete: true };
   const tried = (what: string, act: () => Promise<void>): Promise<void> =>
     act().catch((error: unknown) => log.notice('clean-up', `Old ${what} were not deleted: ${messageOf(error)}`));
   await tried('event logs', () => expireNoted(eventLogs(project), localNote(project, 'logs'), ofLog));
@@ -46,14 +46,14 @@ export async function expireOldFiles({ project, runId, log, isUnattended }: Run,
     const config = await readStackFile(project.stackFile);
     // The folder may also have the snapshots of a person, and those of another cluster.
     const nodes = events.flatMap((event) => (event.type === 'run.started' ? event.nodes : []));
-    const isOwn = ({ name, at }: Stored): boolean =>
+    const isOwn = ({ name, at }: FileGroup): boolean =>
       at >= began && nodes.some((node) => name.startsWith(`etcd-${config.cluster.name}-${node.name}-`));
     await expireNoted(snapshots(project, config), localNote(project, 'snapshots'), { isOwn, now, mayDelete });
   });
   await tried('copies of the state', async () => {
     const history = historyOf(project);
     if (!history) return;
-    const folder = { ...history, storedOf: (file: string) => updateOf(project.stackName, file), keep: UPDATES_READ };
+    const folder = { ...history, groupOf: (file: string) => updateOf(project.stackName, file), keep: UPDATES_READ };
     const note = new StackNote(project, 'expiring-history', names);
     await expireNoted(folder, note, { isOwn: ({ at }) => at >= began, now, mayDelete });
   });
@@ -61,9 +61,9 @@ export async function expireOldFiles({ project, runId, log, isUnattended }: Run,
 
 type Note = Pick<StackNote<string[]>, 'read' | 'write'>;
 
-async function expireNoted(folder: GrowingFolder, note: Note, occasion: Occasion): Promise<void> {
+async function expireNoted(folder: GrowingFolder, note: Note, cleanUp: CleanUp): Promise<void> {
   const before = (await note.read()) ?? [];
-  const after = await expire(folder, before, occasion);
+  const after = await expire(folder, before, cleanUp);
   // In a bucket with versions, each write stays.
   if (!isDeepStrictEqual(after, before)) await note.write(after);
 }
@@ -84,7 +84,7 @@ function localNote({ directory, stackName }: Project, what: string): Note {
  * Pulumi writes `STACK-NANOSECONDS.history.json` and `.checkpoint.json`, compressed if asked to, and in a folder `.attrs` for
  * each. Any other name is from a person who wants to keep the file.
  */
-function updateOf(stackName: string, file: string): Stored | undefined {
+function updateOf(stackName: string, file: string): FileGroup | undefined {
   const pattern = /^((.+)-(\d{13})\d{6})\.(history|checkpoint)\.json(\.gz|\.zst)?(\.attrs)?$/;
   const [, name, stack, milliseconds] = pattern.exec(file) ?? [];
   return name === undefined || stack !== stackName ? undefined : { name, at: Number(milliseconds) };
@@ -92,21 +92,21 @@ function updateOf(stackName: string, file: string): Stored | undefined {
 
 /** The snapshot for a next VM has no time in its name. */
 function snapshots({ directory }: Project, { rollout }: StackConfig): GrowingFolder {
-  const storedOf = (name: string): Stored | undefined => {
+  const groupOf = (name: string): FileGroup | undefined => {
     const found = /-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)-(\d{3}Z)\.db$/.exec(name);
     return found ? { name, at: Date.parse(`${found[1]}:${found[2]}:${found[3]}.${found[4]}`) } : undefined;
   };
   const files = filesAt({ kind: 'file', directory: resolve(directory, rollout.snapshotDirectory) });
-  return { files, path: '', storedOf, keep: KEPT_SNAPSHOTS };
+  return { files, path: '', groupOf, keep: KEPT_SNAPSHOTS };
 }
 
 function eventLogs({ directory }: Project): GrowingFolder {
-  const storedOf = (file: string): Stored | undefined => {
+  const groupOf = (file: string): FileGroup | undefined => {
     const [, name, ...time] = /^((\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)-\w+)\.jsonl$/.exec(file) ?? [];
     const [year, month, dayAndHour, minute, second] = time;
     return name === undefined
       ? undefined
       : { name, at: Date.parse(`${year}-${month}-${dayAndHour}:${minute}:${second}Z`) };
   };
-  return { files: filesAt({ kind: 'file', directory: runsDirectory(directory) }), path: '', storedOf, keep: KEPT_LOGS };
+  return { files: filesAt({ kind: 'file', directory: runsDirectory(directory) }), path: '', groupOf, keep: KEPT_LOGS };
 }

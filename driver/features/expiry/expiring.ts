@@ -5,7 +5,7 @@ import type { BackendFiles } from '../../engine/locks/files';
 const KEPT_FOR = 30 * 86_400_000;
 
 /** Files that belong together. */
-export interface Stored {
+export interface FileGroup {
   name: string;
   /** When they were written, in milliseconds. */
   at: number;
@@ -16,14 +16,15 @@ export interface GrowingFolder {
   files: Pick<BackendFiles, 'list' | 'remove'>;
   path: string;
   /** What a file belongs to, by its name. Undefined for one that must never be deleted. */
-  storedOf: (file: string) => Stored | undefined;
+  groupOf: (file: string) => FileGroup | undefined;
   /** So many of the newest stay, however old they are. */
   keep: number;
 }
 
-export interface Occasion {
+/** The clean-up at the end of one run. */
+export interface CleanUp {
   /** Whether this run has stored it, and it may expire. */
-  isOwn: (stored: Stored) => boolean;
+  isOwn: (group: FileGroup) => boolean;
   now: number;
   mayDelete: boolean;
 }
@@ -32,12 +33,12 @@ export interface Occasion {
  * Deletes old files, but only those that a run has noted as its own. So what an earlier release, a direct `pulumi up` or a
  * person has stored stays. @returns the names that the next run must be given as `noted`.
  */
-export async function expire(folder: GrowingFolder, noted: string[], occasion: Occasion): Promise<string[]> {
-  const { isOwn, now, mayDelete } = occasion;
+export async function expire(folder: GrowingFolder, noted: string[], cleanUp: CleanUp): Promise<string[]> {
+  const { isOwn, now, mayDelete } = cleanUp;
   const known = new Set(noted);
   const own = (await folder.files.list(folder.path)).flatMap((path) => {
-    const stored = folder.storedOf(basename(path));
-    return stored && (known.has(stored.name) || isOwn(stored)) ? [{ path, ...stored }] : [];
+    const group = folder.groupOf(basename(path));
+    return group && (known.has(group.name) || isOwn(group)) ? [{ path, ...group }] : [];
   });
   const names = [...new Set(own.sort((left, right) => left.at - right.at).map(({ name }) => name))];
   const newest = new Set(names.slice(-folder.keep));

@@ -228,7 +228,7 @@ async function moveToHolder(
   const holder =
     old && (await vacateHolder(api, user, old, report))
       ? old
-      : await createHolder(api, { ...user, storage: storageOf(volume) }, false, ownerOf(volume));
+      : await createHolder(api, { ...user, storage: storageOf(volume) }, 'none', ownerOf(volume));
   await api.call('PUT', `${guestPath(holder)}/config?protection=1`);
   await reassign(api, user, keyOf(user), holder, 'unused0');
   const moved = await heldVolume(api, holder);

@@ -78,17 +78,18 @@ export async function provideDataDisk(
   if (known) refuseOtherCluster(order, known);
   const own = await ownDisk(api, rows, order);
   if (own === undefined) {
-    const holder = known ?? (await holdAgain(api, rows, order, recorded)) ?? (await createHolder(api, order, true));
-    return settle(api, holder, order);
+    const holder =
+      known ?? (await holderForRecordedDisk(api, rows, order, recorded)) ?? (await createHolder(api, order, 'new'));
+    return detachAndProtect(api, holder, order);
   }
   const isOnHost = rows.some(({ vmid, node }) => vmid === order.vmId && node === order.host);
   if (!isOnHost || !(await canMove(api, order, own, isReplaced))) return '';
-  const { vmid } = known ?? (await createHolder(api, order, false));
+  const { vmid } = known ?? (await createHolder(api, order, 'none'));
   return volumeAfterMove(own, vmid);
 }
 
 /** A disk on shared storage outlives a host that is lost with the holder. */
-async function holdAgain(
+async function holderForRecordedDisk(
   api: Api,
   rows: ProxmoxRow[],
   order: DataDiskOrder,
@@ -98,7 +99,7 @@ async function holdAgain(
   if (id === undefined || rows.some(({ vmid }) => vmid === id)) return undefined;
   if (!(await sharedStorages(api)).has(storageOf(volume)) || !(await volumeExists(api, order.host, volume)))
     return undefined;
-  const holder = await createHolder(api, order, volume, id);
+  const holder = await createHolder(api, order, { volume }, id);
   await refuseOtherUser(api, rows, order, holder);
   return holder;
 }
@@ -310,13 +311,11 @@ export async function withDataDisk(api: Api, users: DiskUser[]): Promise<string[
 
 type HolderOrder = DiskUser & { storage: string; size?: number };
 
-/** @param disk true for a new one, or a volume that exists. @param id that of the holder which it replaces. */
-export async function createHolder(
-  api: Api,
-  order: HolderOrder,
-  disk: boolean | string,
-  id?: number,
-): Promise<ProxmoxRow> {
+/** The disk of a new holder: an empty one, none yet, or a volume that exists. */
+type FirstDisk = 'new' | 'none' | { volume: string };
+
+/** @param id that of the holder which it replaces. */
+export async function createHolder(api: Api, order: HolderOrder, disk: FirstDisk, id?: number): Promise<ProxmoxRow> {
   const { host, node, cluster, storage, size } = order;
   const vmid = id ?? (await freeId(api, order));
   const options = new URLSearchParams({
@@ -326,7 +325,7 @@ export async function createHolder(
     description: `Owns the data disk of ${node} in the cluster ${cluster}. Never start, migrate or delete it: the data would be lost. A backup of this VM is empty: back up the VM of the node.`,
     onboot: '0',
     memory: '16',
-    ...(disk && { scsi0: disk === true ? `${storage}:${size}` : disk }),
+    ...(disk !== 'none' && { scsi0: disk === 'new' ? `${storage}:${size}` : disk.volume }),
   });
   await api.task(host, 'POST', `/nodes/${host}/qemu?${options.toString()}`);
   return { vmid, node: host, type: 'qemu' };
@@ -355,7 +354,7 @@ async function freeId(api: Api, order: HolderOrder): Promise<number> {
 }
 
 /** Detaches the disk from the holder, so that a start by accident cannot write to it, and protects the holder. */
-async function settle(api: Api, holder: ProxmoxRow, order: DataDiskOrder): Promise<string> {
+async function detachAndProtect(api: Api, holder: ProxmoxRow, order: DataDiskOrder): Promise<string> {
   const path = guestPath(holder);
   await api.untilUnlocked(path);
   const config = await readConfig(api, holder);

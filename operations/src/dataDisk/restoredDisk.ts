@@ -122,7 +122,7 @@ export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<
 /** Gives the disk to the node. Deletes no data, and is safe to repeat. @returns the volume. @throws PreconditionFailed. */
 export async function giveDiskBack(api: Api, given: RestoredDisk): Promise<string> {
   const { disk, source, vm, restored, mark, ...found } = await checkRestoredDisk(api, given);
-  const holder = found.holder ?? (await createHolder(api, disk, false));
+  const holder = found.holder ?? (await createHolder(api, disk, 'none'));
   const set = (row: ProxmoxRow, options: Record<string, string>) =>
     api.call('PUT', `${guestPath(row)}/config?${new URLSearchParams(options).toString()}`);
   if (restored !== undefined) {
@@ -159,7 +159,7 @@ async function emptyHolder(
   // Removing the holder would delete a disk that exists. A list without the restored disk proves nothing.
   if (volumes.includes(restored) && !volumes.includes(held)) {
     await removeEmptyHolder(api, disk, holder);
-    await createHolder(api, { ...disk, host: holder.node }, false, holder.vmid);
+    await createHolder(api, { ...disk, host: holder.node }, 'none', holder.vmid);
     return;
   }
   await reassign(api, holder, 'unused0', source, freeUnusedKey(await readConfig(api, source)));

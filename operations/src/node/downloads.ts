@@ -8,7 +8,7 @@ const MIB = 2 ** 20;
 /** The store shrinks when an image is unpacked, but also when a download starts again, which may repeat for ever. */
 const MOST_RESTARTS = 12;
 /** Seconds. Nothing grows while a slow disk unpacks an image. */
-const PULL_RESTS = 900;
+const LONGEST_STANDSTILL = 900;
 const LONGEST_PULL = 24 * 3600;
 /** Milliseconds. */
 const LOOK_EVERY = 10_000;
@@ -28,7 +28,7 @@ interface Machine {
 export async function pullImage(machine: Machine, image: string, namespace = 'system'): Promise<void> {
   const { node, session, ctx } = machine;
   const over = new AbortController();
-  const downloads = new Downloads(machine, PULL_RESTS);
+  const downloads = new Downloads(machine, LONGEST_STANDSTILL);
   let interruption = '';
   const pull = async (): Promise<void> => {
     for (;;)
@@ -43,11 +43,11 @@ export async function pullImage(machine: Machine, image: string, namespace = 'sy
   const watched = until<never>({
     clock: ctx.clock,
     signal: AbortSignal.any([ctx.signal, over.signal]),
-    timeout: PULL_RESTS * 1000,
+    timeout: LONGEST_STANDSTILL * 1000,
     every: LOOK_EVERY,
     look: () => downloads.with({ waiting: image }),
     onTimeout: () => {
-      const message = `${node.name} has downloaded nothing of ${image} for ${PULL_RESTS / 60} minutes.${interruption}`;
+      const message = `${node.name} has downloaded nothing of ${image} for ${LONGEST_STANDSTILL / 60} minutes.${interruption}`;
       const fix = `find out why: talosctl -n ${node.address} logs machined`;
       throw new PreconditionFailed({ message, remedy: { fix } });
     },
@@ -82,7 +82,7 @@ export class Downloads {
     this.due = step.ctx.clock.elapsed() + (timeout * 1000) / 4;
   }
 
-  /** The size of the images is not known, so the distance is negative. */
+  /** A wait goes on while this number falls. The total is not known, so it is minus the MiB that have arrived. */
   async left(): Promise<Left> {
     const { clock } = this.step.ctx;
     if (clock.elapsed() >= this.due) {

@@ -70,7 +70,7 @@ export function olderPatches(patch: Mapping): Mapping[] {
  */
 export function inOlderForm(documents: Mapping[]): Mapping[] {
   const found = documents.find(({ kind }) => kind === undefined);
-  if (!documents.some((one) => partsOf(one)[1][0] !== one)) return documents;
+  if (documents.every(hasNoOlderForm)) return documents;
   // Talos reads only one such file, and the parts cannot be joined as text.
   const ofContainerd = documents.filter(({ kind }) => kind === 'CRICustomizationConfig');
   const hasFile = JSON.stringify(valueAt(found, ['machine', 'files']) ?? []).includes(`"${CONTAINERD_FILE}"`);
@@ -82,6 +82,12 @@ export function inOlderForm(documents: Mapping[]): Mapping[] {
   const read = hidden.reduce((all, path) => mapping(withValueAt(all, path, undefined)), found ?? {});
   const main = parts.reduce((all, [settings]) => withSettings(all, settings), read);
   return [withImplied(main, documents), ...parts.flatMap(([, rest]) => rest)];
+}
+
+/** Nothing of it moves to the main document, so it is left as it is. */
+function hasNoOlderForm(document: Mapping): boolean {
+  const [, [rest]] = partsOf(document);
+  return rest === document;
 }
 
 const DEFAULTS = new Map<unknown, Mapping>([

@@ -64,7 +64,21 @@ export class ClusterPower implements Method {
     return findings.flat();
   }
 
-  async change(): Promise<void> {
+  /** For a rollout unit, the change is the shutdown, and joining or restoring is the start. */
+  change(): Promise<void> {
+    return this.shutDown();
+  }
+
+  join(): Promise<void> {
+    return this.start();
+  }
+
+  restore(): Promise<void> {
+    return this.start();
+  }
+
+  /** Workers first, then control planes. */
+  private async shutDown(): Promise<void> {
     const { clock, deadline } = this.options;
     const now = clock.elapsed();
     const [workers, controlPlanes] = [this.of('worker'), this.of('controlplane')];
@@ -94,7 +108,8 @@ export class ClusterPower implements Method {
     refuse(problems);
   }
 
-  async join(): Promise<void> {
+  /** Starts all VMs, and waits until the cluster is healthy. */
+  private async start(): Promise<void> {
     const { inputs, stepOptions } = this.options;
     await this.startVms();
     refuseUnfinished(await this.leaseOnceApiAnswers());
@@ -106,10 +121,6 @@ export class ClusterPower implements Method {
     for (const steps of all)
       await steps.join(stepsFor('machine').filter((step) => stepsOf(steps.inputs.node.role).includes(step)));
     await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
-  }
-
-  restore(): Promise<void> {
-    return this.join();
   }
 
   inspect(): Promise<Progress> {

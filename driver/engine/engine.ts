@@ -61,7 +61,9 @@ export class UpdateError extends CommandError {
 
 /** Runs a preview. Takes no lock and changes nothing. */
 export async function preview(stack: Stack, options: UpdateOptions = {}): Promise<void> {
-  await doing('Previewing the changes with Pulumi', () => run(stack, options, (given) => stack.preview(given)));
+  const previewing = (): Promise<void> => run(stack, options, (given) => stack.preview(given));
+  // Some services allow none during an update.
+  await doing('Previewing the changes with Pulumi', previewing).catch(refuseSimultaneousRun);
 }
 
 /** Runs an update. Its lifecycle steps get the stack file's current settings, and refuse what is not permitted. */

@@ -25,7 +25,7 @@ interface CallResult {
 const NOT_STARTED = -2;
 
 /** Calls that write no state, so that they can be ended at any moment. The CLI itself waits for a silent backend without a limit. */
-const READS = /^(whoami|config (get|-)|stack (export|select|output|history|ls|tag|rename))/;
+const READS = /^(whoami|config (get|-)|stack (export|select|output|history|ls|tag|rename|--output))/;
 /** Milliseconds for a read. Other calls end when their bucket has been silent that long. */
 const READ_TIMEOUT = 300_000;
 

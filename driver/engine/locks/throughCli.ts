@@ -1,6 +1,6 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError, StackAlreadyExistsError } from '@pulumi/pulumi/automation/errors';
-import { CommandError, ExitCode } from '../../run/exit';
+import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { isService, requireBackend } from '../backend';
 import { callPulumi, type CliPlace } from '../engineCommand';
 import { unreadableState } from '../unreadableState';
@@ -31,12 +31,41 @@ export function cliLocks({ name, workspace }: Pick<Stack, 'name' | 'workspace'>)
   };
 }
 
-/** A service knows neither the machine nor the process of an update. */
+/** As `pulumi stack --output json` prints it. */
+export interface ServiceStack {
+  version?: number;
+  /** In Pulumi Cloud the last update, and on other servers one that runs. */
+  activeUpdate?: string;
+  currentOperation?: { started: string };
+  manifest?: { time?: string };
+}
+
 async function runningUpdate(place: CliPlace, name: string, url: string): Promise<StackLock[]> {
-  const [last] = await updatesFromCli(place, name, 1);
-  if (last?.result !== 'in-progress') return [];
-  const user = `update-${last.version}`;
-  return [{ id: user, user, host: new URL(url).hostname, pid: 0, since: new Date(last.startTime) }];
+  const [[last], printed] = await Promise.all([
+    updatesFromCli(place, name, 1),
+    callPulumi(place, ['stack', '--output', 'json', '--stack', name]).catch((error: unknown) => {
+      if (messageOf(error).includes('unknown flag')) return '{}';
+      throw error;
+    }),
+  ]).catch((error: unknown) => {
+    throw unreadableState(name, error, ExitCode.blocked);
+  });
+  return serviceLocks(new URL(url).hostname, JSON.parse(printed) as ServiceStack, last);
+}
+
+/** A service knows neither the machine nor the process of an update. @param last the newest entry of the history. */
+export function serviceLocks(
+  host: string,
+  { version = 0, activeUpdate, currentOperation, manifest }: ServiceStack,
+  last?: { version: number; result?: string; startTime: string },
+): StackLock[] {
+  const isListed = last?.result === 'in-progress';
+  // Some servers list an update only after its end.
+  const isUnlisted = Boolean(activeUpdate) && version > (last?.version ?? 0) && !host.endsWith('.pulumi.com');
+  if (!isListed && !isUnlisted && !currentOperation) return [];
+  const user = `update-${activeUpdate?.slice(0, 8) ?? last?.version}`;
+  const since = currentOperation?.started ?? (isListed ? last.startTime : manifest?.time);
+  return [{ id: user, user, host, pid: 0, since: new Date(since ?? Date.now()) }];
 }
 
 /** Without those of other runs that only ask, too. */

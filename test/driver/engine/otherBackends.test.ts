@@ -4,6 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { requireBackend } from '../../../driver/engine/backend';
+import { serviceLocks } from '../../../driver/engine/locks/throughCli';
 import { savedAccess, useSavedAccess } from '../../../driver/engine/savedAccess';
 import { useOrganization, withFullName } from '../../../driver/engine/stackName';
 import { underLease } from '../../../driver/engine/stores/editLease';
@@ -57,6 +58,25 @@ describe('a note in the tags of a stack', () => {
       ),
       /prox-ops:pause was not saved/,
     );
+  });
+});
+
+describe('the running update of a service', () => {
+  const startTime = '2026-11-22T02:30:00.000Z';
+  const finished = { version: 7, result: 'succeeded', startTime };
+  const owners = (...args: Parameters<typeof serviceLocks>) => serviceLocks(...args).map(({ user }) => user);
+
+  it('is found on Pulumi Cloud, which also names an update that has ended', () => {
+    const stack = { version: 8, activeUpdate: '0b1c2d3e-4f' };
+    assert.deepEqual(owners('api.pulumi.com', stack, finished), []);
+    assert.deepEqual(owners('api.pulumi.com', { ...stack, currentOperation: { started: startTime } }), ['update-0b1c2d3e']);
+    assert.deepEqual(owners('api.pulumi.com', {}, { ...finished, result: 'in-progress' }), ['update-7']);
+  });
+
+  it('is found on a server whose history has only updates that have ended', () => {
+    assert.deepEqual(owners('state.example', { version: 8, activeUpdate: 'a' }, finished), ['update-a']);
+    assert.deepEqual(owners('state.example', { version: 7, activeUpdate: 'a' }, finished), []);
+    assert.deepEqual(owners('state.example', { version: 8 }, finished), []);
   });
 });
 

@@ -9,6 +9,7 @@ import { type Deployment as ExportedState, plain } from '../deployment';
 import { waitForStackLock } from '../engine';
 import { callPulumi } from '../engineCommand';
 import { cliLocks } from '../locks/throughCli';
+import { withSecretsProvider } from '../secretsProvider';
 import { exportWithCli } from '../unreadableState';
 import { underEditLease } from './editLease';
 import { type Change, type ChangeOptions, ofWholeState, type StateStore } from './store';
@@ -33,7 +34,7 @@ export function storeThroughCli(stack: Stack, options: ChangeOptions): StateStor
 async function replace(stack: Stack, before: ExportedState, next: Deployment, options: ChangeOptions): Promise<void> {
   const { name, workspace } = stack;
   const place = { directory: workspace.workDir, environment: workspace.envVars };
-  const marked = withTime(next, new Date());
+  const marked = withTime(await withSecretsProvider(stack, next), new Date());
   const copy = join(workspace.workDir, '.prox-ops', `state-before-edit-${name}.json`);
   const encrypted = await callPulumi(place, ['stack', 'export', '--stack', name]);
   for (let attempt = 1; ; attempt++) {

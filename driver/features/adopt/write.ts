@@ -10,6 +10,7 @@ import { passphraseDecrypter } from '../../engine/passphrase';
 import { openStack, readableStack, type Project } from '../../engine/project';
 import { importState } from '../../engine/pulumiCli';
 import { savedAccess } from '../../engine/savedAccess';
+import { withSecretsProvider } from '../../engine/secretsProvider';
 import { exportState } from '../../engine/stateChange';
 import { CommandError } from '../../run/exit';
 import type { Adoption } from './adopt';
@@ -81,7 +82,7 @@ export async function writeAdoption(
       replace(stackFile, `#${UNFINISHED}\nconfig: {}\n${await encryption(project)}`);
     await mark();
     const stack = await openStack(project, true);
-    const before: Deployment = await exportState(stack);
+    const before: Deployment = await withSecretsProvider(stack, await exportState(stack));
     if (!overwrite) refuseResources(project, before);
     const encrypted = await encrypter(project, plaintexts, process.env);
     await mark();

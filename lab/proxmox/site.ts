@@ -97,12 +97,22 @@ export class Site {
     else if (type === 'vm.started') this.world.events.emit({ type, ...who, host });
     else if (type === 'vm.created') this.world.events.emit({ type, ...who, host, uuid, template, ...details });
     else
-      this.world.events.emit({ type, ...who, host, uuid, template, dataDiskKept: this.keepsDataDisks(vm), ...details });
+      this.world.events.emit({
+        type,
+        ...who,
+        host,
+        uuid,
+        template,
+        dataDiskKept: this.keepsDataDisks(vm, details.disks),
+        ...details,
+      });
   }
 
-  /** Whether the data disks outlive the VM. With a removed host, only those on shared storage do. */
-  private keepsDataDisks(vm: Vm): boolean {
-    if (this.hosts.find(vm.host)) return !dataDisks(vm).some((volid) => volid.includes(`vm-${vm.vmid}-`));
+  /** Whether the data disks outlive the VM, or have a full clone. With a removed host, only those on shared storage do. */
+  private keepsDataDisks(vm: Vm, freed: FurtherDisk[] = []): boolean {
+    const isCopied = (volid: string): boolean => freed.some((disk) => disk.volid === volid && disk.copied);
+    if (this.hosts.find(vm.host))
+      return !dataDisks(vm).some((volid) => volid.includes(`vm-${vm.vmid}-`) && !isCopied(volid));
     return dataDisks(vm).every((volid) => this.volumes.find(volid, vm.host));
   }
 

@@ -69,7 +69,9 @@ describe('the running update of a service', () => {
   it('is found on Pulumi Cloud, which also names an update that has ended', () => {
     const stack = { version: 8, activeUpdate: '0b1c2d3e-4f' };
     assert.deepEqual(owners('api.pulumi.com', stack, finished), []);
-    assert.deepEqual(owners('api.pulumi.com', { ...stack, currentOperation: { started: startTime } }), ['update-0b1c2d3e']);
+    assert.deepEqual(owners('api.pulumi.com', { ...stack, currentOperation: { started: startTime } }), [
+      'update-0b1c2d3e',
+    ]);
     assert.deepEqual(owners('api.pulumi.com', {}, { ...finished, result: 'in-progress' }), ['update-7']);
   });
 

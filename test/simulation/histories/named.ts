@@ -337,4 +337,20 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph' },
   ],
+  'a converted node with an unused disk': [
+    [
+      { does: 'in Proxmox', what: 'unused-disk', seed: 1697681989 },
+      { does: 'in Proxmox', what: 'convert', seed: 798858427 },
+      { does: 'replace', seed: 235265531 },
+      { does: 'settle', seed: 1425969399 },
+    ],
+    { system: 'local-lvm', data: 'local-lvm' },
+  ],
+  'a new VM that a failed read leaves without its own system disk': [
+    [
+      { does: 'trap', what: 'replacement', badReads: true, seed: 999412027 },
+      { does: 'settle', seed: 1127302177 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
 };

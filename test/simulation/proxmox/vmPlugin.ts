@@ -1,3 +1,5 @@
+import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
+import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
 import { realClock } from '@prox-ops/operations';
 import { nodeInRun, runContext } from '@prox-ops/operations/runtime/runContext';
 import { findLeftoverDrive, type NextVm, removeLeftoverDrive } from '@prox-ops/operations/vm/leftoverDrive';
@@ -86,6 +88,11 @@ export function pluginProvider(hosts: Hosts, process: Process, options: VmOption
     },
     update: async (news, outputs, olds) => {
       await guards.waitUntilChangeable(access, Number(olds['vmId']), () => undefined);
+      // As `finishIfBegun` of components/lifecycle/vmGuards.ts.
+      const { name, vmId, host, disks } = guardedVm(olds);
+      const templateVmId = Number((olds['clone'] as { vmId?: number } | undefined)?.vmId);
+      if (disks[0] && (olds['tags'] as string[] | undefined)?.includes(AWAITS_DISK))
+        await giveOwnSystemDisk(hosts.clientOf(process).writer, { name, vmId, host, templateVmId, disk: disks[0] });
       await guards.assertComplete(access, guardedVm(olds));
       if (changedKeys(diff(outputs, news).changes).has('disks'))
         await guards.assertNoOtherDisks(access, guardedVm(news));

@@ -3,10 +3,11 @@ import { basename, delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import { valueAt } from '../../config/reading/values';
+import { mapping, valueAt } from '../../config/reading/values';
 import { SAVED_STACKS, savedAccess } from '../../config/run/savedAccess';
 import { pastedToken } from '../../config/values/secretKeys';
 import { yamlValue } from '../../config/reading/yaml';
+import { CommandError } from '../run/exit';
 import { savedText } from '../stack/savedFile';
 import { readStackText } from '../stack/stackText';
 import { namedBackend, projectBackend, withoutPassword } from './backend';
@@ -49,8 +50,16 @@ export function backendText(url: string, environment = process.env): string {
   return `${JSON.stringify(saved)}\n`;
 }
 
+function savedBackend(file: string): SavedBackend {
+  const { url, organization } = mapping(orUndefined((): unknown => JSON.parse(readFileSync(file, 'utf8'))));
+  if (typeof url === 'string') return { url, ...(typeof organization === 'string' && { organization }) };
+  throw new CommandError(
+    `${file} does not say where the state is. Write this into it: { "url": "ADDRESS OF THE BACKEND" }`,
+  );
+}
+
 function useSavedBackend(file: string, directory: string, environment: NodeJS.ProcessEnv): void {
-  const { url, organization } = JSON.parse(readFileSync(file, 'utf8')) as SavedBackend;
+  const { url, organization } = savedBackend(file);
   // The login may have the password.
   const isNamed = withoutPassword(namedBackend(directory, environment)?.url ?? '') === url;
   if (!isNamed && projectBackend(directory) === undefined) environment.PULUMI_BACKEND_URL ??= url;
@@ -61,9 +70,10 @@ function useSavedBackend(file: string, directory: string, environment: NodeJS.Pr
 function forgetShellStack(environment: NodeJS.ProcessEnv): void {
   const file = environment[SHELL_STACK];
   if (!file) return;
-  const { state, passphrase } = savedAccess(dirname(file), basename(file, '.yaml').replace(/^Pulumi\./, ''));
+  const { state, backend, passphrase } = savedAccess(dirname(file), basename(file, '.yaml').replace(/^Pulumi\./, ''));
   if (!existsSync(passphrase)) return;
-  if (environment.PULUMI_BACKEND_URL === pathToFileURL(state).href) delete environment.PULUMI_BACKEND_URL;
+  const url = existsSync(backend) && !existsSync(state) ? savedBackend(backend).url : pathToFileURL(state).href;
+  if (environment.PULUMI_BACKEND_URL === url) delete environment.PULUMI_BACKEND_URL;
   if (environment.PULUMI_CONFIG_PASSPHRASE_FILE === passphrase) delete environment.PULUMI_CONFIG_PASSPHRASE_FILE;
 }
 

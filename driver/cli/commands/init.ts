@@ -47,7 +47,7 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
       `${stackFile} already exists. Nothing was changed.\nTo build its cluster: ${inProject(`up --stack ${stackName}`)}\n` +
         `To describe another cluster: ${inProject('init --stack NAME')}\nTo add a missing Pulumi.yaml: ${inProject('init --project-only')}`,
     );
-  const backend = backendFor(project, useLogin || (stack ?? '').includes('/'));
+  const backend = backendFor(project, useLogin || (stack ?? process.env.PULUMI_STACK ?? '').includes('/'));
   const proxmox = answers.proxmox ?? process.env.PROXMOX_VE_ENDPOINT;
   const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
   const key = repositoryToken === undefined ? undefined : secretFrom(repositoryToken, '--repository-token');

@@ -193,6 +193,7 @@ export class WholeStack {
         nodeName: host,
         template: true,
         description: describeImage(release.talos, schematic),
+        disks: [{ interface: 'scsi0', size: 10 }],
       };
       const provider = this.templateProvider({ ...release, schematic });
       const template = {

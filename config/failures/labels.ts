@@ -1,6 +1,6 @@
 import { withoutDecrypted } from '../reading/sops';
 import { mapping } from '../reading/values';
-import { labelProblems } from '../values/labels';
+import { labelProblems } from '../nodes/labels';
 import type { Failure, Machine } from './machine';
 
 /** The rules for `nodes.NAME.labels`, on the merged configuration. Talos sets all labels of a node in one request. */

@@ -1,5 +1,5 @@
 import { Problem } from '../problem';
-import { isQualifiedName, KEY, labelProblems, NAME, VALUE } from '../values/labels';
+import { isQualifiedName, KEY, labelProblems, NAME, VALUE } from '../nodes/labels';
 import { taintsOf } from '../values/taints';
 import { nodesOf, rule, type Rule } from './rule';
 

@@ -82,7 +82,7 @@ export class Downloads {
     this.due = step.ctx.clock.elapsed() + (timeout * 1000) / 4;
   }
 
-  /** A wait goes on while this number falls. The total is not known, so it is minus the MiB that have arrived. */
+  /** A wait continues while this number falls. The total is not known, so it is minus the MiB that have arrived. */
   async left(): Promise<Left> {
     const { clock } = this.step.ctx;
     if (clock.elapsed() >= this.due) {

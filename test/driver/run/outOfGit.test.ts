@@ -55,7 +55,7 @@ describe('a file with secrets', function () {
       save(TALOSCONFIG, parseDocument('context: home\ncontexts: { home: { key: k } }'), at('ups.yaml'), {});
       await writeCopy(bundle, 'home', { file: at('safe/copy.yaml'), recipients: [] });
       await readCopy(put('old.yaml', bundleText(bundle)), []);
-      await readIdentities(put('key.txt', identity));
+      readIdentities(put('key.txt', identity));
       secretFrom(put('token.txt'), '--token-file');
       saveAccess(project, 'a token');
     });

@@ -46,7 +46,7 @@ describe('a copy of the Talos secrets', () => {
     for (const value of values()) assert.equal(text.includes(value), false);
     const identities = join(folder.path, 'identity');
     writeFileSync(identities, `# public key: age1...\n${ours}\n`);
-    assert.deepEqual(await readCopy(file, await readIdentities(identities)), bundle);
+    assert.deepEqual(await readCopy(file, readIdentities(identities)), bundle);
     await refused(readCopy(file, [another]), /encrypted for another identity/);
     await refused(readCopy(file, []), /--identity/);
   });

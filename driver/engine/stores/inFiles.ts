@@ -1,5 +1,6 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../../run/exit';
+import { processOf } from '../locks/owner';
 import type { StackLock, StackLocks } from '../locks/store';
 import { backendPorts } from '../ports';
 import { exportWithCli } from '../unreadableState';
@@ -39,7 +40,7 @@ async function takeLock(store: StackLocks): Promise<StackLock> {
   if (!other) return own;
   await store.remove(own);
   throw new CommandError(
-    `Another run took the stack's lock at the same time: ${other.user}@${other.host} (pid ${other.pid}). Nothing was changed. ` +
+    `Another run took the stack's lock at the same time: ${processOf(other)}. Nothing was changed. ` +
       'Next: run the same command again',
     ExitCode.held,
   );

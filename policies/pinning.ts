@@ -5,7 +5,7 @@ import { walk, type Leaf } from './support/walk';
 
 export const noUnpinnedImages = resourcePolicy(
   'no-unpinned-images',
-  'A moving tag can give each node another image, and a rollback cannot restore the old one.',
+  'A moving tag can give each node another image, and a rollback cannot return to the old one.',
   [],
   ({ resource, unknowns, report }) => {
     walk(resource.props, unknowns, (leaf) => {

@@ -134,7 +134,7 @@ async function keepRunOutOfGit({ project: { directory }, stack }: Invocation): P
 function handleInterrupts(log: RunLog, view: View, json: boolean): Interrupts {
   const first = () => {
     const message =
-      'Stopping. A node that is being changed is first restored, or finished if that is no longer possible. Press Ctrl-C again to stop now.';
+      'Stopping. A node that is being changed first returns to service, or is finished if that is no longer possible. Press Ctrl-C again to stop now.';
     log.emit({ type: 'run.interrupted', message });
     if (json) warn(`\n${message}`);
   };

@@ -102,7 +102,7 @@ export function lostAccess(
     (roleid === 'NoAccess' ? blocker : warning)('vm-role-lost', {
       node: name,
       object: `role ${roleid} of ${ugid} on VM ${vmId}`,
-      message: `${ugid} may lose the role ${roleid} on the VM of ${name}, because the API token ${id} needs Permissions.Modify to restore most roles.`,
+      message: `${ugid} may lose the role ${roleid} on the VM of ${name}, because the API token ${id} needs Permissions.Modify to grant most roles again.`,
       remedy:
         `on a Proxmox host: pveum role add ${ROLE}Access --privs Permissions.Modify && ` +
         `pveum acl modify /vms --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE},${ROLE}Access`,

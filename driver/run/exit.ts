@@ -25,7 +25,7 @@ export const EXIT_CODES: Record<ExitCode, string> = {
   [ExitCode.ok]: 'it succeeded, had nothing to do, or paused because no time is left for the next node',
   [ExitCode.error]: 'the usage or the stack file is wrong, a tool or the cluster is missing, or another error occurred',
   [ExitCode.blocked]: 'something blocks the command, and no further node was changed',
-  [ExitCode.restored]: 'a node could not be changed, but it was restored and is in service',
+  [ExitCode.restored]: 'a node could not be changed, but it has returned to service',
   [ExitCode.outOfService]: 'a node is not finished, and no other one is touched; the message shows how to continue',
   [ExitCode.held]: 'another run holds the stack or the rollout lease; no further node was changed',
   [ExitCode.handedOver]: 'the next node is the one that runs this command, so continue on another one',

@@ -27,13 +27,13 @@ describe('a drained node that the stack file no longer has', () => {
     const isMember = ({ urn, type }: Record<'urn' | 'type', string>) =>
       urn.includes('::c2-') && type.endsWith(':EtcdMembership');
     site.backend.entries = site.backend.entries.filter((entry) => !isMember(entry));
-    await site.expect(/c2 cannot be restored/, site.abort());
+    await site.expect(/c2 cannot return to service/, site.abort());
     assert.equal(site.world.api.at('/api/v1/nodes/c2').spec.unschedulable, true, site.story);
   });
 
   it('stays drained if the state no longer has the last check before its VM is deleted', async () => {
     const { site, isCordoned } = await drainedAndRemoved((one) => one.roll(), 'delete VM w2');
-    await site.expect(/w2 cannot be restored/, site.abort());
+    await site.expect(/w2 cannot return to service/, site.abort());
     assert.ok(isCordoned(), site.story);
   });
 });

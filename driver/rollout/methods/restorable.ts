@@ -194,7 +194,7 @@ export async function removedNode(stack: Stack, name: string): Promise<StepInput
     node?.role === 'controlplane' && !resources.some(({ type }) => type === lifecycleType(STEP.EtcdMembership));
   if (node && hasVm && !isHalfReplaced && !hasLeftEtcd) return inputsFromState(stack, state, node);
   throw new CommandError(
-    `${name} cannot be restored, because it was removed from the stack file.\n` +
+    `${name} cannot return to service, because it was removed from the stack file.\n` +
       `To keep the node, add it there again, then run ${proxOps(`abort ${name}`)}\n` +
       `To remove it from the cluster, run ${proxOps('roll')}`,
     ExitCode.outOfService,
@@ -226,7 +226,7 @@ function keptRelease(config: StackConfig, progress: NodeProgress): NodeInRun {
   const running = runningOf(progress);
   if (running === undefined)
     throw new CommandError(
-      `${node} cannot be restored, because the state has no VM for it.\nNext: ${proxOps('roll')}`,
+      `${node} cannot return to service, because the state has no VM for it.\nNext: ${proxOps('roll')}`,
       ExitCode.outOfService,
     );
   const joined = progress.ready?.inputs.release as ReleaseTarget | undefined;

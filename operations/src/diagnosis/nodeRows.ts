@@ -76,7 +76,10 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
   ]),
   'vm stopped': down('power', (about) => [
     valueOf(about.node.vm)?.wasReset ? resetOf(about) : `${vmOf(about)} is stopped`,
-    command('start it', 'start'),
+    command(
+      `start ${about.found.filter(({ kind }) => kind === 'vm stopped').length > 1 ? 'the stopped nodes' : 'it'}`,
+      'start',
+    ),
   ]),
   'other authorities': {
     layer: 'talos',

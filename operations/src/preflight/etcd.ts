@@ -79,7 +79,7 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner, causeOf: 
     const usual =
       view.members.length === 1
         ? 'it is the only control plane: add another one first'
-        : 'restore the other members first';
+        : 'repair the other members first';
     const { expected, found, reason, next: remedy } = error;
     const message = reason.includes(name) ? reason : `${name} cannot leave now. ${reason}`;
     const other = voters(view).find((one) => one.hostname !== name && !isHealthy(view, one));

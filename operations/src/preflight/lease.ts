@@ -49,13 +49,13 @@ function holderFindings(record: RolloutLease, now: number, gone: Processes['gone
 }
 
 function unfinishedNodes(record: RolloutLease): Finding[] {
-  const next = 'The next rollout finishes or restores it first.';
+  const next = 'The next rollout first finishes it, or returns it to service.';
   return record.inProgress.map(({ node, step }) =>
     warning('node-unfinished', {
       object: `node ${node}`,
       message: `${node} is out of service, because ${record.run ? `the run ${record.run}` : 'an earlier run'} did not finish it. Its last step was '${step}'.`,
       // The deletion of the VM follows that step.
-      advice: step === 'last check' ? next : `${next} To only restore it: ${proxOps('abort')}`,
+      advice: step === 'last check' ? next : `${next} To only return it to service: ${proxOps('abort')}`,
     }),
   );
 }

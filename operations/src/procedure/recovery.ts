@@ -71,7 +71,7 @@ export function decideRecovery(node: string, facts: Facts): Decision {
   const { cause, machine, failed, onlyForwards, isReversible, othersOut, rollback } = facts;
   const { next, hasOldConfiguration, restoreFailed } = facts;
   const { atFault, manual, obstacle } = rollback ?? {};
-  const noRestore = `${node} cannot be restored. ${onlyForwards ?? 'Its VM was deleted.'}\nTo finish its replacement, run ${proxOps('roll')}`;
+  const noRestore = `${node} cannot return to service. ${onlyForwards ?? 'Its VM was deleted.'}\nTo finish its replacement, run ${proxOps('roll')}`;
   const table: [applies: boolean | undefined, action: Decision['action'], reason?: string | undefined][] = [
     [cause === 'rollback' && obstacle !== undefined, 'refuse', obstacle],
     [cause === 'rollback', 'roll back'],

@@ -95,9 +95,9 @@ export async function restoreMemberships(step: Step): Promise<void> {
     refused = await fenced(step, restore);
   }
   const restored = inWords(refused.length === 0 ? saved : inBoth(saved, await memberships.read(step.node.vmId)));
-  if (restored !== '') step.report(`restored in Proxmox: ${restored}`);
+  if (restored !== '') step.report(`set again in Proxmox: ${restored}`);
   for (const command of refused)
-    step.report(`${LEFT_TO_DO}Proxmox refused to restore a setting. Run on a Proxmox host: ${command}`);
+    step.report(`${LEFT_TO_DO}Proxmox refused a setting of the old VM. Run on a Proxmox host: ${command}`);
 }
 
 /** Call when the machine joins, in case `NewFirewall` could not read the lease. `restoreMemberships` reports refusals. */

@@ -33,7 +33,9 @@ describe('an interrupted roll --replace', () => {
     const ofNode = warnings.filter(({ object }) => object.startsWith('node '));
     assert.deepEqual(
       ofNode.map(({ advice }) => advice),
-      ['The next rollout finishes or restores it first. To only restore it: npx prox-ops abort'],
+      [
+        'The next rollout first finishes it, or returns it to service. To only return it to service: npx prox-ops abort',
+      ],
     );
   });
 
@@ -43,7 +45,7 @@ describe('an interrupted roll --replace', () => {
     const warnings = site.events.flatMap((event) => (event.type === 'preflight' ? event.warnings : []));
     assert.equal(
       warnings.find(({ code }) => code === 'node-unfinished')?.advice,
-      'The next rollout finishes or restores it first.',
+      'The next rollout first finishes it, or returns it to service.',
     );
   });
 

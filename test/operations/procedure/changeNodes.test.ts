@@ -160,7 +160,7 @@ describe('the procedure for a batch of nodes', () => {
   it('never restores a node that can only go forwards: abort holds it, and resume finishes it', async () => {
     const batch = [method('a', { machine: 'old', onlyForwards: 'etcd is newer' })];
     assert.equal(await returnToService(batch, run, 'abort'), 'unfinished');
-    assert.match(messages.join(), /cannot be restored\. etcd is newer/);
+    assert.match(messages.join(), /cannot return to service\. etcd is newer/);
     assert.equal(await returnToService(batch, run, 'resume'), 'changed');
     assert.deepEqual(calls, ['a unfinished', 'join a', 'a changed']);
   });

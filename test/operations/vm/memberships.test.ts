@@ -64,7 +64,7 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
     memberships().restore = () => Promise.resolve([`pveum acl modify /vms/8011 (try ${++tries})`]);
     const { ctx, deps } = world.run('first');
     await world.clock.run(join('drain', world.inputs('w1'), ctx, deps));
-    assert.match(world.log, /restored in Proxmox: pool cluster$/m);
+    assert.match(world.log, /set again in Proxmox: pool cluster$/m);
     assert.match(world.log, /left to do: .*pveum acl modify \/vms\/8011 \(try 1\)/);
   });
 });

@@ -57,7 +57,7 @@ export async function installRelease(
     if (!mayBeInstalled)
       await apply(forms.live)
         .then(() => note?.(''))
-        .catch((cause: unknown) => step.report(`the removed settings could not be restored: ${messageOf(cause)}`));
+        .catch((cause: unknown) => step.report(`the removed settings could not be set again: ${messageOf(cause)}`));
     throw error;
   }
 }

@@ -114,7 +114,7 @@ async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
     throw new PreconditionFailed({ message, remedy: { fix } });
   }
   await recordProgress(step, { evacuated: false });
-  step.report('restored in LINSTOR');
+  step.report('the evacuation has ended in LINSTOR');
 }
 
 /** Reverts a failed evacuation. @returns the state after that, for the operator. */

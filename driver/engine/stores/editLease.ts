@@ -51,11 +51,12 @@ export async function underLease(
     spec: { holderIdentity, leaseDurationSeconds: LASTS },
   });
   let seen = { holder: '', since: 0 };
+  const isTaken = (): boolean => isAtWork(seen.holder) && clock.elapsed() - seen.since < LASTS * 1000;
   const look = async (): Promise<Look<Lease | undefined>> => {
     const found = await api.get<Lease>(path);
     const holder = found?.spec?.holderIdentity ?? '';
     if (holder !== seen.holder) seen = { holder, since: clock.elapsed() };
-    if (isAtWork(holder) && clock.elapsed() - seen.since < LASTS * 1000) return { waiting: holder };
+    if (isTaken()) return { waiting: holder };
     const own = withHolder(`${hostname()} ${process.pid} ${new Date().toISOString()}`, found);
     return { done: (await (found ? api.replace(path, own) : api.create(leases, own))) as Lease };
   };
@@ -66,9 +67,13 @@ export async function underLease(
     every: 1_000,
     look: () =>
       look().catch(
-        onError([KubernetesError, KubernetesUnreachable], (error) =>
-          error instanceof KubernetesError && error.status === 409 ? { waiting: seen.holder } : { done: undefined },
-        ),
+        onError([KubernetesError, KubernetesUnreachable], (error): Look<undefined> => {
+          const isRefused = error instanceof KubernetesError;
+          // A failed request does not show that the run which was seen writing has finished.
+          if (isTaken() || (isRefused && error.status === 409)) return { waiting: seen.holder };
+          if (isRefused) report(`writing the state without the lease ${STATE_LEASE_NAME}: ${error.message}`);
+          return { done: undefined };
+        }),
       ),
     onWaiting: () => report('waiting for another run to write the state'),
     onTimeout: () => {

@@ -118,6 +118,25 @@ describe('the lease for an edit of the state', () => {
     assert.ok(waited >= 120_000 && waited < 125_000, String(waited));
   });
 
+  it('stays with another run if the cluster stops answering meanwhile', async () => {
+    const began = clock.elapsed();
+    let waited = 0;
+    const held = { spec: { holderIdentity: `not-${hostname()} 7 2026-11-22T02:30:00.000Z` } };
+    const get = () =>
+      clock.elapsed() === began ? Promise.resolve(held) : Promise.reject(new KubernetesUnreachable('refused'));
+    const write = () => Promise.resolve(void (waited = clock.elapsed() - began));
+    await clock.run(underLease({ get } as never, 'kube-system', options, write));
+    assert.ok(waited >= 120_000, String(waited));
+  });
+
+  it('is named if Kubernetes refuses it', async () => {
+    const said: string[] = [];
+    const api = { get: () => Promise.reject(new KubernetesError(403, 'Forbidden', '', '')) } as never;
+    const report = (line: string) => void said.push(line);
+    await underLease(api, 'kube-system', { ...options, report }, () => Promise.resolve(report('written')));
+    assert.match(said.join('\n'), /^writing the state without the lease .*\nwritten$/);
+  });
+
   it('is left out if the cluster does not answer', async () => {
     let isWritten = false;
     const api = { get: () => Promise.reject(new KubernetesUnreachable('refused')) } as never;

@@ -35,6 +35,14 @@ const CAUSES: (Mismatch & { pattern: RegExp; onlyIfBroken?: true })[] = [
     onlyIfBroken: true,
     ...SPACES,
   },
+  {
+    // Pulumi adds these keys at the end of the file, which is also where people add theirs.
+    pattern: /^(encryptionsalt|encryptedkey|secretsprovider):.*\r?\n([ \t]*(#.*)?\r?\n)* +(- |\S+:\s)/m,
+    onlyIfBroken: true,
+    expected: 'all settings right after config:',
+    found: 'a key of Pulumi between them. Move it above config:',
+    message: 'The settings after this line are not part of `config:`. Move this line above the line `config:`.',
+  },
 ];
 
 /** Why Pulumi or prox-ops cannot read the file at all. */

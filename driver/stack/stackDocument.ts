@@ -166,7 +166,7 @@ function contentProblems(
   const raw: Record<string, unknown> = {};
   const problems = Object.keys(top)
     .filter((key) => !TOP_KEYS.includes(key))
-    .map(topKeyProblem);
+    .map((key) => topKeyProblem(key, Object.keys(top)));
   for (const [key, value] of Object.entries(settings)) {
     const [namespace = '', name] = key.split(':');
     if (name === undefined)
@@ -194,10 +194,14 @@ function contentProblems(
   return { ...inspected, problems: [...problems, ...[...inside, ...named].map(fromTop)] };
 }
 
-function topKeyProblem(key: string): Problem {
+/** @param keys all top-level keys, in the order of the file. */
+function topKeyProblem(key: string, keys: string[]): Problem {
   const problem = unknownKeyAt([], key, TOP_KEYS);
   if (!key.startsWith(`${NAMESPACE}:`)) return problem;
-  const sentence = 'This key belongs below the line `config:`. Indent it, and all that belongs to it, by two spaces.';
+  const between = keys.slice(keys.indexOf('config') + 1, keys.indexOf(key)).find((one) => TOP_KEYS.includes(one));
+  const sentence =
+    'This key belongs below the line `config:`. Indent it, and all that belongs to it, by two spaces.' +
+    (between === undefined ? '' : ` Also move the line \`${between}:\` above \`config:\`.`);
   return new Problem(problem.at, problem.expected, problem.found, sentence);
 }
 

@@ -35,6 +35,15 @@ describe('config: one cause gets one message', () => {
     ]);
   });
 
+  for (const ofPulumi of ['encryptionsalt: v1:YzD2:v1:9z5z:0wEi==', 'secretsprovider: hashivault://key'])
+    it(`leads on from a section that was added after ${ofPulumi.split(':')[0]}`, () => {
+      const section = '# mine\n  prox-ops:rollout:\n    healthPasses: 2\n';
+      assert.match(messagesFor(`${SMALL}${ofPulumi}\n${section}`).join(), /Move this line above the line `config:`/);
+      const atMargin = `${SMALL}${ofPulumi}\nprox-ops:rollout:\n  healthPasses: 2\n`;
+      assert.match(messagesFor(atMargin).join(), /by two spaces\. Also move the line `\w+:` above `config:`/);
+      assert.deepEqual(messagesFor(`${ofPulumi}\n${SMALL}${section}`), []);
+    });
+
   it('names the role from which a node has too many cores', () => {
     const [message] = messagesFor(SMALL.replace(/(worker: \{ ?cores: )\d+/, '$112'));
     assert.match(message ?? '', /^work-1 .* 12 cores \(from roles\.worker\) .*odin .* 8/);

@@ -10,7 +10,6 @@ import { forThisRun } from '../config/run/overrides';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
 import type { AddOns } from './addOns';
-import { bootWait } from './lifecycle/bootWait';
 import { FirstBuild } from './lifecycle/firstBuild';
 import { vmGuards, type VmGuards } from './lifecycle/vmGuards';
 import { ControlPlane, type Bootstrapped } from './controlPlane';
@@ -97,7 +96,6 @@ export class PlannedCluster extends Component<ClusterArgs> {
       access: this.access(),
       guards,
       ownerGuards,
-      booted: bootWait(forThisRun(config).rollout.nodeReadyTimeout),
       proxmox,
       talos,
     };

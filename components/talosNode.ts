@@ -38,8 +38,6 @@ import type { OwnerGuards } from './lifecycle/ownerGuards';
 export interface TalosNodeArgs extends MachineConfigurationArgs {
   guards: VmGuards;
   ownerGuards: OwnerGuards;
-  /** See `bootWait`. */
-  booted: pulumi.ResourceHook;
   access: pulumi.Output<LifecycleInputs['access']>;
   proxmox: proxmox.Provider;
 }
@@ -222,7 +220,7 @@ export class TalosNode extends pulumi.ComponentResource {
     // With an address that depends on the VM, the configuration is replaced together with the VM.
     const address = this.machineId.apply(() => (node.kept ?? node).address);
     const { nodeReadyTimeout } = forThisRun(this.args.config).rollout;
-    const booted = this.vm ? this.args.booted : ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
+    const booted = ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
     const disk = node.awaitsDisk ? [systemDiskHook(nextVmOf(node), this.proxmoxAccess())] : [];
     const permanent = permanentSettingsGuard(this.args.config, node, this.machine, secrets.talosconfig);
     return new MachineConfiguration(

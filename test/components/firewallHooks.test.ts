@@ -13,9 +13,14 @@ describe('a node with the firewall of Proxmox on a NIC', () => {
       recording.get(name).opts.hooks?.beforeCreate?.map((hook) => hook.name);
     assert.deepEqual(['k8s-work-1-vm', 'k8s-work-1-config', 'k8s-work-2-vm', 'k8s-work-2-config'].map(hooks), [
       ['vm-id-is-free', 'k8s-work-1-gets-firewall', 'template-can-be-cloned'],
-      ['k8s-work-1-has-firewall', 'machine-has-booted', 'authorities-are-ours', 'k8s-work-1-keeps-permanent-settings'],
+      [
+        'k8s-work-1-has-firewall',
+        'k8s-work-1-is-that-machine',
+        'authorities-are-ours',
+        'k8s-work-1-keeps-permanent-settings',
+      ],
       ['vm-id-is-free', 'template-can-be-cloned'],
-      ['machine-has-booted', 'authorities-are-ours', 'k8s-work-2-keeps-permanent-settings'],
+      ['k8s-work-2-is-that-machine', 'authorities-are-ours', 'k8s-work-2-keeps-permanent-settings'],
     ]);
   });
 });

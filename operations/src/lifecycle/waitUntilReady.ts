@@ -183,8 +183,7 @@ class JoiningMachine {
     const bootId = await session.talos.bootId(node.address);
     const info = found.status?.nodeInfo;
     if (info === undefined || info.bootID !== bootId) return { waiting: 'its new kubelet has not reported yet' };
-    if (info.systemUUID.toLowerCase() !== node.uuid.toLowerCase())
-      throw new PreconditionFailed({ message: onOtherMachine(node, info.systemUUID) });
+    if (info.systemUUID.toLowerCase() !== node.uuid.toLowerCase()) throw onOtherMachine(node, info.systemUUID);
     // Without the taint the node gets its DaemonSet pods again, for example the LINSTOR satellite.
     if (this.pendingRestore) await withdraw(this.step, found);
     const wanted = inputs.release?.kubernetes;

@@ -4,6 +4,7 @@ import { realClock } from '../runtime/clock.js';
 import type { Clock, NodeTarget } from '../runtime/contract.js';
 import { onError } from '../runtime/errors.js';
 import { until } from '../runtime/waiting.js';
+import { requireOwnUuid } from './ownMachine.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 2_000;
@@ -13,11 +14,12 @@ const LOOK_EVERY = 2_000;
  * maintenance mode has its address. @throws Error if another machine answers, or none.
  */
 export async function awaitOwnMachine(
-  { name, address, uuid }: NodeTarget,
+  node: NodeTarget,
   talos: { systemUuid: (address: string) => Promise<string> },
   seconds: number,
   clock: Clock = realClock,
 ): Promise<void> {
+  const { name, address } = node;
   const notYet = onError([TalosError, UnexpectedOutput], ({ message }) => ({ waiting: message }));
   const found = await until<string>({
     clock,
@@ -31,11 +33,7 @@ export async function awaitOwnMachine(
       );
     },
   });
-  if (found === uuid) return;
-  throw new Error(
-    `${name} was not configured, because the machine at ${address} has the UUID ${found}, not ${uuid}. ` +
-      'Correct its address or its uuid in the stack file.',
-  );
+  requireOwnUuid(node, found);
 }
 
 /** The command that wipes Talos from a machine, and keeps its other disks. prox-ops never runs it. */

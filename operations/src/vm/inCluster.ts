@@ -37,10 +37,11 @@ async function ask(cluster: AskedCluster, { node, uuid, isHalfMade }: DoomedVm):
   // While a run replaces the node, these records are those of its previous VM.
   const lease = isHalfMade && (await readLeaseRecord(kubernetes, cluster.leaseNamespace));
   if (lease?.inProgress.some((one) => one.node === name && AROUND_THE_VM.includes(one.step))) return undefined;
-  const known = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).find(
-    ({ metadata, status }) =>
-      metadata.name === name || (uuid !== undefined && status?.nodeInfo?.systemUUID?.toLowerCase() === uuid),
-  );
+  const known = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).find(({ metadata, status }) => {
+    const runsOn = status?.nodeInfo?.systemUUID?.toLowerCase();
+    // Another machine may have registered under the name.
+    return uuid !== undefined && runsOn ? runsOn === uuid.toLowerCase() : metadata.name === name;
+  });
   if (known) {
     const serves = holds(known, 'Ready') && (await isInUse(kubernetes));
     return { is: serves ? 'data' : 'member', because: `it is the Kubernetes node ${known.metadata.name}` };

@@ -2,6 +2,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import { isSilent } from '../cluster/silentNodes.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { DEAD_HOST } from '../runtime/runbooks.js';
+import { shellWord } from '../runtime/shellWord.js';
 import type { Step } from '../step/step.js';
 import { whyNotOurs } from '../deletion/check.js';
 
@@ -56,10 +57,16 @@ export function refuseOtherMachine(step: Step, node: Node | undefined, hasVm: bo
   const uuid = node?.status?.nodeInfo?.systemUUID?.toLowerCase();
   if (!node || uuid === undefined || uuid === step.node.uuid.toLowerCase()) return;
   if (!hasVm && !step.node.metal && isSilent(node)) return;
-  throw new PreconditionFailed({ message: onOtherMachine(step.node, uuid), remedy: OTHER_MACHINE });
+  throw onOtherMachine(step.node, uuid);
 }
 
 /** @param uuid of the machine that Kubernetes reports for the node. */
-export function onOtherMachine(node: Step['node'], uuid: string): string {
-  return `The Kubernetes node ${node.name} belongs to another machine: it runs on ${uuid}, not on ${node.uuid}.`;
+export function onOtherMachine(node: Step['node'], uuid: string): PreconditionFailed {
+  const fix =
+    `find that machine, on a Proxmox host: grep -il ${shellWord(uuid)} /etc/pve/nodes/*/qemu-server/*\n` +
+    `If it must not be this node, stop it, and run: kubectl delete node ${node.name}`;
+  return new PreconditionFailed({
+    message: `The Kubernetes node ${node.name} belongs to another machine: it runs on ${uuid}, not on ${node.uuid}.`,
+    remedy: { ...OTHER_MACHINE, fix },
+  });
 }

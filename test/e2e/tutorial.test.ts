@@ -16,7 +16,7 @@ const WORKER = 'home-work-1';
 const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
 const YES: Reply = [/Type 'yes': $/, 'yes'];
 /** A rollback that follows at once sets the taint only if Kubernetes has already noticed that the kubelet is silent. */
-const RACY: Record<string, RegExp> = { 'rolled-back-rollout': /out-of-service/ };
+const RACY: Record<string, RegExp> = { 'rolled-back-rollout': /out-of-service/, 'failed-rollout': /out-of-service/ };
 const BUDGET = 'kubectl create poddisruptionbudget notes --selector app=notes --min-available 1';
 
 /** The commands of steps 2 to 7. The lab's pods have no shell, so `kubectl exec` is left to the tests on real nodes. */

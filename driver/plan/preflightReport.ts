@@ -44,6 +44,7 @@ import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { FullPlan } from './readPlan';
 import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
 import { deletionFindings } from './deletions';
+import { keptConfigurationFindings } from './keptConfiguration';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
 export interface PreflightReport {
@@ -107,6 +108,7 @@ export async function preflightReport(
     ...('etcd' in snapshot && 'value' in snapshot.etcd
       ? etcdPathFindings(snapshot.etcd.value, config, plan.nodes)
       : []),
+    ...keptConfigurationFindings(planCluster(config).nodes),
     ...previousReleaseFindings(config, plan.nodes),
     ...previousDiskFindings(config, plan.nodes),
     ...endpointFindings(request.changes, config),

@@ -11,6 +11,7 @@ import { ExitCode } from '../../run/exit';
 import type { ReadableStack } from '../../engine/directRead';
 import { readableStack } from '../../engine/project';
 import { stackStatus, type StackStatus } from '../../plan/stackStatus';
+import { keptConfigurationFindings } from '../../plan/keptConfiguration';
 import { pauseText, readPause } from '../../rollout/guards/pause';
 import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';
@@ -104,7 +105,10 @@ export function statusText(status: StackStatus, situation: Situation | undefined
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
   const isIdle = !situation && !state.lease?.holder && !causes.some(({ isDown }) => isDown);
   const next = isIdle && !drifts.every(isByHand) ? [rollLine(drifts)] : [];
-  const byHand = warningLines(handFindings(drifts.filter(({ cause }) => !cause)));
+  const byHand = warningLines([
+    ...handFindings(drifts.filter(({ cause }) => !cause)),
+    ...keptConfigurationFindings(nodes),
+  ]);
   const rollout = situation ? situationText(situation) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];
   return [

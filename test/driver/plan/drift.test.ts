@@ -8,6 +8,8 @@ import { editsOf } from '../../../driver/plan/drift/edits';
 import { handFindings } from '../../../driver/plan/drift/findings';
 import { readLive } from '../../../driver/plan/drift/readLive';
 import type { Live, Readers, Sides } from '../../../driver/plan/drift/sides';
+import { nextVm, vmHardware } from '../../../config/machines/vmHardware';
+import { keptConfigurationFindings } from '../../../driver/plan/keptConfiguration';
 import { production } from '../../support/stack-files';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { SiteGuest } from '@prox-ops/operations/clients/proxmox/inventory';
@@ -59,6 +61,25 @@ describe('how a node differs from the stack file', () => {
       `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} does not exist. To create it again: npx prox-ops roll --replace k8s-work-1`,
       `'vm-down': k8s-work-1 is down, because its host ${wanted.host} is offline. Switch that host on. If it never returns: docs/outages.md, 'A Proxmox host is dead'`,
     ]);
+  });
+
+  it('does not ask for a rollout because an adopted VM still owns its data disk', () => {
+    const hardware = (volume: string) => {
+      const vm = { ...nextVm(config, wanted), ...vmHardware(config, wanted, [volume]), poolId: wanted.pool };
+      const all = sides({});
+      const state = { ofNode: () => [], resources: () => [] };
+      const found = editsOf({ config, state }, { ...all, recorded: { ...all.recorded, vm } }, undefined);
+      return found.filter(({ of }) => of === 'hardware').map(({ text }) => text);
+    };
+    assert.equal(wanted.dataDisks.length, 1);
+    assert.deepEqual(hardware(''), []);
+  });
+
+  it('says that edits do not reach the nodes that keep their adopted configuration', () => {
+    const found = (keepConfiguration: boolean) => ({ image: '', keep: [], keepConfiguration });
+    const nodes = [{ name: 'a', found: found(true) }, { name: 'b', found: found(false) }, { name: 'c' }];
+    assert.match(keptConfigurationFindings(nodes)[0]?.message ?? '', /do not reach a, because/);
+    assert.deepEqual(keptConfigurationFindings(nodes.slice(1)), []);
   });
 
   it('says that only the record lacks a setting which the machine has already', () => {

@@ -1,0 +1,22 @@
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
+import type { NodePlan } from '../../config/plan';
+
+const { warning } = findingsAbout('node');
+
+/**
+ * Pulumi ignores the machine configuration of these nodes, so no preview shows an edit of it. Nor can a comparison tell such an
+ * edit from the settings that `adopt` only spells out.
+ */
+export function keptConfigurationFindings(nodes: Pick<NodePlan, 'name' | 'found'>[]): Finding[] {
+  const names = nodes.filter(({ found }) => found?.keepConfiguration === true).map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    warning('configuration-kept', {
+      object: 'prox-ops:adopted',
+      message: `Edits of patches and Talos settings do not reach ${named(names)}, because the stack file keeps the machine configuration that adopt has found.`,
+      advice: `To apply them before the next upgrade, delete the lines \`keepConfiguration: true\` there, and run: ${proxOps('plan')}`,
+    }),
+  ];
+}

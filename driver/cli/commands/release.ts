@@ -36,6 +36,7 @@ export async function releaseCommand(talos: string | undefined, options: Release
     );
   }
   const { kubernetes } = options;
+  for (const typed of [talos, kubernetes]) if (typed !== undefined) requireVersion(typed);
   const pinned = talos === undefined ? await pinnedUnlessOlder(project) : undefined;
   const release = {
     ...(pinned ?? { talos: withV(talos ?? '') }),
@@ -47,19 +48,28 @@ export async function releaseCommand(talos: string | undefined, options: Release
   const slot = await setRelease(project.stackFile, release, undefined, running);
   const { releases, nodes } = await readStackFile(project.stackFile);
   const freed = Object.keys(nodes).filter((name) => nodes[name]?.release !== before.nodes[name]?.release);
+  const skipped = skippedMinors(
+    running.length > 0 ? running : [before.releases[before.releases.active]!],
+    releases[releases.active]!,
+  );
   const lines = [
     `${project.stackFile}: slot ${slot} is now active, with ${releaseText(releases[releases.active] as Release)}. No node was changed yet.`,
     ...(pinned && kubernetes === undefined ? olderPinsText(pinned) : []),
-    ...skippedMinors(
-      running.length > 0 ? running : [before.releases[before.releases.active]!],
-      releases[releases.active]!,
-    ),
+    ...skipped,
     ...freed.map((name) => `${name} follows the active release again: nodes.${name}.release was removed.`),
     `To see what changes: ${proxOps('plan')}`,
-    `To change the nodes: ${proxOps('roll')}`,
+    ...(skipped.length > 0 ? [] : [`To change the nodes: ${proxOps('roll')}`]),
     `To take a release back: ${proxOps('release --undo')}`,
   ];
   say(lines.join('\n'));
+}
+
+/** The check of the stack file would blame a line of that file. */
+function requireVersion(typed: string): void {
+  if (semver.valid(withV(typed)) !== null) return;
+  throw new CommandError(
+    `The release was not set, because '${typed}' is no complete version like v1.13.0. To list them: ${proxOps('versions')}`,
+  );
 }
 
 /** Only a warning: the nodes may not be built yet, or may have been upgraded by hand. */

@@ -36,6 +36,15 @@ describe('release with only --kubernetes', function () {
     assert.ok(output.includes(talos) && output.includes('v1.36.4'), output);
   });
 
+  it('blames the argument for half a version, and advises no roll of a release that skips a minor', () => {
+    const release = (talos: string) =>
+      spawnSync(process.execPath, [...COMMAND.slice(0, -2), talos], { cwd, encoding: 'utf8' });
+    assert.match(release('1.13').stderr, /'1\.13' is no complete version/);
+    const { stdout } = release('1.19.0');
+    assert.match(stdout, /skips\s+a\s+minor/);
+    assert.doesNotMatch(stdout, /prox-ops roll/);
+  });
+
   it('keeps a Kubernetes that is newer than the pinned one, unless a version is named', async () => {
     const bare = (...more: string[]) =>
       execFileSync(process.execPath, [...COMMAND.slice(0, -2), ...more], { cwd, encoding: 'utf8' });

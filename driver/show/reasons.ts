@@ -41,6 +41,9 @@ const FOR_PEOPLE: Record<string, string> = {
   'boot patch': 'a patch that needs a reboot',
 };
 
+/** Properties in which an adopted VM differs only after an edit. */
+const EDITED = ['nodeName', 'vmId', 'cpu', 'memory', 'disks', 'hostpcis', 'usbs', 'networkDevices', 'initialization'];
+
 /** The same for people. */
 export function reasonsText(node: NodeChange): string {
   return whyOf(node, wordsAbout(node.differences)).join('; ');
@@ -60,8 +63,13 @@ function wordsAbout(differences: Difference[]): (one: Difference) => string | st
   const implied = differences.some(
     (one) => methodOf(one) === 'upgrade' || ['kubernetes', 'nodeName'].includes(keyOf(one)),
   );
+  // The end of an adoption also resets what the VM had kept, which nobody has edited. The plan lists those values.
+  const isAdopted = differences.some(({ kind }) => kind === 'adoption');
+  const isKept = (one: Difference): boolean => isAdopted && one.kind === 'vm' && !EDITED.includes(keyOf(one));
+  const hasCause = differences.some((one) => one.kind !== 'adoption' && one.kind !== 'setting' && !isKept(one));
   return (one) => {
     if (one.kind === 'vm' && one.sizes) return one.sizes.map(sizeText);
+    if (isKept(one)) return hasCause ? [] : reasonOf({ kind: 'adoption' });
     return implied && keyOf(one) === 'clone' ? [] : (FOR_PEOPLE[keyOf(one)] ?? reasonOf(one));
   };
 }

@@ -18,7 +18,7 @@ import { detaching, disksByHand } from './disks';
 import { type Drift, driftOf } from './drift';
 import { type Live, liveSchematic, type Sides } from './sides';
 import { vmByHand } from './vmState';
-import { command } from '@prox-ops/operations/runtime/ways';
+import { command, withText } from '@prox-ops/operations/runtime/ways';
 import { keeping } from './ways';
 
 /*
@@ -89,7 +89,12 @@ function releaseByHand(sources: HandSources, sides: Sides, part: keyof Release, 
     kubernetes: sides.live.kubelet ?? release.kubernetes,
     [part]: has,
   };
-  const ways = { keep: keepingRelease(sources, node, runs), undo: undoing(node, [part], needsNewVm) };
+  const keep = keepingRelease(sources, node, runs);
+  const ending = `Another release ends the adoption of ${node}, so read the plan before you roll: it may get a new VM.`;
+  const ways = {
+    keep: sides.wanted.found && !metal ? withText(keep, ending) : keep,
+    undo: undoing(node, [part], needsNewVm),
+  };
   return [{ ...driftOf({ node, of: 'release', setting: part }, has, want), ways }];
 }
 
@@ -161,10 +166,12 @@ function hostByHand({ config }: HandSources, { wanted, recorded, live: { row } }
   const { name: node, host } = wanted;
   if (!row || row.node === host || (recorded.node.home ?? recorded.node.host) !== host) return [];
   const isListed = config.proxmox.hosts.some(({ name }) => name === row.node);
-  const key = `nodes.${node}.host`;
-  const keep = isListed
-    ? keeping(`set ${key}: ${row.node}`, [{ key, value: row.node }])
-    : keeping(`add ${row.node} to proxmox.hosts, and set ${key}: ${row.node}`);
+  const edits = [{ key: `nodes.${node}.host`, value: row.node }];
+  // Otherwise the entry of an adopted node would no longer fit, which asks for a new VM.
+  const image = wanted.found && config.adopted.nodes[node]?.image.replace(`@${host}/`, `@${row.node}/`);
+  if (image) edits.push({ key: `adopted.nodes.${node}.image`, value: image });
+  const set = `set ${edits.map(({ key, value }) => `${key}: ${value}`).join(' and ')}`;
+  const keep = isListed ? keeping(set, edits) : keeping(`add ${row.node} to proxmox.hosts, and ${set}`);
   const migrate = ['qm', 'migrate', String(row.vmid), host, '--online', '--with-local-disks'];
   const undo = {
     text: `To undo it, migrate the VM back in Proxmox, or run on ${row.node}: ${migrate.join(' ')}`,

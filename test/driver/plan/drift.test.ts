@@ -10,6 +10,8 @@ import { readLive } from '../../../driver/plan/drift/readLive';
 import type { Live, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { nextVm, vmHardware } from '../../../config/machines/vmHardware';
 import { keptConfigurationFindings } from '../../../driver/plan/keptConfiguration';
+import { foundNode, nodeImage } from '../../../config/nodes/adopted';
+import { withValueAt } from '../../../config/reading/values';
 import { production } from '../../support/stack-files';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { SiteGuest } from '@prox-ops/operations/clients/proxmox/inventory';
@@ -73,6 +75,19 @@ describe('how a node differs from the stack file', () => {
     };
     assert.equal(wanted.dataDisks.length, 1);
     assert.deepEqual(hardware(''), []);
+  });
+
+  it('keeps a VM adopted if its owner keeps a migration', () => {
+    const { name } = wanted;
+    const entry = { image: nodeImage(config, config.nodes[name]!), keep: [], keepConfiguration: true };
+    const adopted = { ...config, adopted: { nodes: { [name]: entry }, templates: {} } };
+    const other = config.proxmox.hosts.find((host) => host.name !== wanted.host)!.name;
+    const moved = { ...sides({ row: { ...ROW, node: other } }), wanted: { ...wanted, found: entry } };
+    const sources = { config: adopted, encrypted: [], others: [], ofImage: undefined, next: undefined };
+    const { edits = [] } = changesByHand(sources, moved).find(({ of }) => of === 'host')!.ways!.keep!;
+    const kept = edits.reduce((all, { key, value }) => withValueAt(all, key.split('.'), value) as never, adopted);
+    assert.equal(kept.nodes[name]?.host, other);
+    assert.ok(foundNode(kept, name));
   });
 
   it('says that edits do not reach the nodes that keep their adopted configuration', () => {

@@ -40,7 +40,7 @@ describe('release with only --kubernetes', function () {
     const release = (talos: string) =>
       spawnSync(process.execPath, [...COMMAND.slice(0, -2), talos], { cwd, encoding: 'utf8' });
     assert.match(release('1.13').stderr, /'1\.13' is no complete version/);
-    const { stdout } = release('1.19.0');
+    const { stdout } = release('1.15.0');
     assert.match(stdout, /skips\s+a\s+minor/);
     assert.doesNotMatch(stdout, /prox-ops roll/);
   });

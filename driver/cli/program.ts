@@ -309,7 +309,7 @@ function clientConfigs(program: Command): void {
 function secretsCommands(program: Command): void {
   const talos = program.command('secrets').description('list, renew, export and import the secrets of the cluster');
   const identity = (command: Command) => command.option('--identity <file>', 'age identity, for an encrypted copy');
-  common(talos.command('ages', { isDefault: true }))
+  common(talos.command('ages', { isDefault: true }).alias('list'))
     .description('list secrets, their age and how to renew them; never shows a secret')
     .action(run(async () => (await import('./commands/secrets.js')).secretsCommand));
   neverAsks(audited(talos.command('export <file>')))

@@ -6,10 +6,12 @@ import { checkRestoredDisk, giveDiskBack, type RestoredDisk } from '@prox-ops/op
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ended, named } from '@prox-ops/operations/runtime/words';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { proxmoxToken } from '../../engine/access';
+import { appliedVm } from '../../engine/appliedVm';
 import { plain } from '../../engine/deployment';
 import { waitForStackLock } from '../../engine/engine';
 import { DATA_DISK_TYPE, readState } from '../../engine/state';
@@ -75,6 +77,7 @@ export async function disksOf(
   const owner = ownerIn({ resources: () => resources });
   const entries = resources.filter(({ type }) => type === DATA_DISK_TYPE);
   const recorded = entries.map(({ outputs }) => plain(outputs) as { order: DataDiskOrder; volume: string });
+  const applied = appliedVm(await readState(stack), name) ?? {};
   return chosen.map((disk) => {
     const own = recorded.filter(({ order }) => order.node === name && keyOf(order) === keyOf(disk));
     const known = own.find(({ order }) => order.host === host);
@@ -91,6 +94,7 @@ export async function disksOf(
       vmName: found?.vmName ?? name,
       known: known?.volume,
       backup,
+      ...(keyOf(disk) in plannedOptions(applied) && { applied }),
       ...(!known && before?.known && { before }),
     };
   });

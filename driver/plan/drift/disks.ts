@@ -16,10 +16,9 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { named } from '@prox-ops/operations/runtime/words';
 import { SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
-import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { hardwareOf } from '../../../config/nodes/placement';
 import type { StackConfig } from '../../../config/schema';
-import { DEFAULT_AIO } from '@prox-ops/operations/clients/diskSlots';
 import { oneLine } from '../machines/shown';
 import { type Drift, driftBy } from './drift';
 import type { LiveDisk } from './liveDisks';
@@ -202,7 +201,13 @@ function detached(sides: Sides, { user, attached }: LiveDisk, volume: string): D
   const key = keyOf(user);
   // Its place in the stack file says 0, because the owner is giving it up.
   if (attached === undefined && !sides.wanted.dataDisks.some(({ slot }) => slot === user.slot)) return undefined;
-  const attach = onHost('attach it', host, ['qm', 'set', vmId, `--${key}`, driveOf(sides, key, volume)]);
+  const attach = onHost('attach it', host, [
+    'qm',
+    'set',
+    vmId,
+    `--${key}`,
+    plannedDrive(sides.recorded.vm, key, volume),
+  ]);
   // Pods may have written to the empty directory since.
   const reboot = sides.live.row?.status === 'running' ? [command('let the node mount it', 'reboot', node)] : [];
   const undo = isCsiVolume(attached, vmId)
@@ -212,13 +217,6 @@ function detached(sides: Sides, { user, attached }: LiveDisk, volume: string): D
   return driftBy('detach-data-disk', { node, of: 'disk', setting: key, found: attached, wanted: volume }, message, {
     undo,
   });
-}
-
-/** With the options of the last update. */
-function driveOf({ recorded }: Sides, option: string, volume: string): string {
-  const parts = Object.entries({ aio: DEFAULT_AIO, ...plannedOptions(recorded.vm ?? {})[option] });
-  const options = parts.filter(([part]) => !['storage', 'size', 'interface'].includes(part));
-  return [volume, ...options.map(([part, value]) => `${part}=${value}`)].join(',');
 }
 
 /** The unused disks that Proxmox would delete with the VM, as keys and volumes. */
@@ -236,7 +234,15 @@ function detachedSystemDisk(sides: Sides): Drift[] {
   const [unused, ...others] = ownUnused(sides);
   if (slot === undefined || !live.row || live.config?.[slot] !== undefined || !unused || others.length > 0) return [];
   const [{ vmid, node: host }, [, volume]] = [live.row, unused];
-  const attach = ['qm', 'set', vmid, `--${slot}`, driveOf(sides, SYSTEM_DISK, volume), '--boot', `order=${slot}`];
+  const attach = [
+    'qm',
+    'set',
+    vmid,
+    `--${slot}`,
+    plannedDrive(sides.recorded.vm, SYSTEM_DISK, volume),
+    '--boot',
+    `order=${slot}`,
+  ];
   const message = `${wanted.name} cannot boot, because its system disk ${volume} was detached from VM ${vmid}.`;
   const about = { node: wanted.name, of: 'disk', setting: SYSTEM_DISK, wanted: volume } as const;
   return [driftBy('detach-system-disk', about, message, { undo: onHost('attach it', host, attach) })];

@@ -1,3 +1,4 @@
+import { DEFAULT_AIO } from '../clients/diskSlots.js';
 import { optionParts, sizeInGib, tagsIn } from '../clients/proxmox/options.js';
 import { isCsiVolume } from '../dataDisk/holder.js';
 import type { Mapping } from '../runtime/values.js';
@@ -89,6 +90,13 @@ export function plannedOptions(args: object): VmOptions {
     options[`ipconfig${index}`] = normal('ipconfig0', parts);
   }
   return withSystemDisk(options);
+}
+
+/** The text with which Proxmox attaches a volume as this disk of a VM with these arguments. */
+export function plannedDrive(args: object | undefined, option: string, volume: string): string {
+  const parts = Object.entries({ aio: DEFAULT_AIO, ...plannedOptions(args ?? {})[option] });
+  const options = parts.filter(([part]) => !['storage', 'size', 'interface'].includes(part));
+  return [volume, ...options.map(([part, value]) => `${part}=${value}`)].join(',');
 }
 
 /** The mark is no setting. */

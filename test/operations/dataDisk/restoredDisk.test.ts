@@ -56,6 +56,14 @@ describe("a data disk in Proxmox's backups", () => {
     },
   };
 
+  it('is attached with the options that its VM had', async () => {
+    LOSSES["a restore over the node's VM"]!.lose();
+    const own = { interface: 'scsi1', aio: 'native', iothread: false, discard: 'on', serial: 'data', backup: true };
+    await giveDiskBack(api, { ...DISK, from: 8004, applied: { disks: [{ interface: 'scsi0' }, own] } });
+    assert.match(config(8004).scsi1 ?? '', /aio=native.*serial=data/);
+    assert.doesNotMatch(config(8004).scsi1 ?? '', /(iothread|ssd)=1/);
+  });
+
   for (const [name, { lose, from = 900, earlier }] of Object.entries(LOSSES))
     it(`returns to its node after ${name}, wherever the first run is killed`, async () => {
       for (let writes = 1, left = -1; left < 0; writes++) {

@@ -13,7 +13,9 @@ export const nodeTemplatePresent = stackPolicy(
     unknowns.each(nodeVms(stack), ({ props, name, resource }) => {
       // The program refuses to replace a node without a disk image.
       if (config && noDiskFor(config, name)) return;
-      const wanted = props.clone?.vmId;
+      // An adopted VM was not cloned, and keeps the id that it has got for that, also on another host.
+      const planned = config && isAsFound(resource.name) && planCluster(config).nodes.find((one) => one.name === name);
+      const wanted = planned ? planned.templateVmId : props.clone?.vmId;
       const template = templates.find((candidate) => candidate.props.vmId === wanted);
       if (!template)
         report(

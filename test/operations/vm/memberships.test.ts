@@ -35,7 +35,7 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
     const { ctx, deps } = world.run('second');
     await world.clock.run(join('drain', world.inputs('w1'), ctx, deps));
     assert.deepEqual(await memberships().read(8011), SAVED);
-    assert.match(world.log, /restored .*HA resource.* 8011-0, pool cluster.* PVEVMUser of anna@pve/);
+    assert.match(world.log, /set again .*HA resource.* 8011-0, pool cluster.* PVEVMUser of anna@pve/);
   });
 
   it('are removed, and the HA manager must release the VM', async () => {

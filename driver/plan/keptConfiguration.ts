@@ -6,8 +6,8 @@ import type { NodePlan } from '../../config/plan';
 const { warning } = findingsAbout('node');
 
 /**
- * Pulumi ignores the machine configuration of these nodes, so no preview shows an edit of it. Nor can a comparison tell such an
- * edit from the settings that `adopt` only spells out.
+ * Pulumi ignores the machine configuration of these nodes, so no preview shows an edit of it. To a comparison, such an
+ * edit looks like the settings that `adopt` only spells out.
  */
 export function keptConfigurationFindings(nodes: Pick<NodePlan, 'name' | 'found'>[]): Finding[] {
   const names = nodes.filter(({ found }) => found?.keepConfiguration === true).map(({ name }) => name);

@@ -63,7 +63,7 @@ function wordsAbout(differences: Difference[]): (one: Difference) => string | st
   const implied = differences.some(
     (one) => methodOf(one) === 'upgrade' || ['kubernetes', 'nodeName'].includes(keyOf(one)),
   );
-  // The end of an adoption also resets what the VM had kept, which nobody has edited. The plan lists those values.
+  // The end of an adoption also resets what the VM had kept, which is no edit. The plan lists those values.
   const isAdopted = differences.some(({ kind }) => kind === 'adoption');
   const isKept = (one: Difference): boolean => isAdopted && one.kind === 'vm' && !EDITED.includes(keyOf(one));
   const hasCause = differences.some((one) => one.kind !== 'adoption' && one.kind !== 'setting' && !isKept(one));

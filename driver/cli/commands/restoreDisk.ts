@@ -6,7 +6,7 @@ import { checkRestoredDisk, giveDiskBack, type RestoredDisk } from '@prox-ops/op
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ended, named } from '@prox-ops/operations/runtime/words';
-import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -94,7 +94,9 @@ export async function disksOf(
       vmName: found?.vmName ?? name,
       known: known?.volume,
       backup,
-      ...(keyOf(disk) in plannedOptions(applied) && { applied }),
+      ...(keyOf(disk) in plannedOptions(applied) && {
+        drive: (volume: string) => plannedDrive(applied, keyOf(disk), volume),
+      }),
       ...(!known && before?.known && { before }),
     };
   });

@@ -19,7 +19,6 @@ import { freeUnusedKey, removeEmptyHolder } from './earlierDisk.js';
 import { growDataDisk } from './grow.js';
 import { keyOf } from '../clients/diskSlots.js';
 import { guestPath, readConfig, readStatus, readVolumes } from '../clients/proxmox/reads.js';
-import { plannedDrive } from '../vmOptions/vmOptions.js';
 import { markedAs } from '../clients/proxmox/mark.js';
 
 /*
@@ -36,8 +35,8 @@ export interface RestoredDisk extends DataDiskOrder {
   /** The volume that the state has, if any. */
   known: string | undefined;
   backup: boolean;
-  /** The arguments of the node's VM in its last update, if they have this disk. It is attached with their options. */
-  applied?: object;
+  /** The volume with the options that the last update gave this disk. Absent: the state has none. */
+  drive?: (volume: string) => string;
   /** Its place in the state, if the stack file has another host. That counts while the node's VM is still there. */
   before?: { host: string; known: string };
 }
@@ -145,11 +144,7 @@ export async function giveDiskBack(api: Api, given: RestoredDisk): Promise<strin
       remedy: `do not start VM ${disk.vmId}. Look for other volumes of VM ${holder.vmid} on ${holder.node}`,
     });
   if (vm && fileIn((await readConfig(api, vm))[keyOf(disk)]) !== volume)
-    await set(vm, {
-      [keyOf(disk)]: disk.applied
-        ? plannedDrive(disk.applied, keyOf(disk), volume)
-        : driveOf(volume, disk.slot, disk.backup),
-    });
+    await set(vm, { [keyOf(disk)]: disk.drive?.(volume) ?? driveOf(volume, disk.slot, disk.backup) });
   return volume;
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type Api, provideDataDisk } from '../../../operations/src/dataDisk/holder';
 import { giveDiskBack, type RestoredDisk } from '../../../operations/src/dataDisk/restoredDisk';
 import { diskBackupsCheck } from '../../../operations/src/verify/diskBackups';
+import { plannedDrive } from '../../../operations/src/vmOptions/vmOptions';
 import { Lab } from '../../lab/proxmox/harness';
 import { resultText } from '../checks/context';
 import { labApi } from '../support/labApi';
@@ -59,7 +60,8 @@ describe("a data disk in Proxmox's backups", () => {
   it('is attached with the options that its VM had', async () => {
     LOSSES["a restore over the node's VM"]!.lose();
     const own = { interface: 'scsi1', aio: 'native', iothread: false, discard: 'on', serial: 'data', backup: true };
-    await giveDiskBack(api, { ...DISK, from: 8004, applied: { disks: [{ interface: 'scsi0' }, own] } });
+    const drive = (volume: string) => plannedDrive({ disks: [{ interface: 'scsi0' }, own] }, 'scsi1', volume);
+    await giveDiskBack(api, { ...DISK, from: 8004, drive });
     assert.match(config(8004).scsi1 ?? '', /aio=native.*serial=data/);
     assert.doesNotMatch(config(8004).scsi1 ?? '', /(iothread|ssd)=1/);
   });

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isMark } from '@prox-ops/operations/clients/proxmox/mark';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { parse } from 'yaml';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
@@ -31,13 +33,21 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
     after(() => lab?.engine.close());
   }
 
-  /** Adoption writes to no API, and the first update to no node. */
+  const unmarkedVms = () =>
+    lab.spec.nodes.map(({ vmid }) => {
+      const { config } = lab.engine.lab.parts.proxmox.site.vms.find(vmid) ?? {};
+      return { ...config, tags: tagsIn(config?.['tags']).filter((tag) => !isMark(tag)) };
+    });
+
+  /** Adoption writes to no API, and the first update gives a node only the mark of the cluster. */
   async function adoptAndUpdate(...args: string[]): Promise<string> {
     const { length } = lab.writes();
     const output = await lab.adopt(0, ...args);
     assert.deepEqual(lab.writes().slice(length), []);
+    const before = unmarkedVms();
     await lab.proxOps(0, 'up', '--yes');
-    const ofNodes = `^(talos|kubernetes)|/qemu/(${lab.spec.nodes.map(({ vmid }) => vmid).join('|')})\\b`;
+    assert.deepEqual(unmarkedVms(), before);
+    const ofNodes = `^(talos|kubernetes)|/qemu/(${lab.spec.nodes.map(({ vmid }) => vmid).join('|')})\\b(?!/config$)`;
     assert.doesNotMatch(lab.writes().slice(length).join('\n'), new RegExp(ofNodes, 'm'));
     return output;
   }

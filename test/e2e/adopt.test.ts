@@ -41,14 +41,15 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
 
   /** Adoption writes to no API, and the first update gives a node only the mark of the cluster. */
   async function adoptAndUpdate(...args: string[]): Promise<string> {
-    const { length } = lab.writes();
+    const earlier = lab.writes();
     const output = await lab.adopt(0, ...args);
-    assert.deepEqual(lab.writes().slice(length), []);
+    assert.deepEqual(lab.writes(), earlier);
     const before = unmarkedVms();
     await lab.proxOps(0, 'up', '--yes');
     assert.deepEqual(unmarkedVms(), before);
     const ofNodes = `^(talos|kubernetes)|/qemu/(${lab.spec.nodes.map(({ vmid }) => vmid).join('|')})\\b(?!/config$)`;
-    assert.doesNotMatch(lab.writes().slice(length).join('\n'), new RegExp(ofNodes, 'm'));
+    const toNodes = (writes: string[]) => writes.filter((write) => new RegExp(ofNodes).test(write));
+    assert.deepEqual(toNodes(lab.writes()), toNodes(earlier));
     return output;
   }
 

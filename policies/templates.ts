@@ -13,7 +13,7 @@ export const nodeTemplatePresent = stackPolicy(
     unknowns.each(nodeVms(stack), ({ props, name, resource }) => {
       // The program refuses to replace a node without a disk image.
       if (config && noDiskFor(config, name)) return;
-      // An adopted VM was not cloned, and keeps the id that it has got for that, also on another host.
+      // After a migration, the state of an adopted VM still names the template of its former host.
       const planned = config && isAsFound(resource.name) && planCluster(config).nodes.find((one) => one.name === name);
       const wanted = planned ? planned.templateVmId : props.clone?.vmId;
       const template = templates.find((candidate) => candidate.props.vmId === wanted);

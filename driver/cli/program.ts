@@ -388,6 +388,6 @@ function automation(program: Command): void {
     .description('start a rollout with the inputs of the job (ROLL_* variables)')
     .action(run(async () => (await import('./commands/ci.js')).ciRollCommand));
   audited(ci.command('stopped', { hidden: true }))
-    .description('return a node to service that a cancelled job has left drained, and show how to continue')
+    .description('return a drained node to service after a cancelled job, and show how to continue')
     .action(run(async () => (await import('./commands/ci.js')).ciStoppedCommand));
 }

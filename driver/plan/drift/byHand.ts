@@ -167,7 +167,7 @@ function hostByHand({ config }: HandSources, { wanted, recorded, live: { row } }
   if (!row || row.node === host || (recorded.node.home ?? recorded.node.host) !== host) return [];
   const isListed = config.proxmox.hosts.some(({ name }) => name === row.node);
   const edits = [{ key: `nodes.${node}.host`, value: row.node }];
-  // Otherwise the entry of an adopted node would no longer fit, which asks for a new VM.
+  // The entry of an adopted node names its host. If the two differ, the node gets a new VM.
   const image = wanted.found && config.adopted.nodes[node]?.image.replace(`@${host}/`, `@${row.node}/`);
   if (image) edits.push({ key: `adopted.nodes.${node}.image`, value: image });
   const set = `set ${edits.map(({ key, value }) => `${key}: ${value}`).join(' and ')}`;

@@ -1,12 +1,11 @@
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { awaitBoot } from '@prox-ops/operations/node/awaitBoot';
-import { awaitOwnMachine } from '@prox-ops/operations/node/metal';
-import { refuseOtherAtAddress } from '@prox-ops/operations/node/ownMachine';
+import { awaitOwnMachine } from '@prox-ops/operations/node/ownMachine';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import * as pulumi from '@pulumi/pulumi';
 import { valueOf } from './settingsGuards';
 
-/** The part of `nodeReadyTimeout` that the hook waits. The provider's own timeout starts afterwards. */
+/** The part of `nodeReadyTimeout` in which only the port of a VM is tried, which is quicker than a start of talosctl. */
 const SHARE = 0.1;
 
 /**
@@ -19,9 +18,7 @@ export function ownMachineWait(
   nodeReadyTimeout: number,
 ): pulumi.ResourceHook {
   return new pulumi.ResourceHook(`${node.name}-is-that-machine`, async () => {
-    const talos = new TalosCli(await valueOf(talosconfig));
-    if (node.metal) return awaitOwnMachine(node, talos, nodeReadyTimeout);
-    await awaitBoot(node.address, nodeReadyTimeout * SHARE);
-    await refuseOtherAtAddress(node, talos);
+    if (!node.metal) await awaitBoot(node.address, nodeReadyTimeout * SHARE);
+    await awaitOwnMachine(node, new TalosCli(await valueOf(talosconfig)), nodeReadyTimeout);
   });
 }

@@ -80,6 +80,8 @@ export function realRoutes(lab: RealComposition): Record<string, Route> {
 }
 
 function standIns({ hardware }: RealMachine, kind: string): StandIns {
+  if (kind === 'systeminformation')
+    return { resources: [{ metadata: { id: kind }, spec: { uuid: hardware.uuid } }], only: true };
   if (!kind.startsWith('platformmetadata')) return { resources: dataDiskResources(hardware, kind) };
   const spec = { platform: hardware.metal ? 'metal' : 'nocloud' };
   return { resources: [{ metadata: { id: 'platformmetadata' }, spec }], only: true };

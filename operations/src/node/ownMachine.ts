@@ -1,21 +1,38 @@
 import { TalosError, type TalosCli } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
-import type { NodeTarget } from '../runtime/contract.js';
+import { realClock } from '../runtime/clock.js';
+import type { Clock, NodeTarget } from '../runtime/contract.js';
 import { onError } from '../runtime/errors.js';
+import { until } from '../runtime/waiting.js';
 
-type Named = Pick<NodeTarget, 'name' | 'address' | 'uuid' | 'metal'>;
+/** Milliseconds. */
+const LOOK_EVERY = 2_000;
 
 /**
- * Call before a new VM gets its first configuration. Any machine in maintenance mode would take it, with the secrets of the
- * cluster. If nothing answers, the provider reports that. @throws Error if another machine has the address.
+ * Call before a node gets its first configuration. Whatever machine in maintenance mode has its address would take that, with
+ * the secrets of the cluster, and erase its install disk. @throws Error if another machine answers, or none.
  */
-export async function refuseOtherAtAddress(node: Named, talos: Pick<TalosCli, 'systemUuid'>): Promise<void> {
-  const found = await talos.systemUuid(node.address).catch(onError([TalosError, UnexpectedOutput], () => undefined));
-  if (found !== undefined) requireOwnUuid(node, found);
-}
-
-/** @param found the UUID of the machine at the address of the node, in lower case. */
-export function requireOwnUuid({ name, address, uuid, metal }: Named, found: string): void {
+export async function awaitOwnMachine(
+  { name, address, uuid, metal, vmId }: Pick<NodeTarget, 'name' | 'address' | 'uuid' | 'metal' | 'vmId'>,
+  talos: Pick<TalosCli, 'systemUuid'>,
+  seconds: number,
+  clock: Clock = realClock,
+): Promise<void> {
+  const notYet = onError([TalosError, UnexpectedOutput], ({ message }) => ({ waiting: message }));
+  const found = await until<string>({
+    clock,
+    timeout: seconds * 1000,
+    every: LOOK_EVERY,
+    look: () => talos.systemUuid(address).then((done) => ({ done }), notYet),
+    onTimeout: ({ waiting }) => {
+      throw new Error(
+        `${name} was not configured, because no machine in maintenance mode answers at ${address} (${waiting}). ` +
+          (metal
+            ? 'Boot it from a Talos image, then run the same command again.'
+            : `The console of VM ${vmId} in Proxmox shows whether it has booted, and with which address.`),
+      );
+    },
+  });
   if (found === uuid.toLowerCase()) return;
   throw new Error(
     `${name} was not configured, because the machine at ${address} has the UUID ${found}, not ${uuid}. ` +

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { TalosError } from '../../../operations/src/clients/talos';
 import { leave, removeNode } from '../../../operations/src/index';
 import { diffIdentity, diffStep } from '../../../operations/src/lifecycle/diff';
-import { awaitOwnMachine } from '../../../operations/src/node/metal';
+import { awaitOwnMachine } from '../../../operations/src/node/ownMachine';
 import type { LifecycleInputs } from '../../../operations/src/runtime/contract';
 import { runEnvironment } from '../../../operations/src/runtime/runContext';
 import { expectStepError } from '../support/expectStepError';

@@ -62,9 +62,8 @@ export function refuseOtherMachine(step: Step, node: Node | undefined, hasVm: bo
 
 /** @param uuid of the machine that Kubernetes reports for the node. */
 export function onOtherMachine(node: Step['node'], uuid: string): PreconditionFailed {
-  const fix =
-    `find that machine, on a Proxmox host: grep -il ${shellWord(uuid)} /etc/pve/nodes/*/qemu-server/*\n` +
-    `If it must not be this node, stop it, and run: kubectl delete node ${node.name}`;
+  const search = node.metal ? '' : `, on a Proxmox host: grep -il ${shellWord(uuid)} /etc/pve/nodes/*/qemu-server/*`;
+  const fix = `find that machine${search}\nIf it must not be this node, stop it, and run: kubectl delete node ${node.name}`;
   return new PreconditionFailed({
     message: `The Kubernetes node ${node.name} belongs to another machine: it runs on ${uuid}, not on ${node.uuid}.`,
     remedy: { ...OTHER_MACHINE, fix },

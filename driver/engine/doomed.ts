@@ -122,7 +122,11 @@ export async function witnessesOf(stack: Stack, state: StackState): Promise<Witn
     controlPlanes: access.controlPlanes,
     leaseNamespace: config.rollout.leaseNamespace,
   };
-  return { ...known, talos: talos(talosconfig), askCluster: (vm) => inCluster(cluster, vm) };
+  return {
+    ...known,
+    talos: talos(talosconfig),
+    askCluster: (vm, isConfigured) => inCluster(cluster, vm, isConfigured),
+  };
 }
 
 /** The leave steps of a node that has joined check what its VM holds. Its guard still checks whose VM that is. */

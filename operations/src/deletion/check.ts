@@ -54,7 +54,7 @@ export interface Witnesses {
   /** Only a node needs these two. */
   talos?: Pick<TalosCli, 'maintenanceStatus' | 'specs' | 'systemUuid'> | undefined;
   /** What its cluster knows of the node. Undefined: nothing. */
-  askCluster?: ((vm: DoomedVm) => Promise<Held | undefined>) | undefined;
+  askCluster?: ((vm: DoomedVm, isConfigured: boolean) => Promise<Held | undefined>) | undefined;
 }
 
 /** What the machine in a VM has answered. `off`: it was not asked. */
@@ -174,7 +174,7 @@ async function contents(vm: DoomedVm, seen: Seen, { api, askCluster }: Witnesses
   const isUnused = machine === 'off' && past !== 'started';
   const neverStarted = { is: 'nothing', because: 'it has never started' } as const;
   if (isUnused && isUnfinished) return neverStarted;
-  const known = await askCluster?.(vm);
+  const known = await askCluster?.(vm, machine === 'ours');
   if (known?.hasJoined) return known;
   if (isUnused && past === 'never started') return neverStarted;
   // The engine configures a machine only after it has recorded the VM.

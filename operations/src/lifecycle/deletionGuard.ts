@@ -37,7 +37,7 @@ function realWitnesses(access: ClusterAccess): Witnesses {
   return {
     api: new ProxmoxWriter(proxmoxEndpoint, proxmoxToken, realClock),
     talos: new TalosCli(talosconfig),
-    askCluster: (vm) => inCluster(cluster, vm),
+    askCluster: (vm, isConfigured) => inCluster(cluster, vm, isConfigured),
     owner,
   };
 }

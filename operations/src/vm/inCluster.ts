@@ -20,17 +20,21 @@ export interface AskedCluster {
 /** Last phases of a drained node whose VM was about to be recreated, or has been. Earlier versions wrote the step. */
 const AROUND_THE_VM: string[] = [entryOf(STEP.NodeReady).leaving, entryOf(STEP.NodeReady).joining, STEP.NodeReady];
 
-/** What Kubernetes, etcd and LINSTOR know of the node in a VM. Undefined: nothing. Never throws. */
-export async function inCluster(cluster: AskedCluster, vm: DoomedVm): Promise<Held | undefined> {
+/**
+ * What Kubernetes, etcd and LINSTOR know of the node in a VM. Undefined: nothing. Never throws.
+ * @param isConfigured whether the machine in this VM has shown that it has the cluster's configuration.
+ */
+export async function inCluster(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): Promise<Held | undefined> {
   try {
-    const known = await ask(cluster, vm);
+    const known = await ask(cluster, vm, isConfigured);
     return known && { ...known, hasJoined: true };
   } catch (error) {
     return { is: 'unasked', because: `its cluster does not answer (${messageOf(error)})` };
   }
 }
 
-async function ask(cluster: AskedCluster, { node, uuid, isHalfMade }: DoomedVm): Promise<Held | undefined> {
+async function ask(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): Promise<Held | undefined> {
+  const { node, uuid, isHalfMade } = vm;
   if (!node) return undefined;
   const { name, role } = node;
   const { kubernetes, linstor, talos } = await cluster.connect();
@@ -39,8 +43,9 @@ async function ask(cluster: AskedCluster, { node, uuid, isHalfMade }: DoomedVm):
   if (lease?.inProgress.some((one) => one.node === name && AROUND_THE_VM.includes(one.step))) return undefined;
   const known = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).find(({ metadata, status }) => {
     const runsOn = status?.nodeInfo?.systemUUID?.toLowerCase();
-    // Another machine may have registered under the name.
-    return uuid !== undefined && runsOn ? runsOn === uuid.toLowerCase() : metadata.name === name;
+    if (uuid === undefined || !runsOn) return metadata.name === name;
+    // Another machine may have registered under the name: instead of this one, or after it, if it is a copy.
+    return runsOn === uuid.toLowerCase() || (isConfigured && metadata.name === name);
   });
   if (known) {
     const serves = holds(known, 'Ready') && (await isInUse(kubernetes));

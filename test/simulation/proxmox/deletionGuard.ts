@@ -17,7 +17,7 @@ export function witnessesOf(world: World, process: Process, { owner, controlPlan
   return {
     api: session.proxmox.writer,
     talos: session.talos as unknown as Witnesses['talos'],
-    askCluster: (vm) => inCluster(cluster, vm),
+    askCluster: (vm, isConfigured) => inCluster(cluster, vm, isConfigured),
     owner,
   };
 }

@@ -29,25 +29,25 @@ describe('a first build of real Talos nodes, with one mistake after the other', 
   it('names a gateway that does not answer', async () => {
     lab.set('cluster.gateway', NOBODY);
     pullFrom('192.0.2.5');
-    await lab.stopsAt(/The gateway 192\.168\.77\.3 does not answer/, 'up');
+    await lab.stopsAt(/The gateway 192\.168\.77\.3 does not answer/, 'up', '--yes');
     lab.set('cluster.gateway', GATEWAY);
   });
 
   it('names a dead name server', async () => {
     lab.set('cluster.nameservers', [NOBODY]);
     pullFrom('mirror.test');
-    await lab.stopsAt(/No name server answers .* Check cluster\.nameservers/, 'up');
+    await lab.stopsAt(/No name server answers .* Check cluster\.nameservers/, 'up', '--yes');
     lab.set('cluster.nameservers', [GATEWAY]);
   });
 
   it('names a registry that cannot be reached', async () => {
     pullFrom(NOBODY);
-    await lab.stopsAt(/failed to pull .* Check talos\.registryMirrors/, 'up');
+    await lab.stopsAt(/failed to pull .* Check talos\.registryMirrors/, 'up', '--yes');
     pullFrom(GATEWAY);
   });
 
   it('finishes after the corrections, although it is stopped in its bootstrap', async () => {
-    await lab.stopsAt(/created etcd cluster/, 'up');
+    await lab.stopsAt(/created etcd cluster/, 'up', '--yes');
     const output = await lab.proxOps('up');
     assert.match(output, /The cluster lab is built/);
     assert.doesNotMatch(output, /will be deleted/);

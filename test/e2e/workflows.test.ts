@@ -139,7 +139,8 @@ describe('the workflows of `ci init`, in a project that `init` made', () => {
     assert.match(await shell('npx prox-ops ci init'), /\.github\/state-ca\.pem/);
     writeFileSync(join(clone, '.github/state-ca.pem'), readFileSync(authority));
     const printed = await shell('npx prox-ops ci init');
-    const saved = [...printed.matchAll(/gh secret set (\w+) --env "\$name" < '(.+)'/g)];
+    const saved = [...printed.matchAll(/gh secret set (\w+) --env "\$name" < (\S+)/g)];
+    assert.equal(saved.length, 2, printed);
     const read = saved.map(([, name, file = '']) => [name, readFileSync(join(project, file), 'utf8').trim()]);
     secrets.plan = secrets.production = { ...Object.fromEntries(read), ...keys };
     git(clone, 'add', '--all');

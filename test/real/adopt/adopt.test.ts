@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { V1ConfigMap, V1NodeList } from '@kubernetes/client-node';
+import { isMark } from '@prox-ops/operations/clients/proxmox/mark';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { clientOf } from '../../../lab/cli/context';
 import { installTalos } from '../../../lab/handmade/cluster';
 import type { HandmadeNode, HandmadeSpec } from '../../../lab/handmade/spec';
@@ -121,13 +123,20 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     assert.ok(JSON.stringify(await Promise.all(SPEC.nodes.map(machine))) === JSON.stringify(machines));
   });
 
-  it('is adopted without a change of a VM or a machine configuration', async () => {
-    const before = await Promise.all(SPEC.nodes.map(machine));
+  it('is adopted without a change of a VM or a machine configuration, except for the mark', async () => {
+    const unmarked = async (one: HandmadeNode) => {
+      const { vm, configuration } = await machine(one);
+      return { vm: { ...vm, tags: tagsIn(vm['tags']).filter((tag) => !isMark(tag)) }, configuration };
+    };
+    const before = await Promise.all(SPEC.nodes.map(unmarked));
     const factory = new LabNetwork(20).imageFactoryUrl;
     await lab.proxOps('adopt', '--talosconfig', talosconfig, '--image-factory', factory, '--metal', 'nuc');
     await lab.proxOps('up', '--yes');
-    // Not deepEqual, which would print the secrets.
-    assert.ok(JSON.stringify(await Promise.all(SPEC.nodes.map(machine))) === JSON.stringify(before));
+    for (const [index, after] of (await Promise.all(SPEC.nodes.map(unmarked))).entries()) {
+      assert.deepEqual(after.vm, before[index]?.vm);
+      // Not equal, which would print the secrets.
+      assert.ok(after.configuration === before[index]?.configuration);
+    }
   });
 
   it('is rolled to a new release, the node without a VM in place, and changes only what the plan names', async () => {

@@ -3,7 +3,7 @@ import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import { hasSecureBoot, ownImageOf } from '../config/nodes/images';
-import { describeImage, type TemplatePlan } from '../config/plan';
+import { describeImage, TEMPLATE_DISK, type TemplatePlan } from '../config/plan';
 import type { StackConfig, Variant } from '../config/schema';
 import { Component } from './component';
 import type { VmGuards } from './lifecycle/vmGuards';
@@ -182,7 +182,7 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
           {
             interface: disk,
             datastoreId: placeOf(config, template, 'storage'),
-            size: 10,
+            size: TEMPLATE_DISK,
             ...(image && { importFrom: image.id }),
           },
         ],

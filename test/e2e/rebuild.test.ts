@@ -97,7 +97,7 @@ describe('a cluster of six nodes', () => {
       faults.set('vm-id-reused', 'k8s-work-3');
       const { code, output } = await engine.proxOps('destroy', '--yes');
       assert.equal(code, 2, output);
-      assert.match(output, /VM 8006: it is .*, not k8s-work-3/);
+      assert.match(output, /VM 8006 is not k8s-work-3 of this cluster: it is accounting-db-8006/);
       assert.equal(machines().includes('k8s-ctrl-1'), true);
     });
 
@@ -105,7 +105,8 @@ describe('a cluster of six nodes', () => {
       const { faults, parts } = engine.lab;
       engine.lab.monitor.disarm();
       faults.clear('vm-id-reused');
-      parts.proxmox.byHand.remove(8006, { keepDisks: true });
+      // A node's VM, and the foreign one.
+      for (const vmid of [8005, 8006]) parts.proxmox.byHand.remove(vmid, { keepDisks: true });
       faults.set('kubernetes-api-down');
       faults.set('linstor-unreachable');
       for (const name of NODES.slice(0, 3)) faults.set('talos-unreachable', name);
@@ -135,9 +136,14 @@ describe('a cluster of six nodes', () => {
 
     it('deletes the disk of the removed VM as an orphan, once no other Proxmox cluster uses its storage', async () => {
       const orphans = (...more: string[]) => engine.exits(0, 'orphans', '--exclusive', 'vms-ceph', ...more);
-      assert.match((await engine.proxOps('orphans')).output, /vm-8006-disk-0.*--exclusive vms-ceph/);
-      assert.match(await orphans('--delete', '--yes'), /vm-8006-disk-0/);
-      assert.doesNotMatch(await orphans('--json'), /vm-8006-disk-0/);
+      assert.match((await engine.proxOps('orphans')).output, /vm-8005-disk-0.*--exclusive vms-ceph/);
+      assert.match(await orphans('--delete', '--yes'), /vm-8005-disk-0/);
+      assert.doesNotMatch(await orphans('--json'), /vm-8005-disk-0/);
+    });
+
+    it('keeps the disk of the foreign VM that had the id of a node', async () => {
+      const listed = await engine.exits(0, 'orphans', '--exclusive', 'vms-ceph');
+      assert.match(listed, /foreign +│ vms-ceph:vm-8006-disk-0/);
     });
 
     it('resumes a killed rebuild, and the old credentials work again', async () => {

@@ -10,7 +10,7 @@ export const OWN: Own = {
   cluster: 'lab',
   owner: OWNER,
   nodes: new Set(['w1', 'w2']),
-  planned: new Set([8001, 8002]),
+  planned: new Map([8001, 8002].map((vmId) => [vmId, 40])),
   inState: new Set(),
   nodesInState: new Set(),
   volumesInState: new Set(),

@@ -1,19 +1,33 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { TEMPLATE_DISK } from '../../../config/plan';
 import { groupedBy } from '../../run/format';
 import type { Evidence, Image, Volume } from './evidence';
 import type { Kind, Leftover } from './leftover';
 import type { Own } from './own';
 
-/** Disk images without an owner. An image belongs to this stack if it has one of the stack's VM ids. */
+const GIB = 2 ** 30;
+/** Bytes. A storage rounds a size up by less, and the volumes for cloud-init, EFI and a TPM are smaller. */
+const SMALL = 32 * 2 ** 20;
+
+/**
+ * Disk images without an owner. A volume carries no mark, and another VM may have had one of the stack's ids. So an image
+ * belongs to this stack only if it also has a size that the stack gives to that VM.
+ */
 export function judgeImages(found: Evidence, own: Own): Leftover[] {
   return once(found.images)
     .filter((image) => !hasOwner(image, found, own))
     .map((image) => {
       const { vmId } = image;
       const proof = `no guest ${vmId} in the cluster or on any host; not in a guest's configuration, a job or the state; not a base image`;
-      const foreign = own.planned.has(vmId) ? undefined : `no guest ${vmId}; this stack does not use the id`;
-      return judged('disk image', image, found, own, { proof, foreign });
+      return judged('disk image', image, found, own, { proof, foreign: whyForeign(image, own) });
     });
+}
+
+function whyForeign({ vmId, size }: Image, { planned }: Own): string | undefined {
+  const disk = planned.get(vmId);
+  if (disk === undefined) return `no guest ${vmId}; this stack does not use the id`;
+  const fits = [0, TEMPLATE_DISK, disk].some((one) => Math.abs(size - one * GIB) <= SMALL);
+  return fits ? undefined : `no guest ${vmId}; this stack uses the id, but with a system disk of ${disk} GiB`;
 }
 
 function hasOwner({ volid, vmId }: Image, { guests, bases, attached, jobs }: Evidence, own: Own): boolean {

@@ -36,6 +36,13 @@ describe('orphans: a disk image without an owner', () => {
     assert.deepEqual(verdicts(evidence({ images: [image(105)] })), ['foreign']);
   });
 
+  it('is foreign if the stack gives the VM with its id no disk of that size', () => {
+    const ofSize = (gib: number) => verdicts(evidence({ images: [image(8001, { size: gib * 2 ** 30 })] }))[0];
+    assert.deepEqual([1, 32, 500].map(ofSize), ['foreign', 'foreign', 'foreign']);
+    // The system disk, also rounded up, a clone that was not grown, and a cloud-init drive.
+    assert.deepEqual([40, 40.004, 10, 0.004].map(ofSize), ['orphan', 'orphan', 'orphan', 'orphan']);
+  });
+
   it('is listed once on shared storage, but once per host on local storage', () => {
     const two = (shared: boolean) => ['thor', 'odin'].map((host) => image(8001, { host, shared }));
     assert.deepEqual(verdicts(evidence({ images: two(true) })), ['orphan']);

@@ -51,14 +51,15 @@ export function testCommands(engine: EngineLab): void {
         assert.match(await engine.exits(0, 'check', '--roll'), /cluster\.network\.dnsDomain/);
       }));
 
-    it('need one update for one setting, also on two nodes', async () => {
+    it('need no update for one setting, also on two nodes', async () => {
       for (const [command, count] of [
         ['up', '262144'],
         ['roll', '524288'],
       ] as const) {
         for (const node of [FIRST, SECOND])
           set('patches', [{ machine: { sysctls: { 'vm.max_map_count': count } } }], node);
-        assert.equal(await updatesOf(command, '--yes'), 1);
+        assert.equal(await updatesOf(command, '--yes'), 0);
+        await engine.pulumiSucceeds('preview', '--expect-no-changes');
       }
     });
 

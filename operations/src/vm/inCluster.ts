@@ -44,7 +44,7 @@ async function ask(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): 
   const known = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).find(({ metadata, status }) => {
     const runsOn = status?.nodeInfo?.systemUUID?.toLowerCase();
     if (uuid === undefined || !runsOn) return metadata.name === name;
-    // Another machine may have registered under the name: instead of this one, or after it, if it is a copy.
+    // A Node with another UUID is another machine's. But if ours is configured, it may have joined before a copy took its name.
     return runsOn === uuid.toLowerCase() || (isConfigured && metadata.name === name);
   });
   if (known) {

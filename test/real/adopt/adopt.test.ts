@@ -134,7 +134,7 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     await lab.proxOps('up', '--yes');
     for (const [index, after] of (await Promise.all(SPEC.nodes.map(unmarked))).entries()) {
       assert.deepEqual(after.vm, before[index]?.vm);
-      // Not equal, which would print the secrets.
+      // Not assert.equal, which would print the secrets.
       assert.ok(after.configuration === before[index]?.configuration);
     }
   });

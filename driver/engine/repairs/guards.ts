@@ -1,9 +1,12 @@
-import { GUARD, providerCode } from '@prox-ops/operations/runtime/table';
+import { GUARD, LIFECYCLE, lifecycleType, providerCode } from '@prox-ops/operations/runtime/table';
 import { mapping } from '../../../config/reading/values';
 import { ordered, plain, secret, type StateEntry } from '../deployment';
 import { doomedVm, ownVms } from '../doomed';
 import { ownerIn } from '../owner';
-import { GUARD_TYPE, guardOf, IDENTITY_TYPE, type StackState, type StateResource } from '../state';
+import { CONFIGURATION_TYPE, GUARD_TYPE, guardOf, IDENTITY_TYPE, type StackState, type StateResource } from '../state';
+
+/** The types that components/talosNode.ts registers after the guard of their node. */
+const AFTER_GUARD = new Set([CONFIGURATION_TYPE, ...LIFECYCLE.map(({ step }) => lifecycleType(step))]);
 
 /**
  * Gives each VM and template in the state its guard, and removes the guards of those that are gone. The engine creates a guard
@@ -49,10 +52,13 @@ function guardEntry(state: StackState, vm: StateResource, model: StateEntry, own
   };
 }
 
-/** What depends on the VM of a node is deleted before its guard. */
+/**
+ * The configuration and the steps of a node are deleted before its guard. Nothing else may depend on the guard: if the program
+ * registers such a resource first, a targeted update fails with "Duplicate resource URN".
+ */
 function withGuard(resources: StateEntry[], vm: StateResource, guard: StateEntry): StateEntry[] {
-  const isOuter = ({ parent, dependencies = [] }: StateEntry): boolean =>
-    parent === vm.parent && (dependencies ?? []).includes(vm.urn);
+  const isOuter = ({ type, parent, dependencies = [] }: StateEntry): boolean =>
+    AFTER_GUARD.has(type) && parent === vm.parent && (dependencies ?? []).includes(vm.urn);
   const guarded = resources.map((entry) =>
     isOuter(entry) ? { ...entry, dependencies: [...(entry.dependencies ?? []), guard.urn] } : entry,
   );

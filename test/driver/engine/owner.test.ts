@@ -7,7 +7,15 @@ import { authorityFindings } from '../../../driver/engine/otherAuthorities';
 import { unmarkedIn } from '../../../driver/engine/owner';
 import { armGuards } from '../../../driver/engine/repairs/guards';
 import { withJoined } from '../../../driver/engine/repairs/lateJoin';
-import { CONFIGURATION_TYPE, guardOf, IDENTITY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
+import {
+  CONFIGURATION_TYPE,
+  DATA_DISK_SIZE_TYPE,
+  guardOf,
+  IDENTITY_TYPE,
+  NODE_READY_TYPE,
+  StackState,
+  VM_TYPE,
+} from '../../../driver/engine/state';
 import { SECRETS_TYPE } from '../../../driver/engine/stateEntries';
 import { progressIn } from '../../../driver/rollout/node/progress';
 import { FakeGuests, OWNER, UUID, W1_CONFIG } from '../../support/guests';
@@ -35,13 +43,22 @@ const stateOf = (resources = ENTRIES) =>
   new StackState({ version: 3, deployment: { resources: structuredClone(resources) } });
 
 describe('a state of an earlier release, or of a killed run', () => {
-  it('gets a guard between each VM and what depends on it, once', () => {
+  it('gets a guard between each VM and its configuration, once', () => {
     const state = stateOf();
     assert.deepEqual([armGuards(state), armGuards(state)], [true, false]);
     const [guard, configuration] = state.resources().slice(-2) as StateEntry[];
     assert.deepEqual([guard?.urn, guard?.dependencies], [guardOf(vm.urn), [vm.urn]]);
     assert.deepEqual(plain(guard?.outputs?.['access']), { talosconfig: '{}', owner: OWNER });
     assert.deepEqual(configuration?.dependencies, [vm.urn, guard?.urn]);
+  });
+
+  it('gives the guard no dependent that the program may register before it', () => {
+    const size = own(DATA_DISK_SIZE_TYPE, 'data-size', {}, { dependencies: [vm.urn] });
+    const ready = own(NODE_READY_TYPE, 'gate', {}, { dependencies: [vm.urn] });
+    const state = stateOf([...ENTRIES, size, ready]);
+    armGuards(state);
+    const dependents = (state.resources() as StateEntry[]).filter((one) => one.dependencies?.includes(guardOf(vm.urn)));
+    assert.deepEqual(dependents.map(({ type }) => type).sort(), [CONFIGURATION_TYPE, NODE_READY_TYPE].sort());
   });
 
   it('gets the guard back that the engine has deleted, if the VM is still there', () => {

@@ -15,6 +15,7 @@ import { openSite, runInVm } from '../../lab/vm/site';
 import { TalosCli } from '../../operations/src/clients/talos';
 import { openStep, type Step } from '../../operations/src/step/step';
 import { acquireLease } from '../../operations/src/lease/rolloutLease';
+import { awaitOwnMachine } from '../../operations/src/node/ownMachine';
 import { realClock } from '../../operations/src/runtime/clock';
 import { defaultCacheDirectory, ensureTools } from '../../tools/index';
 import { World } from '../operations/support/world';
@@ -98,12 +99,13 @@ export class VmNode {
     await soon(async () => assert.equal((await this.talos.maintenanceStatus(plan.address)).stage, 'maintenance'));
   }
 
-  /** Does what the Talos provider does for a new cluster. */
+  /** Does what the program and the Talos provider do for a new cluster. */
   async configure(config = this.config): Promise<void> {
     writeFileSync(this.file('machine.yaml'), await this.render(config));
     const { address } = this.plan;
     const talosctl = (...args: string[]) =>
       command(process.env['PROX_OPS_TALOSCTL']!, [...args, '--nodes', address], { killAfterMs: 3 * MINUTE });
+    await awaitOwnMachine(targetOf(this.plan), this.talos, STAGE / 1000);
     await talosctl('apply-config', '--insecure', '--file', this.file('machine.yaml'));
     await soon(async () => assert.match(await this.talos.serviceState(address, 'etcd'), /^Preparing/));
     await soon(() => talosctl('bootstrap', '--talosconfig', this.file('talosconfig'), '--endpoints', address));

@@ -18,7 +18,9 @@ export const CHECKOUT = '/repository';
 export const PROXMOX_CA = '/etc/proxmox.crt';
 
 const IDLE = '#!/bin/sh\ntrap exit TERM\nsleep 7200 & wait\n';
-const UNUSED = ['.git', '.prox-ops', 'Pulumi.*.yaml', 'test', 'node_modules/@pulumi/aws', 'node_modules/@typescript'];
+const UNUSED = ['.git', 'Pulumi.*.yaml', 'test', 'node_modules/@pulumi/aws', 'node_modules/@typescript'];
+/** Other suites write here at the same time, and tar fails if a folder changes while it reads it. */
+const CHANGING = ['.prox-ops', 'node_modules/.cache'];
 /** With the lab's language host and provider plugins. */
 const PATH = '/usr/local/bin:/usr/bin:/opt/prox-ops/lab/launchers:/opt/prox-ops/lab/plugins/bin';
 
@@ -99,7 +101,7 @@ async function sharedLayers(lab: RealLab): Promise<Layer[]> {
   return [
     await debian(),
     { programs, texts, folders: ['opt/pulumi-home/plugins'] },
-    { from: REPOSITORY, to: 'opt/prox-ops', without: UNUSED },
+    { from: REPOSITORY, to: 'opt/prox-ops', without: [...UNUSED, ...CHANGING] },
   ];
 }
 
@@ -124,6 +126,8 @@ export async function addDriverImage(lab: RealLab): Promise<string> {
     env: environmentOf('driver'),
   });
   const manifest = `http://${GATEWAY}:${PORTS.registry}/v2/driver/manifests/1`;
-  const script = `fetch('${manifest}').then(({ headers }) => console.log(headers.get('docker-content-digest')))`;
-  return `lab.test/driver:1@${(await lab.succeeds('run', process.execPath, '-e', script)).trim()}`;
+  const script = `fetch('${manifest}').then(async (got) => console.log(got.headers.get('docker-content-digest') ?? await got.text()))`;
+  const digest = (await lab.succeeds('run', process.execPath, '-e', script)).trim();
+  assert.match(digest, /^sha256:/);
+  return `lab.test/driver:1@${digest}`;
 }

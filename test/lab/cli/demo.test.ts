@@ -101,7 +101,7 @@ describe('the demo', () => {
 
     it('compiles Kubernetes without micromamba, and says how to avoid that', async () => {
       assertPinned(await tools());
-      assert.deepEqual(built.toSorted(), [...OTHERS, ...KUBERNETES].sort());
+      assert.deepEqual(built, ['pulumi', 'talosctl', 'etcd', ...KUBERNETES, 'kwok']);
       assert.match(reported.at(-1) ?? '', /will be compiled.* With micromamba on PATH/);
     });
 

@@ -1,5 +1,5 @@
 // Only the table: the whole package would cost every update its loading time.
-import { LIFECYCLE, lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
+import { lifecycleType, STEP, STEP_TYPES } from '@prox-ops/operations/runtime/table';
 
 /** Type tokens of the resources that policies check. Importing the providers' SDKs would slow each update by a second. */
 export const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
@@ -14,7 +14,7 @@ export const EVACUATION = lifecycleType(STEP.LinstorEvacuation);
 export const HEALTH_GATE = lifecycleType(STEP.HealthGate);
 
 /** The lifecycle steps of a node, in the order in which they are created. */
-export const LIFECYCLE_TYPES = LIFECYCLE.map(({ step }) => lifecycleType(step)).reverse();
+export const LIFECYCLE_TYPES = STEP_TYPES.toReversed();
 
 /** The last part of a type token, for messages: `NodeReady`. */
 export function shortType(type: string): string {

@@ -1,4 +1,4 @@
-import { GUARD, LIFECYCLE, lifecycleType, providerCode } from '@prox-ops/operations/runtime/table';
+import { GUARD, providerCode, STEP_TYPES } from '@prox-ops/operations/runtime/table';
 import { mapping } from '../../../config/reading/values';
 import { ordered, plain, secret, type StateEntry } from '../deployment';
 import { doomedVm, ownVms } from '../doomed';
@@ -6,7 +6,7 @@ import { ownerIn } from '../owner';
 import { CONFIGURATION_TYPE, GUARD_TYPE, guardOf, IDENTITY_TYPE, type StackState, type StateResource } from '../state';
 
 /** The types that components/talosNode.ts registers after the guard of their node. */
-const AFTER_GUARD = new Set([CONFIGURATION_TYPE, ...LIFECYCLE.map(({ step }) => lifecycleType(step))]);
+const AFTER_GUARD = new Set([CONFIGURATION_TYPE, ...STEP_TYPES]);
 
 /**
  * Gives each VM and template in the state its guard, and removes the guards of those that are gone. The engine creates a guard

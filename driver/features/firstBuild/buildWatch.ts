@@ -1,6 +1,6 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import type { Clock } from '@prox-ops/operations/runtime/contract';
-import { LIFECYCLE, lifecycleType } from '@prox-ops/operations/runtime/table';
+import { STEP_TYPES } from '@prox-ops/operations/runtime/table';
 import { ended, named } from '@prox-ops/operations/runtime/words';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import type { NodePlan } from '../../../config/plan';
@@ -19,13 +19,7 @@ const ASK_EVERY = 10_000;
 const SILENT_FOR = 45_000;
 
 /** Creating these only waits for a machine, and can be repeated. */
-const WAITS = [
-  CONFIGURATION_TYPE,
-  BOOTSTRAP_TYPE,
-  KUBECONFIG_TYPE,
-  'pulumi:providers:kubernetes',
-  ...LIFECYCLE.map(({ step }) => lifecycleType(step)),
-];
+const WAITS = [CONFIGURATION_TYPE, BOOTSTRAP_TYPE, KUBECONFIG_TYPE, 'pulumi:providers:kubernetes', ...STEP_TYPES];
 
 const AWAITED = {
   vm: 'for Proxmox to create its VM',

@@ -45,6 +45,9 @@ export function lifecycleType(step: LifecycleStep): string {
   return typeToken(entryOf(step).resource);
 }
 
+/** Type tokens of all steps, outermost first. */
+export const STEP_TYPES: readonly string[] = LIFECYCLE.map(({ step }) => lifecycleType(step));
+
 export function typeToken(resource: string): string {
   return `pulumi-nodejs:dynamic/prox-ops:${resource}`;
 }

@@ -24,7 +24,9 @@ export interface WatchedVm {
   vmid: number;
   name: string;
   generation: number;
+  /** At its creation. A clone is configured afterwards, and boots with another one. */
   uuid: string;
+  bootUuid?: string | undefined;
   running: boolean;
   template: boolean;
   /** It is no VM, and still runs when its node was removed. */
@@ -137,10 +139,10 @@ export class Fleet {
         this.addIfKnownBefore(event.name, event.vmid);
         break;
       case 'vm.started':
-        this.power(event.vmid, true);
+        this.change(event.vmid, { running: true, bootUuid: event.uuid });
         break;
       case 'vm.stopped':
-        this.power(event.vmid, false);
+        this.change(event.vmid, { running: false });
         if (isByHand(event)) this.touchedByHand.add(this.nameOf(event.name));
         break;
       case 'vm.deleted':
@@ -182,9 +184,9 @@ export class Fleet {
     if (machine) this.machines.set(node, { ...machine, stage, up: working && (machine.up || stage === 'running') });
   }
 
-  private power(vmid: number, running: boolean): void {
+  private change(vmid: number, changes: Partial<WatchedVm>): void {
     const vm = this.vms.get(vmid);
-    if (vm) vm.running = running;
+    if (vm) Object.assign(vm, changes);
   }
 
   private vmDeleted(event: Extract<Recorded, { type: 'vm.deleted' }>): void {
@@ -207,7 +209,8 @@ export class Fleet {
     const status = this.kubernetes.get(name);
     if (!vm || machine?.up !== true || status?.ready !== true || status.cordoned) return;
     this.touchedByHand.delete(name);
-    if (!this.plan.has(name)) this.plan.set(name, { name, role: machine.role, vmid: vm.vmid, uuid: vm.uuid });
+    const uuid = vm.bootUuid ?? vm.uuid;
+    if (!this.plan.has(name)) this.plan.set(name, { name, role: machine.role, vmid: vm.vmid, uuid });
   }
 
   private forgetIfGone(name: string): void {

@@ -94,7 +94,7 @@ export class Site {
     const uuid = uuidOf(vm.config);
     const template = vm.config.template === '1';
     if (type === 'vm.stopped') this.world.events.emit({ type, ...who });
-    else if (type === 'vm.started') this.world.events.emit({ type, ...who, host });
+    else if (type === 'vm.started') this.world.events.emit({ type, ...who, host, uuid });
     else if (type === 'vm.created') this.world.events.emit({ type, ...who, host, uuid, template, ...details });
     else
       this.world.events.emit({

@@ -51,7 +51,8 @@ export type WorldEvent =
       how: 'stop' | 'shutdown' | 'reset';
       by?: string;
     }
-  | { type: 'vm.started'; vmid: number; name: string; host: string; generation: number; by?: string }
+  /** A clone gets its `uuid` between its creation and its start. */
+  | { type: 'vm.started'; vmid: number; name: string; host: string; generation: number; uuid?: string; by?: string }
   | { type: 'vm.stopped'; vmid: number; name: string; generation: number; by?: string }
   | {
       type: 'vm.deleted';

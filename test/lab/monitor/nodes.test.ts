@@ -230,6 +230,26 @@ describe('safety monitor, I5: the planned VM', () => {
     scene.emit({ type: 'vm.deleted', ...half, template: false });
     assert.deepEqual(await scene.violated(), []);
   });
+
+  for (const [uuid, reports] of [
+    ['configured', []],
+    ['other', ["VM 8007 'worker-4' was deleted: expected SMBIOS UUID configured, found other"]],
+  ] as const)
+    it(`knows a node that joins late by the UUID that it booted with, and then deletes the UUID ${uuid}`, async () => {
+      const scene = new Scene().build();
+      const vm = { vmid: 8007, name: 'worker-4', host: 'odin', generation: 500 };
+      scene.nodes.push({ ...vm, role: 'worker', uuid });
+      scene.emit({ type: 'vm.created', ...vm, uuid: 'of-the-clone', template: false });
+      scene.emit({ type: 'vm.started', ...vm, uuid: 'configured' });
+      scene.run(vm.name, OLD);
+      scene.kubernetes.set(vm.name, { ready: true });
+      scene.leave(vm.name);
+      scene.deleteVm(vm.name);
+      assert.deepEqual(
+        (await scene.verdict('I5')).violations.map(({ what }) => what),
+        reports,
+      );
+    });
 });
 
 describe('safety monitor, I6: the Talos secrets', () => {

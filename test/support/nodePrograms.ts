@@ -39,7 +39,7 @@ export function cachingNode(): string {
   return satisfies(process.version, '>=22.8') ? process.execPath : pinnedNode();
 }
 
-function pinnedNode(): string {
+export function pinnedNode(): string {
   if (spawnSync('micromamba', ['--version']).status === 0) {
     const create = ['create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge', `nodejs=${NODE}`];
     const folder = cached(`conda-node-${NODE}`, (draft) => {

@@ -9,6 +9,7 @@ import { ensurePart } from '../../../lab/real/parts/cache';
 import { debianFiles } from '../../../lab/real/parts/packages';
 import { GATEWAY, PORTS } from '../../../lab/real/site';
 import { ensureTools } from '../../../tools/index';
+import { pinnedNode } from '../../support/nodePrograms';
 import { REPOSITORY } from '../../support/stack-files';
 import type { RealLab } from '../harness';
 
@@ -80,12 +81,17 @@ export async function userProject({ target: { directory } }: RealLab): Promise<s
   return cwd;
 }
 
-/** Node and npm of this machine. @param prefix where the image has them. */
+/**
+ * conda-forge's Node with its libraries, and this machine's npm. This machine's Node may need libraries that the image lacks.
+ * @param prefix where the image has them.
+ */
 async function nodeAt(prefix: string): Promise<Layer[]> {
   const npm = realpathSync((await command('sh', ['-c', 'command -v npm'])).trim());
   const links = { [`${prefix}/bin/npm`]: '../lib/node_modules/npm/bin/npm-cli.js' };
+  const node = pinnedNode();
   return [
-    { programs: { [`${prefix}/bin/node`]: process.execPath }, links },
+    { from: join(node, '../../lib'), to: `${prefix}/lib`, without: ['node_modules'] },
+    { programs: { [`${prefix}/bin/node`]: node }, links },
     { from: dirname(dirname(npm)), to: `${prefix}/lib/node_modules/npm` },
   ];
 }

@@ -16,7 +16,7 @@ import {
 import { awaitApiServer, stopApiServer } from '../node/apiServer.js';
 import { assertEtcdCanSpare, otherControlPlanes } from './onlyControlPlane.js';
 import { rebootMachine } from '../node/reboots.js';
-import { restartWatchers } from './staleWatchers.js';
+import { restartStalePods } from './staleWatchers.js';
 import { saveAndHandOver, saveIfEtcdAnswers } from './beforeChange.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 import { ended } from '../runtime/words.js';
@@ -142,7 +142,7 @@ export async function rejoinEtcd(step: Step, pendingRestore: boolean): Promise<R
   }
   const joined = await awaitVoter(step, pendingRestore);
   await awaitApiServer(step, pendingRestore);
-  if (pendingRestore) await restartWatchers(step);
+  if (pendingRestore) await restartStalePods(step);
   return joined;
 }
 

@@ -2,6 +2,8 @@ import { KubernetesError } from '../clients/kubernetes.js';
 import { talosAddress, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
+import { readNode } from '../node/cordon.js';
+import { CORDON } from '../scheduler/nodeFilters.js';
 import type { Look } from '../runtime/waiting.js';
 import { waitFor, watching, type Step } from '../step/step.js';
 import { podId } from '../workloads/replicas.js';
@@ -16,19 +18,31 @@ const ENDS_WITHIN = 30;
 
 /**
  * Talos restores etcd without raising its revision. So watches on other nodes resume without a new list: they keep what was
- * written after the snapshot, and miss changes. This restarts the kubelets and the pods of the network, one at a time.
- * Does nothing unless the node is the only control plane and was restored. What cannot be restarted is reported.
+ * written after the snapshot, and miss changes. These are the other nodes, if this one is the only control plane and was
+ * restored.
  */
-export async function restartWatchers(step: Step): Promise<void> {
+async function staleNodes(step: Step): Promise<Node[]> {
   const { session, node } = step;
   const { savedBoot } = (await requireLease(step)).progress;
-  if (!savedBoot || savedBoot === (await session.talos.bootId(node.address))) return;
+  if (!savedBoot || savedBoot === (await session.talos.bootId(node.address))) return [];
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
-  const others = nodes.filter(({ metadata }) => metadata.name !== node.name);
-  if (others.length === 0) return;
-  // The pods first: new ones of CoreDNS spread over the nodes, so no single kubelet takes them all out of service.
+  return nodes.filter(({ metadata }) => metadata.name !== node.name);
+}
+
+/** Restarts the pods of the network one at a time, before the node takes pods again. What cannot be restarted is reported. */
+export async function restartStalePods(step: Step): Promise<void> {
+  if ((await staleNodes(step)).length === 0) return;
   for (const app of WATCHERS) await replacePods(step, app, await serving(step, app));
-  if (others.length > 1) await spreadDns(step);
+}
+
+/**
+ * Restarts the kubelets one at a time. The node must be uncordoned: if only one worker takes CoreDNS, a pod on the control
+ * plane answers while that worker's kubelet restarts.
+ */
+export async function restartStaleKubelets(step: Step): Promise<void> {
+  const others = await staleNodes(step);
+  if (others.length === 0) return;
+  await spreadDns(step);
   for (const other of others) await restartKubelet(step, other);
   await recordProgress(step, { savedBoot: '' });
   step.report(
@@ -37,11 +51,15 @@ export async function restartWatchers(step: Step): Promise<void> {
   );
 }
 
-/** The scheduler also keeps new pods away from the terminating ones that they replace, so all may have landed on one node. */
+/** All pods may have landed on one node: the scheduler also keeps new ones away from the terminating ones that they replace. */
 async function spreadDns(step: Step): Promise<void> {
   const pods = await serving(step, 'kube-dns');
   if (pods.length < 2 || new Set(pods.map(({ spec }) => spec?.nodeName)).size > 1) return;
   const look = async (): Promise<Look<void>> => {
+    const spec = (await readNode(step))?.spec;
+    // A controller removes this taint some time after the uncordon.
+    if (spec?.unschedulable !== true && spec?.taints?.some(({ key }) => key === CORDON.key))
+      return { waiting: 'the node still has the taint of its cordon' };
     const all = (await step.session.kubernetes.list<Pod>('/api/v1/pods', selectorOf('kube-dns'))) ?? [];
     return all.some(({ metadata }) => metadata.deletionTimestamp)
       ? { waiting: 'old pods of kube-dns are terminating' }
@@ -114,11 +132,11 @@ function evict(step: Step, { metadata: { name, namespace = '' } }: Pod): Promise
   );
 }
 
-/** On other nodes, and only those that a controller recreates. */
+/** Only those that a controller recreates. The restored node has new pods of the network, but may take one of CoreDNS. */
 async function serving({ session, node }: Step, app: string): Promise<Pod[]> {
   const pods = (await session.kubernetes.list<Pod>('/api/v1/pods', selectorOf(app))) ?? [];
   return pods
-    .filter((pod) => isServing(pod) && pod.spec?.nodeName !== node.name)
+    .filter((pod) => isServing(pod) && (app === 'kube-dns' || pod.spec?.nodeName !== node.name))
     .filter(({ metadata }) => metadata.ownerReferences?.some(({ kind }) => kind !== 'Node'));
 }
 

@@ -10,6 +10,7 @@ import { absentNodes, excusedNodes, otherBrokenNodes } from '../node/brokenNodes
 import { readNode, uncordon } from '../node/cordon.js';
 import { drainNode } from '../drain/drain.js';
 import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from '../etcd/etcd.js';
+import { restartStaleKubelets } from '../etcd/staleWatchers.js';
 import { declaredByUs, withdraw } from '../drain/outOfService.js';
 import { evacuateNode } from '../storageSteps/linstor/evacuate.js';
 import { Downloads } from '../node/downloads.js';
@@ -420,7 +421,9 @@ async function uncordonAndRegister(step: Step, pendingRestore: boolean): Promise
   // After a killed evacuation, the engine skips its join. A pod could not attach a volume on a node that is still closed.
   if (pendingRestore) await undoEvacuation(step);
   const result = await uncordonIfOurs(step, pendingRestore);
-  if (pendingRestore) await restoreMemberships(step);
+  if (!pendingRestore) return result;
+  await restoreMemberships(step);
+  await restartStaleKubelets(step);
   return result;
 }
 

@@ -9,7 +9,7 @@ export type Filter = (pod: Pod, node: Node, scene: Scene) => string | undefined;
 
 /** Effects that prevent scheduling. PreferNoSchedule is only a preference. */
 const KEEPS_OUT = ['NoSchedule', 'NoExecute'];
-const CORDON: V1Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
+export const CORDON: V1Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
 /** NodeUnschedulable */
 export function cordoned(pod: Pod, node: Node): string | undefined {

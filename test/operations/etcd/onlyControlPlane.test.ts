@@ -62,7 +62,10 @@ describe('replacing the only control plane', () => {
   });
 
   describe('after the restore', () => {
-    const rejoin = (): Promise<unknown> => world.clock.run(join('etcd', world.inputs('c1'), run.ctx, run.deps));
+    const rejoin = async (): Promise<void> => {
+      for (const step of ['etcd', 'drain'] as const)
+        await world.clock.run(join(step, world.inputs('c1'), run.ctx, run.deps));
+    };
     const evicted: [string, number][] = [];
 
     beforeEach(async () => {
@@ -104,6 +107,24 @@ describe('replacing the only control plane', () => {
       world.machine('c1').bootId = 'next VM';
       await rejoin();
       assert.deepEqual(places, []);
+    });
+
+    it('moves a CoreDNS pod to the control plane before a kubelet restarts, if only one worker takes them', async () => {
+      const places: string[] = [];
+      const spec = () => world.node('c1').spec;
+      Object.assign(spec(), { taints: [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }] });
+      world.clock.after(15_000, () => Object.assign(spec(), { taints: [] }));
+      world.kubernetes.onEvict = ({ metadata: { name, labels }, spec: { nodeName } }) => {
+        assert.deepEqual(world.talos.writes, []);
+        const isDns = name.startsWith('kube-dns');
+        if (isDns) places.push(spec().unschedulable || spec().taints.length > 0 ? 'w1' : 'c1');
+        world.pod(`${name}-new`, isDns ? places.at(-1)! : nodeName, { metadata: { labels } });
+      };
+      world.machine('c1').bootId = 'next VM';
+      await rejoin();
+      assert.deepEqual(places, ['w1', 'w1', 'c1']);
+      assert.equal(world.talos.writes.length, 3);
+      assert.doesNotMatch(world.log, /was not restarted/);
     });
 
     it('restarts the next kubelet only when the pods of the previous one are Ready again', async () => {

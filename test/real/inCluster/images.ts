@@ -7,6 +7,7 @@ import { command } from '../../../lab/real/command';
 import type { Image, Layer } from '../../../lab/real/images';
 import { ensurePart } from '../../../lab/real/parts/cache';
 import { debianFiles } from '../../../lab/real/parts/packages';
+import type { StandIns } from '../../../lab/real/routes';
 import { GATEWAY, PORTS } from '../../../lab/real/site';
 import { ensureTools } from '../../../tools/index';
 import { pinnedNode } from '../../support/nodePrograms';
@@ -96,14 +97,26 @@ async function nodeAt(prefix: string): Promise<Layer[]> {
   ];
 }
 
+/** What ./talosctl prints for each address. The next VM of a node has the same UUID. */
+async function uuidFiles(lab: RealLab): Promise<Record<string, string>> {
+  const files: Record<string, string> = {};
+  for (const { address } of await lab.machines()) {
+    const request = { address, kind: 'systeminformation' };
+    const { resources } = await clientOf(lab.target).ask<StandIns>('POST', '/machine/get', request);
+    files[`opt/lab/systeminformation/${address}`] = `${JSON.stringify(resources[0], undefined, 4)}\n`;
+  }
+  return files;
+}
+
 /** Only test/image builds the images. Here, the files of this machine take the same places. */
 async function sharedLayers(lab: RealLab): Promise<Layer[]> {
   const { pulumi, talosctl } = await ensureTools(['pulumi', 'talosctl']);
   const programs = {
     'opt/pulumi/bin/pulumi': pulumi,
-    'opt/bin/talosctl': talosctl,
+    'opt/bin/talosctl': join(__dirname, 'talosctl'),
+    'opt/lab/talosctl': talosctl,
   };
-  const texts = { [PROXMOX_CA]: readFileSync(lab.target.directory.authority, 'utf8') };
+  const texts = { [PROXMOX_CA]: readFileSync(lab.target.directory.authority, 'utf8'), ...(await uuidFiles(lab)) };
   return [
     await debian(),
     { programs, texts, folders: ['opt/pulumi-home/plugins'] },

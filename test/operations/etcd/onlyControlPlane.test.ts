@@ -111,7 +111,7 @@ describe('replacing the only control plane', () => {
 
     it('moves a CoreDNS pod to the control plane before a kubelet restarts, if only one worker takes them', async () => {
       const places: string[] = [];
-      const spec = () => world.node('c1').spec;
+      const spec = () => world.node('c1').spec as { unschedulable?: boolean; taints: object[] };
       Object.assign(spec(), { taints: [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }] });
       world.clock.after(15_000, () => Object.assign(spec(), { taints: [] }));
       world.kubernetes.onEvict = ({ metadata: { name, labels }, spec: { nodeName } }) => {

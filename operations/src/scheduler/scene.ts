@@ -10,6 +10,7 @@ import type {
   Budget,
 } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
+import { CORDON } from './nodeFilters.js';
 import { add, requestsOf, type Amounts } from './requests.js';
 import { selects } from './selectors.js';
 
@@ -108,9 +109,8 @@ function usesResources(pod: Pod): boolean {
 
 /** A node after `kubectl cordon`. The node lifecycle controller adds the taint. */
 function closed(node: Node): Node {
-  const key = 'node.kubernetes.io/unschedulable';
-  const taints = (node.spec?.taints ?? []).filter((taint) => taint.key !== key);
-  return { ...node, spec: { ...node.spec, unschedulable: true, taints: [...taints, { key, effect: 'NoSchedule' }] } };
+  const taints = (node.spec?.taints ?? []).filter(({ key }) => key !== CORDON.key);
+  return { ...node, spec: { ...node.spec, unschedulable: true, taints: [...taints, CORDON] } };
 }
 
 function byName<T extends KubeObject>(objects: T[]): Map<string, T> {

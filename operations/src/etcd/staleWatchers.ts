@@ -132,7 +132,10 @@ function evict(step: Step, { metadata: { name, namespace = '' } }: Pod): Promise
   );
 }
 
-/** Only those that a controller recreates. The restored node has new pods of the network, but may take one of CoreDNS. */
+/**
+ * The app's serving pods that a controller would recreate. Pods on the restored node are new, so they are left out. Those of
+ * CoreDNS count there too, because an evicted one may move to that node.
+ */
 async function serving({ session, node }: Step, app: string): Promise<Pod[]> {
   const pods = (await session.kubernetes.list<Pod>('/api/v1/pods', selectorOf(app))) ?? [];
   return pods

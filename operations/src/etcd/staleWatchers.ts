@@ -3,7 +3,7 @@ import { talosAddress, type Node, type Pod } from '../clients/kubernetesObjects.
 import { isLiving, isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import { readNode } from '../node/cordon.js';
-import { CORDON } from '../scheduler/nodeFilters.js';
+import { CORDON } from '../scheduler/scene.js';
 import type { Look } from '../runtime/waiting.js';
 import { waitFor, watching, type Step } from '../step/step.js';
 import { podId } from '../workloads/replicas.js';

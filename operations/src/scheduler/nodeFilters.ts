@@ -1,7 +1,7 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1Taint, V1Toleration } from '@kubernetes/client-node';
 import { amounts, requestsOf } from './requests.js';
-import type { Scene } from './scene.js';
+import { CORDON, type Scene } from './scene.js';
 import { matchesTerms, selects } from './selectors.js';
 
 /** A filter of the scheduler. @returns why the pod cannot run on the node. */
@@ -9,7 +9,6 @@ export type Filter = (pod: Pod, node: Node, scene: Scene) => string | undefined;
 
 /** Effects that prevent scheduling. PreferNoSchedule is only a preference. */
 const KEEPS_OUT = ['NoSchedule', 'NoExecute'];
-export const CORDON: V1Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
 /** NodeUnschedulable */
 export function cordoned(pod: Pod, node: Node): string | undefined {

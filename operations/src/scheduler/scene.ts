@@ -1,4 +1,4 @@
-import type { V1PodAffinityTerm } from '@kubernetes/client-node';
+import type { V1PodAffinityTerm, V1Taint } from '@kubernetes/client-node';
 import type {
   Volume,
   StorageClass,
@@ -10,9 +10,11 @@ import type {
   Budget,
 } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
-import { CORDON } from './nodeFilters.js';
 import { add, requestsOf, type Amounts } from './requests.js';
 import { selects } from './selectors.js';
+
+/** The taint of a cordoned node. */
+export const CORDON: V1Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
 /** The objects that decide where a pod can run. */
 export interface SceneObjects {

@@ -134,6 +134,27 @@ const LEAKS = [
   ],
 ];
 
+/** Functions of `fs` that leave a part of a file after a failure. */
+const DIRECT_WRITES = ['writeFile', 'appendFile', 'copyFile', 'cp', 'truncate', 'open'].flatMap((name) => [
+  name,
+  `${name}Sync`,
+]);
+
+const WRITE_DIRECTLY = [
+  // The writer, and those that fill its drafts.
+  'operations/src/runtime/{draft,replaceFile}.ts',
+  'driver/{stack/keepLayout,features/backup/store,features/secrets/copy}.ts',
+  // Locks, notes and the state in a backend's folder.
+  'driver/engine/locks/files.ts',
+  // Temporary files and pipes.
+  'operations/src/{clients/secretFile,clients/secretPipes,runtime/stopNote}.ts',
+  'driver/{engine/stateFile,engine/stores/throughCli,features/adopt/scratch}.ts',
+  // The event log only grows, and GitHub's runner owns the files of a step.
+  'driver/{run/runLog,cli/ci/job,show/report/stepSummary}.ts',
+  // It opens a file only to read it.
+  'operations/src/etcd/contents.ts',
+];
+
 const PLAIN_WORDS = JSON.parse(readFileSync(new URL('.ci/plain-words.json', import.meta.url), 'utf8'));
 const WORDS = Object.entries(PLAIN_WORDS).map(([pattern, better]) => [new RegExp(pattern, 'i'), better]);
 
@@ -197,6 +218,20 @@ export default tseslint.config(
         ...LEAKS.map(([name, message]) => ({
           selector: `CallExpression > MemberExpression.callee[property.name='${name}']`,
           message,
+        })),
+      ],
+    },
+  },
+  {
+    files: ['{backend,components,config,driver,operations,policies}/**/*.ts'],
+    ignores: WRITE_DIRECTLY,
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        ...['fs', 'fs/promises', 'node:fs', 'node:fs/promises'].map((name) => ({
+          name,
+          importNames: [...DIRECT_WRITES, 'createWriteStream', 'promises', 'default'],
+          message: 'Use operations/src/runtime/replaceFile.ts. For a temporary file, add yours to WRITE_DIRECTLY.',
         })),
       ],
     },

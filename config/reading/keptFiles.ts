@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 
@@ -21,8 +22,7 @@ export function keptFile(path: string): string {
   });
   if (content === undefined) return path;
   // The preview and the driver read at the same time.
-  writeFileSync(`${copy}.${process.pid}`, content, { mode: 0o600 });
-  renameSync(`${copy}.${process.pid}`, copy);
+  replaceFile(copy, content, { hasSecrets: true });
   return copy;
 }
 

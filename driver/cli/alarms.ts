@@ -1,5 +1,6 @@
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { z } from 'zod';
 import { warn } from '../../tools/print';
 import { readableStack, type Project } from '../engine/project';
@@ -78,7 +79,7 @@ async function rememberCause(project: Project, kind: Kind, cause: string): Promi
   const inProject = async (): Promise<void> => {
     await mkdir(dirname(causeFile(project, kind)), { recursive: true, mode: 0o700 });
     keepOwnFolderOutOfGit(project.directory);
-    await writeFile(causeFile(project, kind), cause);
+    replaceFile(causeFile(project, kind), cause);
   };
   await Promise.allSettled([inState(), inProject()]);
 }

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { z } from 'zod';
 import { nextWindow, type NextWindow } from '../../config/releases/windows';
@@ -18,7 +19,6 @@ import { EVENT_VERSION, type Finished } from '../run/events';
 import { ExitCode, exitCodeOfError, messageOf } from '../run/exit';
 import type { Session } from '../run/session';
 import { isUndelivered } from '../show/notify/notifier';
-import { writeAtomically } from '../show/report/files';
 import { readStackFile } from '../stack/stackFile';
 import { projectFrom, type RunOptions } from './commands/options';
 
@@ -216,7 +216,7 @@ function skipRun(message: string, { json, summaryFile }: RunOptions): ExitCode {
   if (json === true) process.stdout.write(`${JSON.stringify(event)}\n`);
   else say(message);
   try {
-    if (summaryFile !== undefined) writeAtomically(summaryFile, `${message}\n`, 0o644);
+    if (summaryFile !== undefined) replaceFile(summaryFile, `${message}\n`, { mode: 0o644 });
   } catch (error) {
     warn(`The summary file could not be written: ${messageOf(error)}`);
   }

@@ -1,6 +1,7 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { mapping, valueAt } from '../../config/reading/values';
@@ -103,7 +104,9 @@ export function trustStackCertificate(
   // After `prox-ops env`, the variable outlives a change of the stack file.
   if (others === file && trusted.includes(pem)) return;
   mkdirSync(folder, { recursive: true });
-  writeFileSync(file, `${trusted}\n${pem}`, { mode: 0o600 });
+  const content = `${trusted}\n${pem}`;
+  // Every command comes here, and `status` must work on a full disk.
+  if (orUndefined(() => readFileSync(file, 'utf8')) !== content) replaceFile(file, content, { mode: 0o600 });
   environment.NODE_EXTRA_CA_CERTS = file;
   // On macOS, Go uses the keychain. From Go 1.27 on, this variable would switch it off, with all public authorities.
   if (platform === 'darwin' && !folders) return;

@@ -6,7 +6,7 @@ import { ExitCode } from '../run/exit';
 import { secrets } from '../run/secretFilter';
 import { type ReadableStack } from './directRead';
 import { runPulumi } from './pulumiCli';
-import { keepingLayout } from '../stack/keepLayout';
+import { editingCopy } from '../stack/keepLayout';
 import { refuseMergedSettings } from '../stack/otherSources';
 import { stackConfig, stackFileOf } from '../stack/stackFile';
 import { CREDENTIALS, lastOutputs, readState } from './state';
@@ -87,16 +87,7 @@ export async function learnSecrets(stack: ReadableStack): Promise<ConfigMap> {
 export async function setSecret({ name, workspace }: Stack, key: string, value: string): Promise<void> {
   const environment = { ...process.env, ...workspace.envVars };
   const saved = stackFileOf({ name, workspace });
-  for (const file of new Set([saved, keptFile(saved)])) {
-    const args = [
-      'config',
-      'set',
-      key,
-      '--secret',
-      '--stack',
-      name,
-      ...(file === saved ? [] : ['--config-file', file]),
-    ];
-    await keepingLayout(file, () => runPulumi(args, workspace.workDir, environment, value));
-  }
+  const args = ['config', 'set', key, '--secret', '--stack', name, '--config-file'];
+  for (const file of new Set([saved, keptFile(saved)]))
+    await editingCopy(file, (copy) => runPulumi([...args, copy], workspace.workDir, environment, value));
 }

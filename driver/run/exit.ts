@@ -1,4 +1,5 @@
 import { messageOf, onError, type ErrorClass } from '@prox-ops/operations/runtime/errors';
+import { FILE_PROBLEMS } from '@prox-ops/operations/runtime/fileProblems';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Environment } from '@prox-ops/operations/runtime/runContext';
 import { ended } from '@prox-ops/operations/runtime/words';
@@ -70,15 +71,6 @@ export function orFail<T>(kind: ErrorClass, read: () => T, prefix = ''): T {
     throw error instanceof kind ? new CommandError(`${prefix}${error.message}`) : error;
   }
 }
-
-/** Why a file cannot be written or read, and what to do. */
-const FILE_PROBLEMS: Record<string, [cause: string, remedy: string]> = {
-  ENOSPC: ['its disk is full', 'Free some space'],
-  EDQUOT: ['the disk quota is used up', 'Free some space'],
-  EROFS: ['its file system is read-only', 'Make it writable'],
-  EACCES: ['this user has no access to it', 'Change its permissions'],
-  EPERM: ['this user has no access to it', 'Change its permissions'],
-};
 
 /** Errors that only a fault in prox-ops itself throws. Their messages mean nothing to a user. */
 const DEFECTS = [TypeError, RangeError, ReferenceError];

@@ -1,16 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import {
-  appendFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { appendLines } from '@prox-ops/operations/runtime/replaceFile';
+import { linkTarget } from '@prox-ops/operations/runtime/draft';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { warn } from '../../tools/print';
 import { messageOf } from './exit';
 
@@ -77,14 +71,9 @@ function protect(folder: string, name: string, isPattern: boolean): void {
   }
 }
 
-/** Follows the links in the part of the path that exists. */
+/** Follows the links, also one whose target does not exist yet. */
 function realPath(path: string): string {
-  const absolute = resolve(path);
-  try {
-    return realpathSync.native(absolute);
-  } catch {
-    return dirname(absolute) === absolute ? absolute : join(realPath(dirname(absolute)), basename(absolute));
-  }
+  return orUndefined(() => linkTarget(path)) ?? resolve(path);
 }
 
 function rootOf(folder: string): string | undefined {
@@ -103,7 +92,7 @@ function addLine(folder: string, line: string): boolean {
   const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
   if (text.split(/\r?\n/).includes(line)) return false;
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  appendFileSync(file, `${/[^\n]$/.test(text) ? '\n' : ''}${line}\n`);
+  appendLines(file, [line]);
   return true;
 }
 

@@ -1,10 +1,10 @@
 import { withCurrentSchema } from '@prox-ops/operations/migrations/stackFile';
 import { statSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { mismatchText, orUndefined } from '@prox-ops/operations/runtime/errors';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { isDeepStrictEqual } from 'node:util';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import semver from 'semver';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { root } from '../../tools/locations';
@@ -226,20 +226,22 @@ export async function forgetAdopted(path: string, node: string): Promise<void> {
 export type Edit = [at: [section: keyof StackConfig, ...keys: string[]], value: unknown];
 
 /** Keeps comments and order. @throws CommandError if the result would be invalid; the file is not changed then. */
-export async function writeIfValid(path: string, edits: Edit[]): Promise<void> {
-  const before = current(path);
-  if (!before.config) requireValid(before, path);
-  const [kept, planned] = [keptFile(path), readStackText(path)];
-  const text = withEdits(planned, edits, path);
-  if (kept !== path)
-    await writeSavedFile(path, edits, (saved) => (saved === planned ? text : withEdits(saved, edits, path)));
-  await writeFile(kept, text);
+export function writeIfValid(path: string, edits: Edit[]): Promise<void> {
+  return Promise.resolve().then(() => {
+    const before = current(path);
+    if (!before.config) requireValid(before, path);
+    const [kept, planned] = [keptFile(path), readStackText(path)];
+    const text = withEdits(planned, edits, path);
+    if (kept !== path)
+      writeSavedFile(path, edits, (saved) => (saved === planned ? text : withEdits(saved, edits, path)));
+    replaceFile(kept, text);
+  });
 }
 
 /** The owner may have edited the file since the run has read it. That must neither be lost nor stop a rollback. */
-async function writeSavedFile(path: string, edits: Edit[], edit: (saved: string) => string): Promise<void> {
+function writeSavedFile(path: string, edits: Edit[], edit: (saved: string) => string): void {
   const text = orUndefined(() => edit(readStackText(path, path)));
-  if (text !== undefined) return writeFile(path, text);
+  if (text !== undefined) return replaceFile(path, text);
   const advice = edits.map(([at, value]) =>
     value === undefined ? `remove ${at.join('.')}` : `set ${at.join('.')}: ${JSON.stringify(value)}`,
   );

@@ -1,5 +1,6 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { patchLists } from '../../../config/reading/expand';
 import { fileNamedBy, readPatchFile } from '../../../config/reading/patchFiles';
@@ -42,7 +43,7 @@ export async function takePatchFiles(
         );
       const copy = join(FOLDER, `patch-${(copies += 1)}.yaml`);
       await mkdir(join(to, FOLDER), { recursive: true });
-      await writeFile(join(to, copy), patch);
+      replaceFile(join(to, copy), patch);
       entries[index] = `@${copy}`;
       edited = withValue(edited, ['config', `prox-ops:${section}`, ...rest], entries);
     }

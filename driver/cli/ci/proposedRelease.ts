@@ -1,5 +1,6 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { replaceFile, restoringFiles } from '@prox-ops/operations/runtime/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { z } from 'zod';
 import { valueAt } from '../../../config/reading/values';
@@ -40,11 +41,8 @@ export async function moveProposedRelease(
     (key) => !isDeepStrictEqual(proposed[key], running[key]),
   );
   const restored = edits.reduce((result, key) => withValue(result, [...RELEASES, active, key], running[key]), text);
-  await writeFile(stackFile, restored);
-  try {
+  return restoringFiles([stackFile], async () => {
+    replaceFile(stackFile, restored);
     return { ...proposed, slot: await setRelease(stackFile, proposed, { images: proposed.images }) };
-  } catch (error) {
-    await writeFile(stackFile, text);
-    throw error;
-  }
+  });
 }

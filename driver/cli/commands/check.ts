@@ -1,6 +1,7 @@
 import { withUnjudged } from '@prox-ops/operations/migrations/fields';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { sayResult } from '../../../tools/print';
 import { checkStack, isBlocked, type PolicyReport } from '../../policyCheck/check';
 import { markdownReport } from '../../policyCheck/markdown';
@@ -35,7 +36,7 @@ export async function checkCommand(options: CheckCommandOptions): Promise<ExitCo
   if (options.roll === true) await previewRollbacks(project, stack);
   const report = await checkStack(stack, packsFor(options), options.roll === true);
   const lines = linesOf(project.stackFile, await readFile(project.stackFile, 'utf8'));
-  for (const file of files) await writeFile(file, FORMATS[extname(file)]?.(report, lines) ?? '');
+  for (const file of files) replaceFile(file, FORMATS[extname(file)]?.(report, lines) ?? '');
   addSummary(markdownReport(report, lines));
   sayResult(options, withUnjudged(report), textReport(report, lines));
   return isBlocked(report) ? ExitCode.blocked : ExitCode.ok;

@@ -1,7 +1,8 @@
 import { renamedVariable } from '@prox-ops/operations/migrations/variables';
 import { existsSync } from 'node:fs';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { z } from 'zod';
@@ -106,7 +107,7 @@ export async function ciCommentCommand(name: string, file: string): Promise<void
 /** `prox-ops ci checks FILE`: runs the scheduled checks and writes their results for `prox-ops ci issues`. */
 export async function ciChecksCommand(file: string, options: CommonOptions): Promise<void> {
   const findings = await runScheduledChecks(await openStack(projectFrom(options)));
-  await writeFile(file, `${JSON.stringify(findings, null, 2)}\n`);
+  replaceFile(file, `${JSON.stringify(findings, null, 2)}\n`);
   for (const { ok, title, text } of findings) addSummary(`### ${ok ? '✅' : '❌'} ${markdownText(title)}\n\n${text}`);
   for (const { ok, id } of findings) say(`${ok ? '✓' : '✗'} ${id}`);
 }
@@ -156,16 +157,13 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
         `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: ${proxOps('plan')}`,
     );
   const encrypted = encryptedFilesOf(project.stackFile);
-  await writeFile(
-    project.stackFile,
-    await takePatchFiles(await textOf(proposed), directory, project.directory, encrypted),
-  );
+  replaceFile(project.stackFile, await takePatchFiles(await textOf(proposed), directory, project.directory, encrypted));
   const [policies, taken] = [join(directory, policyFileOf(project)), join(project.directory, policyFileOf(project))];
   // A link could lead to a secret, which an error would then quote.
-  if (existsSync(policies)) await writeFile(taken, readPatchFile(directory, policyFileOf(project)));
+  if (existsSync(policies)) replaceFile(taken, readPatchFile(directory, policyFileOf(project)));
   else await rm(taken, { force: true });
   const hasPins = hasOwnPins(project.directory);
-  if (hasPins) await writeFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
+  if (hasPins) replaceFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
   say(`Copied ${name}${hasPins ? ` and ${PINS_FILE}` : ''} from ${directory}.`);
 }
 

@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, realpathSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { parseDocument, type Document } from 'yaml';
 import { say } from '../../../tools/print';
@@ -10,7 +11,6 @@ import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../../run/outOfGit';
 import { savedText } from '../../stack/savedFile';
 import { KUBECONFIG, merged, TALOSCONFIG, type ClientConfig } from '../../features/secrets/clientConfig';
-import { writeAtomically } from '../../show/report/files';
 import { projectFrom, type CommonOptions } from './options';
 
 export interface ClientConfigOptions extends CommonOptions {
@@ -57,8 +57,7 @@ export function save(
   const result = merged(kind, text, own, { file, overwrite });
   keepOutOfGit(file);
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  // Replaces the file that a link points to, not the link.
-  writeAtomically(exists ? realpathSync(file) : file, result, 0o600);
+  replaceFile(file, result, { hasSecrets: true });
   say(usageText(kind, own, file));
 }
 

@@ -1,5 +1,5 @@
-import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { named } from '@prox-ops/operations/runtime/words';
 import { sayResult } from '../../../tools/print';
 import { planBatches } from '../../plan/batches';
@@ -57,7 +57,7 @@ export async function planCommand(
   const { parallel = 1, ownNode } = options;
   if (parallel > 1)
     report.parallelPlan = { parallel, batches: planBatches(plan.nodes, cluster, { parallel, ownNode }) };
-  for (const file of files) await writeFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
+  for (const file of files) replaceFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
   addSummary(planMarkdown(stack.name, plan, report));
   const text = planText(plan, { ...report, differences: notShownYet(report.differences ?? []) });
   sayResult(options, planJson(stack.name, plan, report), text);

@@ -1,10 +1,10 @@
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { say, warn } from '../../../tools/print';
 import type { REPORT_FORMATS } from '../../run/choices';
 import { messageOf } from '../../run/exit';
 import type { Recorded } from '../../run/events';
 import { runEvents, runIds } from '../../run/eventLog';
-import { writeAtomically } from '../../show/report/files';
 import { htmlReport } from '../../show/report/html';
 import { reportOf, type RunReport } from '../../run/runReport';
 import { metricsText } from '../../show/report/prometheus';
@@ -38,7 +38,7 @@ export async function reportCommand(run: string | undefined, options: ReportComm
     : FORMATS[format](await runEvents(project, run));
   if (options.output === undefined && format === 'text') say(text);
   else if (options.output === undefined) process.stdout.write(text);
-  else writeAtomically(options.output, text, options.format === 'prometheus' ? 0o644 : 0o600);
+  else replaceFile(options.output, text, { mode: options.format === 'prometheus' ? 0o644 : 0o600 });
 }
 
 async function listText(project: string, stack: string | undefined, format: string): Promise<string> {

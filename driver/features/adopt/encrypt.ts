@@ -4,6 +4,7 @@ import { yamlValue } from '../../../config/reading/yaml';
 import type { Project } from '../../engine/project';
 import { runPulumi } from '../../engine/pulumiCli';
 import type { Plaintexts } from '../../engine/stackSecrets';
+import { editingCopy } from '../../stack/keepLayout';
 
 const KEY = 'adoption:secret';
 
@@ -17,9 +18,10 @@ export async function encrypter(
   environment: NodeJS.ProcessEnv,
 ): Promise<(text: string) => string> {
   const encrypted: [placeholder: string, secure: string][] = [];
+  const args = ['config', 'set', KEY, '--secret', '--stack', stackName, '--config-file'];
   for (const [placeholder, plaintext] of plaintexts) {
     // The CLI removes one line end.
-    await runPulumi(['config', 'set', KEY, '--secret', '--stack', stackName], directory, environment, `${plaintext}\n`);
+    await editingCopy(stackFile, (copy) => runPulumi([...args, copy], directory, environment, `${plaintext}\n`));
     const secure = valueAt(yamlValue(readFileSync(stackFile, 'utf8')), ['config', KEY, 'secure']);
     encrypted.push([placeholder, JSON.stringify(secure)]);
   }

@@ -1,5 +1,6 @@
-import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { replaceFile, restoringFiles } from '@prox-ops/operations/runtime/replaceFile';
 import { stringify } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { mapping, type Mapping } from '../../../config/reading/values';
@@ -71,15 +72,14 @@ export async function writeAdoption(
   const ofProject = ['.prox-ops', '.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) =>
     join(directory, name),
   );
-  const undo = undoOf([stackFile, copy, token, passphrase, backend, dirname(token), ...ofProject]);
-  try {
+  return orUndone([stackFile, copy, token, passphrase, backend, dirname(token), ...ofProject], async () => {
     const written = [basename(stackFile), `the state of stack ${stackName}`, ...prepare()];
     if (describesCluster(stackFile)) {
-      copyFileSync(stackFile, copy);
+      replaceFile(copy, readFileSync(stackFile), { mode: statSync(stackFile).mode & 0o777 });
       written.push(`the old stack file as ${basename(copy)}`);
     }
     const mark = async (): Promise<void> =>
-      replace(stackFile, `#${UNFINISHED}\nconfig: {}\n${await encryption(project)}`);
+      replaceFile(stackFile, `#${UNFINISHED}\nconfig: {}\n${await encryption(project)}`);
     await mark();
     const stack = await openStack(project, true);
     const before: Deployment = await withSecretsProvider(stack, await exportState(stack));
@@ -91,23 +91,21 @@ export async function writeAdoption(
       ...before,
       deployment: { ...before.deployment, resources, pending_operations: undefined },
     });
-    replace(stackFile, encrypted(text) + (await encryption(project)));
+    replaceFile(stackFile, encrypted(text) + (await encryption(project)));
     return written;
-  } catch (error) {
-    undo();
-    throw error;
-  }
+  });
 }
 
-/** @returns a function that restores the files, and removes the files and folders that do not exist yet. */
-function undoOf(paths: string[]): () => void {
+/** If `write` throws, restores the files, and removes the files and folders that do not exist yet. */
+async function orUndone<T>(paths: string[], write: () => Promise<T>): Promise<T> {
   const missing = paths.filter((path) => !existsSync(path));
   const files = paths.filter((path) => existsSync(path) && statSync(path).isFile());
-  const contents = new Map(files.map((path) => [path, readFileSync(path)]));
-  return () => {
-    for (const [path, content] of contents) if (!content.equals(readFileSync(path))) writeFileSync(path, content);
+  try {
+    return await restoringFiles(files, write);
+  } catch (error) {
     for (const path of missing) rmSync(path, { recursive: true, force: true });
-  };
+    throw error;
+  }
 }
 
 /** The lines in which the Pulumi CLI stores how secrets are encrypted, without the salt of a passphrase that is lost. */
@@ -118,9 +116,4 @@ async function encryption({ stackFile, directory }: Project): Promise<string> {
     delete settings['encryptionsalt'];
   });
   return Object.keys(settings).length === 0 ? '' : stringify(settings, { lineWidth: 0 });
-}
-
-function replace(path: string, text: string): void {
-  writeFileSync(`${path}.new`, text);
-  renameSync(`${path}.new`, path);
 }

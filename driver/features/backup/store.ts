@@ -1,7 +1,8 @@
 import { createReadStream, statSync } from 'node:fs';
-import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
+import { replaceFileWith } from '@prox-ops/operations/runtime/replaceFile';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { S3Files } from '../../engine/locks/s3Files';
 import { stateLocation } from '../../engine/locks/location';
@@ -27,6 +28,7 @@ export interface Place {
   name?: string;
 }
 
+/** Killed runs of 0.8 and earlier have left such files. */
 const PARTIAL = '.partial';
 const NAME = /^(.+-[0-9a-f]{8})-\d{8}T\d{9}Z\.tar\.gz\.age$/;
 
@@ -88,19 +90,8 @@ function localStore(folder: string): Store {
 }
 
 /** Writes a file with mode 0600. It gets its name only when it is complete. */
-export async function writePrivately(file: string, content: Bytes): Promise<void> {
-  try {
-    const handle = await open(file + PARTIAL, 'w', 0o600);
-    try {
-      await writeFile(handle, content);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-    await rename(file + PARTIAL, file);
-  } finally {
-    await rm(file + PARTIAL, { force: true });
-  }
+export function writePrivately(file: string, content: Bytes): Promise<void> {
+  return replaceFileWith(file, (draft) => writeFile(draft, content), { hasSecrets: true });
 }
 
 /** Names of one cluster sort by their time. */

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { parseDocument } from 'yaml';
 import { namedBackend, projectBackend, requireBackend, shownBackend } from '../../engine/backend';
 import { passphraseIn } from '../../engine/passphrase';
@@ -8,7 +9,6 @@ import { backendText, savedAccess, useSavedAccess } from '../../engine/savedAcce
 import { useOrganization } from '../../engine/stackName';
 import { scaffold } from '../init/scaffold';
 import { Blocked } from '../../run/exit';
-import { writeAtomically } from '../../show/report/files';
 import { type Archive, entryName, isOutside, type ProjectFile } from './archive';
 
 /** Has the archive's version of files that exist with other contents, or belong outside of the project. */
@@ -73,7 +73,7 @@ export function writeProject(
   const write = (path: string, content: string | Buffer, executable = false): void => {
     folder(dirname(path));
     if (!existsSync(path)) created.push(path);
-    writeAtomically(path, content, executable ? 0o700 : 0o600);
+    replaceFile(path, content, { mode: executable ? 0o700 : 0o600 });
   };
   const restore = (file: ProjectFile): string[] => {
     const path = join(directory, file.path);

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { z } from 'zod';
 import type { StackConfig } from '../../../config/schema';
@@ -10,7 +11,6 @@ import { StackNote } from '../../engine/stackNote';
 import { historyOf, UPDATES_READ } from '../../engine/updateHistory';
 import { ExitCode, messageOf } from '../../run/exit';
 import { type Recorded, type RunLog, runsDirectory } from '../../run/runLog';
-import { writeAtomically } from '../../show/report/files';
 import { readStackFile } from '../../stack/stackFile';
 import { expire, type GrowingFolder, type CleanUp, type FileGroup } from './expiring';
 
@@ -76,7 +76,7 @@ function localNote({ directory, stackName }: Project, what: string): Note {
       const text = await readFile(file, 'utf8').catch(unlessMissing<string>);
       return orUndefined(() => names.parse(JSON.parse(text ?? '')));
     },
-    write: (value) => Promise.resolve(writeAtomically(file, JSON.stringify(value), 0o600)),
+    write: (value) => Promise.resolve(replaceFile(file, JSON.stringify(value), { mode: 0o600 })),
   };
 }
 

@@ -1,6 +1,7 @@
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import type { Project } from '../../engine/project';
 
 /**
@@ -16,7 +17,7 @@ export function keychainStep(
   const folder = join(directory, '.prox-ops', 'certificates');
   const file = join(folder, `${stackName}.pem`);
   mkdirSync(folder, { recursive: true });
-  writeFileSync(file, certificate);
+  replaceFile(file, certificate);
   return (
     'On macOS, the Proxmox plugin trusts only the keychain. Add the certificate of Proxmox before you build the cluster:\n' +
     `  security add-trusted-cert -p ssl -k ~/Library/Keychains/login.keychain-db ${shellWord(file)}`

@@ -1,30 +1,28 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { stringify } from 'yaml';
 import { mapping } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
 import { namedBackend, projectBackend, requireBackend } from '../../engine/backend';
 import { backendText, savedAccess } from '../../engine/savedAccess';
-import { writeAtomically } from '../../show/report/files';
 import { readStackText, stackFilesIn } from '../../stack/stackText';
 import type { Project } from '../../engine/project';
+import { Blocked } from '../../run/exit';
 import { keepOwnFolderOutOfGit } from '../../run/outOfGit';
 
 /** Writes the stack file and the access to its state and to Proxmox. */
 export function saveStack(project: Project, text: string, proxmoxToken: string, backend?: string): void {
   const { stackFile } = project;
   saveAccess(project, proxmoxToken, backend);
-  // Last, because its existence means that everything else is complete. `wx` never replaces a file.
-  if (!existsSync(stackFile) || hasSettings(stackFile)) return writeFileSync(stackFile, text, { flag: 'wx' });
-  const settings = mapping(yamlValue(readStackText(stackFile)));
+  // It may have appeared while `init` was asking its questions.
+  if (hasSettings(stackFile)) throw new Blocked(`${stackFile} already exists, and was not changed.`);
+  const settings = existsSync(stackFile) ? mapping(yamlValue(readStackText(stackFile))) : {};
   delete settings['config'];
-  writeAtomically(
-    stackFile,
-    text + (Object.keys(settings).length > 0 ? stringify(settings, { lineWidth: 0 }) : ''),
-    0o644,
-  );
+  // Last, because its existence means that everything else is complete.
+  replaceFile(stackFile, text + (Object.keys(settings).length > 0 ? stringify(settings, { lineWidth: 0 }) : ''));
 }
 
 /** `pulumi stack init` writes a file that has only the encryption of the secrets. */
@@ -54,7 +52,7 @@ export function saveAccess({ directory, stackName }: Project, proxmoxToken: stri
   const { state, backend, passphrase, token } = savedAccess(directory, stackName);
   mkdirSync(url === undefined ? state : dirname(state), { recursive: true, mode: 0o700 });
   keepOwnFolderOutOfGit(directory);
-  if (url !== undefined) writeFileSync(backend, backendText(url), { mode: 0o600 });
-  if (!existsSync(passphrase)) writeFileSync(passphrase, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
-  writeFileSync(token, `${proxmoxToken}\n`, { mode: 0o600 });
+  if (url !== undefined) replaceFile(backend, backendText(url), { hasSecrets: true });
+  if (!existsSync(passphrase)) replaceFile(passphrase, `${randomBytes(32).toString('base64')}\n`, { hasSecrets: true });
+  replaceFile(token, `${proxmoxToken}\n`, { hasSecrets: true });
 }

@@ -1,5 +1,6 @@
-import { appendFileSync, copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { appendLines, replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { modulesWith, root } from '../../../tools/locations';
 import { enclosingProject } from '../../engine/project';
@@ -62,7 +63,7 @@ export function scaffold(directory: string): string[] {
     // Last, because its existence means that the project is complete.
     'Pulumi.yaml': PULUMI_YAML,
   };
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  for (const [name, text] of Object.entries(files)) replaceFile(join(directory, name), text);
   return ['.gitignore', ...Object.keys(files)];
 }
 
@@ -77,14 +78,14 @@ export function folderOfCiliumValues(directory: string): string {
 export function addCiliumValues(directory: string): string[] {
   const source = folderOfCiliumValues(directory);
   if (source === directory) return [];
-  copyFileSync(join(source, CILIUM_VALUES), join(directory, CILIUM_VALUES));
+  replaceFile(join(directory, CILIUM_VALUES), readFileSync(join(source, CILIUM_VALUES)));
   return [CILIUM_VALUES];
 }
 
 function ignoreCredentials(file: string): void {
   const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
   const missing = IGNORED.filter((line) => !text.split(/\r?\n/).includes(line));
-  if (missing.length > 0) appendFileSync(file, `${/[^\n]$/.test(text) ? '\n' : ''}${missing.join('\n')}\n`);
+  if (missing.length > 0) appendLines(file, missing);
 }
 
 function manifestIn(directory: string): { type?: unknown } {

@@ -1,10 +1,10 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
-import { writeAtomically } from '../../show/report/files';
 
 const shape = z.strictObject({
   v: z.literal(1),
@@ -62,7 +62,7 @@ export class RecordFile {
     const folder = dirname(this.path);
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     chmodSync(folder, 0o700);
-    writeAtomically(this.path, JSON.stringify(record), 0o600);
+    replaceFile(this.path, JSON.stringify(record), { hasSecrets: true });
   }
 
   /** Resets the record at the start of a teardown, but keeps the credentials for the next rebuild. */

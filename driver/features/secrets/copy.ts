@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { chmod, mkdir, open, rename, rm } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { replaceFileWith } from '@prox-ops/operations/runtime/replaceFile';
 
 import { armor, Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { WriteFailed } from '@prox-ops/operations/runtime/fileProblems';
 import { named } from '@prox-ops/operations/runtime/words';
 import { isSopsFile, isSopsText } from '../../../config/reading/sops';
 import { Blocked, CommandError, messageOf } from '../../run/exit';
@@ -28,22 +30,23 @@ const ARMOR = '-----BEGIN AGE ENCRYPTED FILE-----';
  * @throws CommandError if the file already exists, or if the written copy differs.
  */
 export async function writeCopy(bundle: SecretsBundle, cluster: string, target: CopyTarget): Promise<void> {
-  const partial = `${target.file}.partial`;
   const own = target.recipients.length > 0 ? await generateX25519Identity() : undefined;
   await mkdir(dirname(target.file), { recursive: true, mode: 0o700 });
   const text = copyText(bundle, cluster);
+  const writeAndCompare = async (draft: string): Promise<void> => {
+    await writeFile(draft, own === undefined ? text : await encrypted(text, [...target.recipients, own]));
+    const written = await bundleIn(draft, own === undefined ? [] : [own]);
+    const wrong = named(differences(bundle, written));
+    if (wrong !== '')
+      throw refused(target.file, `was not saved, because it had other values for ${wrong} when it was read back`);
+  };
   try {
     if (existsSync(target.file))
       throw new CommandError(`${target.file} already exists, and was not changed. Choose another name.`);
     keepOutOfGit(target.file);
-    await write(partial, own === undefined ? text : await encrypted(text, [...target.recipients, own]));
-    const written = await bundleIn(partial, own === undefined ? [] : [own]);
-    const wrong = named(differences(bundle, written));
-    if (wrong !== '')
-      throw refused(target.file, `was not saved, because it had other values for ${wrong} when it was read back`);
-    await rename(partial, target.file);
+    await replaceFileWith(target.file, writeAndCompare, { hasSecrets: true });
   } catch (error) {
-    await rm(partial, { force: true });
+    if (error instanceof WriteFailed) throw new CommandError(error.message);
     if (error instanceof CommandError) throw error;
     throw new CommandError(`${target.file}: could not write a copy of the Talos secrets: ${messageOf(error)}`);
   }
@@ -136,19 +139,6 @@ export function readIdentities(file: string): string[] {
     throw new CommandError(`--identity: expected a line AGE-SECRET-KEY-1... in ${file}, found none`);
   keepOutOfGit(file);
   return identities;
-}
-
-async function write(file: string, text: string): Promise<void> {
-  await rm(file, { force: true });
-  const handle = await open(file, 'wx', 0o600);
-  try {
-    // A default ACL of the directory can add permissions to the mode above.
-    await chmod(file, 0o600);
-    await handle.writeFile(text);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
 
 /** @param what continues a sentence that begins with the file. */

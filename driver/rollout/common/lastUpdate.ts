@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { isTouched, type Change } from '../../engine/changes';
 import { CONFIGURATION_TYPE, CREDENTIALS, readState } from '../../engine/state';
 import { isUsersResource } from '../../run/urn';
@@ -21,7 +22,7 @@ type Run = Pick<ChangeOptions, 'stack' | 'planDigest' | 'programDigest' | 'polic
 /** Call it after a successful update of the whole stack, or after a rollout that has left no change. */
 export async function noteFullUpdate(run: Run): Promise<void> {
   try {
-    await writeFile(noteFile(run), `${await digestOf(run)}\n${await digestOfProgram(run)}`, { mode: 0o600 });
+    replaceFile(noteFile(run), `${await digestOf(run)}\n${await digestOfProgram(run)}`, { mode: 0o600 });
   } catch {
     // Without the note, the next `up` only takes longer.
   }

@@ -1,7 +1,5 @@
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { withChosenNames } from '@prox-ops/operations/migrations/events';
-import { randomUUID } from 'node:crypto';
-import { chmodSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
 import type { RunLog } from '../../run/runLog';
 import { htmlReport } from './html';
 import { reportOf, type ReportFiles } from '../../run/runReport';
@@ -21,7 +19,7 @@ export function writeReports(log: RunLog, { metricsFile, summaryFile }: WantedFi
   const report = reportOf(log.events);
   const write = (subject: string, file: string, text: () => string, mode: number): boolean => {
     try {
-      writeAtomically(file, text(), mode);
+      replaceFile(file, text(), { mode });
       return true;
     } catch (error) {
       log.notice(subject, `not written: ${(error as Error).message}`);
@@ -37,18 +35,4 @@ export function writeReports(log: RunLog, { metricsFile, summaryFile }: WantedFi
   if (write('JSON report', json, () => `${JSON.stringify(report, withChosenNames, 2)}\n`, 0o600)) files.json = json;
   if (write('HTML report', html, () => htmlReport(report, log.events), 0o600)) files.html = html;
   return files;
-}
-
-/** Replaces a file atomically. The temporary file has another extension, so that a textfile collector ignores it. */
-export function writeAtomically(file: string, text: string | Buffer, mode: number): void {
-  const draft = join(dirname(file), `.${basename(file)}.${randomUUID()}.tmp`);
-  try {
-    writeFileSync(draft, text, { mode });
-    // Independent of the umask.
-    chmodSync(draft, mode);
-    renameSync(draft, file);
-  } catch (error) {
-    rmSync(draft, { force: true });
-    throw error;
-  }
 }

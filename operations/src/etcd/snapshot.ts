@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { chmod, mkdir, open, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { replaceFileWith } from '../runtime/replaceFile.js';
 import type { Talos } from '../clients/talos.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
@@ -42,17 +43,13 @@ export async function keepSnapshot(
 
 /** Writes a verified snapshot to `path`, with mode 0600. @throws PreconditionFailed; then no file is left. */
 export async function writeSnapshot(talos: Pick<Talos, 'etcdSnapshot'>, address: string, path: string): Promise<void> {
-  const partial = `${path}.partial`;
+  const takeAndVerify = async (draft: string): Promise<void> => {
+    await talos.etcdSnapshot(address, draft);
+    await verifySnapshot(draft);
+  };
   try {
-    // talosctl keeps the mode of an existing file, so the snapshot is private from its first byte.
-    await (await open(partial, 'wx', 0o600)).close();
-    await talos.etcdSnapshot(address, partial);
-    await chmod(partial, 0o600);
-    await verifySnapshot(partial);
-    await rename(partial, path);
+    await replaceFileWith(path, takeAndVerify, { hasSecrets: true });
   } catch (error) {
-    // talosctl leaves a bad file behind.
-    await rm(partial, { force: true });
     if (error instanceof PreconditionFailed) throw error;
     throw new PreconditionFailed({ message: `The etcd snapshot could not be saved: ${ended(messageOf(error))}` });
   }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { Blocked } from '../../../run/exit';
 import { checksWorkflow } from './checksWorkflow';
 import { planWorkflow } from './planWorkflow';
@@ -75,7 +76,7 @@ export function writeFiles(facts: RepositoryFacts, overwrite: boolean): Written 
     else if (old === text) written[path] = 'unchanged';
     else written[path] = problem === undefined ? 'updated' : 'replaced';
     mkdirSync(dirname(join(facts.root, path)), { recursive: true });
-    if (old !== text) writeFileSync(join(facts.root, path), text);
+    if (old !== text) replaceFile(join(facts.root, path), text);
   }
   return written;
 }

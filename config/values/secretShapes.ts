@@ -15,7 +15,10 @@ const SHAPES: { what: string; pattern: RegExp }[] = [
     pattern: /\bLS0tLS1CRUdJTi(?=[\w+/]{0,40}(?:UFJJVkFURS|QUklWQVRF|BSSVZBVE))[\w+/=-]*/g,
   },
   { what: 'a JSON Web Token', pattern: /\beyJ[\w-]{8,}\.eyJ[\w-]{8,}\.[\w-]*/g },
-  { what: 'a Proxmox API token', pattern: /[^\s"']+@[^\s"']+![^\s"']+=[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/gi },
+  {
+    what: 'a Proxmox API token',
+    pattern: /(?<![^\s"'])[^\s"']+@[^\s"']+![^\s"']+=[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/gi,
+  },
   { what: 'an age key', pattern: /AGE-SECRET-KEY-1\w*/g },
   // Without the name of the header, a word is no secret: "Basic authentication".
   {

@@ -41,6 +41,8 @@ export interface CheckedStack {
   undecrypted: FileProblem[];
   /** Finds a problem of `config` in the file. */
   locate: (problem: Problem) => FileProblem;
+  /** The same for a path that starts at the top of the file, as it is written. */
+  locateWritten: (problem: Problem) => FileProblem;
 }
 
 /**
@@ -52,7 +54,15 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
   const lines = new LineCounter();
   const { document, respelled } = readYaml(text, lines);
   const placed = (problem: Problem): FileProblem => inFile(problem, document, lines);
-  const unread = { document, warnings: [], patchFiles: [], encryptedFiles: [], undecrypted: [], locate: placed };
+  const unread = {
+    document,
+    warnings: [],
+    patchFiles: [],
+    encryptedFiles: [],
+    undecrypted: [],
+    locate: placed,
+    locateWritten: placed,
+  };
   const unreadable = unreadableText(text, document);
   if (unreadable) {
     const { offset, ...problem } = unreadable;
@@ -79,6 +89,7 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
     encryptedFiles,
     undecrypted: undecrypted.map(inConfig),
     locate: (problem) => inConfig(asWritten(problem)),
+    locateWritten: placed,
   };
 }
 

@@ -8,12 +8,15 @@ import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import semver from 'semver';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { root } from '../../tools/locations';
+import { secretAdvice } from '../../config/advice/secrets';
 import { foundNode, nodeImage } from '../../config/nodes/adopted';
 import { newestContract } from '../../config/releases/contract';
 import { isSameRelease, oppositeOf } from '../../config/releases/slots';
 import { noDiskFor } from '../../config/nodes/images';
 import { withSettings, withSlots } from '../../config/run/overrides';
 import { ConfigError } from '../../config/problem';
+import { mapping, valueAt } from '../../config/reading/values';
+import { contentOf } from '../../config/reading/yaml';
 import type { Release, Slot, StackConfig } from '../../config/schema';
 import type { SlotRelease } from '../../config/shapes/talos';
 import { warn } from '../../tools/print';
@@ -38,7 +41,7 @@ export interface Reading {
 
 /** Reads a stack file. @throws CommandError that lists all problems, or if the file cannot be read. */
 export async function readStackFile(path: string, reading: Reading = {}): Promise<StackConfig> {
-  const checked = await checkStackFile(path, reading);
+  const checked = await parseStackFile(path, reading);
   const config = requireValid(checked, path);
   const [undecrypted] = checked.undecrypted;
   if (undecrypted) throw new CommandError(mismatchText(undecrypted));
@@ -48,8 +51,16 @@ export async function readStackFile(path: string, reading: Reading = {}): Promis
   return structuredClone(config);
 }
 
-/** Reads a stack file and returns its problems. @throws CommandError if the file cannot be read. */
-export function checkStackFile(path: string, { runsSops = false }: Reading = {}): Promise<CheckedStack> {
+/** Reads a stack file and returns its problems, with warnings of secrets. @throws CommandError if it cannot be read. */
+export async function checkStackFile(path: string, reading: Reading = {}): Promise<CheckedStack> {
+  const checked = await parseStackFile(path, reading);
+  const { config, problems, warnings, document, locateWritten } = checked;
+  if (!config || problems.length > 0) return checked;
+  const secrets = secretAdvice(mapping(valueAt(contentOf(document), ['config'])), config, dirname(path));
+  return { ...checked, warnings: [...secrets.map(locateWritten), ...warnings] };
+}
+
+function parseStackFile(path: string, { runsSops = false }: Reading = {}): Promise<CheckedStack> {
   return Promise.resolve().then(() => {
     const checked = current(path, runsSops && encryptedFilesOf(path).length > 0);
     refuseProjectSettings(path);

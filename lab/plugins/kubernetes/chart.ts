@@ -13,14 +13,18 @@ export interface Chart {
 }
 
 /**
- * Loads a Helm chart from a folder. Every registry has the charts of the lab, in every version. Templates must be plain
+ * Loads a Helm chart from a folder. Every registry has the charts of the lab, in every version, unless
+ * PROX_OPS_PLUGIN_REGISTRIES_DOWN is set. Templates must be plain
  * manifests, because the lab does not run Helm's templates.
  * @throws Error with the real provider's message if the chart cannot be loaded.
  */
 export function loadChart({ chart, version }: PropertyMap): Chart {
   const [, name] = /^oci:\/\/.+\/([^/]+)$/.exec(text(chart)) ?? [];
   if (name === undefined) return readChart(text(chart));
-  return { ...readChart(join(labRoot(), 'charts', name)), version: text(version) };
+  const folder = join(labRoot(), 'charts', name);
+  if (process.env['PROX_OPS_PLUGIN_REGISTRIES_DOWN'] || !existsSync(folder))
+    throw new Error(`failed to download "${text(chart)}" at version "${text(version)}"`);
+  return { ...readChart(folder), version: text(version) };
 }
 
 function readChart(path: string): Chart {

@@ -24,7 +24,10 @@ export class KubernetesProvider implements Provider {
 
   private configured: Cluster | Error = new Error('kubernetes: the provider is not configured');
   private readonly object = new ObjectResource(() => this.cluster());
-  private readonly release = new ReleaseResource(() => this.cluster());
+  private readonly release = new ReleaseResource(
+    () => this.cluster(),
+    () => this.configured instanceof Cluster,
+  );
 
   /** Another cluster replaces the provider and all of its resources. Other settings only update it. */
   diffConfig(olds: PropertyMap, news: PropertyMap): Difference {
@@ -35,7 +38,8 @@ export class KubernetesProvider implements Provider {
 
   configure(config: PropertyMap): void {
     const missing = SETTINGS.filter((name) => scalar(config[name]) !== 'true');
-    if (missing.length > 0)
+    const hasCluster = /\bclusters"?:/.test(text(config['kubeconfig']));
+    if (hasCluster && missing.length > 0)
       throw new Error(`kubernetes: the lab's plugin needs these settings to be true: ${missing.join(', ')}`);
     try {
       const { client } = readKubeconfig(text(config['kubeconfig']));

@@ -23,11 +23,14 @@ const REPLACING = ['name', 'namespace'];
 
 /** helm.v3.Release with its objects and records. Never waits until the objects are ready, as with `skipAwait`. */
 export class ReleaseResource implements Resource {
-  constructor(private readonly cluster: () => Cluster) {}
+  constructor(
+    private readonly cluster: () => Cluster,
+    private readonly hasCluster: () => boolean,
+  ) {}
 
-  /** Like the real provider, it loads the chart even if nothing has changed. */
+  /** Like the real provider, it loads the chart even if nothing has changed, and also without a cluster. */
   async check({ news, olds }: CheckCall): Promise<Checked> {
-    if (await this.cluster().skipped()) return { inputs: olds, failures: [] };
+    if (this.hasCluster() && (await this.cluster().skipped())) return { inputs: olds, failures: [] };
     const inputs = { ...news, namespace: text(news['namespace']) || 'default' };
     if (containsUnknown(news)) return { inputs, failures: [] };
     try {

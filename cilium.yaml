@@ -18,7 +18,7 @@ cgroup:
     enabled: false
   hostRoot: /sys/fs/cgroup
 
-# The chart's defaults without SYS_MODULE: Talos lets no pod load kernel modules.
+# The chart's default lists have SYS_MODULE, but Talos lets no pod load kernel modules.
 securityContext:
   capabilities:
     ciliumAgent:

@@ -1,29 +1,38 @@
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import * as k8s from '@pulumi/kubernetes';
-import type * as pulumi from '@pulumi/pulumi';
-import type { CiliumRelease } from '../config/addOns/ciliumRelease';
+import * as pulumi from '@pulumi/pulumi';
+import { ciliumRelease, type CiliumRelease } from '../config/addOns/ciliumRelease';
+import { missingCrds } from '../config/addOns/missingCrds';
+import { withRunError } from '../config/load';
+import { ConfigError } from '../config/problem';
 import type { ClusterPlan } from '../config/plan';
 import { forThisRun } from '../config/run/overrides';
 import type { StackConfig } from '../config/schema';
 import { taintsOf } from '../config/values/taints';
+import { after, type Prerequisite } from './after';
 import { Component } from './component';
 import { Automation, driverAccounts } from './automation';
 import { FirstAddOns } from './firstAddOns';
 import { DriverAccess } from './driverAccess';
 import { installOnce } from './firstRelease';
 import { GitOps } from './gitops';
+import { type DueInstallation, Installations } from './installations';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import { kubernetesGuards, type KubernetesGuards } from './lifecycle/kubernetesGuards';
+import { valueOf } from './lifecycle/settingsGuards';
 import { ownedBy } from './ownedObjects';
 import { hasNvidiaGpu } from '../config/nodes/variants';
+
+export { NO_CLUSTER } from './installations';
 
 export interface AddOnsArgs {
   config: StackConfig;
   plan: ClusterPlan;
   /** Secret. */
   kubeconfig: pulumi.Output<string>;
-  /** Undefined if prox-ops does not install the pod network. */
-  cilium: CiliumRelease | undefined;
+  /** Default: the files that the stack file names, which are read only while Cilium is due. */
+  cilium?: CiliumRelease | undefined;
+  firstBuild: FirstBuild;
   /** Token for the repository of the GitOps tool. Secret. Undefined for a public one. */
   gitopsKey: pulumi.Output<string> | undefined;
   /** Deleted only with the whole cluster, so that the add-ons need not be deleted first. */
@@ -36,21 +45,28 @@ const API_TIMEOUT = 30;
 /** Objects in Kubernetes that the cluster needs before Flux takes over. */
 export class AddOns extends Component<AddOnsArgs> {
   /** Undefined if prox-ops installs none. Without a CNI no node becomes Ready. */
-  readonly cni: pulumi.Resource | undefined;
+  readonly cni: Prerequisite | undefined;
+  private readonly provider: pulumi.ProviderResource;
   private readonly object: pulumi.CustomResourceOptions;
   private readonly guards: KubernetesGuards;
+  private readonly installations: Installations;
+  /** Seconds for each chart. */
+  private readonly timeout: number;
 
   constructor(name: string, args: AddOnsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:addons:AddOns', name, args, opts);
-    const { config, plan, cluster, kubeconfig, cilium } = args;
+    const { config, plan, cluster, kubeconfig, firstBuild } = args;
     const { driverAccess, nvidiaRuntimeClass, linstorHostDevices, automation } = plan.addons;
-    this.guards = kubernetesGuards(kubeconfig, forThisRun(config).rollout.nodeReadyTimeout);
+    this.timeout = forThisRun(config).rollout.nodeReadyTimeout;
+    this.guards = kubernetesGuards(kubeconfig, this.timeout);
     const guarded = { parent: this, hooks: this.guards.provider };
     const provider = kubernetesProvider(`${name}-kubernetes`, config.cluster.name, kubeconfig, guarded);
+    this.provider = provider;
     this.object = { provider, deletedWith: cluster };
-    if (plan.addons.cilium && cilium) {
-      const options = { ...this.object, parent: this, hooks: this.guards.cni };
-      this.cni = installOnce(`${name}-cilium`, FIRST_CNI, cilium, options);
+    this.installations = new Installations({ name, parent: this, firstBuild, kubeconfig, provider });
+    if (plan.addons.cilium) {
+      const due = this.installations.ifDue(`${name}-cilium`, { kind: 'cni', release: FIRST_CNI }, this);
+      this.cni = { urn: pulumi.output(due.then((how) => (how && this.installCilium(how)?.urn) ?? '')) };
     }
     if (driverAccess) {
       const accounts = driverAccounts(config.automation);
@@ -62,23 +78,41 @@ export class AddOns extends Component<AddOnsArgs> {
     this.registerOutputs({});
   }
 
-  /**
-   * @param nodes the tool is installed once they run, because it needs a network.
-   * @param firstBuild only if `prox-ops:bootstrap` has entries, which come before the tool.
-   */
-  installGitOps(nodes: pulumi.Resource[], firstBuild?: FirstBuild): void {
+  /** @param nodes the tool is installed once they run, because it needs a network. */
+  installGitOps(nodes: pulumi.Resource[]): void {
     const { config, plan, gitopsKey: key } = this.args;
-    const prepared = firstBuild && this.createFirstAddOns(nodes, firstBuild).done;
+    const { object, timeout } = this;
+    const prepared = plan.addons.bootstrap ? this.createFirstAddOns(nodes).done : undefined;
     if (!plan.addons.gitops || !config.gitops) return;
-    const hooks = this.guards.gitops(config.gitops.tool);
-    const args = { config: config.gitops, key, object: this.object, hooks, nodes, prepared };
-    new GitOps(`${this.prefix}-gitops`, args, { parent: this });
+    const { tool } = config.gitops;
+    const name = `${this.prefix}-gitops`;
+    let isAdded = false;
+    const noteAdded = new pulumi.ResourceHook('gitops-is-added', () => void (isAdded = true), { onDryRun: true });
+    // The state gets the component only right before its record: a component without one counts as installed.
+    const options = { parent: this, hooks: { beforeCreate: [noteAdded] }, dependsOn: after([this.provider], []) };
+    const args = { config: config.gitops, key, object, hooks: this.guards.gitops(tool), nodes, prepared, timeout };
+    const gitOps = new GitOps(name, args, options);
+    const added = valueOf(gitOps.urn).then(() => isAdded);
+    const due = this.installations.ifDue(name, { kind: 'gitops', tool }, this, added);
+    void due.then((how) => how && gitOps.install(how.provider));
   }
 
-  private createFirstAddOns(nodes: pulumi.Resource[], firstBuild: FirstBuild): FirstAddOns {
-    const { guards, object } = this;
-    const { bootstrap: entries = [], rollout } = forThisRun(this.args.config);
-    const args = { entries, firstBuild, nodes, guards, object, timeout: rollout.nodeReadyTimeout };
+  private installCilium({ provider, isNewCluster }: DueInstallation): pulumi.Resource | undefined {
+    const { config, cilium } = this.args;
+    const directory = pulumi.getRootDirectory();
+    const chart = withRunError(() => {
+      const problems = isNewCluster ? missingCrds(config, directory).certain : [];
+      if (problems.length > 0) throw new ConfigError(problems);
+      return cilium ?? ciliumRelease(config, directory);
+    });
+    const options = { ...this.object, provider, parent: this, hooks: this.guards.cni };
+    return chart && installOnce(`${this.prefix}-cilium`, FIRST_CNI, chart, options, { timeout: this.timeout });
+  }
+
+  private createFirstAddOns(nodes: pulumi.Resource[]): FirstAddOns {
+    const { guards, object, installations, timeout } = this;
+    const { config, firstBuild } = this.args;
+    const args = { entries: config.bootstrap ?? [], firstBuild, installations, nodes, guards, object, timeout };
     return new FirstAddOns(`${this.prefix}-bootstrap`, args, { parent: this });
   }
 

@@ -2,6 +2,9 @@ import * as pulumi from '@pulumi/pulumi';
 
 export type Dependencies = pulumi.Input<pulumi.Resource>[];
 
+/** A resource, or anything else that is there once its URN is known. */
+export type Prerequisite = Pick<pulumi.Resource, 'urn'>;
+
 /** The SDK waits for a dependency with this value, and then leaves it out. */
 const NO_RESOURCE = undefined as unknown as pulumi.Resource;
 
@@ -10,7 +13,7 @@ const NO_RESOURCE = undefined as unknown as pulumi.Resource;
  * does not have them, and the engine would write a state that refers to missing resources. For example, a failed chart of
  * the first CNI stops the update before each node waits for its timeout.
  */
-export function after(first: pulumi.Resource[], resources: Dependencies): Dependencies {
+export function after(first: Prerequisite[], resources: Dependencies): Dependencies {
   if (first.length === 0) return resources;
   // A promise of the whole list would become an output with resources as its value, see `resolved`.
   const exist = new Promise<pulumi.Resource>((resolve) =>

@@ -43,9 +43,6 @@ export interface ClusterFacts {
 /** Pulumi's options for a component. A cluster has no parent, because `prox-ops` finds its resources by their URNs. */
 export type ClusterOptions = Omit<pulumi.ComponentResourceOptions, 'parent'>;
 
-/** Without a kubeconfig, Pulumi's Kubernetes provider would use the cluster in ~/.kube/config. */
-const NO_CLUSTER = 'apiVersion: v1\nkind: Config\n';
-
 /**
  * The Talos cluster that the stack file describes. A stack has one. The program must export `kubeconfig` and
  * `talosconfig`, because the `prox-ops` command reads them from the stack.
@@ -94,7 +91,7 @@ export class Cluster extends PlannedCluster {
   get kubernetesOptions(): pulumi.CustomResourceOptions {
     if (this.inKubernetes) return this.inKubernetes;
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, because the Kubernetes SDK is large
-    const { kubernetesProvider } = require('./addOns') as typeof import('./addOns');
+    const { kubernetesProvider, NO_CLUSTER } = require('./addOns') as typeof import('./addOns');
     const { prefix, running } = this;
     const kubeconfig = running ? this.kubeconfig : NO_CLUSTER;
     const options = { parent: this, dependsOn: after(running?.joined ?? [], []) };

@@ -6,6 +6,7 @@ import type { BootstrapEntry } from '../config/shapes/bootstrap';
 import { after, resolved } from './after';
 import { Component } from './component';
 import { installOnce } from './firstRelease';
+import type { Installations } from './installations';
 import { Mark, type FirstBuild } from './lifecycle/firstBuild';
 import { withoutDecrypted } from '../config/reading/sops';
 import type { KubernetesGuards } from './lifecycle/kubernetesGuards';
@@ -14,6 +15,7 @@ import type { OwnedArgs } from './ownedObjects';
 export interface FirstAddOnsArgs extends OwnedArgs {
   entries: BootstrapEntry[];
   firstBuild: FirstBuild;
+  installations: Installations;
   guards: KubernetesGuards;
   /** The installation waits for them. With `cni: none` they have joined before they are Ready, so an entry can be the CNI. */
   nodes: pulumi.Resource[];
@@ -23,7 +25,7 @@ export interface FirstAddOnsArgs extends OwnedArgs {
 
 /**
  * Installs the manifests and charts of `prox-ops:bootstrap` once, one after the other. From then on they belong to the
- * GitOps tool. The state has nothing of a manifest but its path.
+ * GitOps tool. The state only records that an entry was installed.
  */
 export class FirstAddOns extends Component<FirstAddOnsArgs> {
   /** Resolves when the last entry is installed. */
@@ -32,39 +34,47 @@ export class FirstAddOns extends Component<FirstAddOnsArgs> {
   constructor(name: string, args: FirstAddOnsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:addons:Bootstrap', name, args, opts);
     let last: pulumi.Output<unknown> = pulumi.output('');
-    for (const [index, entry] of args.entries.entries()) {
-      const before = last;
-      const isDue = args.firstBuild.includes(`${name}-${entryId(entry)}-due`, this);
-      last = pulumi
-        .all([isDue, args.firstBuild.isNow])
-        .apply(([due, isNow]) => (due ? this.install(entry, index, isNow, before).urn : before));
-    }
+    for (const [index, entry] of args.entries.entries())
+      last = entry.manifest === undefined ? this.chart(entry, index, last) : this.manifest(entry, index, last);
     this.done = last;
     this.registerOutputs({});
   }
 
-  private install(
-    entry: BootstrapEntry,
-    index: number,
-    isNow: boolean,
-    before: pulumi.Output<unknown>,
-  ): pulumi.Resource {
-    const { guards, nodes, object, timeout } = this.args;
+  /** @param before resolves when the previous entry is installed. @returns the same for this entry. */
+  private manifest(entry: BootstrapEntry, index: number, before: pulumi.Output<unknown>): pulumi.Output<unknown> {
+    const { firstBuild, guards } = this.args;
+    const id = entryId(entry);
+    const read = (): Content => required(readEntry(entry, index, pulumi.getRootDirectory()));
+    const isDue = firstBuild.includes(`${this.prefix}-${id}-due`, this);
+    return pulumi.all([isDue, firstBuild.isNow]).apply(([due, isNow]) => {
+      if (!due) return before;
+      // A preview of the first build finds every problem. Later updates need neither the file nor its key.
+      if (isNow) read();
+      const hooks = guards.manifest(id, () => read().objects, withoutDecrypted);
+      return new Mark(`${this.prefix}-${id}`, true, { ...this.optionsAfter(before), hooks }).urn;
+    });
+  }
+
+  private chart(entry: BootstrapEntry, index: number, before: pulumi.Output<unknown>): pulumi.Output<unknown> {
+    const { installations, guards, object, timeout } = this.args;
+    const { chart = '', version = '', wait = true } = entry;
     const id = entryId(entry);
     const name = `${this.prefix}-${id}`;
-    const options = { parent: this, dependsOn: after(nodes, [resolved(before)]) };
-    const read = (): Content => required(readEntry(entry, index, pulumi.getRootDirectory()));
-    // A preview of the first build finds every problem. Later updates need neither the file nor its key.
-    if (isNow) read();
-    const { manifest, chart = '', version = '', wait = true } = entry;
-    if (manifest !== undefined)
-      return new Mark(name, true, { ...options, hooks: guards.manifest(id, () => read().objects, withoutDecrypted) });
     const release = bootstrapRelease(entry.name ?? '', entry.namespace ?? '');
-    const found = readEntry(entry, index, pulumi.getRootDirectory());
-    const values = found.isEncrypted ? pulumi.secret(found.values) : found.values;
-    const hooks = guards.chart(id, release, () => void required(found));
-    const settings = { createNamespace: true, skipAwait: !wait, timeout };
-    return installOnce(name, release, { chart, version, values }, { ...object, ...options, hooks }, settings);
+    const installed = installations.ifDue(name, { kind: 'chart', release }, this).then((due) => {
+      if (!due) return before;
+      const found = required(readEntry(entry, index, pulumi.getRootDirectory()));
+      const values = found.isEncrypted ? pulumi.secret(found.values) : found.values;
+      const options = { ...object, ...this.optionsAfter(before), provider: due.provider };
+      const settings = { createNamespace: true, skipAwait: !wait, timeout };
+      const hooks = guards.chart(id, release);
+      return installOnce(name, release, { chart, version, values }, { ...options, hooks }, settings).urn;
+    });
+    return pulumi.output(installed);
+  }
+
+  private optionsAfter(before: pulumi.Output<unknown>): pulumi.CustomResourceOptions {
+    return { parent: this, dependsOn: after(this.args.nodes, [resolved(before)]) };
   }
 }
 

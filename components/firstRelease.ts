@@ -10,19 +10,20 @@ export interface Chart {
 }
 
 /**
- * Installs a Helm release once, for example Cilium, because Flux and Argo CD cannot run before the cluster has a network.
- * They find the release by its name and manage it from then on. Later changes here have no effect in the cluster.
+ * The Helm release of an add-on that is due (see `Installations`), for example Cilium, because Flux and Argo CD cannot run before
+ * the cluster has a network. They find the release by its name and manage it from then on.
+ * @param settings `timeout` also limits the Jobs that Helm runs as hooks, for which it waits despite `skipAwait`.
  */
 export function installOnce(
   name: string,
   { name: release, namespace }: FirstRelease,
   chart: Chart,
   options: pulumi.CustomResourceOptions,
-  settings: Pick<k8s.helm.v3.ReleaseArgs, 'createNamespace' | 'skipAwait' | 'timeout'> = {},
+  settings: Pick<k8s.helm.v3.ReleaseArgs, 'createNamespace' | 'skipAwait'> & { timeout: number },
 ): k8s.helm.v3.Release {
   return new k8s.helm.v3.Release(
     name,
-    // The nodes are not Ready before Cilium runs. Helm would stop waiting after five minutes.
+    // The nodes are not Ready before Cilium runs, so Helm would wait for its pods in vain.
     { ...chart, name: release, namespace, description: UNCHANGED, skipAwait: true, ...settings },
     { ...options, retainOnDelete: true, ignoreChanges: ['chart', 'version', 'values', ...Object.keys(settings)] },
   );

@@ -18,6 +18,8 @@ export interface GitOpsArgs extends OwnedArgs {
   nodes: pulumi.Resource[];
   /** It also waits for this: the entries of `prox-ops:bootstrap`. */
   prepared?: pulumi.Output<unknown> | undefined;
+  /** Seconds for the chart. */
+  timeout: number;
 }
 
 /** What a tool needs to install a repository. */
@@ -38,17 +40,22 @@ export class GitOps extends OwnedObjects<GitOpsArgs> {
 
   constructor(name: string, args: GitOpsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:addons:GitOps', name, args, opts);
-    const { config, key, object, hooks, nodes, prepared } = args;
+    this.registerOutputs({});
+  }
+
+  /** Call it only while the installation is due. @param provider for the Helm release. */
+  install(provider: pulumi.ProviderResource): void {
+    const { config, key, object, hooks, nodes, prepared, timeout } = this.args;
+    const name = this.prefix;
     // Facts about the cluster (automation.flux) may be in the same namespace, so it does not wait for the nodes.
     const metadata = { ...ownedBy(), name: this.namespace };
     const home = new k8s.core.v1.Namespace(`${name}-namespace`, { metadata }, this.options());
     const dependsOn = after(nodes, prepared ? [home, resolved(prepared)] : [home]);
     const { chart, credentials, source } = INSTALLATIONS[config.tool](config, key !== undefined);
-    const options = { ...object, parent: this, hooks, dependsOn };
-    const tool = installOnce(`${name}-tool`, FIRST_GITOPS[config.tool], chart, options);
+    const options = { ...object, provider, parent: this, hooks, dependsOn };
+    const tool = installOnce(`${name}-tool`, FIRST_GITOPS[config.tool], chart, options, { timeout });
     const secret = key && this.createSecret(credentials, key, tool);
     this.createSource(source, secret ? [tool, secret] : [tool]);
-    this.registerOutputs({});
   }
 
   private createSecret(

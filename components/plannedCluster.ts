@@ -27,7 +27,7 @@ export interface ClusterArgs {
   plan: ClusterPlan;
   /** Secret: USER@REALM!ID=UUID */
   proxmoxToken: pulumi.Output<string>;
-  /** Undefined if prox-ops does not install the pod network. */
+  /** Default: the chart and the values that the stack file names. */
   cilium?: CiliumRelease | undefined;
   /** Token for the repository of the GitOps tool. Secret. */
   gitopsKey?: pulumi.Output<string> | undefined;
@@ -108,24 +108,24 @@ export class PlannedCluster extends Component<ClusterArgs> {
     const first = nodes.get(plan.first.name);
     if (!first)
       throw new Error(`the plan names ${plan.first.name} as the first control plane, and no such node exists`);
-    const firstBuild = plan.addons.bootstrap ? new FirstBuild() : undefined;
+    const firstBuild = wantsAddOns(plan) ? new FirstBuild() : undefined;
     const awaited = (runContext().beforeBootstrap ?? []).flatMap((node) => nodes.get(node)?.configured ?? []);
     const asked = { first: targetOf(plan.first), controlPlanes: plan.controlPlanes.map(targetOf) };
     const guard = etcdGuard(asked, this.access(), forThisRun(config).rollout.nodeReadyTimeout);
     const bootstrapped = controlPlane.bootstrap(after(awaited, [first.configured]), guard, firstBuild);
-    const addOns = wantsAddOns(plan) ? this.createAddOns(name, bootstrapped) : undefined;
+    const addOns = firstBuild && this.createAddOns(name, bootstrapped, firstBuild);
     const joined = [...nodes.values()].map((node) => node.guard(controlPlane, addOns?.cni));
-    addOns?.installGitOps(joined, firstBuild);
+    addOns?.installGitOps(joined);
     this.running = { bootstrap: bootstrapped.bootstrap, joined };
     return bootstrapped.kubeconfig;
   }
 
   /** Loaded only when needed: an update of one node has no add-ons, and the Kubernetes SDK is large. */
-  private createAddOns(name: string, { kubeconfig, bootstrap }: Bootstrapped): AddOns {
+  private createAddOns(name: string, { kubeconfig, bootstrap }: Bootstrapped, firstBuild: FirstBuild): AddOns {
     const { config, plan, cilium, gitopsKey } = this.args;
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, on purpose
     const { AddOns } = require('./addOns') as typeof import('./addOns');
-    const args = { config, plan, kubeconfig, cilium, gitopsKey, cluster: bootstrap };
+    const args = { config, plan, kubeconfig, cilium, gitopsKey, firstBuild, cluster: bootstrap };
     return new AddOns(`${name}-add-ons`, args, { parent: this });
   }
 

@@ -11,7 +11,7 @@ import { noNewVm, whyNoDisk } from '../config/nodes/images';
 import { targetOf } from '../config/plan';
 import { taintsOf } from '../config/values/taints';
 import { needsOf, nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
-import { after, resolved } from './after';
+import { after, type Prerequisite, resolved } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
 import { diskGuard } from './lifecycle/diskGuard';
@@ -84,7 +84,7 @@ export class TalosNode extends pulumi.ComponentResource {
    * @param cni the network that prox-ops installs, if any. No node becomes Ready without it.
    * @returns the last one, which exists when the node has joined.
    */
-  guard(controlPlane: pulumi.Resource, cni?: pulumi.Resource): pulumi.Resource {
+  guard(controlPlane: pulumi.Resource, cni?: Prerequisite): pulumi.Resource {
     const { node, config, access } = this.args;
     const args = {
       name: node.name,

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { ciliumRelease, type CiliumRelease } from './addOns/ciliumRelease';
 import { readSavedText } from './reading/textFile';
 import { savedAccess } from './run/savedAccess';
 import { STACK_KEYS, type StackConfig } from './schema';
@@ -16,8 +15,6 @@ export interface Loaded {
   config: StackConfig;
   /** USER@REALM!ID=UUID */
   proxmoxToken: pulumi.Output<string>;
-  /** Undefined if prox-ops does not install the pod network. */
-  cilium: CiliumRelease | undefined;
   /** Token for the repository in `prox-ops:gitops`. Undefined for a public one. */
   gitopsKey: pulumi.Output<string> | undefined;
 }
@@ -31,13 +28,12 @@ export function load(): Loaded {
       config,
       proxmoxToken: hasProxmox(config) ? proxmoxToken(source) : pulumi.secret(''),
       gitopsKey: gitopsKey(source, config),
-      cilium: ciliumRelease(config, pulumi.getRootDirectory()),
     };
   });
 }
 
 /** Turns a ConfigError into a RunError, which the engine prints without a stack trace. */
-function withRunError<T>(read: () => T): T {
+export function withRunError<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 
@@ -28,7 +29,7 @@ export class FirstBuild {
   constructor() {
     this.isNow = new Promise((resolve) => (this.settle = resolve));
     const note = async (): Promise<void> => {
-      this.settle(true);
+      this.settle(runContext().restoresEtcd !== true);
       // If this update fails later, the next one must know what is left to do.
       await Promise.race([Promise.all(this.stored), setTimeout(MARKS_WITHIN, undefined, { ref: false })]);
     };
@@ -40,10 +41,15 @@ export class FirstBuild {
     bootstrap.urn.apply(() => this.settle(false));
   }
 
+  /** In a first build, etcd is started only when the state has this resource. */
+  storeFirst(record: pulumi.Resource): void {
+    this.stored.push(new Promise((resolve) => record.urn.apply(resolve)));
+  }
+
   /** Whether the program has described `name` ever since the first build. */
   includes(name: string, parent: pulumi.Resource): pulumi.Output<boolean> {
     const mark = new Mark(name, this.isNow, { parent });
-    this.stored.push(new Promise((resolve) => mark.urn.apply(resolve)));
+    this.storeFirst(mark);
     // A preview does not know the output of a new mark.
     return pulumi.output(this.isNow).apply((isNow) => (isNow ? pulumi.output(true) : mark.isSet));
   }

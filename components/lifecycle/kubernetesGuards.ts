@@ -22,8 +22,8 @@ export interface KubernetesGuards {
   cni: pulumi.ResourceHookBinding;
   /** For the Helm release of the GitOps tool. */
   gitops: (tool: gitOps.GitOpsTool) => pulumi.ResourceHookBinding;
-  /** For a chart of `prox-ops:bootstrap`. @param check throws if it must not be installed. */
-  chart: (id: string, release: FirstRelease, check: () => void) => pulumi.ResourceHookBinding;
+  /** For a chart of `prox-ops:bootstrap`. */
+  chart: (id: string, release: FirstRelease) => pulumi.ResourceHookBinding;
   /** Applies a manifest of `prox-ops:bootstrap` before its resource is created. @param hide removes secrets from an error. */
   manifest: (id: string, objects: () => ManifestObject[], hide: (text: string) => string) => pulumi.ResourceHookBinding;
 }
@@ -69,13 +69,12 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
       });
       return releaseGuards('gitops', gitOps.FIRST_GITOPS[tool], isNew);
     },
-    chart: (id, release, check) => {
-      const isUsable = new pulumi.ResourceHook(`${id}-is-usable`, () => {
-        check();
+    chart: (id, release) => {
+      const begins = new pulumi.ResourceHook(`${id}-begins`, () => {
         hasInstalledEntry = true;
         report(`installing the chart ${release.name}`);
       });
-      return releaseGuards(id, release, isUsable);
+      return releaseGuards(id, release, begins);
     },
     manifest: (id, objects, hide) => {
       const apply = new pulumi.ResourceHook(`${id}-is-applied`, async () => {
@@ -91,7 +90,7 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
 }
 
 /**
- * Refuses updates of the Helm release. After a refresh, the provider would revert the changes of Flux or Argo CD. After a
+ * Refuses updates of a Helm release that is still due. After a refresh, the provider would revert the changes of others. After a
  * failed installation, the engine would repeat it with the old values, which is right only if they are always the same.
  */
 function refuseUpdate(release: FirstRelease, { oldOutputs }: pulumi.ResourceHookArgs): void {

@@ -79,7 +79,7 @@ function withOperators(values: Mapping, { nodes }: StackConfig): Mapping {
   return { ...values, operator: { replicas: 1, ...(isMapping(values.operator) && values.operator) } };
 }
 
-/** Problems in the files that `prox-ops:cilium` names. */
+/** Problems in the files that `prox-ops:cilium` names. Only an installation reads them, so they must not stop a rollout. */
 export function ciliumFileProblems(config: StackConfig, directory: string): Problem[] {
   return inspectFiles(config, directory).problems;
 }
@@ -99,7 +99,7 @@ function inspectFiles({ cluster, cilium }: StackConfig, directory: string): { va
   return { values, problems: [...problems, ...missingValues(needed, values, cilium.values)] };
 }
 
-export function isPath(chart: string): boolean {
+function isPath(chart: string): boolean {
   return !/^(oci|https?):/.test(chart);
 }
 

@@ -25,8 +25,14 @@ const HOOK = /\b(?:before|after) hook "[^"]+" failed: /g;
 /** The engine adds this when a failure has cancelled the policies that it was still running. */
 const CANCELLED_POLICY = /failed to run (remediation|policy): .*context canceled/;
 
-/** The engine restores the inputs that it ignores, so the provider loads the chart of the first build in every preview. */
-const CILIUM_CHART = /Release resource '\S+-cilium': property chart [^]*check the chart name/;
+/** The Kubernetes provider loads the chart of an add-on that is due. */
+const NO_CHART =
+  /\S*Release resource '\S+-add-ons-(cilium|gitops-tool|bootstrap-chart)[^']*': property chart value \{?([^\s}]*)\}? has a problem: ([^]*); check the chart name[^]*/;
+const CHART_KEYS: Record<string, string> = {
+  cilium: 'Check chart and version in prox-ops:cilium.',
+  'gitops-tool': 'Check that this machine reaches its registry.',
+  'bootstrap-chart': 'Check chart and version of its entry in prox-ops:bootstrap.',
+};
 
 /** The engine advises to remove the protection. The next update would then delete every node. */
 const PROTECTED_SECRETS = /talos:machine\/secrets:Secrets::([\w.-]+)[^]*To unprotect the resource/;
@@ -59,11 +65,9 @@ function withAdvice(message: string): string {
       `This change is refused, because it would delete the Talos secrets (${secrets}), which every node needs. ` +
       'Undo it. If you have changed cluster.name, set it back: a cluster cannot be renamed.'
     );
-  if (!CILIUM_CHART.test(message)) return message;
-  return (
-    `${message}\nOnce Cilium is installed, every preview loads the chart of that installation, even if cilium.chart has changed. ` +
-    'If you have moved a local chart, the command up or roll records its new path. Otherwise set cluster.cni to none and remove prox-ops:cilium, which leaves Cilium running.'
-  );
+  const [, addOn, chart, why] = NO_CHART.exec(message) ?? [];
+  if (addOn === undefined) return message;
+  return `The Helm chart ${chart} cannot be loaded (${why}). ${CHART_KEYS[addOn]} If the registry is down, try again later.`;
 }
 
 function withoutFrame(message: string): string {

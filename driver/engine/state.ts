@@ -26,6 +26,7 @@ export const DATA_DISK_SIZE_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDiskSize'
 export const GUARD_TYPE = typeToken(GUARD.resource);
 export const SCHEMATIC_TYPE = 'talos:imageFactory/schematic:Schematic';
 export const IMAGE_TYPE = 'proxmoxve:download/file:File';
+export const RELEASE_TYPE = 'kubernetes:helm.sh/v3:Release';
 export const BOOTSTRAP_TYPE = 'talos:machine/bootstrap:Bootstrap';
 
 /** A resource in the state. Never print it: the Automation API exports secrets in plain text. */
@@ -248,7 +249,7 @@ export class StackState {
   forgetFailedCni(): boolean {
     const failed = this.resources().filter(
       ({ urn, type, inputs, initErrors = [] }) =>
-        type === 'kubernetes:helm.sh/v3:Release' &&
+        type === RELEASE_TYPE &&
         (inputs.name === FIRST_CNI.name || urn.includes('$prox-ops:addons:Bootstrap$')) &&
         initErrors.length > 0,
     );

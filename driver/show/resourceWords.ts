@@ -4,6 +4,7 @@ import {
   CONFIGURATION_TYPE,
   DATA_DISK_TYPE,
   HEALTH_GATE_TYPE,
+  RELEASE_TYPE,
   SCHEMATIC_TYPE,
   VM_TYPE,
 } from '../engine/state';
@@ -19,7 +20,7 @@ const KINDS: Record<string, string> = {
   'proxmoxve:download/file:File': 'Talos image',
   'talos:machine/secrets:Secrets': 'Talos secrets bundle',
   'talos:cluster/kubeconfig:Kubeconfig': 'kubeconfig',
-  'kubernetes:helm.sh/v3:Release': 'Helm release',
+  [RELEASE_TYPE]: 'Helm release',
 };
 
 /** What an operator calls a resource. Undefined if it exists only in Pulumi's state. */

@@ -1,7 +1,6 @@
 import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { isCollection, isMap, isSeq, LineCounter, visit, type Alias, type Document, type Node } from 'yaml';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { ciliumFileProblems } from '../../config/addOns/ciliumRelease';
 import { meantKey, unknownKeyAt } from '../../config/rules/issues';
 import { Problem } from '../../config/problem';
 import { mapping } from '../../config/reading/values';
@@ -194,15 +193,13 @@ function contentProblems(
     else raw[name] = value;
   }
   const inspected = inspect(raw, directory, { runsSops });
-  const { config } = inspected;
   // A section that is in the wrong place is not reported as missing, too.
   const misplaced = problems.map(({ at }) => String(at.at(-1)).split(':').at(-1));
   const hasNoConfig = top.config === undefined && problems.length > 0;
   const inside = inspected.problems.filter(
     ({ at: [section] }) => String(section) in raw || !(hasNoConfig || misplaced.includes(String(section))),
   );
-  const named = config && inside.length === 0 && directory !== undefined ? ciliumFileProblems(config, directory) : [];
-  return { ...inspected, problems: [...problems, ...[...inside, ...named].map(fromTop)] };
+  return { ...inspected, problems: [...problems, ...inside.map(fromTop)] };
 }
 
 /** @param keys all top-level keys, in the order of the file. */

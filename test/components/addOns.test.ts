@@ -52,7 +52,7 @@ describe('AddOns', () => {
     const { name, namespace, skipAwait } = release?.inputs ?? {};
     assert.deepEqual([name, namespace, skipAwait], ['cilium', 'kube-system', true]);
     assert.equal(release?.opts.retainOnDelete, true);
-    assert.deepEqual(release?.opts.ignoreChanges, ['chart', 'version', 'values']);
+    assert.deepEqual(release?.opts.ignoreChanges, ['chart', 'version', 'values', 'timeout']);
     assert.equal(release?.opts.hooks?.beforeUpdate?.length, 1);
   });
 
@@ -65,12 +65,26 @@ describe('AddOns', () => {
       assert.deepEqual(others, []);
       const { chart, version } = release?.inputs ?? {};
       assert.deepEqual({ chart, version }, pinnedChart(tool === 'flux' ? 'flux-operator' : 'argo-cd'));
-      assert.deepEqual(release?.opts.ignoreChanges, ['chart', 'version', 'values']);
+      assert.deepEqual(release?.opts.ignoreChanges, ['chart', 'version', 'values', 'timeout']);
       assert.equal(release?.opts.hooks?.beforeCreate?.length, 2);
       assert.ok(secret?.opts.ignoreChanges?.includes('data'));
       assert.ok(source?.opts.ignoreChanges?.includes('spec'));
       for (const one of [home, release, secret, source]) assert.equal(one?.opts.retainOnDelete, true, one?.name);
     }
+  });
+
+  it('declares nothing of Cilium or the GitOps tool once they are installed, or while that is unknown', async () => {
+    for (const status of ['installed', 'skipped', 'unknown']) {
+      const withFlux = (config: StackConfig): void => {
+        config.gitops = { tool: 'flux', repository: 'https://git.example/a', branch: 'b', path: 'c', username: 'git' };
+      };
+      assert.deepEqual(objects(await build({ cilium: true, gitops: true }, withFlux, status)), [], status);
+    }
+  });
+
+  it("gives the Jobs of Helm's hooks as much time as a node", async () => {
+    const found = await build({ cilium: true }, (config) => void (config.rollout.nodeReadyTimeout = 1234));
+    assert.equal(named(found, ':Release')[0]?.inputs.timeout, 1234);
   });
 
   it('gives Argo CD the repository with its key, and the folder as an Application', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { adviceFor } from '../../config/advice/advice';
 import { readEntry } from '../../config/addOns/bootstrap';
-import { requireBootstrapFiles } from '../../driver/stack/firstBuildFiles';
+import { requireAddOnFiles } from '../../driver/stack/firstBuildFiles';
 import { encrypted, useSops } from '../support/sops';
 import { BRIEF, briefPatched, configIn, folders, problemsIn } from '../support/typed-stacks';
 
@@ -51,7 +51,7 @@ describe('prox-ops:bootstrap', () => {
     const directory = folder({ 'b.yaml': 'apiVersion: v1\nkind: Secret', 'c.yaml': encrypted('never: decrypted') });
     const config = configIn(listing(`{manifest: a.yaml}, {manifest: b.yaml}, {${CHART}, values: c.yaml}`), directory);
     assert.throws(
-      () => requireBootstrapFiles(config, directory),
+      () => requireAddOnFiles(config, directory),
       /0\.manifest: .*no such file \(a\.yaml\)\n.*1\.manifest: .*no metadata\.name in document 1.*\n.*2\.values: c\.yaml cannot be decrypted/,
     );
   });

@@ -9,8 +9,8 @@ import { editStack, setKey } from '../support/engine-cluster';
 import type { EngineLab } from '../support/engine-lab';
 import { SMALL, useLab } from '../support/lab-suite';
 import { encrypted, useSops } from '../support/sops';
-import { testFirstCni } from './cases/firstCni';
 import { testFirstMistakes } from './cases/firstMistakes';
+import { testChartsBeforeVms, testInstalledOnce } from './cases/installedOnce';
 
 const REPOSITORY = 'https://git.example.net/you/home';
 const KEY = 'token-of-the-repository';
@@ -45,7 +45,7 @@ const ENTRIES = [
 ];
 
 describe('the first build, with Cilium and GitOps', () => {
-  const engine = useLab({ ...SMALL, base: 172, ownGitOps: true });
+  const engine = useLab({ ...SMALL, base: 172, ownGitOps: true, rollout: { healthTimeout: 30, healthTries: 1 } });
   useSops();
 
   async function start(gitops: object): Promise<void> {
@@ -100,6 +100,8 @@ describe('the first build, with Cilium and GitOps', () => {
     return readFileSync(file, 'utf8');
   }
 
+  testChartsBeforeVms(engine);
+
   it('installs your manifests and charts, then Flux with your repository, and leaves all that to you', async () => {
     await start({ tool: 'flux' });
     const talosSecret = await addEncryptedFiles();
@@ -107,15 +109,16 @@ describe('the first build, with Cilium and GitOps', () => {
     const failed = await engine.proxOps('up');
     assert.match(failed.output, /Application a: .*Required value/);
     await assert.rejects(read(FLUX_INSTANCE));
+    const [stored, shown] = [await exported(), await exported('--show-secrets')];
+    for (const value of [talosSecret, HIDDEN.patch, HIDDEN.value])
+      assert.deepEqual([stored.includes(value), shown.includes(value)], [false, true], value);
 
     write('application.yaml', JSON.stringify({ ...APPLICATION, spec: { project: 'default', destination: {} } }));
     assert.match(await up(), /kubectl get kustomizations --all-namespaces/);
     assert.equal((await read(APPLICATION)).spec['project'], 'default');
     assert.equal(Buffer.from((await read(AGE_KEY)).data['key'] ?? '', 'base64').toString(), HIDDEN.key);
-    const [stored, shown] = [await exported(), await exported('--show-secrets')];
-    for (const value of [talosSecret, HIDDEN.patch, HIDDEN.value])
-      assert.deepEqual([stored.includes(value), shown.includes(value)], [false, true], value);
-    assert.equal(shown.includes(HIDDEN.key), false);
+    const finished = await exported('--show-secrets');
+    for (const value of [HIDDEN.key, HIDDEN.value]) assert.equal(finished.includes(value), false, value);
     const instance = await read(FLUX_INSTANCE);
     assert.deepEqual(instance.spec, {
       distribution: { version: '2.x', registry: 'ghcr.io/fluxcd' },
@@ -146,14 +149,22 @@ describe('the first build, with Cilium and GitOps', () => {
 
     editStack(engine, (document) => {
       document.deleteIn(['config', 'prox-ops:bootstrap']);
-      document.deleteIn(['config', 'prox-ops:gitops']);
     });
     await up();
     await Promise.all([read(AGE_KEY), read(APPLICATION)]);
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
   });
 
-  testFirstCni(engine);
+  it('leaves the repository alone when prox-ops:gitops is removed and added again', async () => {
+    const withGitOps = readFileSync(engine.stackFile, 'utf8');
+    editStack(engine, (document) => document.deleteIn(['config', 'prox-ops:gitops']));
+    await up();
+    writeFileSync(engine.stackFile, withGitOps);
+    assert.match(await up(), /Flux already runs in this\s+cluster/);
+    assert.deepEqual(((await read(FLUX_INSTANCE)).spec['sync'] as { path: string }).path, 'clusters/other');
+  });
+
+  testInstalledOnce(engine);
 });
 
 describe('a first build with one mistake after the other', () => {

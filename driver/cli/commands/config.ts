@@ -15,6 +15,7 @@ import { refuseMissingPrivileges } from '../../rollout/guards/blockers';
 import type { SCHEMA_NAMES } from '../../run/choices';
 import { ExitCode, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
+import { missingCrds } from '../../../config/addOns/missingCrds';
 import { firstBuildProblems } from '../../stack/firstBuildFiles';
 import { sharedWithOtherStacks } from '../../stack/otherStacks';
 import type { CheckedStack, FileProblem } from '../../stack/stackDocument';
@@ -45,7 +46,10 @@ function withFilesChecked(checked: CheckedStack, { directory }: Project): Checke
     ...one,
     message: `Not checked: ${one.message ?? ''}`,
   }));
-  return { ...checked, problems: first.problems.map(locate), warnings: [...warnings, ...unchecked] };
+  // A cluster that exists may have the CRDs, and may share the values with Flux or Argo CD.
+  const { certain, likely } = missingCrds(config, directory);
+  const ofCrds = [...certain, ...likely].map(locate);
+  return { ...checked, problems: first.problems.map(locate), warnings: [...warnings, ...unchecked, ...ofCrds] };
 }
 
 /** Adds what Talos refuses, and warns of the patches that it could not check. */

@@ -13,7 +13,7 @@ import { PlannedFiles } from '../applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import { readState, type StackState } from '../../engine/state';
 import { refuseFailures } from '../../rollout/guards/blockers';
-import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
+import { requireAddOnFiles } from '../../stack/firstBuildFiles';
 import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
 import { type HeldSecrets } from '../../features/secrets/held';
@@ -55,7 +55,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     `Rebuild ${counted(missing.length, 'node')} of the cluster ${name} with its Talos secrets (OS authority ` +
     `${fingerprint(held.bundle)}), and ${state.isBootstrapped() ? 'keep etcd' : etcd}?`;
   if (snapshot === undefined && !state.isBootstrapped()) {
-    requireBootstrapFiles(config, project.directory);
+    for (const warning of requireAddOnFiles(config, project.directory)) warn(warning);
     const names = missing.map((node) => node.name);
     const warning = unknownVolumes(await keptDataDisks(stack, config, names), config.rollout.snapshotDirectory);
     (options.json === true ? warn : say)(warning);
@@ -112,11 +112,6 @@ async function snapshotFor(
   const previous = unfinished?.snapshot;
   const file = requested ?? previous?.file;
   if (file === undefined) return undefined;
-  if (config.gitops)
-    throw refused(
-      'Flux or Argo CD would be installed twice, by the snapshot and by prox-ops:gitops',
-      'Remove prox-ops:gitops from the stack file first.',
-    );
   const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle: held.bundle, config, former });
   if (previous !== undefined && previous.sha256 !== chosen.contents.sha256)
     throw refused(

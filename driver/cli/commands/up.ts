@@ -1,4 +1,5 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { ENTRIES_NOT_INSTALLED } from '@prox-ops/operations/addOns/installation';
 import { typeToken } from '@prox-ops/operations/runtime/table';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { lockWaitIn } from '@prox-ops/operations/clients/proxmox/locks';
@@ -20,7 +21,7 @@ import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '..
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, NeedsRollout, permissionsOfUp } from '../../rollout/commands/withoutDrain';
 import { openStack } from '../../engine/project';
-import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
+import { requireAddOnFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
 import { refuseFailures, refuseMissingPrivileges } from '../../rollout/guards/blockers';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
@@ -68,7 +69,8 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     refuseEmptyEtcd(new RecordFile(project.directory, stack.name).pendingSnapshot());
     const isNew = !(await readState(stack)).isBuilt();
     const [token, config] = await Promise.all([proxmoxToken(stack), stackConfig(stack)]);
-    if (isNew) requireBootstrapFiles(config, project.directory);
+    for (const warning of isNew ? requireAddOnFiles(config, project.directory) : [])
+      session.log.notice('add-ons', warning);
     await refuseFailures(stack, config);
     await refuseMissingPrivileges(token, config);
     if (isNew && hasProxmox(config)) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
@@ -101,7 +103,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await files.record({ isComplete: true });
     // The holders of an earlier cluster have their proof now.
     if (isNew) await markVms(stack, { report: session.log.reconciled, signal: session.signal });
-    const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
+    const { withoutNetwork, installsGitOps, skipped } = seen;
     if (!(await readState(stack)).hasCredentials()) throw new CommandError(withoutExports());
     const hasChanged = seen.hasChanged || changes.length > 0;
     if (seen.hasChanged && config.addons.driverAccess)
@@ -119,7 +121,8 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     if (withoutNetwork && !installsGitOps)
       session.log.notice('cluster', config.bootstrap?.length ? nextWithOwnCni() : nextWithoutCni());
     else if (isNew && !situation) session.log.notice(config.cluster.name, nextUse());
-    if (hasSkippedEntry) session.log.notice('prox-ops:bootstrap', NOT_INSTALLED);
+    for (const notice of new Set(skipped))
+      session.log.notice(notice === ENTRIES_NOT_INSTALLED ? 'prox-ops:bootstrap' : 'add-ons', notice);
     if (installsGitOps && config.gitops) session.log.notice('applications', NEXT_APPLICATIONS[config.gitops.tool]);
     const { byHand = [] } = plan;
     const warnings = [...byHand, ...keptConfigurationFindings(planCluster(config).nodes)];
@@ -140,7 +143,7 @@ async function confirmLosses({ aside, log }: Session, question: string | undefin
     throw new CommandError('Nothing was changed, because you did not confirm.', ExitCode.interrupted);
 }
 
-const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps: false, hasSkippedEntry: false };
+const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps: false, skipped: [] as string[] };
 
 /** Updates the whole stack. @returns what the engine's events have shown. */
 async function updateAll(
@@ -156,7 +159,7 @@ async function updateAll(
     seen.hasChanged = logProgress(run, event) || seen.hasChanged;
     seen.withoutNetwork ||= awaitsCni(event);
     seen.installsGitOps ||= isGitOps(event);
-    seen.hasSkippedEntry ||= skipsEntry(event);
+    seen.skipped = [...seen.skipped, ...whySkipped(event)];
   };
   const options = { signal, message: 'prox-ops up', deletes: Object.keys(permissions) };
   await doing('Applying the stack file with Pulumi', () =>
@@ -201,8 +204,6 @@ const NEXT_APPLICATIONS = {
 };
 const nextWithoutCni = (): string =>
   `No node is Ready until you install a CNI, as ${packagePath('docs/gitops.md#the-pod-network')} describes. Then check the cluster: ${proxOps('health')}`;
-const NOT_INSTALLED =
-  'The new entries were not installed, because the cluster already exists. A rebuild installs them.';
 const nextWithOwnCni = (): string =>
   `No node is Ready until a CNI runs. If prox-ops:bootstrap has installed yours, wait for it: ${proxOps('health --wait')}`;
 
@@ -218,10 +219,12 @@ function isGitOps({ resOutputsEvent }: EngineEvent): boolean {
   return op === 'create' && /\$prox-ops:addons:GitOps\$.*-source$/.test(urn);
 }
 
-/** Whether an entry of `prox-ops:bootstrap` was added to an existing cluster. */
-function skipsEntry({ resOutputsEvent }: EngineEvent): boolean {
-  const { op, type, new: created } = resOutputsEvent?.metadata ?? {};
-  return op === 'create' && type === typeToken('Mark') && created?.outputs['isSet'] === false;
+/** Why an add-on that was added to an existing cluster is not installed. Empty for any other event. */
+function whySkipped({ resOutputsEvent }: EngineEvent): string[] {
+  const { op, type, new: mark } = resOutputsEvent?.metadata ?? {};
+  if (type !== typeToken('Mark') || op === 'same') return [];
+  const { isSet, notice } = (mark?.outputs ?? {}) as { isSet?: boolean; notice?: string };
+  return isSet === false ? [ENTRIES_NOT_INSTALLED] : notice === undefined ? [] : [notice];
 }
 
 /** `init` keeps the program of an existing Pulumi project. */

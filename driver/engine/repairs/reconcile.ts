@@ -13,7 +13,7 @@ import { withTokenSince } from './credentials';
 import { withToken } from './restored';
 import { settleDiskCopies } from './diskCopies';
 import { forgetLostHosts, noteDeletedVms } from './goneVms';
-import { followMovedChart } from './movedChart';
+import { reopenUnfinishedAddOns } from './installedAddOns';
 import { followMovedDisks } from './movedDisks';
 import { followMovedVms, followOldTemplates } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
@@ -56,10 +56,6 @@ interface Correction {
 /** These edit `exported`. They come first, because the search for half-made VMs needs each VM's place. */
 const OF_PLACES: Correction[] = [
   {
-    make: ({ stack, exported }) => followMovedChart(stack, exported),
-    says: () => 'the Cilium chart was moved: its new path is recorded in the state',
-  },
-  {
     make: ({ exported, found }) => found && followEndpoint(exported.deployment.resources ?? [], found.proxmox.endpoint),
     says: () => 'another endpoint of Proxmox is recorded in the state',
   },
@@ -95,6 +91,10 @@ const CORRECTIONS: Correction[] = [
   {
     make: ({ state }) => state.forgetFailedCni(),
     says: () => 'the installation of a Helm chart failed before: the next update repeats it',
+  },
+  {
+    make: ({ state }) => reopenUnfinishedAddOns(state),
+    says: (count) => `the next update installs ${counted(count, 'add-on')} that an earlier release has not reached`,
   },
   {
     make: ({ state, found, report }) =>

@@ -12,7 +12,14 @@ import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { plain } from '../../engine/deployment';
 import { vmAddress } from '../../engine/doomed';
-import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, readState, type StackState, VM_TYPE } from '../../engine/state';
+import {
+  BOOTSTRAP_TYPE,
+  CONFIGURATION_TYPE,
+  readState,
+  RELEASE_TYPE,
+  type StackState,
+  VM_TYPE,
+} from '../../engine/state';
 import { recordedNodes } from '../../plan/renamedNodes';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { BegunMachine, HalfBuilt } from './halfBuilt';
@@ -85,7 +92,7 @@ export function plannedFor(name: string, { nodes, changes = [] }: RollPlan): 'co
 function hasOtherCilium({ workspace }: Stack, config: StackConfig, state: StackState): boolean {
   const installed = state
     .resources()
-    .find(({ type, inputs }) => type === 'kubernetes:helm.sh/v3:Release' && inputs.name === FIRST_CNI.name);
+    .find(({ type, inputs }) => type === RELEASE_TYPE && inputs.name === FIRST_CNI.name);
   const wanted = installed && ciliumRelease(config, workspace.workDir);
   if (!wanted) return false;
   const { version, values } = installed.inputs;

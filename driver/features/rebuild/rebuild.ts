@@ -13,7 +13,7 @@ import type { StackConfig } from '../../../config/schema';
 import { clusterAccess, proxmoxToken, talosAccess } from '../../engine/access';
 import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { update } from '../../engine/engine';
+import { preview, update } from '../../engine/engine';
 import { contextOf } from '../../rollout/common/update';
 import type { RunNode } from '../../run/runLog';
 import { forgetOutputs } from '../../engine/stackSecrets';
@@ -23,6 +23,7 @@ import { fingerprint } from '../secrets/bundle';
 import type { HeldSecrets } from '../secrets/held';
 import { type IdentityCheck, identityChecks, type OldAccess } from './identity';
 import type { RebuildRecord, RecordFile } from './record';
+import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { recoverCluster } from './recovery';
 import { type ChosenSnapshot, describeSnapshot } from './snapshot';
@@ -164,9 +165,18 @@ async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], 
   if (snapshot && nodes.length > 0)
     await recoverCluster({ stack, config, policyPacks, snapshot: snapshot.file, permissions, onEvent }, session);
   else await adoptBootstrap(options, log.reconciled);
+  if (!snapshot) await previewCharts(options, session);
   refuseOtherProgram(options, 'its last update', 'rebuild');
   const what = { run: contextOf(session), permissions, onEvent, signal, message: 'prox-ops rebuild', policyPacks };
   await stage(log, 'cluster', () => update(stack, what, log.reconciled));
+  await recordInstalledAddOns(stack, log.reconciled);
+}
+
+/** A preview loads the charts that an empty etcd gets. So a missing one stops the rebuild before its first VM. */
+async function previewCharts({ stack, config }: RebuildOptions, session: Session): Promise<void> {
+  const { cilium, gitops, bootstrap } = planCluster(config).addons;
+  if (!(cilium || gitops || bootstrap) || (await readState(stack)).isBootstrapped()) return;
+  await preview(stack, { run: { ...contextOf(session), planOnly: true }, signal: session.signal });
 }
 
 /**

@@ -61,7 +61,7 @@ async function buildMachines(options: RecoveryOptions, session: Session): Promis
       `The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot. Next: ${proxOps('destroy')}`,
     );
   // If an earlier run has already restored etcd, the lease of the rollout in the snapshot must not stop this.
-  await preview(stack, { run: { ...contextOf(session), planOnly: true }, policyPacks, signal });
+  await preview(stack, { run: { ...contextOf(session), planOnly: true, restoresEtcd: true }, policyPacks, signal });
   const run = { ...contextOf(session), beforeKubernetes: true };
   // The user's own resources may need Kubernetes.
   await update(

@@ -5,6 +5,7 @@ import { narrowsTo } from '../../../config/run/narrowing';
 import type { StateEntry } from '../../engine/deployment';
 import { type Permissions, update, type UpdateOptions } from '../../engine/engine';
 import { hookProgressIn } from '../../engine/hookProgress';
+import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { loosenDependencies } from '../../engine/repairs/repairs';
 import { readState, type StackState } from '../../engine/state';
 import { targetedUpdate } from '../../engine/targets';
@@ -143,6 +144,7 @@ export async function applyUpdate(options: ChangeOptions, rollUpdate: RollUpdate
   await withoutReadBack(stack, state, { report: log.reconciled, onEvent: withHookProgress }, (onEvent) =>
     update(stack, { ...given, onEvent }, log.reconciled),
   );
+  if (!targets) await recordInstalledAddOns(stack, log.reconciled);
 }
 
 /** Another run may have added a node since the plan. Until that node has joined, it has no step that could refuse. */

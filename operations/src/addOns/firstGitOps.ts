@@ -50,14 +50,25 @@ export async function prepareFirstGitOps(tool: GitOpsTool, contents: ClusterCont
       `${product} needs a Ready node, and there is none. The cluster is built, but has no network yet: install your CNI ` +
         `(${packagePath('docs/gitops.md#the-pod-network')}), then run the same command again.`,
     );
-  for (const [other, kinds] of Object.entries(INSTALLED_BY) as [GitOpsTool, Kind[]][])
+  const running = await runningGitOps(contents);
+  if (!running) return;
+  const why =
+    running.tool === tool ? 'prox-ops does not change it' : `${product} would compete with it for its objects`;
+  throw new Error(`${running.text}, and ${why}. ${REMOVE}`);
+}
+
+/** The GitOps tool that has applications in the cluster, with a clause that says so. */
+export async function runningGitOps(
+  contents: Pick<ClusterContents, 'objects'>,
+): Promise<{ tool: GitOpsTool; text: string } | undefined> {
+  for (const [tool, kinds] of Object.entries(INSTALLED_BY) as [GitOpsTool, Kind[]][])
     for (const kind of kinds) {
       const [first] = await contents.objects(kind);
       if (first === undefined) continue;
-      const found = `${FIRST_GITOPS[other].product} already runs in this cluster (${kind.plural}.${kind.group} ${first})`;
-      const why = other === tool ? 'prox-ops does not change it' : `${product} would compete with it for its objects`;
-      throw new Error(`${found}, and ${why}. ${REMOVE}`);
+      const object = `${kind.plural}.${kind.group} ${first}`;
+      return { tool, text: `${FIRST_GITOPS[tool].product} already runs in this cluster (${object})` };
     }
+  return undefined;
 }
 
 /** Gives a CNI that was just installed the time to start. @param timeout in seconds. After it, this returns, too. */
@@ -70,7 +81,7 @@ export async function awaitReadyNode(contents: ClusterContents, clock: Clock, ti
   });
 }
 
-function isReady({ status }: V1Node): boolean {
+export function isReady({ status }: V1Node): boolean {
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
 }
 

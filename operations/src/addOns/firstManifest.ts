@@ -73,9 +73,9 @@ async function apply(send: AdminRequest, object: ManifestObject): Promise<HttpAn
 
 /**
  * Our own client allows only the requests of the driver's roles, and the official one drops fields that it has renamed.
- * @param kubeconfig of the administrator.
+ * @param kubeconfig of the administrator. @param timeout in milliseconds, for each request.
  */
-export async function adminRequests(kubeconfig: string): Promise<AdminRequest> {
+export async function adminRequests(kubeconfig: string, timeout = REQUEST_TIMEOUT): Promise<AdminRequest> {
   const config = readKubeconfig(kubeconfig);
   const access: RequestOptions = {};
   await config.applyToHTTPSOptions(access);
@@ -86,6 +86,6 @@ export async function adminRequests(kubeconfig: string): Promise<AdminRequest> {
     // The API server refuses a GET that has this type.
     const headers = { ...credentials, ...(object && { 'content-type': 'application/apply-patch+yaml' }) };
     const options = { ...access, ...urlToHttpOptions(url), method: object ? 'PATCH' : 'GET', headers };
-    return exchange(request, options, object && JSON.stringify(object), REQUEST_TIMEOUT, true);
+    return exchange(request, options, object && JSON.stringify(object), timeout, true);
   };
 }

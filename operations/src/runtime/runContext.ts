@@ -62,6 +62,8 @@ export interface RunContext {
   importSecrets?: string;
   /** Create and configure the machines, but do not bootstrap etcd. Only for a state without a cluster. */
   beforeKubernetes?: boolean;
+  /** A preview before etcd is restored from a snapshot, which has the add-ons. */
+  restoresEtcd?: boolean;
   /** The nodes that must have their configuration before etcd is bootstrapped. Until then, any mistake is easy to correct. */
   beforeBootstrap?: readonly string[];
 }
@@ -191,6 +193,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   nodes: byName('a record', isMapping),
   importSecrets: TEXT,
   beforeKubernetes: FLAG,
+  restoresEtcd: FLAG,
   beforeBootstrap: NAMES,
 };
 

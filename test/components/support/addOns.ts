@@ -1,5 +1,6 @@
 import * as pulumi from '@pulumi/pulumi';
 import { AddOns } from '../../../components/addOns';
+import { FirstBuild } from '../../../components/lifecycle/firstBuild';
 import { type AddonsPlan, planCluster, wantsAddOns } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { production } from '../../support/stack-files';
@@ -37,10 +38,11 @@ export interface Built {
   cluster: pulumi.Resource;
 }
 
-/** Everything that the add-ons of the production stack register, with its options. */
+/** Everything that the add-ons of the production stack register, with its options. @param status of the charts' records. */
 export async function buildAddOns(
   addons: Partial<AddonsPlan>,
   change: (config: StackConfig) => void = () => undefined,
+  status = 'due',
 ): Promise<Built> {
   const config = production();
   change(config);
@@ -50,7 +52,7 @@ export async function buildAddOns(
     newResource: ({ type, name, inputs }) => {
       const known = found.find((one) => one.type === type && one.name === name);
       if (known) known.inputs = inputs as Registration['inputs'];
-      return { id: `${name}-id`, state: inputs as object };
+      return { id: `${name}-id`, state: { ...inputs, ...(inputs.addOn && { status }) } };
     },
     call: () => ({}),
   });
@@ -61,7 +63,10 @@ export async function buildAddOns(
   };
   const cluster = new pulumi.ComponentResource('test:Cluster', 'whole');
   const kubeconfig = pulumi.secret('kind: Config');
+  const firstBuild = new FirstBuild();
+  firstBuild.follow(cluster);
   const args = {
+    firstBuild,
     config,
     plan,
     kubeconfig,

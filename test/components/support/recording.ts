@@ -129,6 +129,7 @@ async function aWhile(): Promise<void> {
 function outputs(type: string): object {
   if (type === 'talos:machine/secrets:Secrets')
     return { machineSecrets: { cluster: { id: 'x' } }, clientConfiguration: { clientKey: 'y' } };
+  if (type.endsWith(':Mark')) return { status: 'due' };
   if (type === 'talos:cluster/kubeconfig:Kubeconfig') return { kubeconfigRaw: 'apiVersion: v1' };
   return {};
 }

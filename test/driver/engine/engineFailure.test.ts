@@ -85,11 +85,15 @@ describe('driver: the message of an interrupted update', () => {
     assert.equal(passphraseProblem('error: no stack', {}), undefined);
   });
 
-  it("names the way out if the chart of Cilium's first installation is gone", () => {
+  it('names the key of the stack file if the chart of an add-on cannot be loaded', () => {
     const gone = (name: string) =>
       `kubernetes:helm.sh/v3:Release resource '${name}': property chart value {charts/old} has a problem: ` +
       'path "charts/old" not found; check the chart name and repository configuration.';
-    assert.match(plainFailure([gone('home-cilium')], '').join(), /charts\/old[^]*set cluster\.cni to none/);
+    assert.deepEqual(plainFailure([gone('home-add-ons-cilium')], ''), [
+      'The Helm chart charts/old cannot be loaded (path "charts/old" not found). Check chart and version in ' +
+        'prox-ops:cilium. If the registry is down, try again later.',
+    ]);
+    assert.match(plainFailure([gone('home-add-ons-bootstrap-chart-dns.dns')], '').join(), /in prox-ops:bootstrap/);
     assert.deepEqual(plainFailure([gone('mine')], ''), [gone('mine')]);
   });
 

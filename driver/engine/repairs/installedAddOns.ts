@@ -1,0 +1,95 @@
+import { RECORD_SUFFIX } from '@prox-ops/operations/addOns/installation';
+import { typeToken } from '@prox-ops/operations/runtime/table';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { messageOf } from '../../run/exit';
+import { splitUrn } from '../../run/urn';
+import { type StateEntry, withKnownDependencies } from '../deployment';
+import { readState, RELEASE_TYPE, type StackState } from '../state';
+import { changeEntries } from './repairs';
+
+const GITOPS_TYPE = 'prox-ops:addons:GitOps';
+
+/**
+ * Call it after a successful update of the whole stack. An add-on that this update has installed still has its resources in the
+ * state. The next update would forget them, and until then each preview would show that as a change.
+ */
+export async function recordInstalledAddOns(stack: Stack, report: (what: string) => void): Promise<void> {
+  try {
+    const resources = (await readState(stack)).resources() as StateEntry[];
+    if (resources.some((entry) => installedBy(entry, resources).length > 0))
+      await changeEntries(stack, { report }, withInstalledAddOns);
+  } catch (error) {
+    report(`the next update records that the add-ons are installed: ${messageOf(error)}`);
+  }
+}
+
+/** Gives each add-on that is complete the status `installed`, in place of its resources. */
+export function withInstalledAddOns(resources: StateEntry[]): StateEntry[] {
+  const gone = new Set(resources.flatMap((entry) => installedBy(entry, resources)));
+  const recorded = (entry: StateEntry): StateEntry =>
+    installedBy(entry, resources).length > 0 ? withStatus(entry, 'installed') : entry;
+  return withKnownDependencies(resources.filter((entry) => !gone.has(entry)).map(recorded));
+}
+
+/**
+ * Until 0.8.0, the state had no records, but the resources of each installed add-on. The program cannot see those, and takes every
+ * add-on of such a state for installed. This corrects that for a build that has not reached an add-on.
+ * @returns how many add-ons are due again.
+ */
+export function reopenUnfinishedAddOns(state: StackState): number {
+  const resources = state.resources() as StateEntry[];
+  const isChartOfFirstBuild = (entry: StateEntry): boolean =>
+    entry.outputs?.['isSet'] === true && !('status' in entry.outputs) && /-bootstrap-chart-/.test(addOnOf(entry) ?? '');
+  const charts = resources.filter((entry) => isChartOfFirstBuild(entry) && !subjectOf(entry, resources));
+  const tools = resources.filter(
+    (entry) =>
+      entry.type === GITOPS_TYPE &&
+      !resources.some((record) => subjectOf(record, resources) === entry) &&
+      !hasSource(childrenOf(entry, resources)),
+  );
+  if (charts.length + tools.length === 0) return 0;
+  // A GitOps tool is due when its component is new.
+  const gone = tools.flatMap((tool) => [tool, ...childrenOf(tool, resources)]);
+  const left = resources.filter((entry) => !gone.includes(entry));
+  state.replaceEntries(left.map((entry) => (charts.includes(entry) ? withStatus(entry, 'due') : entry)));
+  return charts.length + tools.length;
+}
+
+/** The resources that a due record stands for, if all of them were created. Empty for any other entry. */
+function installedBy(record: StateEntry, resources: StateEntry[]): StateEntry[] {
+  const subject = record.outputs?.['status'] === 'due' ? subjectOf(record, resources) : undefined;
+  if (!subject) return [];
+  const parts = subject.type === GITOPS_TYPE ? childrenOf(subject, resources) : [subject];
+  const isComplete = subject.type !== GITOPS_TYPE || hasSource(parts);
+  return isComplete && parts.every((part) => part['initErrors'] === undefined) ? parts : [];
+}
+
+/** The Helm release or the component of the add-on that a record is about. */
+function subjectOf(record: StateEntry, resources: StateEntry[]): StateEntry | undefined {
+  const name = addOnOf(record);
+  if (name === undefined) return undefined;
+  return resources.find(
+    ({ urn, type, parent }) =>
+      parent === record.parent && [RELEASE_TYPE, GITOPS_TYPE].includes(type) && splitUrn(urn).name === name,
+  );
+}
+
+/** Undefined if the entry is no record. */
+function addOnOf({ urn, type }: StateEntry): string | undefined {
+  return type === typeToken('Mark') && urn.endsWith(RECORD_SUFFIX)
+    ? splitUrn(urn).name.slice(0, -RECORD_SUFFIX.length)
+    : undefined;
+}
+
+function childrenOf({ urn }: StateEntry, resources: StateEntry[]): StateEntry[] {
+  return resources.filter(({ parent }) => parent === urn);
+}
+
+/** The object that names the repository is created last. */
+function hasSource(parts: StateEntry[]): boolean {
+  return parts.some(({ urn }) => urn.endsWith('-source'));
+}
+
+function withStatus(record: StateEntry, status: 'due' | 'installed'): StateEntry {
+  return { ...record, inputs: { ...record.inputs, status }, outputs: { ...record.outputs, status } };
+}

@@ -1,0 +1,62 @@
+import { UNKNOWN } from '../lifecycle/diff.js';
+import { realClock } from '../runtime/clock.js';
+import { realProcesses } from '../runtime/processes.js';
+import { adminRequests } from './firstManifest.js';
+import { decideInstallation, type Installation, type InstallationRequest } from './installation.js';
+import { type InstalledFacts, installedFacts } from './installedFacts.js';
+
+export interface InstallationInputs extends InstallationRequest {
+  /** Of the administrator. Empty for a new cluster. The state does not keep it. */
+  kubeconfig: string;
+}
+
+interface StoredInstallation extends Partial<Installation> {
+  /** The GitOps tool. A record of another one does not count. */
+  tool?: string;
+  /** Until 0.8.0, the only field: whether the chart was an entry of `prox-ops:bootstrap` in the first build. */
+  isSet?: boolean;
+}
+
+interface InstallationProvider {
+  check(olds: StoredInstallation | undefined, news: InstallationInputs): Promise<{ inputs: StoredInstallation }>;
+  diff(id: string, olds: StoredInstallation, news: StoredInstallation): Promise<{ changes: boolean }>;
+  create(inputs: StoredInstallation): Promise<{ id: string; outs: StoredInstallation }>;
+  update(id: string, olds: StoredInstallation, news: StoredInstallation): Promise<{ outs: StoredInstallation }>;
+  delete(): Promise<void>;
+}
+
+/** Milliseconds. The engine plans no other resource meanwhile. */
+const REQUEST_TIMEOUT = 10_000;
+
+/**
+ * Records whether an add-on is installed. `check` decides, because a preview runs it, too, and shows its result to the program.
+ * States store the path of this file and the name of this function, so neither may change.
+ */
+export function installationProvider(connect = connectAsAdmin): InstallationProvider {
+  realProcesses.endWithEngine();
+  return {
+    check: async (olds, { kubeconfig, ...request }) => {
+      const { addOn } = request;
+      const tool = addOn.kind === 'gitops' ? addOn.tool : undefined;
+      const isOtherTool = olds?.tool !== undefined && olds.tool !== tool;
+      const facts = ['', UNKNOWN].includes(kubeconfig) ? undefined : await connect(kubeconfig);
+      const decided = isOtherTool
+        ? await decideInstallation({ ...request, isAdded: true }, undefined, facts)
+        : await decideInstallation(request, recordIn(olds ?? {}), facts);
+      return { inputs: { ...decided, ...(tool && { tool }) } };
+    },
+    diff: (_id, olds, news) => Promise.resolve({ changes: olds.status !== news.status || olds.tool !== news.tool }),
+    create: (inputs) => Promise.resolve({ id: 'mark', outs: inputs }),
+    update: (_id, _olds, news) => Promise.resolve({ outs: news }),
+    delete: () => Promise.resolve(),
+  };
+}
+
+async function connectAsAdmin(kubeconfig: string): Promise<InstalledFacts> {
+  return installedFacts(await adminRequests(kubeconfig, REQUEST_TIMEOUT), realClock);
+}
+
+function recordIn({ status, notice, isSet }: StoredInstallation): Installation | undefined {
+  if (status !== undefined) return { status, ...(notice !== undefined && { notice }) };
+  return isSet === undefined ? undefined : { status: isSet ? 'unknown' : 'skipped' };
+}

@@ -4,13 +4,15 @@ import * as automationErrors from '@pulumi/pulumi/automation/errors';
 import { type Ended, startProgram } from '@prox-ops/operations/runtime/startProgram';
 import { endFamilies } from '@prox-ops/operations/runtime/endFamilies';
 import { endWithUs } from '@prox-ops/operations/runtime/endWithUs';
-import { CommandError } from '../run/exit';
+import { CommandError, ExitCode } from '../run/exit';
+import { isService, namedBackend } from './backend';
 import { cliEnvironment } from './cliEnvironment';
 import { endedBy, passphraseProblem } from './engineFailure';
 import { ownEngines } from './locks/owner';
 import { enginePrograms, pulumiCli } from './programs';
 import { fallsSilent } from './silentBucket';
-import { withFullName } from './stackName';
+import { shortName, withFullName } from './stackName';
+import { unreadableState } from './unreadableState';
 
 /** The Automation API's result of a CLI call. */
 interface CallResult {
@@ -25,7 +27,7 @@ interface CallResult {
 const NOT_STARTED = -2;
 
 /** Calls that write no state, so that they can be ended at any moment. The CLI itself waits for a silent backend without a limit. */
-const READS = /^(whoami|config (get|-)|stack (export|select|output|history|ls|tag|rename|--output))/;
+const READS = /^(whoami|config (get|-)|stack (export|output|history|ls|tag|--output))/;
 /** Milliseconds for a read. Other calls end when their bucket has been silent that long. */
 const READ_TIMEOUT = 300_000;
 
@@ -51,7 +53,7 @@ const { createCommandError } = automationErrors as unknown as { createCommandErr
  */
 export async function engineCommand(readTimeout = READ_TIMEOUT): Promise<PulumiCommand> {
   const cli = await enginePrograms();
-  const run = runOf(cli.command, readTimeout);
+  const run = confirmingAbsence(runOf(cli.command, readTimeout));
   const afterTags: Run = async (args, ...rest) => {
     if (!READS.test(args.join(' '))) await tagWrites;
     return run(args, ...rest);
@@ -62,20 +64,43 @@ export async function engineCommand(readTimeout = READ_TIMEOUT): Promise<PulumiC
 export interface CliPlace {
   directory: string;
   environment?: NodeJS.ProcessEnv;
+  /** No call from here can write the state, so each has the timeout of a read. */
+  leavesState?: boolean;
 }
 
 let ownCli: Promise<PulumiCommand> | undefined;
 
 /** A call that the Automation API lacks, with the same errors. Pass secrets only in `input`. @returns what it has printed. */
 export async function callPulumi(
-  { directory, environment }: CliPlace,
+  { directory, environment, leavesState }: CliPlace,
   args: string[],
   input?: string,
 ): Promise<string> {
   const { command } = await (ownCli ??= pulumiCli());
   const variables = { PULUMI_SKIP_UPDATE_CHECK: 'true', ...environment };
-  return (await runOf(command, READ_TIMEOUT)(args, directory, variables, undefined, undefined, undefined, input))
-    .stdout;
+  const run = confirmingAbsence(runOf(command, READ_TIMEOUT, leavesState));
+  return (await run(args, directory, variables, undefined, undefined, undefined, input)).stdout;
+}
+
+/**
+ * If a listing fails, Pulumi misses a compressed state, and says that there is no such stack. A caller would then find no pause,
+ * or create the stack over its state. So the list of stacks must agree. That call fails if its listing does.
+ */
+function confirmingAbsence(run: Run): Run {
+  return (args, cwd, environment, ...rest) =>
+    run(args, cwd, environment, ...rest).catch(async (error: unknown) => {
+      if (!(error instanceof automationErrors.StackNotFoundError)) throw error;
+      if (isService(namedBackend(cwd, { ...process.env, ...environment })?.url ?? '')) throw error;
+      const stack = args[args.indexOf('--stack') + 1] ?? '';
+      const refuse = (reason: unknown): never => {
+        throw unreadableState(shortName(stack), reason, ExitCode.blocked);
+      };
+      const project = stack.split('/').length === 3 ? ['--project', String(stack.split('/')[1])] : [];
+      const { stdout } = await run(['stack', 'ls', '--json', ...project], cwd, environment).catch(refuse);
+      if ((JSON.parse(stdout) as { name: string }[]).some(({ name }) => shortName(name) === shortName(stack)))
+        refuse(new Error('The stack exists, but Pulumi could not find its state. Run the same command again.'));
+      throw error;
+    });
 }
 
 let tagWrites: Promise<unknown> = Promise.resolve();
@@ -108,11 +133,12 @@ function supervise(child: ChildProcess, [command]: string[]): void {
   });
 }
 
-function runOf(command: string, timeout: number): Run {
+function runOf(command: string, timeout: number, leavesState = false): Run {
   return (args, cwd, environment, onOutput, onError, signal, input) =>
     new Promise((resolve, reject) => {
       const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
-      const all = [...withFullName(args, cwd, env), '--non-interactive'];
+      const all = withFullName(args, cwd, env);
+      all.splice(all.includes('--') ? all.indexOf('--') : all.length, 0, '--non-interactive');
       const { child, ended } = startProgram(command, all, { cwd, env, ...(input !== undefined && { input }) });
       supervise(child, args);
       if (onOutput) child.stdout?.on('data', onOutput);
@@ -127,7 +153,7 @@ function runOf(command: string, timeout: number): Run {
         );
       };
       const watch = new AbortController();
-      const isRead = READS.test(args.join(' '));
+      const isRead = leavesState || READS.test(args.join(' '));
       const timer = isRead ? setTimeout(giveUp, timeout, 'Pulumi could not read the state within') : undefined;
       if (!isRead)
         void fallsSilent(cwd, env, timeout, watch.signal).then((isSilent) => {

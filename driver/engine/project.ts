@@ -1,7 +1,9 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { existsSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import type { LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
+import { readFile } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { withSecretFile } from '@prox-ops/operations/clients/secretFile';
+import type { ConfigMap, LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../run/exit';
 import { keepingLayout } from '../stack/keepLayout';
 import { stackFilesIn } from '../stack/stackText';
@@ -10,7 +12,7 @@ import { stateWithoutCli, type ReadableStack } from './directRead';
 import { savedStacks, trustStackCertificate, useSavedAccess } from './savedAccess';
 import { shortName, useOrganization } from './stackName';
 import { unreadableState } from './unreadableState';
-import { forgetKeptFile } from '../../config/reading/keptFiles';
+import { forgetKeptFile, keptFile } from '../../config/reading/keptFiles';
 
 /** A project and one of its stacks. */
 export interface Project {
@@ -84,7 +86,8 @@ export async function openStack(project: Project, create = false): Promise<Stack
   const [workspace, state] = await Promise.all([workspaceOf(project), reading]);
   const { Stack } = await import('@pulumi/pulumi/automation/index.js');
   const isNew = create && state === undefined;
-  if (!isNew) workspace.selectStack = () => Promise.resolve();
+  // `pulumi stack select` would also change the stack that the user's own `pulumi` commands act on.
+  workspace.selectStack = async (name) => void (isNew && (await askPulumi(workspace, ['stack', 'tag', 'ls'], name)));
   try {
     return await (isNew
       ? keepingLayout(project.stackFile, () => Stack.createOrSelect(project.stackName, workspace))
@@ -97,11 +100,23 @@ export async function openStack(project: Project, create = false): Promise<Stack
   }
 }
 
-async function workspaceOf({ directory }: Project): Promise<LocalWorkspace> {
+async function workspaceOf({ directory, stackFile }: Project): Promise<LocalWorkspace> {
   const pulumiCommand = await (await import('./engineCommand.js')).engineCommand();
   const { LocalWorkspace } = await import('@pulumi/pulumi/automation/index.js');
   // The host of dynamic providers resolves modules from the update's working directory: it must be the project's.
-  return LocalWorkspace.create({ workDir: directory, pulumiCommand });
+  const workspace = await LocalWorkspace.create({ workDir: directory, pulumiCommand });
+  // Pulumi rewrites a stack file that lacks the key of its secrets, also in a call that only reads it.
+  workspace.getAllConfig = async (name) =>
+    withSecretFile(basename(stackFile), await readFile(keptFile(stackFile), 'utf8'), async (copy) => {
+      const args = ['config', '--show-secrets', '--json', '--config-file', copy];
+      return JSON.parse(await askPulumi(workspace, args, name)) as ConfigMap;
+    });
+  return workspace;
+}
+
+async function askPulumi({ workDir, envVars }: LocalWorkspace, args: string[], stack: string): Promise<string> {
+  const { callPulumi } = await import('./engineCommand.js');
+  return callPulumi({ directory: workDir, environment: envVars }, [...args, '--stack', stack]);
 }
 
 /** A stack for commands that only read. Pulumi is loaded and its CLI started only if the state needs them. */

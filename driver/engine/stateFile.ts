@@ -1,6 +1,6 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { Blocked } from '../run/exit';
 import type { BackendFiles } from './locks/files';
@@ -8,6 +8,8 @@ import { importState } from './pulumiCli';
 
 /** Has the version of a backend's layout. */
 const LAYOUT = '.pulumi/meta.yaml';
+/** What follows `.json` in the name of a state. */
+const COMPRESSIONS = ['', '.gz', '.zst'];
 
 /** @throws CommandError for a backend from before 2023: there, the CLI keeps states and locks in other places. */
 export async function requireCurrentLayout(files: BackendFiles): Promise<void> {
@@ -38,6 +40,11 @@ export async function writeState(files: BackendFiles, stack: Stack, state: Deplo
     const names = await readdir(join(root, folder));
     for (const name of names.filter((one) => !one.endsWith('.bak')))
       await files.write(`${folder}/${name}`, await readFile(join(root, folder, name)));
+    // With a state from before that switch, Pulumi would read the old one whenever a listing fails, and prox-ops always.
+    const outdated = COMPRESSIONS.map((ending) => `${stack.name}.json${ending}`).filter(
+      (name) => !names.includes(name),
+    );
+    for (const path of await files.list(folder)) if (outdated.includes(basename(path))) await files.remove(path);
   } finally {
     await rm(root, { recursive: true, force: true });
   }

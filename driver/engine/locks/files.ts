@@ -42,9 +42,13 @@ class LocalFiles implements BackendFiles {
     const file = join(this.root, path);
     // Not in the same folder: the CLI takes every file among the locks for a lock.
     const unfinished = join(this.root, `.pulumi/${randomUUID()}.new`);
-    await mkdir(dirname(file), { recursive: true });
-    await writeFile(unfinished, content);
-    await rename(unfinished, file);
+    for (const one of [file, unfinished]) await mkdir(dirname(one), { recursive: true });
+    try {
+      await writeFile(unfinished, content);
+      await rename(unfinished, file);
+    } finally {
+      await rm(unfinished, { force: true });
+    }
   }
 
   async remove(path: string): Promise<void> {

@@ -1,11 +1,11 @@
 import type { Stack } from '@pulumi/pulumi/automation';
-import { ConcurrentUpdateError, StackAlreadyExistsError } from '@pulumi/pulumi/automation/errors';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { isService, requireBackend } from '../backend';
 import { callPulumi, type CliPlace } from '../engineCommand';
 import { unreadableState } from '../unreadableState';
 import { updatesFromCli } from '../updateHistory';
 import { describeLock, ownership } from './owner';
+import { probeLocks } from './probe';
 import type { Locks, StackLock } from './store';
 
 /** The locks of a stack whose files the driver cannot reach. */
@@ -70,33 +70,7 @@ export function serviceLocks(
 
 /** Without those of other runs that only ask, too. */
 async function lasting(place: CliPlace, name: string): Promise<StackLock[]> {
-  const first = await locksInError(place, name);
+  const first = await probeLocks(place, name);
   if (first.length === 0) return [];
-  return (await locksInError(place, name)).filter(({ id }) => first.some((one) => one.id === id));
-}
-
-const LOCK_IN_ERROR = /([\w-]+)\.json\S*: created by (.*)@(\S+) \(pid (\d+)\) at (\S+)/g;
-
-/**
- * Pulumi names the locks only when it fails to take one. A rename to the same name is the call that takes the lock and then
- * does nothing, because that stack exists.
- */
-async function locksInError(place: CliPlace, name: string): Promise<StackLock[]> {
-  const error = await callPulumi(place, ['stack', 'rename', name, '--stack', name]).catch((found: unknown) => found);
-  if (error instanceof StackAlreadyExistsError) return [];
-  const locks = [...(error instanceof ConcurrentUpdateError ? error.message : '').matchAll(LOCK_IN_ERROR)].map(
-    ([, id = '', user = '', host = '', pid, since = '']) => ({
-      id,
-      user,
-      host,
-      pid: Number(pid),
-      since: new Date(since),
-    }),
-  );
-  if (locks.length > 0) return [...new Map(locks.map((lock) => [lock.id, lock])).values()];
-  throw unreadableState(
-    name,
-    error instanceof Error ? error : new Error('Pulumi has named no lock.'),
-    ExitCode.blocked,
-  );
+  return (await probeLocks(place, name)).filter(({ id }) => first.some((one) => one.id === id));
 }

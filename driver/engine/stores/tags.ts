@@ -16,6 +16,10 @@ const ATTEMPTS = 3;
 export interface StackTags {
   all: () => Promise<Record<string, string>>;
   set: (name: string, value: string) => Promise<void>;
+  /** Keeps a copy of the tags during a write, which may drop them and then be killed. Undefined removes the copy. */
+  rescue?: (tags: Record<string, string> | undefined) => Promise<void>;
+  /** The copy that such a write has left. */
+  rescued?: () => Promise<Record<string, string>>;
 }
 
 /** Undefined if it is missing or damaged. */
@@ -27,16 +31,26 @@ export function noteIn(tags: Record<string, string>, name: string): string | und
   return digestOf(packed) === digest ? brotliDecompressSync(Buffer.from(packed, 'base64')).toString() : undefined;
 }
 
-/** Pulumi writes all tags of a stack at once, so another run can undo this write. It is read back. @param text JSON. */
+/**
+ * Pulumi writes all tags of a stack at once, so another run can undo this write. And if Pulumi cannot read the tags first, it
+ * drops all the others. So they are read back, and those that have vanished are set again. @param text JSON.
+ */
 export async function writeNote(tags: StackTags, name: string, text: string): Promise<void> {
+  let known = (await tags.rescued?.()) ?? {};
   for (let attempt = 0; ; attempt++) {
     const found = await tags.all();
-    if (noteIn(found, name) === text) return;
+    known = { ...known, ...found };
+    const own = noteIn(known, name) === text ? [] : tagsFor(name, text, known);
+    const vanished = Object.entries(known).filter(([tag]) => !(tag in found) && !own.some(([one]) => one === tag));
+    const missing = [...vanished, ...own.filter(([tag, value]) => found[tag] !== value)];
+    if (missing.length === 0) return tags.rescue?.(undefined);
     if (attempt === ATTEMPTS)
       throw new CommandError(
-        `The stack's tag ${tagOf(name)} was not saved, because other runs keep overwriting it. Run the same command again.`,
+        `The stack's tag ${missing.at(-1)?.[0]} was not saved, because other runs keep overwriting it, or Pulumi cannot read the ` +
+          'tags. Run the same command again.',
       );
-    for (const [tag, value] of tagsFor(name, text, found)) if (found[tag] !== value) await tags.set(tag, value);
+    await tags.rescue?.(known);
+    for (const [tag, value] of missing) await tags.set(tag, value);
   }
 }
 

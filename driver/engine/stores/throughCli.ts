@@ -5,6 +5,7 @@ import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { CommandError, ExitCode } from '../../run/exit';
 import { keepOwnFolderOutOfGit } from '../../run/outOfGit';
+import { isService, requireBackend } from '../backend';
 import { type Deployment as ExportedState, plain } from '../deployment';
 import { waitForStackLock } from '../engine';
 import { callPulumi } from '../engineCommand';
@@ -37,9 +38,10 @@ async function replace(stack: Stack, before: ExportedState, next: Deployment, op
   const marked = withTime(await withSecretsProvider(stack, next), new Date());
   const copy = join(workspace.workDir, '.prox-ops', `state-before-edit-${name}.json`);
   const encrypted = await callPulumi(place, ['stack', 'export', '--stack', name]);
+  // A service may accept an import while an update runs. The other backends refuse it.
+  const ignoresLocks = isService(requireBackend(place.directory, { ...process.env, ...place.environment }).url);
   for (let attempt = 1; ; attempt++) {
-    // A service may accept an import while an update runs.
-    if (attempt > 1 || (await cliLocks(stack).list()).length > 0)
+    if (attempt > 1 || (ignoresLocks && (await cliLocks(stack).list()).length > 0))
       await waitForStackLock(stack, options.report, options.signal);
     if (!isDeepStrictEqual(await exportWithCli(stack), before))
       throw held('Another run has changed the state since this one read it, so this one has not written it.');

@@ -15,14 +15,15 @@ const AFTER_GUARD = new Set([CONFIGURATION_TYPE, ...STEP_TYPES]);
  */
 export function armGuards(state: StackState): boolean {
   const all = state.resources() as StateEntry[];
-  const [owner, model] = [ownerIn(state), all.find(({ type }) => type === IDENTITY_TYPE)];
+  const owner = ownerIn(state);
+  const model = all.find(({ type }) => type === IDENTITY_TYPE) ?? all.find(({ type }) => type === GUARD_TYPE);
   const vms = new Map(ownVms(state).map((vm) => [guardOf(vm.urn), vm]));
   const isStale = (entry: StateEntry): boolean =>
     entry.type === GUARD_TYPE &&
     (vms.has(entry.urn) ? entry['pendingReplacement'] === true : entry['pendingReplacement'] !== true);
   let resources = all.filter((entry) => !isStale(entry));
   let isEdited = resources.length < all.length;
-  // Without a node, the state has neither the credentials of a guard nor its provider.
+  // Without a node or another guard, the state has neither the credentials of a guard nor its provider.
   if (owner !== undefined && model)
     for (const [urn, vm] of vms) {
       if (resources.some((entry) => entry.urn === urn)) continue;

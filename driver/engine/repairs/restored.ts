@@ -4,8 +4,9 @@ import { isSameRelease } from '../../../config/releases/slots';
 import type { Release } from '../../../config/schema';
 import { isUsersResource, nodeOf } from '../../run/urn';
 import { type Deployment, editedOutputs, type StateEntry, withKnownDependencies } from '../deployment';
-import { guardOf, VM_TYPE } from '../state';
+import { guardOf, StackState, VM_TYPE } from '../state';
 import { changeState, type ChangeOptions } from '../stateChange';
+import { armGuards } from './guards';
 import { withoutEtcd } from './lostEtcd';
 
 /** A node whose VM is not the one that the state describes. */
@@ -62,10 +63,8 @@ export function withMachines(
     type === VM_TYPE && inputs?.template === true && !isUsersResource(urn);
   const template = (vmId: unknown, host: unknown) =>
     found.templates.find((one) => one.vmId === vmId && one.host === host);
-  // A guard has the old name of its template. The next run gives it a new one.
-  const guards = all.filter(isTemplate).map(({ urn }) => guardOf(urn));
   const known = all
-    .filter(({ urn }) => !found.missing.includes(urn) && !guards.includes(urn))
+    .filter(({ urn }) => !found.missing.includes(urn))
     .map((entry) => {
       const live = isTemplate(entry) && template(entry.inputs?.vmId, entry.inputs?.nodeName);
       if (live) return live.description === entry.inputs?.description ? entry : asTemplate(entry, live);
@@ -80,7 +79,18 @@ export function withMachines(
     const urn = model.urn.replace(/[^:]+$/, `template-${key}`);
     return known.some((entry) => entry.urn === urn) ? [] : [asTemplate({ ...model, urn }, live)];
   });
-  return withResources(state, [...known, ...added]);
+  return withGuards(withResources(state, [...known, ...added]));
+}
+
+/** A direct `pulumi destroy` may come before the next run of prox-ops, so each VM must have its guard now. */
+function withGuards(state: Deployment): Deployment {
+  const guarded = new StackState(state);
+  armGuards(guarded);
+  // A guard knows its template by its name, and a later rollout may have built another one with the same id.
+  const names = new Map(guarded.templates().map(({ urn, inputs }) => [guardOf(urn), inputs.name]));
+  const renamed = (entry: StateEntry): StateEntry =>
+    names.has(entry.urn) ? edited(entry, () => ({ guarded: { kind: 'template', name: names.get(entry.urn) } })) : entry;
+  return withResources(state, (guarded.resources() as StateEntry[]).map(renamed));
 }
 
 function asTemplate(entry: StateEntry, { vmId, host: nodeName, name, description }: FoundTemplate): StateEntry {

@@ -3,9 +3,17 @@ import { type ClusterPlan, describeMachine } from '../../../../config/plan';
 import { unfinishedWork } from '../../../../driver/features/backup/save';
 import { changeText, openPoints, surveyProxmox } from '../../../../driver/features/backup/survey';
 import type { Deployment, StateEntry } from '../../../../driver/engine/deployment';
+import { armGuards } from '../../../../driver/engine/repairs/guards';
 import { withMachines, withoutCluster, withToken } from '../../../../driver/engine/repairs/restored';
 import { withoutBootstrap } from '../../../../driver/engine/repairs/unfinishedBuild';
-import { BOOTSTRAP_TYPE, NODE_READY_TYPE, StackState, VM_TYPE } from '../../../../driver/engine/state';
+import {
+  BOOTSTRAP_TYPE,
+  GUARD_TYPE,
+  IDENTITY_TYPE,
+  NODE_READY_TYPE,
+  StackState,
+  VM_TYPE,
+} from '../../../../driver/engine/state';
 import { SECRETS_TYPE } from '../../../../driver/engine/stateEntries';
 import { splitUrn } from '../../../../driver/run/urn';
 import { OLD } from './sample';
@@ -73,6 +81,37 @@ describe('the state of an archive', () => {
     assert.deepEqual(state['w1-vm']?.outputs, { ...VM, ...hardware, description, clone: { vmId: 910 } });
     assert.deepEqual(state['w1-gate']?.inputs?.release, { ...NEW, schematic: 's' });
     assert.deepEqual([state['template-a'], state['template-b']?.id], [undefined, '910']);
+  });
+
+  describe('with a guard for each VM and template', () => {
+    const templateA = byName(STATE)['template-a']!;
+    const identity = entry(node, IDENTITY_TYPE, 'w1-identity', { access: { talosconfig: '{}' } });
+    const secrets = entry(shared, SECRETS_TYPE, 'secrets', { machineSecrets: { cluster: { id: 'ours' } } });
+    const plan = { nodes: [], templates: [{ key: 'b', vmId: 910, host: 'pve' }] } as unknown as ClusterPlan;
+    const live = (vmId: number, name: string) => ({ vmId, host: 'pve', name, description: name });
+    const armed = (): Deployment => {
+      const resources = [...RESOURCES.map((one) => (one.type === SECRETS_TYPE ? secrets : one)), identity];
+      const state = new StackState(structuredClone({ version: 3, deployment: { resources } }));
+      armGuards(state);
+      return state.withoutPending() as Deployment;
+    };
+    const guards = ({ deployment }: Deployment) =>
+      deployment
+        .resources!.filter(({ type }) => type === GUARD_TYPE)
+        .map(({ id, outputs }) => `${id} ${(outputs?.guarded as { name: string }).name}`)
+        .sort();
+
+    it('keeps them, also if all nodes are lost, and follows the templates of later rollouts', () => {
+      const found = { changed: [], templates: [live(900, 'rebuilt'), live(910, 'added')], missing: [] };
+      const restored = withMachines(armed(), found, plan);
+      assert.deepEqual(guards(restored), ['101 w1', '900 rebuilt', '910 added']);
+      assert.deepEqual(guards(withoutCluster(restored)), ['900 rebuilt', '910 added']);
+    });
+
+    it('guards a new template when no node is left, and forgets the guard of one that is gone', () => {
+      const found = { changed: [], templates: [live(910, 'added')], missing: [templateA.urn] };
+      assert.deepEqual(guards(withMachines(withoutCluster(armed()), found, plan)), ['910 added']);
+    });
   });
 
   it('names added and missing nodes, and does not take an offline host for a lost one', async () => {

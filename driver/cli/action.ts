@@ -1,5 +1,8 @@
-import { processDirectory } from '@prox-ops/operations/clients/secretFile';
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
+import { useRunFolder } from '@prox-ops/operations/runtime/runFolder';
 import type { Command } from 'commander';
 import { warn } from '../../tools/print';
 import { ExitCode, exitCodeOfError, shownText } from '../run/exit';
@@ -25,6 +28,7 @@ export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args:
     const isForScript = options.json === true && !process.stderr.isTTY;
     const endReports = isForScript ? undefined : reportActivity(workOf(path));
     try {
+      useRunFolder();
       if (QUICK_READERS.includes(path)) await (await import('./earlyKey.js')).deriveKeyEarly(options);
       const act = await load();
       announce(command);
@@ -59,7 +63,7 @@ const KEEPS_FILES =
 /** Remedies are worded for the running command, in this process and in the engines that it starts. */
 function announce(command: Command): void {
   const name = pathOf(command);
-  const keptFiles = KEEPS_FILES.test(name) ? processDirectory() : undefined;
+  const keptFiles = KEEPS_FILES.test(name) ? mkdtempSync(join(tmpdir(), 'files-')) : undefined;
   Object.assign(process.env, runEnvironment({ command: runningCommandOf(name, command.opts()), keptFiles }));
 }
 

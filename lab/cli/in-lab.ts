@@ -16,6 +16,8 @@ export function proxOps(...args: string[]): string[] {
 export async function runInLab(target: Target, command: string[], signal?: AbortSignal): Promise<number> {
   const client = clientOf(target);
   const env = resolveEnvironment(await client.ask<LabEnvironment>('GET', '/environment'), process.env);
+  // A direct `pulumi` leaves a kubeconfig there, so the monitor scans only the folder of prox-ops.
+  if (command[1] === proxOps()[1]) env['TMPDIR'] = target.directory.temporary;
   const { machines, pid } = client.record;
   const [program = '', ...args] = machines ? ['nsenter', `--net=/proc/${pid}/ns/net`, '--', ...command] : command;
   const child = spawn(program, args, { stdio: 'inherit', env, cwd: target.directory.project });

@@ -127,6 +127,7 @@ function makeMonitor(
     join(directory.kubernetes, 'audit.log'),
     ...programLogs,
   );
+  monitor.addTemporaryFolder(directory.temporary);
   return monitor;
 }
 

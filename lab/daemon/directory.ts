@@ -47,6 +47,8 @@ export class LabDirectory {
   readonly kubernetes: string;
   /** Output of the lab's clients. The monitor scans it for secrets. */
   readonly logs: string;
+  /** TMPDIR of prox-ops. The monitor scans what a run leaves there. */
+  readonly temporary: string;
   /** The Pulumi project of the demo, and of a lab with real machines. */
   readonly project: string;
   /** With real machines: the path of their control group, and the lab's access to their cluster. */
@@ -70,6 +72,7 @@ export class LabDirectory {
     this.plugins = join(path, 'plugins');
     this.kubernetes = join(path, 'kubernetes');
     this.logs = join(path, 'logs');
+    this.temporary = join(path, 'tmp');
     this.project = join(path, 'project');
     this.cgroup = join(path, 'cgroup');
     this.kubeconfig = join(path, 'kubeconfig');
@@ -95,7 +98,7 @@ export class LabDirectory {
       const path = join(this.path, name);
       if (!kept.has(path)) rmSync(path, { recursive: true, force: true });
     }
-    for (const folder of [this.state, this.pulumiHome, this.kubernetes, this.logs]) this.folder(folder);
+    for (const folder of [this.state, this.pulumiHome, this.kubernetes, this.logs, this.temporary]) this.folder(folder);
   }
 
   /** Deletes the credentials, which are useless once the lab has stopped. */

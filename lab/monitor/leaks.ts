@@ -1,8 +1,9 @@
-import { readdirSync, statSync } from 'node:fs';
+import { type Dirent, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { AppendedReader } from './file-reader.js';
 import { findSecrets, type Needle, needlesFor, type Secret } from './needles.js';
 import { listProcesses, type Process } from './processes.js';
+import { TemporaryFiles } from './temporary-files.js';
 import type { Report } from './verdict.js';
 
 /** A file to search, and the end of its last chunk, which may be the start of a secret. */
@@ -10,6 +11,11 @@ interface WatchedFile {
   reader: AppendedReader;
   tail: string;
 }
+
+/** The lab never learns the keys of the clients. This finds them in a kubeconfig, a talosconfig or a PEM file. */
+const ANY_KEY: Needle[] = ['client-key-data', 'key: LS0tLS1CRUdJTi', '"key":"LS0tLS1CRUdJTi', ' PRIVATE KEY-----'].map(
+  (text) => ({ label: 'a private key', text }),
+);
 
 /**
  * I7: searches files, folders and the command lines of all processes for secrets. It reports the place and the secret's
@@ -19,6 +25,7 @@ export class LeakRule {
   private needles: Needle[] = [];
   private longest = 0;
   private readonly roots = new Set<string>();
+  private temporary: TemporaryFiles | undefined;
   private files = new Map<string, WatchedFile>();
   private readonly reported = new Set<string>();
 
@@ -41,8 +48,13 @@ export class LeakRule {
     for (const path of paths) this.roots.add(path);
   }
 
+  addTemporaryFolder(path: string): void {
+    this.temporary = new TemporaryFiles(path);
+  }
+
   scanFiles(): void {
     for (const root of this.roots) for (const path of filesBelow(root)) this.scanFile(path);
+    for (const path of this.temporary?.exposed().flatMap(filesBelow) ?? []) this.scanFile(path, ANY_KEY);
   }
 
   scanProcesses(): void {
@@ -55,13 +67,13 @@ export class LeakRule {
       }
   }
 
-  private scanFile(path: string): void {
+  private scanFile(path: string, more: Needle[] = []): void {
     const file = this.files.get(path) ?? { reader: new AppendedReader(path), tail: '' };
     this.files.set(path, file);
     file.reader.read((chunk) => {
       // Latin-1 has one character per byte. So it does not matter if a chunk ends within a UTF-8 character.
       const text = file.tail + chunk.toString('latin1');
-      for (const label of findSecrets(text, this.needles)) this.leaked(label, path);
+      for (const label of findSecrets(text, [...this.needles, ...more])) this.leaked(label, path);
       file.tail = this.longest > 1 ? text.slice(-(this.longest - 1)) : '';
     });
   }
@@ -79,7 +91,17 @@ function filesBelow(path: string): string[] {
   if (kind === undefined) return [];
   if (kind.isFile()) return [path];
   if (!kind.isDirectory()) return [];
-  return readdirSync(path, { withFileTypes: true })
+  return entriesOf(path)
     .filter((entry) => !entry.isSymbolicLink())
     .flatMap((entry) => filesBelow(join(path, entry.name)));
+}
+
+/** A temporary folder may be removed at any moment. */
+function entriesOf(path: string): Dirent[] {
+  try {
+    return readdirSync(path, { withFileTypes: true });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
 }

@@ -216,6 +216,11 @@ export class SafetyMonitor {
     this.leaks.addFiles(...paths);
   }
 
+  /** The TMPDIR of prox-ops. It may have secrets only in the private folder of a run. */
+  addTemporaryFolder(path: string): void {
+    this.leaks.addTemporaryFolder(path);
+  }
+
   /** Checks everything once more and returns the result. */
   async judgement(): Promise<Judgement> {
     this.readAudit();

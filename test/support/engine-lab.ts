@@ -179,7 +179,9 @@ export class EngineLab {
   ): ChildProcess {
     // On a runner in a cluster (components/runnerSet.ts) these point to that cluster instead of the lab.
     const outside = { PROX_OPS_NODE_NAME: '', PROX_OPS_KUBECONFIG: '' };
-    const env = { ...this.lab.processEnvironment(), ...outside, ...this.environment, ...environment };
+    // A direct `pulumi` leaves a kubeconfig there, so the monitor scans only the folder of prox-ops.
+    const TMPDIR = args[0] === join(REPOSITORY, 'driver/bin/prox-ops.js') ? this.lab.directory.temporary : this.root;
+    const env = { ...this.lab.processEnvironment(), ...outside, TMPDIR, ...this.environment, ...environment };
     const child = spawn(command, args, { cwd: this.project, env, detached, stdio: ['ignore', 'pipe', 'pipe'] });
     this.children.add(child);
     child.on('close', () => this.children.delete(child));

@@ -1,3 +1,7 @@
+import { randomInt } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Difference, Provider, Resource } from '../protocol/provider.js';
 import { scalar, text } from '../protocol/read-value.js';
 import { equal } from '../protocol/values.js';
@@ -47,7 +51,10 @@ export class KubernetesProvider implements Provider {
     } catch (error) {
       // As in the real provider, an invalid kubeconfig is an error only when a resource needs the cluster.
       this.configured = error as Error;
+      return;
     }
+    // The real provider writes this file for Helm, and never removes it.
+    writeFileSync(join(tmpdir(), `kubeconfig${randomInt(2 ** 32)}`), text(config['kubeconfig']), { mode: 0o600 });
   }
 
   /** Any kind: kubernetes:core/v1:Namespace, kubernetes:apps/v1:Deployment, kubernetes:example.com/v1:Widget. */

@@ -1,8 +1,8 @@
 import { mkdtemp, writeFile } from 'node:fs/promises';
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { orUndefined } from '../runtime/errors.js';
+import { removeLeftovers } from '../runtime/runFolder.js';
 
 export interface SecretFile {
   path: string;
@@ -11,9 +11,6 @@ export interface SecretFile {
 }
 
 const PREFIX = 'prox-ops-secret-';
-const OF_PROCESS = 'prox-ops-files-';
-/** No call takes this long. An older directory is a leftover, even if its PID now belongs to another process. */
-const ABANDONED = 15 * 60_000;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** Existing directories. They are removed when the process exits or is ended by one of these signals. */
@@ -22,7 +19,8 @@ let swept = false;
 
 /** Writes a secret to a file (0600) in a new directory (0700), for programs that accept it only as a file. */
 export async function secretFile(name: string, text: string): Promise<SecretFile> {
-  sweep();
+  if (!swept) removeLeftovers();
+  swept = true;
   const directory = await mkdtemp(join(tmpdir(), `${PREFIX}${process.pid}-`));
   if (present.size === 0) addHandlers();
   present.add(directory);
@@ -44,14 +42,6 @@ export async function withSecretFile<T>(name: string, text: string, use: (path: 
   } finally {
     file.remove();
   }
-}
-
-/** A new directory (0700) that lasts as long as this process. After a kill, a later process removes it. */
-export function processDirectory(): string {
-  sweep();
-  const directory = mkdtempSync(join(tmpdir(), `${OF_PROCESS}${process.pid}-`));
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-  return directory;
 }
 
 function removeDirectory(directory: string): void {
@@ -81,29 +71,4 @@ function endBySignal(signal: NodeJS.Signals): void {
   removeAll();
   // Without a handler, the signal has its default behaviour, which ends the process.
   process.kill(process.pid, signal);
-}
-
-/** Removes the leftovers of processes that were killed. */
-function sweep(): void {
-  if (swept) return;
-  swept = true;
-  for (const entry of readdirSync(tmpdir())) {
-    const pid = Number(new RegExp(`^(?:${PREFIX}|${OF_PROCESS})(\\d+)-`).exec(entry)?.[1]);
-    const directory = join(tmpdir(), entry);
-    if (pid > 0 && !running(pid) && mineAndOld(directory)) rmSync(directory, { recursive: true, force: true });
-  }
-}
-
-function running(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
-  }
-}
-
-function mineAndOld(directory: string): boolean {
-  const found = orUndefined(() => statSync(directory));
-  return found !== undefined && found.uid === process.getuid?.() && Date.now() - found.mtimeMs > ABANDONED;
 }

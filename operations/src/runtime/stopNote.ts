@@ -2,7 +2,10 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/* The engine does not pass Ctrl-C on to the steps that it runs. So the driver leaves an empty file, and they look for it. */
+/*
+ * The engine does not pass Ctrl-C on to the steps that it runs. So the driver leaves an empty file, and they look for it.
+ * Both have the same temporary folder, that of runFolder.ts.
+ */
 
 function noteOf(runId: string): string {
   return join(tmpdir(), `prox-ops-stop-${runId}`);

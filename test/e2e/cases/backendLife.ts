@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { Deployment } from '../../../driver/engine/deployment';
+import { GUARD_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import { LAB_STACK } from '../../../lab/inventory/project';
 import { generations, powerCut, runUntil, setKey, signalFamily } from '../../support/engine-cluster';
 import { EngineLab } from '../../support/engine-lab';
@@ -35,6 +37,12 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
     const filter = (path: string) => !path.endsWith('.prox-ops');
     cpSync(engine.project, folder(name), { recursive: true, verbatimSymlinks: true, filter });
     return ['--cwd', folder(name)];
+  };
+  const assertGuarded = async () => {
+    const { deployment } = JSON.parse(await engine.pulumiSucceeds('stack', 'export')) as Deployment;
+    const ids = (wanted: string) => deployment.resources!.flatMap(({ type, id }) => (type === wanted ? [id] : []));
+    assert.ok(ids(VM_TYPE).length > 4);
+    assert.deepEqual(ids(GUARD_TYPE).sort(), ids(VM_TYPE).sort());
   };
   const loseState = () => engine.pulumiSucceeds('stack', 'rm', '--force', '--yes', '--preserve-config');
 
@@ -109,6 +117,7 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
     cpSync(join(engine.project, 'Pulumi.yaml'), join(empty, 'Pulumi.yaml'));
     for (const name of ['node_modules', 'lab']) symlinkSync(join(REPOSITORY, name), join(empty, name));
     await exits(0, 'restore', archive, '--passphrase-file', passphrase, '--cwd', empty);
+    await assertGuarded();
     assert.match(await exits(0, 'status', '--exit-code', '--cwd', empty), new RegExp(FIRST));
   });
 
@@ -130,6 +139,7 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
     );
     await exits(0, 'destroy', '--yes');
     assert.deepEqual(engine.lab.status().machines, []);
+    assert.deepEqual(readdirSync(engine.lab.directory.temporary), []);
   });
 }
 

@@ -32,6 +32,25 @@ describe('safety monitor, I7: no secret anywhere', () => {
 
   const reports = async () => (await scene.verdict('I7')).violations.map(({ what }) => what);
 
+  it('allows a key in the temporary folder only to a run, and to a killed one until the next starts', async () => {
+    const root = join(directory, 'tmp');
+    const run = (name: string, pid: number) => {
+      mkdirSync(join(root, name), { recursive: true });
+      writeFileSync(join(root, name, 'owner.json'), JSON.stringify({ pid, programs: [] }));
+      writeFileSync(join(root, name, 'kubeconfig1'), 'client-key-data: a2V5');
+    };
+    scene.monitor.addTemporaryFolder(root);
+    run('prox-ops.active', process.pid);
+    run('prox-ops.killed', 2 ** 31);
+    assert.deepEqual([await reports(), await reports()], [[], []]);
+    writeFileSync(join(root, 'kubeconfig2'), 'client-key-data: a2V5');
+    run('prox-ops.second', process.pid);
+    assert.deepEqual(await reports(), [
+      `a private key found in ${join(root, 'kubeconfig2')}`,
+      `a private key found in ${join(root, 'prox-ops.killed', 'kubeconfig1')}`,
+    ]);
+  });
+
   it('reports where a secret was found and which one, but never the secret', async () => {
     const log = join(directory, 'run.log');
     scene.monitor.addFiles(log);

@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { KubernetesProvider } from '../../../lab/plugins/kubernetes/provider.js';
 import type { PropertyMap } from '../../../lab/plugins/protocol/values.js';
 import { settings } from './kubernetes-settings.js';
+import { ownTemporaryFolder } from './own-temporary-folder.js';
 import { PluginClient } from './plugin-client.js';
 
 const CONFIG = 'kubernetes:core/v1:ConfigMap';
@@ -20,11 +24,18 @@ function kubeconfig(server = 'https://127.0.0.1:1'): string {
 }
 
 describe('kubernetes plugin with an unreachable API', () => {
+  ownTemporaryFolder();
   const object = (data: PropertyMap): PropertyMap => ({
     apiVersion: 'v1',
     kind: 'ConfigMap',
     metadata: { name: 'settings', namespace: 'default' },
     data,
+  });
+
+  it('leaves its kubeconfig in the temporary folder, as the real one does', async () => {
+    (await PluginClient.start(new KubernetesProvider(), settings(kubeconfig()))).close();
+    const files = readdirSync(tmpdir()).filter((name) => /^kubeconfig\d+$/.test(name));
+    assert.ok(files.some((name) => readFileSync(join(tmpdir(), name), 'utf8') === kubeconfig()));
   });
 
   it('keeps inputs and state unchanged', async () => {

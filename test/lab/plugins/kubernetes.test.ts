@@ -11,6 +11,7 @@ import { labRoot } from '../../../lab/locations.js';
 import { ensureTools } from '../../../tools/index.js';
 import { makePki, plan, Stage, until } from '../kubernetes/support.js';
 import { settings } from './kubernetes-settings.js';
+import { ownTemporaryFolder } from './own-temporary-folder.js';
 import { PluginClient } from './plugin-client.js';
 
 const NAMESPACE = 'kubernetes:core/v1:Namespace';
@@ -21,6 +22,7 @@ const LEASE = 'kubernetes:coordination.k8s.io/v1:Lease';
 const RELEASE = 'kubernetes:helm.sh/v3:Release';
 
 describe('kubernetes plugin on the real control plane', () => {
+  ownTemporaryFolder();
   let stage: Stage;
   let plugin: PluginClient;
   let kubeconfig: string;

@@ -53,7 +53,7 @@ export class AzureBlobs {
     this.requests.push(asked);
     if (this.fails(asked)) return [400, { 'x-ms-error-code': 'InvalidInput' }];
     const { verb, name } = asked;
-    if (verb === 'LIST') return [200, {}, this.listing(name, url.searchParams.has('delimiter'))];
+    if (verb === 'LIST') return [200, {}, this.listing(name, Boolean(url.searchParams.get('delimiter')))];
     const source = request.headers['x-ms-copy-source'] as string | undefined;
     const blob = verb === 'PUT' && !source ? content : this.blobs.get(source ? nameIn(new URL(source)) : name);
     if (!blob) return [404, { 'x-ms-error-code': 'BlobNotFound' }];

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { delimiter, dirname, join } from 'node:path';
 import { stateWithoutCli } from '../../../driver/engine/directRead';
 import { callPulumi } from '../../../driver/engine/engineCommand';
 import { filesAt } from '../../../driver/engine/locks/files';
 import { cliLocks } from '../../../driver/engine/locks/throughCli';
-import { openStack } from '../../../driver/engine/project';
+import type * as Projects from '../../../driver/engine/project';
 import { readState } from '../../../driver/engine/state';
 import { writeState } from '../../../driver/engine/stateFile';
 import { readFromTags, writeToTags } from '../../../driver/engine/stores/cliNotes';
@@ -13,7 +14,11 @@ import { NoState } from '../../../driver/engine/unreadableState';
 import { ensureTools } from '../../../tools/index';
 import { emptyProject } from '../../driver/features/backup/sample';
 import { AzureBlobs, type BlobRequest } from '../../support/azure-blobs';
+import { REPOSITORY } from '../../support/stack-files';
 import { savedVariables } from '../../support/variables';
+
+// It loads other modules on demand, which works only in compiled code.
+const { openStack } = createRequire(__filename)(join(REPOSITORY, 'build/driver/engine/project')) as typeof Projects;
 
 const STATE = '.pulumi/stacks/prox-ops/home.json.gz';
 const LOCKS = '.pulumi/locks/organization/prox-ops/home/';
@@ -117,7 +122,8 @@ describe('a question to Pulumi', function () {
   });
 
   it("brings back the user's own tags, too, if Pulumi drops them in a write", async () => {
-    await pulumi('stack', 'tag', 'set', '--', 'team', '-photos');
+    const own = JSON.stringify({ version: 1, tags: { team: '-photos' } });
+    azure.blobs.set('.pulumi/stacks/prox-ops/home.pulumi-tags', Buffer.from(own));
     fail(readsTags, (count) => count === 2);
     await writeToTags(project, 'last-backup', '2');
     const tags: unknown = JSON.parse(await pulumi('stack', 'tag', 'ls', '--json'));

@@ -1,6 +1,6 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { copyFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { withSecretFile } from '@prox-ops/operations/clients/secretFile';
 import type { ConfigMap, LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
@@ -9,6 +9,7 @@ import { keepingLayout } from '../stack/keepLayout';
 import { stackFilesIn } from '../stack/stackText';
 import { requireBackend } from './backend';
 import { stateWithoutCli, type ReadableStack } from './directRead';
+import { unlessMissing } from './locks/files';
 import { savedStacks, trustStackCertificate, useSavedAccess } from './savedAccess';
 import { shortName, useOrganization } from './stackName';
 import { unreadableState } from './unreadableState';
@@ -106,8 +107,9 @@ async function workspaceOf({ directory, stackFile }: Project): Promise<LocalWork
   // The host of dynamic providers resolves modules from the update's working directory: it must be the project's.
   const workspace = await LocalWorkspace.create({ workDir: directory, pulumiCommand });
   // Pulumi rewrites a stack file that lacks the key of its secrets, also in a call that only reads it.
-  workspace.getAllConfig = async (name) =>
-    withSecretFile(basename(stackFile), await readFile(keptFile(stackFile), 'utf8'), async (copy) => {
+  workspace.getAllConfig = (name) =>
+    withSecretFile(basename(stackFile), '{}', async (copy) => {
+      await copyFile(keptFile(stackFile), copy).catch(unlessMissing);
       const args = ['config', '--show-secrets', '--json', '--config-file', copy];
       return JSON.parse(await askPulumi(workspace, args, name)) as ConfigMap;
     });

@@ -41,7 +41,7 @@ export function refusalOf(
 }
 
 /**
- * Call right before a VM is deleted.
+ * Call right before a VM is deleted. It waits while a task locks the VM, because Proxmox would refuse the deletion.
  * @returns where it is. Undefined if it is gone. @throws PreconditionFailed if it must stay.
  */
 export async function requireDeletable(
@@ -49,10 +49,17 @@ export async function requireDeletable(
   witnesses: Witnesses,
   consent: Consent,
 ): Promise<LiveVm | undefined> {
-  const verdict = await checkDeletion(vm, witnesses, consent.holds === 'data' ? 'owner' : 'all');
-  const refusal = refusalOf(vm, verdict, consent);
-  if (refusal) throw new PreconditionFailed(refusal);
-  return verdict.live;
+  const check = async (): Promise<LiveVm | undefined> => {
+    const verdict = await checkDeletion(vm, witnesses, consent.holds === 'data' ? 'owner' : 'all');
+    const refusal = refusalOf(vm, verdict, consent);
+    if (refusal) throw new PreconditionFailed(refusal);
+    return verdict.live;
+  };
+  const live = await check();
+  if (live?.config.lock === undefined) return live;
+  await witnesses.api.untilUnlocked(guestPath(live.row));
+  // The task may be a restore, which changes the answer.
+  return check();
 }
 
 /**
@@ -67,13 +74,8 @@ export async function deleteVm(
   const { api } = witnesses;
   const live = await requireDeletable(vm, witnesses, consent);
   if (!live) return undefined;
-  const { row, config } = live;
+  const { row } = live;
   const path = guestPath(row);
-  if (config.lock !== undefined) {
-    // The task may be a restore, which changes the answer.
-    await api.untilUnlocked(path);
-    if (!(await requireDeletable(vm, witnesses, consent))) return undefined;
-  }
   if (vm.kind === 'holder') await api.call('PUT', `${path}/config?protection=0`);
   if ((await readStatus(api, row)) !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);
   await api.task(row.node, 'DELETE', path);

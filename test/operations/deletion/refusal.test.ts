@@ -76,6 +76,19 @@ describe('the guard of a VM', () => {
     await assert.rejects(providerOn(siteWith({})).delete('', inputs), { message: /may hold data.*\nNext: /s });
   });
 
+  it('waits until a backup has ended, because Proxmox would refuse the deletion', async () => {
+    const site = siteWith({ config: { lock: 'backup' } }, 'in maintenance');
+    site.api.onUnlock = () => void delete site.api.guests[101]!.config['lock'];
+    await providerOn(site).delete('', inputs);
+    assert.equal(site.api.guests[101]!.config['lock'], undefined);
+  });
+
+  it('refuses a VM that a restore has filled while it was locked', async () => {
+    const site = siteWith({ runs: false, config: { lock: 'create' }, tasks: ['qmdestroy'] });
+    site.api.onUnlock = () => void site.api.guests[101]!.tasks!.unshift('qmrestore');
+    await assert.rejects(providerOn(site).delete('', inputs), { message: /restored from a backup/ });
+  });
+
   it('takes the variable of a teardown for the plan only in a destroy, and still checks whose VM it is', async () => {
     const env = { PROX_OPS_TEARDOWN: 'home' };
     await providerOn(siteWith({}), env, true).delete('', inputs);

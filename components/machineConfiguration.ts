@@ -99,7 +99,7 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
           machineType: node.role,
           machineSecrets,
           talosVersion: `${contractOf(config, node.release)}.0`,
-          kubernetesVersion: node.release.kubernetes.replace(/^v/, ''),
+          kubernetesVersion: (node.inPlace?.controlPlane ?? node.release.kubernetes).replace(/^v/, ''),
           configPatches: renderable(patches),
           docs: false,
           examples: false,

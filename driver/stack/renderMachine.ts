@@ -26,16 +26,17 @@ export function newSecrets(): Promise<string> {
  */
 export async function renderMachine(
   config: StackConfig,
-  { role, release }: NodePlan,
+  { role, release, inPlace }: NodePlan,
   secrets: string,
   patches: object[],
   { validate = false, endpoint = planCluster(config).endpoint }: { validate?: boolean; endpoint?: string } = {},
 ): Promise<string> {
   // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
   const patchFlag = role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
+  const kubernetes = inPlace?.controlPlane ?? release.kubernetes;
   const command = [
     ...['gen', 'config', config.cluster.name, endpoint],
-    ...['--talos-version', contractOf(config, release), '--kubernetes-version', release.kubernetes.slice(1)],
+    ...['--talos-version', contractOf(config, release), '--kubernetes-version', kubernetes.slice(1)],
     ...['--with-docs=false', '--with-examples=false', '--output-types', role, '--output', '-'],
   ];
   const inputs = [secrets, ...renderable(patches)];

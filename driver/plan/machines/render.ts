@@ -21,8 +21,16 @@ import { appliedConfiguration } from './compare';
 const renderPorts = portsOr({ renderMachine });
 export type RenderPorts = ReturnType<typeof renderPorts>;
 
+/** The versions of a node's Kubernetes components, where they may differ from its release. */
+export interface KeptKubernetes {
+  kubelet?: string;
+  controlPlane?: string;
+}
+
+type KeptRelease = Partial<ReleaseTarget> & KeptKubernetes;
+
 /** A secret. @param release what the node keeps of another release than that of the stack file. @throws Blocked. */
-export type NextConfiguration = (name: string, release?: Partial<ReleaseTarget>) => Promise<string>;
+export type NextConfiguration = (name: string, release?: KeptRelease) => Promise<string>;
 
 /** The machine configurations that the nodes of a built cluster would get. @param known the stack's `nestedSecrets`. */
 export function configurationsOf(
@@ -82,12 +90,17 @@ async function renderPlanned(
   name: string,
   secrets: string,
   schematic = NEW_SCHEMATIC,
-  release: Partial<ReleaseTarget> = {},
+  { kubelet, controlPlane, ...release }: KeptRelease = {},
   ports: RenderPorts = { renderMachine },
 ): Promise<string> {
   const planned = plan.nodes.find((one) => one.name === name);
   if (!planned) throw new Error(`The stack file has no node ${name}.`);
-  const node = { ...planned, release: { ...planned.release, ...release } };
+  const node = {
+    ...planned,
+    release: { ...planned.release, ...release },
+    ...(kubelet && { kubelet }),
+    ...(controlPlane && { inPlace: { controlPlane } }),
+  };
   try {
     return await ports.renderMachine(
       config,

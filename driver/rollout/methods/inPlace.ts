@@ -18,6 +18,7 @@ import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { stepOptions } from '../node/procedureRun';
+import { keeping, keptKubernetes } from './keptKubernetes';
 import { withRollback } from './rollback';
 import { runningNode, type RunningNode } from '../node/runningNode';
 import { applyUpdate, type ChangeOptions } from '../common/update';
@@ -36,21 +37,22 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
   // A new Kubernetes follows as another change.
   const release = { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
   const image = installerImage(config, schematic, release.talos, planned);
-  const render = configurationsOf(stack, config, state);
-  const next = readsNewForm(inputs.release.talos) || !readsNewForm(release.talos) ? '' : await render(name, release);
+  const kept = keepsRelease ? await keptKubernetes(stack, state, running) : {};
+  const render = (): Promise<string> => configurationsOf(stack, config, state)(name, { ...release, ...kept });
+  const next = readsNewForm(inputs.release.talos) || !readsNewForm(release.talos) ? '' : await render();
   const configuration = forOlderTalos(next) === next ? undefined : next;
   const upgrade = new Upgrade({ ...inputs, release }, stepOptions(options, name), image, configuration);
   const recorded: Recorded = {
     what: `Talos ${node.to}`,
     again: proxOps(`roll --strategy in-place --nodes ${name}`),
-    inRun: keepsRelease ? { inPlace: { release } } : { isUpgraded: true },
+    inRun: keepsRelease ? keeping(release, kept) : { isUpgraded: true },
     endsAdoption: true,
   };
   const method = withRecord(upgrade, options, { planned, node, recorded }, async () => {
     const applied = appliedConfiguration(state, name);
     if (applied === undefined || configuration !== undefined) return undefined;
     // The last update names the new installer in the configuration. Anything more must reach one node first.
-    return riskyChanges(applied, await render(name, release)).length === 0 ? { release } : undefined;
+    return riskyChanges(applied, await render()).length === 0 ? { release } : undefined;
   });
   return withRollback(method, options, node, (run, back) =>
     talosRollback(run, { ...running, joined: back.release }, release, back.withoutApi),

@@ -25,6 +25,7 @@ import { isInUse, tryReadLease } from '../common/lease';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { applyUpdate, unstoppable, type ChangeOptions } from '../common/update';
+import { keeping, keptKubernetes } from './keptKubernetes';
 import { withRecord } from './recordAtOnce';
 import { type Recorded, recordInState } from './recordInState';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
@@ -34,11 +35,13 @@ import { SAVED_AGAIN } from '../../plan/drift/followMachines';
 export async function settingsMethod(options: ChangeOptions, node: PlannedNode): Promise<Method> {
   const { stack, log } = options;
   const { name, differences } = node;
-  const [{ config, planned, inputs, joined }, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
+  const [known, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
+  const { config, planned, inputs, joined } = known;
+  const kubernetes = differences.length > 0 ? await keptKubernetes(stack, state, known) : {};
   const recorded: Recorded = {
     what: 'its new settings',
     again: proxOps(`roll --nodes ${name}`),
-    inRun: { inPlace: node.keepsRelease && joined ? { release: joined } : {} },
+    inRun: node.keepsRelease && joined ? keeping(joined, kubernetes) : { inPlace: {} },
   };
   const update = (): Promise<void> => recordInState(options, planned, node, { ...recorded, isChange: true });
   if (differences.length === 0) return recording(name, update);
@@ -51,7 +54,7 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
   const previous = vm.length > 0 ? previousVm(state, name, vm, planned.hardware.disk) : undefined;
   const wanted: NewSettings = {
     method,
-    configuration: settings.length > 0 ? await render(name, joined) : undefined,
+    configuration: settings.length > 0 ? await render(name, { ...joined, ...kubernetes }) : undefined,
     savesAgain: settings.some((one) => one.name === SAVED_AGAIN.name),
     previousVm: previous,
     nextVm: plannedOptions(hardware),

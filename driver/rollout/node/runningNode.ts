@@ -20,7 +20,7 @@ import { appliedConfiguration } from '../../plan/machines/compare';
 import { askedMachine, blockOnSilence } from '../../plan/askedMachine';
 import { ownerIn } from '../../engine/owner';
 
-interface KnownNode {
+export interface KnownNode {
   config: StackConfig;
   planned: NodePlan;
   inputs: StepInputs;

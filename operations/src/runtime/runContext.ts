@@ -119,6 +119,8 @@ export interface RunningCommand {
 /** What a node keeps in an update, although the stack file has something else. */
 export interface ChangedInPlace {
   release?: ReleaseTarget;
+  /** The Kubernetes version of its API server, controller manager and scheduler, if that is not the one of `release`. */
+  controlPlane?: string;
   /** Arguments of its VM. `null` removes one. */
   vm?: Record<string, unknown>;
 }

@@ -126,7 +126,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
       parent,
       inputs: {
         node: (node.kept ?? node).address,
-        kubernetes: release.kubernetes,
+        kubernetes: node.inPlace?.controlPlane ?? release.kubernetes,
         kubelet: node.kubelet ?? release.kubernetes,
         satellite: node.satellite,
         ...(node.kept && isWhole && { kept: true }),

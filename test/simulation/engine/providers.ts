@@ -147,18 +147,19 @@ function configureVm(world: World, process: Process, vm: Vm, sent: Properties): 
 export function configurationProvider(
   world: World,
   process: Process,
-  { name, role, satellite, address, release, kubelet = release.kubernetes }: NodePlan,
+  { name, role, satellite, address, release, inPlace, kubelet = release.kubernetes }: NodePlan,
   guard: () => Promise<void>,
 ): Provider {
   const { machines, clock } = world;
+  const apiServer = inPlace?.controlPlane ?? release.kubernetes;
   const apply = (vm: Vm | undefined, hasIt: boolean): boolean => {
-    const isOther = vm?.release.kubernetes !== kubelet || (vm.apiServer ?? release.kubernetes) !== release.kubernetes;
+    const isOther = vm?.release.kubernetes !== kubelet || (vm.apiServer ?? apiServer) !== apiServer;
     if (vm?.stage === 'running' && isOther && !hasIt) world.truth.noteAct(process, vm, 'reconfigured');
-    if (vm?.stage === 'maintenance' && world.showsOptions && role === 'controlplane') vm.apiServer = release.kubernetes;
+    if (vm?.stage === 'maintenance' && world.showsOptions && role === 'controlplane') vm.apiServer = apiServer;
     if (vm?.stage === 'maintenance') machines.configure(vm, { name, role, satellite });
     else if (vm?.stage !== 'running') return false;
     else machines.reconfigure(vm, { name, role, satellite });
-    machines.setKubernetes(vm, release.kubernetes, kubelet);
+    machines.setKubernetes(vm, apiServer, kubelet);
     return true;
   };
   /** @param hasIt the driver has applied this very text, which changes no version in this model. */

@@ -3,6 +3,15 @@ import type { Cluster } from './simulate';
 
 /** Histories that have found a fault. A seed would draw another one as soon as a list of edits or actions grows. */
 export const NAMED: Record<string, [Step[], Cluster]> = {
+  'a new Talos for a control plane whose Kubernetes update was killed': [
+    [
+      { does: 'edit', kinds: ['Kubernetes patch'], seed: 587981867 },
+      { does: 'killed run', seed: 1387891092 },
+      { does: 'edit', kinds: ['merged release'], seed: 2009878384 },
+      { does: 'settle', seed: 2140245576 },
+    ],
+    true,
+  ],
   'an unknown option and a removed mapping': [
     [
       { does: 'in Proxmox', what: 'unknown', seed: 2019413292 },

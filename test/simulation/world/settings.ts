@@ -11,8 +11,8 @@ export function configurationOf({ talos }: StackConfig, node: NodePlan): string 
   const image = `ghcr.io/siderolabs/kubelet:${node.kubelet ?? release.kubernetes}`;
   const own = { type: role, kubelet: { image, extraArgs: talos.kubelet.extraArgs }, nodeLabels };
   const patches = [...talos.patches.cluster, ...node.patches].map((patch) => patch['machine'] as object);
-  const server =
-    role === 'controlplane' ? { apiServer: { image: `registry.k8s.io/kube-apiserver:${release.kubernetes}` } } : {};
+  const version = node.inPlace?.controlPlane ?? release.kubernetes;
+  const server = role === 'controlplane' ? { apiServer: { image: `registry.k8s.io/kube-apiserver:${version}` } } : {};
   const cluster = talos.patches[role].map((patch) => patch['cluster'] as object);
   const text = (parts: object[]): string => JSON.stringify(parts.reduce(merged));
   return `machine: ${text([own, ...patches])}\ncluster: ${text([server, ...cluster])}\n`;

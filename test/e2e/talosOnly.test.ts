@@ -1,10 +1,19 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { SystemDisk } from '../../lab/talos/disk';
-import { clusterVms, coreApi, generations, powerCut, release, setKey, talosVersions } from '../support/engine-cluster';
+import {
+  clusterVms,
+  coreApi,
+  generations,
+  killAt,
+  powerCut,
+  release,
+  setKey,
+  talosVersions,
+} from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
 import { assertBlocked, assertNoChange, SMALL, useCluster } from '../support/lab-suite';
-import { eventsOf, untilEvent } from '../support/run-events';
+import { eventsOf, phaseOf, untilEvent } from '../support/run-events';
 
 const [CONTROL_PLANE, FIRST, SECOND] = SMALL.nodes as [string, string, string];
 const NEW = 'v1.11.5';
@@ -99,6 +108,33 @@ describe('changes that only Talos makes', () => {
     const { invariants } = await engine.lab.monitor.judgement();
     const violated = invariants.flatMap(({ violations }) => violations.map(({ what }) => what));
     assert.deepEqual(violated, ['etcd lost its quorum: 0 of 1 voters run']);
+  });
+
+  it('makes the running Talos the default again if a node was booted from its menu before the abort', async () => {
+    const { parts, world } = engine.lab;
+    const { vmid } = clusterVms(engine).find(({ name }) => name === FIRST)!;
+    const disk = SystemDisk.of(parts.proxmox.hardware(vmid)!)!;
+    const previous = disk.installed;
+    const text = readFileSync(engine.stackFile, 'utf8');
+    await release(engine, 'v1.11.6');
+    await killAt(engine, phaseOf(FIRST, 'join'), 'roll', '--yes', '--strategy', 'in-place', '--nodes', FIRST);
+    // The menu starts the previous release once.
+    const { installed } = disk;
+    assert.equal(installed.version, 'v1.11.6');
+    disk.installed = previous;
+    const booted = new Promise<void>((resolve) => {
+      const stop = world.events.on('machine.running', ({ node, talosVersion }) => {
+        if (node === FIRST && talosVersion === previous.version) resolve(stop());
+      });
+    });
+    await parts.proxmox.console.run(['qm', 'reset', String(vmid)]);
+    await booted;
+    disk.installed = installed;
+
+    await engine.exits(0, 'abort', '--yes');
+    assert.deepEqual([talosVersions(engine)[FIRST], disk.installed.version], [previous.version, previous.version]);
+    await engine.exits(0, 'health');
+    writeFileSync(engine.stackFile, text);
   });
 
   it('notices a Node that was deleted from Kubernetes, drains no other one, and registers it with start', async () => {

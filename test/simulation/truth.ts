@@ -257,7 +257,7 @@ export class Truth {
   }
 
   /** Call when a process reboots the machine. @param talos the release that it has installed before. */
-  reboot(process: Process, vm: Vm, talos?: string): void {
+  reboot(process: Process, vm: Vm, talos?: string, schematic?: string): void {
     const { machines } = this.world;
     this.world.tell(`${process.name} reboots ${vm.name}${talos === undefined ? '' : ` into ${talos}`}`);
     this.noteAct(process, vm, 'stopped');
@@ -266,7 +266,7 @@ export class Truth {
     if (isChange) this.checkPods(vm, 'rebooted');
     if (talos !== undefined && talos !== vm.release.talos) this.checkRollback(vm);
     if (talos === undefined) machines.reboot(vm);
-    else machines.upgrade(vm, talos);
+    else machines.upgrade(vm, talos, schematic);
   }
 
   /** Call when a process shuts the machine down through Talos. */
@@ -316,6 +316,8 @@ export class Truth {
     for (const vm of machines.vms.values()) if (vm.node && machines.serves(vm.node.name)) vm.returned = true;
     for (const { name } of plan.nodes)
       if (this.isCordoned(name)) this.violate(`the rollout lease is free, but ${name} is still cordoned`);
+    for (const { name, nextBoot } of machines.vms.values())
+      if (nextBoot) this.violate(`the rollout lease is free, but ${name} boots another Talos next: ${nextBoot.talos}`);
     for (const name of linstor.closedNodes())
       this.violate(`the rollout lease is free, but LINSTOR places no replica on ${name}`);
     for (const setting of [...linstor.heldSettings(), ...machines.storage.flatMap((one) => one.heldSettings())])

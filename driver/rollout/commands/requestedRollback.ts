@@ -1,4 +1,6 @@
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
+import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/bootEntry';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
@@ -20,15 +22,17 @@ import { stackConfig } from '../../stack/stackFile';
 import { actionBlockers } from '../../plan/actionNeeds';
 import { namesInProgress } from '../methods/nodesInProgress';
 import { planPorts } from '../../plan/ports';
+import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { announceDrain } from '../node/announceDrain';
 import { refuse } from '../guards/blockers';
 import { refuseOtherProgram } from '../guards/otherProgram';
-import { tryReadLease } from '../common/lease';
+import { readLease, tryReadLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
 import { exitCodeOf, keptLines } from '../common/outcome';
 import { readProgress } from '../node/progress';
 import { forRollback, rollBack } from '../methods/rollback';
-import { runningNode, runningUnlessDown } from '../node/runningNode';
+import { stepOptions } from '../node/procedureRun';
+import { type RunningNode, runningNode, runningUnlessDown } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';
 import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -98,6 +102,8 @@ export async function rollBackOnRequest(
   log.emit({ type: 'run.started', runId, command: 'rollback', stack: stack.name, holder, nodes });
   const ending = await rollBack(options, method, { way: { ...way, needsTemplates }, from, to, why });
   const after = await stackConfig(stack);
+  // A rollout that has lost the Kubernetes API could not resume Flux.
+  await cleanUpAfterCrash(options, after);
   if (ending === 'changed' && slotOf(after, name) !== after.releases.active)
     for (const line of keptLines([name])) log.notice('rollback', line);
   return exitCodeOf(ending);
@@ -161,11 +167,16 @@ async function methodFor(
   // The state gets a change in place only when the node is healthy.
   const running = await runningUnlessDown(stack, name);
   const runs = running?.inputs.release;
-  const isHeld = (await tryReadLease(stack))?.inProgress.some((one) => one.node === name);
+  const install = (node: RunningNode): { method: Method; from: string } => ({
+    method: talosRollback(options, node, node.inputs.release),
+    from: node.inputs.release.talos,
+  });
+  if (running && runs?.talos !== to) return install(running);
+  // Only the lease knows whether the machine also boots that release next.
+  const isHeld = (await readLease(stack))?.inProgress.some((one) => one.node === name);
   // A machine does not report which own installer it has.
-  const mayDiffer = isHeld && (isOwnInstaller(runs?.schematic) || isOwnInstaller(running?.joined?.schematic));
-  if (running && runs && (runs.talos !== to || mayDiffer))
-    return { method: talosRollback(options, running, runs), from: runs.talos };
+  const mayDiffer = isOwnInstaller(runs?.schematic) || isOwnInstaller(running?.joined?.schematic);
+  if (running && isHeld && (mayDiffer || (await mayBootOther(options, running)))) return install(running);
   if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}, so there is nothing to roll back.`);
   // Its machine does not boot, or has a new Kubernetes.
   if (config.nodes[name]?.metal)
@@ -174,6 +185,11 @@ async function methodFor(
         `its boot menu, and run ${proxOps('abort')}`,
     );
   return methodFor(options, name, way, [name]);
+}
+
+function mayBootOther(options: ChangeOptions, { inputs }: RunningNode): Promise<boolean> {
+  const steps = new NodeSteps(inputs, stepOptions(options, inputs.node.name));
+  return steps.withoutLease('roll back', hasPendingInstallation);
 }
 
 /**

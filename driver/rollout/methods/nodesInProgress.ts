@@ -73,8 +73,10 @@ async function resumeNode(run: ChangeOptions, found: NodeProgress, nodes: Planne
   // A node may be in the list several times. Only its first change of release moves, with the settings before it.
   const own = nodes.filter((one) => one.name === name);
   const node = own.find((one) => !changesSettings(one));
-  const next = name in (await stackConfig(stack)).nodes ? nextFor(found, node, nodes) : 'removal';
+  const due = name in (await stackConfig(stack)).nodes ? nextFor(found, node, nodes) : 'removal';
   const method = new Restorable(run, name);
+  const startsOver = due === 'same change' && node && !found.isHalfReplaced && (await method.needsOwnDefault(node));
+  const next = startsOver ? undefined : due;
   const mayWait = next === 'same change' && node?.action === 'replace' && !found.isPastLastCheck;
   const hasOldConfiguration = mayWait && (await method.hasOldConfiguration(found));
   const facts: Facts = { ...(await method.inspect()), cause: 'resume', next, hasOldConfiguration };
@@ -92,7 +94,9 @@ async function resumeNode(run: ChangeOptions, found: NodeProgress, nodes: Planne
       log.progress(messageOf(error), name);
     }
   }
-  return node && (action === 'finish' || next === 'other change') ? own.slice(0, own.indexOf(node) + 1) : [];
+  return node && (action === 'finish' || next === 'other change' || startsOver)
+    ? own.slice(0, own.indexOf(node) + 1)
+    : [];
 }
 
 /** A replacement continues only if the run begins with it. If only the lease has the node, it was changed in place. */

@@ -1,13 +1,14 @@
 import { holderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { startStoppedVm } from '@prox-ops/operations/lifecycle/stoppedVm';
-import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods/inPlace/inPlace';
+import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods/inPlace/bootEntry';
 import { lacksNewParts } from '@prox-ops/operations/methods/inPlace/otherForm';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { StepError } from '@prox-ops/operations/runtime/errors';
 import type { Step, StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -21,8 +22,9 @@ import { preview, type UpdateOptions } from '../../engine/engine';
 import { currentSchematicId } from '../../engine/schematics';
 import { CONFIGURATION_TYPE, DATA_DISK_TYPE, readState } from '../../engine/state';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
+import type { PlannedNode } from '../../plan/rollPlan';
 import { proxmoxOf } from '../../plan/rolloutContext';
-import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, ExitCode, failAs } from '../../run/exit';
 import { siblingUrn } from '../../run/urn';
 import { stackConfig } from '../../stack/stackFile';
 import { readLease, tryReadLease } from '../common/lease';
@@ -56,14 +58,17 @@ export class Restorable implements Method {
     const { options, name } = this;
     const { stack, log } = options;
     const removed = await removedNode(stack, name);
-    if (removed) return new NodeSteps(removed, stepOptions(options, name, this.tracker)).undoDrain();
+    if (removed) return this.restoreRemoved(removed);
     const progress = await readProgress(stack, name);
     // Only the lease knows what a change in place has left.
     const lease = await (progress.isHalfReplaced ? tryReadLease : readLease)(stack);
     const leased = lease?.inProgress.find(({ node }) => node === name);
     const undo = leased && undoOf(leased);
     if (undo) return takeBackSettings(options, name, undo);
-    if (leased?.installBoot && (await this.hasStrayInstallation())) return this.reinstall();
+    if (leased?.installBoot && (await this.hasStrayInstallation())) {
+      await this.reinstall();
+      if (!progress.isHalfReplaced) return;
+    }
     if (progress.isHalfReplaced) {
       const restoring = await this.restoring(progress, new PhaseTracker(name, log));
       await this.startOldVm(progress);
@@ -99,6 +104,25 @@ export class Restorable implements Method {
     return changes.touched().some(({ type }) => type === CONFIGURATION_TYPE);
   }
 
+  /**
+   * Whether the node needs its own release as its default boot entry before its change continues. After a boot from the
+   * menu, another installation would overwrite the release that it runs, which may be the only one that boots.
+   */
+  async needsOwnDefault({ action }: PlannedNode): Promise<boolean> {
+    const { stack } = this.options;
+    const { installBoot } = (await readLease(stack))?.inProgress.find(({ node }) => node === this.name) ?? {};
+    if (!installBoot) return false;
+    // Fails at once if its machine is off.
+    const { joined } = await runningNode(stack, this.name);
+    const isNeeded = async (step: Step): Promise<boolean> => {
+      if (!(await hasPendingInstallation(step))) return false;
+      if (action !== 'upgrade') return true;
+      const hasBooted = installBoot !== (await step.session.talos.bootId(step.node.address));
+      return hasBooted && joined !== undefined && !(await runsNoneOf(step, [joined]));
+    };
+    return (await this.steps()).withoutLease('upgrade', isNeeded).catch(failAs([StepError], ExitCode.outOfService));
+  }
+
   /** That VM cannot return to service if it was the last etcd member of its version, and has left. */
   protected async withOldVm(progress: NodeProgress): Promise<Progress> {
     const talos = runningOf(progress)?.talos;
@@ -108,6 +132,15 @@ export class Restorable implements Method {
   protected async steps(): Promise<NodeSteps> {
     const { options, name, tracker } = this;
     return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
+  }
+
+  /** Without its entry in the stack file, no installer is known for it. */
+  private async restoreRemoved(inputs: StepInputs): Promise<void> {
+    const { options, name, tracker } = this;
+    const steps = new NodeSteps(inputs, stepOptions(options, name, tracker));
+    if (await steps.withoutLease('upgrade', hasPendingInstallation))
+      throw removedError(name, 'its next boot may start another Talos, and it was removed from the stack file');
+    await steps.undoDrain();
   }
 
   /** Until the last check, the state keeps a VM that was deleted in Proxmox. Without an answer, the VM counts as present. */
@@ -168,7 +201,7 @@ export class Restorable implements Method {
   private async reinstall(): Promise<void> {
     const { options, name } = this;
     const running = await runningNode(options.stack, name);
-    options.log.progress('an interrupted upgrade may have installed another Talos: installing its own again', name);
+    options.log.progress('an upgrade may have left another Talos for its next boot: installing its own again', name);
     const method = talosRollback(unstoppable(options), running, running.inputs.release);
     await method.leave();
     await method.change();
@@ -193,8 +226,12 @@ export async function removedNode(stack: Stack, name: string): Promise<StepInput
   const hasLeftEtcd =
     node?.role === 'controlplane' && !resources.some(({ type }) => type === lifecycleType(STEP.EtcdMembership));
   if (node && hasVm && !isHalfReplaced && !hasLeftEtcd) return inputsFromState(stack, state, node);
-  throw new CommandError(
-    `${name} cannot return to service, because it was removed from the stack file.\n` +
+  throw removedError(name, 'it was removed from the stack file');
+}
+
+function removedError(name: string, why: string): CommandError {
+  return new CommandError(
+    `${name} cannot return to service, because ${why}.\n` +
       `To keep the node, add it there again, then run ${proxOps(`abort ${name}`)}\n` +
       `To remove it from the cluster, run ${proxOps('roll')}`,
     ExitCode.outOfService,

@@ -21,6 +21,8 @@ export type TalosTrouble =
   /** The certificate is not from this cluster's authority, e.g. because the machine is in maintenance mode. */
   | 'foreign'
   | 'not-found'
+  /** The installer had changed the default boot entry before the failure. */
+  | 'half-installed'
   | 'other';
 
 export class TalosError extends Error {
@@ -401,6 +403,8 @@ function answered<T>(found: T | undefined, address: string, what: string): T {
 }
 
 function classify(text: string): TalosTrouble {
+  // What the installer logs for GRUB, and for sd-boot.
+  if (/writing \S+\/grub\.cfg to disk|updating EFI variables/.test(text)) return 'half-installed';
   // The node has answered. The trouble with a connection or a certificate in its answer is that of its registry.
   if (/code = Unknown desc = .*failed to (pull|resolve)/s.test(text))
     return /not found/.test(text) ? 'not-found' : 'other';

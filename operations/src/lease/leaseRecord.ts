@@ -50,12 +50,19 @@ export interface NodeInProgress {
   savedBoot?: string;
   /** The boot in which the installation of a Talos release was begun. The next boot may start that release. */
   installBoot?: string;
+  /** How to tell after that boot that the machine runs its default boot entry: by its release, or by its boot id. */
+  defaultEntry?: TalosBuild | { boot: string } | undefined;
   /** `roll --replace` has asked for a new VM, and the node has not joined since. No plan would show that. */
   wantsNewVm?: boolean;
   /** The way back from a change of its settings. Written before its machine is changed. */
   undo?: Undo;
   /** Failures of the node itself after its join. Only then may it be rolled back automatically. */
   fault?: string;
+}
+
+export interface TalosBuild {
+  talos: string;
+  schematic: string;
 }
 
 /** Through the cluster's DNS, or through the name servers that the node gives to a new CoreDNS pod. */
@@ -114,6 +121,7 @@ const PARTS = [
   ['prox-ops.io/memberships', 'memberships'],
   ['prox-ops.io/undo', 'undo'],
   ['prox-ops.io/install-boot', 'installBoot'],
+  ['prox-ops.io/default-entry', 'defaultEntry'],
   ['prox-ops.io/wants-new-vm', 'wantsNewVm'],
 ] as const satisfies [string, keyof NodeInProgress][];
 

@@ -1,4 +1,5 @@
 import type { RebootMode } from '../clients/talos.js';
+import { refusePendingInstallation } from '../methods/inPlace/bootEntry.js';
 import { Reboot, Upgrade, UpgradeRollback, type Installer } from '../methods/inPlace/inPlace.js';
 import { KubernetesUpdate, type KubernetesChange } from '../methods/inPlace/kubernetesInPlace.js';
 import { NodeSteps, type InPlaceOptions } from '../lifecycle/nodeSteps.js';
@@ -49,8 +50,10 @@ export function drainMember(inputs: LifecycleInputs, options: InPlaceOptions): P
   return new NodeSteps(inputs, options).leave(driverSteps(true));
 }
 
-export function abortInPlace(inputs: LifecycleInputs, options: InPlaceOptions = {}): Promise<void> {
-  return new NodeSteps(inputs, options).undoDrain();
+export async function abortInPlace(inputs: LifecycleInputs, options: InPlaceOptions = {}): Promise<void> {
+  const steps = new NodeSteps(inputs, options);
+  await steps.withoutLease('upgrade', refusePendingInstallation);
+  await steps.undoDrain();
 }
 
 async function resultOf({ ctx }: InPlaceOptions, methodOf: (run: Run) => Method): Promise<InPlaceResult> {

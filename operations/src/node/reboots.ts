@@ -5,8 +5,8 @@ import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { refuseFailingBoot } from './bootGuard.js';
 
-/** How talosctl ends if the installer has failed or never ran. After any other error, the release may be installed. */
-const NOT_INSTALLED = /upgrade failed with exit code|error pulling upgrade image|error checking Talos version/;
+/** How talosctl ends if the installer has failed or never ran. After any other error, it may still be at work. */
+const INSTALL_FAILED = /upgrade failed with exit code|error pulling upgrade image|error checking Talos version/;
 const INSTALL_TRIES = 3;
 /** Seconds after a lost answer for the machine to begin its reboot. */
 const REBOOTS_WITHIN = 60;
@@ -49,8 +49,8 @@ export async function upgradeMachine(
       break;
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
-      const hasFailed = NOT_INSTALLED.test(error.message);
-      if (hasFailed && tries === 1) await note('');
+      const hasFailed = INSTALL_FAILED.test(error.message);
+      if (hasFailed && tries === 1 && error.trouble !== 'half-installed') await note('');
       if (hasFailed) throw error;
       step.report(`talosctl ended with: ${error.message}`);
       if (await beginsReboot(step, before)) break;

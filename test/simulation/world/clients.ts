@@ -222,11 +222,7 @@ function talosOf(world: World, process: Process): Talos {
       on(
         address,
         'upgrade',
-        (vm) => {
-          const schematic = /installer\/(\w+):/.exec(image)?.[1];
-          if (schematic !== undefined) vm.release = { ...vm.release, schematic };
-          world.truth.reboot(process, vm, image.split(':').at(-1));
-        },
+        (vm) => world.truth.reboot(process, vm, image.split(':').at(-1), /installer\/(\w+):/.exec(image)?.[1]),
         write,
       ),
     kubeconfig: () => Promise.resolve(''),

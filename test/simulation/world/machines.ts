@@ -4,7 +4,7 @@ import { ControlPlanes } from './controlPlanes';
 import { Etcd } from './etcd';
 import type { LinstorWorld } from './linstor';
 import type { DiskStorage } from './diskStorage';
-import type { Defect, Vm } from './vm';
+import type { BootEntry, Defect, Vm } from './vm';
 import type { Workloads } from './workloads';
 
 /** Milliseconds. */
@@ -99,6 +99,7 @@ export class Machines {
   start(vm: Vm): void {
     if (vm.running) return;
     vm.running = true;
+    choose(vm, defaultOf(vm));
     this.boot(vm);
   }
 
@@ -134,10 +135,27 @@ export class Machines {
     this.nextDefect = undefined;
   }
 
-  upgrade(vm: Vm, talos: string): void {
-    vm.release = { ...vm.release, talos };
+  /** As GRUB and sd-boot: the former default stays in the menu, also if the machine runs the other entry. */
+  install(vm: Vm, entry: BootEntry): void {
+    vm.otherEntry = defaultOf(vm);
+    vm.nextBoot = entry;
+  }
+
+  upgrade(vm: Vm, talos: string, schematic = vm.release.schematic): void {
+    this.install(vm, { talos, schematic });
     this.reboot(vm);
     this.spoil(vm);
+  }
+
+  /** `talosctl rollback`, and Talos' own fallback: the other entry becomes the default. */
+  revert(vm: Vm): void {
+    this.install(vm, vm.otherEntry!);
+    this.reboot(vm);
+  }
+
+  /** The default stays as it is. */
+  bootFromMenu(vm: Vm): void {
+    this.reboot(vm, vm.otherEntry);
   }
 
   /** Neither part needs a reboot. */
@@ -189,7 +207,8 @@ export class Machines {
     this.later(vm, ms, () => this.stop(vm));
   }
 
-  reboot(vm: Vm): void {
+  reboot(vm: Vm, entry = defaultOf(vm)): void {
+    choose(vm, entry);
     this.controlPlanes.vip.resign(vm.name);
     this.leave(vm);
     if (vm.broken === 'boot') vm.broken = undefined;
@@ -266,6 +285,17 @@ export class Machines {
       this.workloads.fail(node);
     });
   }
+}
+
+function defaultOf({ nextBoot, release: { talos, schematic } }: Vm): BootEntry {
+  return nextBoot ?? { talos, schematic };
+}
+
+/** The boot loader starts this entry. */
+function choose(vm: Vm, entry: BootEntry): void {
+  const next = defaultOf(vm);
+  vm.release = { ...vm.release, ...entry };
+  vm.nextBoot = next.talos === entry.talos && next.schematic === entry.schematic ? undefined : next;
 }
 
 const CONTROL_PLANE = { key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' };

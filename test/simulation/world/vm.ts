@@ -7,6 +7,9 @@ export interface Release {
   schematic: string;
 }
 
+/** A Talos in the boot menu. */
+export type BootEntry = Pick<Release, 'talos' | 'schematic'>;
+
 /** A VM of Proxmox with the machine in it. */
 export interface Vm {
   vmId: number;
@@ -16,6 +19,10 @@ export interface Vm {
   uuid: string;
   /** Its template's image, and what the configuration asks for. */
   release: Release;
+  /** The default of its boot loader, if that is not the Talos that it runs. */
+  nextBoot?: BootEntry | undefined;
+  /** The entry of its boot menu that is not the default. */
+  otherEntry?: BootEntry | undefined;
   address: string;
   /** Differs for each VM: a new one has new disks. */
   generation: number;

@@ -3,7 +3,7 @@ import type { RebootMode } from '../../clients/talos.js';
 import { pullImage } from '../../node/downloads.js';
 import { saveIfEtcdAnswers } from '../../etcd/beforeChange.js';
 import { assertOlderEtcdStarts } from '../../etcd/olderEtcd.js';
-import { fenced, ownRecord, recordProgress, requireLease } from '../../lease/rolloutLease.js';
+import { fenced } from '../../lease/rolloutLease.js';
 import type { LifecycleInputs, ReleaseTarget, WhenPassed } from '../../runtime/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { schematicOf } from '../../node/runningRelease.js';
@@ -12,11 +12,10 @@ import type { Progress } from '../../procedure/recovery.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { rebootMachine } from '../../node/reboots.js';
 import { stepsFor } from '../../runtime/table.js';
-import { proxOps } from '../../runtime/remedy.js';
 import { checkBeforeStop } from './beforeStop.js';
+import { hasPendingInstallation, noteBooted, prepareNotes, refusePendingInstallation } from './bootEntry.js';
 import { addNewParts, installRelease, lacksNewParts, readableBy } from './otherForm.js';
 import { machineOf, unlessDown } from '../../node/unlessDown.js';
-import { isOwnInstaller } from '../../node/ownInstaller.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
 export abstract class InPlace implements Method {
@@ -41,7 +40,7 @@ export abstract class InPlace implements Method {
 
   async join(): Promise<void> {
     this.machine = 'changed';
-    await this.steps.join(stepsFor('machine'));
+    await this.joinMachine();
     await this.steps.finish(stepsFor('lease', 'drain'), this.whenPassed);
   }
 
@@ -53,7 +52,16 @@ export abstract class InPlace implements Method {
     return Promise.resolve({ machine: this.machine, failed: this.steps.failed });
   }
 
+  protected joinMachine(): Promise<void> {
+    return this.steps.join(stepsFor('machine'));
+  }
+
+  protected checkNextBoot(): Promise<void> {
+    return this.steps.withoutLease('preflight', refusePendingInstallation);
+  }
+
   protected async preflight(ctx: InPlaceOptions['ctx'] = {}): Promise<void> {
+    await this.checkNextBoot();
     await this.steps.leave(stepsFor('lease'), { keepsVm: true, ...ctx });
     this.machine = 'old';
   }
@@ -80,25 +88,31 @@ export class Reboot extends InPlace {
   }
 }
 
-/** Whether an upgrade may have installed a release that the machine has not booted yet. */
-export async function hasPendingInstallation(step: Step): Promise<boolean> {
-  const { installBoot = '' } = (await ownRecord(step)) ?? {};
-  return installBoot !== '' && installBoot === (await step.session.talos.bootId(step.node.address));
-}
+/** Installs a Talos release. It releases the lease only if the machine boots the release that it runs. */
+abstract class Installation extends InPlace {
+  /** The release that this run has installed and booted, if only that shows which one the next boot starts. */
+  protected booted: ReleaseTarget | undefined;
 
-/** Whether the machine runs none of these. Of an own installer, it can only report the version. */
-export async function runsNoneOf(
-  { session, node }: Step,
-  releases: Pick<ReleaseTarget, 'talos' | 'schematic'>[],
-): Promise<boolean> {
-  const [version, extensions] = await Promise.all([
-    session.talos.version(node.address),
-    session.talos.extensions(node.address),
-  ]);
-  const image = schematicOf(extensions);
-  const mayBeIt = (schematic: string): boolean =>
-    image === undefined || isOwnInstaller(schematic) || schematic === image;
-  return !releases.some(({ talos, schematic }) => talos === version && mayBeIt(schematic));
+  override async restore(): Promise<void> {
+    await this.steps.withoutLease('upgrade', refusePendingInstallation);
+    await super.restore();
+  }
+
+  /** An installation replaces the default that an earlier one has left. */
+  protected override checkNextBoot(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** The note follows the join, because the only control plane has no API before that. */
+  protected override async joinMachine(): Promise<void> {
+    const { steps, booted } = this;
+    try {
+      await super.joinMachine();
+    } finally {
+      // Without the note, a later run only installs the release once more.
+      if (booted) await steps.withoutLease('upgrade', (step) => noteBooted(step, booted)).catch(() => undefined);
+    }
+  }
 }
 
 /** A Talos release with its installer. */
@@ -112,7 +126,7 @@ export interface Installer {
 }
 
 /** Installs the Talos of its inputs. */
-export class Upgrade extends InPlace {
+export class Upgrade extends Installation {
   /** @param configuration if it has parts that only the new release reads. A secret. */
   constructor(
     private readonly inputs: LifecycleInputs,
@@ -127,7 +141,7 @@ export class Upgrade extends InPlace {
     const { steps, image } = this;
     await this.preflight();
     // An earlier run has installed it.
-    if (await this.runs(this.inputs.release)) this.machine = 'changed';
+    if (await this.isInstalled(this.inputs.release)) this.machine = 'changed';
     if (this.machine === 'changed' || steps.isStopped) return;
     // Before the cordon: a registry that does not answer must not keep a node out of the cluster.
     const pull = async (step: Step): Promise<void> => {
@@ -150,31 +164,26 @@ export class Upgrade extends InPlace {
   }
 
   private async install(step: Step): Promise<void> {
+    const { release } = this.inputs;
+    const { note, isProvable, isFirst } = await prepareNotes(step, release);
     // An earlier run may have installed it.
-    const { installBoot = '' } = (await requireLease(step)).progress;
-    if (installBoot !== '') this.machine = 'changed';
-    await installRelease(step, { talos: this.inputs.release.talos, image: this.image }, fenced, async (boot) => {
-      if (installBoot !== '' && boot === '') return;
-      await recordProgress(step, { installBoot: boot });
-      this.machine = boot === '' ? 'old' : 'changed';
+    if (!isFirst) this.machine = 'changed';
+    await installRelease(step, { talos: release.talos, image: this.image }, fenced, async (boot) => {
+      await note(boot);
+      this.machine = boot === '' && isFirst ? 'old' : 'changed';
     });
-  }
-
-  /** After Ctrl-C, it must not return with a release that its next boot would start without any guard. */
-  override async restore(): Promise<void> {
-    if (!(await this.steps.withoutLease('upgrade', hasPendingInstallation))) return super.restore();
-    const next = `To finish the upgrade, run ${proxOps('roll')}\nTo undo it, run ${proxOps('abort')}`;
-    throw new Error(`An earlier run may have installed the new Talos.\n${next}`);
+    if (!isProvable) this.booted = release;
   }
 
   /**
-   * False if the machine is down, and for an own installer: that is installed again. A second installation overwrites the
-   * previous Talos on the disk.
+   * Whether the machine runs this release, and boots it next. False if it is down, and for an own installer: that is
+   * installed again. A second installation overwrites the previous Talos on the disk.
    */
-  private async runs({ talos, schematic }: ReleaseTarget): Promise<boolean> {
-    const ask = async ({ session, node }: Step): Promise<boolean> =>
-      (await session.talos.version(node.address)) === talos &&
-      schematicOf(await session.talos.extensions(node.address)) === schematic;
+  private async isInstalled({ talos, schematic }: ReleaseTarget): Promise<boolean> {
+    const ask = async (step: Step): Promise<boolean> =>
+      (await step.session.talos.version(step.node.address)) === talos &&
+      schematicOf(await step.session.talos.extensions(step.node.address)) === schematic &&
+      !(await hasPendingInstallation(step));
     const answer = await this.steps.withoutLease('upgrade', (step) =>
       unlessDown(machineOf(step), 'which release it runs', () => ask(step)),
     );
@@ -183,7 +192,7 @@ export class Upgrade extends InPlace {
 }
 
 /** Installs the Talos that a node ran before an upgrade. After failed health checks it has pods, so it is drained again. */
-export class UpgradeRollback extends InPlace {
+export class UpgradeRollback extends Installation {
   /** @param upgraded inputs with the release that it runs now. @param withoutApi see `isWithoutApi`. */
   constructor(
     private readonly upgraded: LifecycleInputs,
@@ -207,11 +216,8 @@ export class UpgradeRollback extends InPlace {
     const { configuration, image, release } = previous;
     const install = async (step: Step): Promise<void> => {
       if (this.withoutApi) await installRelease(step, { talos: release.talos, image }, onlyWithoutApi);
-      else {
-        const { installBoot = '' } = (await requireLease(step)).progress;
-        const note = (boot: string): Promise<void> => recordProgress(step, { installBoot: boot || installBoot });
-        await installRelease(step, { talos: release.talos, image }, fenced, note);
-      }
+      else await installRelease(step, { talos: release.talos, image }, fenced, (await prepareNotes(step)).note);
+      this.booted = release;
       if (configuration !== undefined && (await lacksNewParts(step, configuration)))
         await addNewParts(step, configuration);
     };

@@ -96,6 +96,17 @@ describe('talosctl client', () => {
     assert.equal(existsSync(join(file, '..')), false);
   });
 
+  for (const [logged, trouble] of [
+    ['writing /boot/grub/grub.cfg to disk', 'half-installed'],
+    ['updating EFI variables', 'half-installed'],
+    ['running pre-flight checks', 'other'],
+  ])
+    it(`calls a failed installation ${trouble} if the installer has logged: ${logged}`, async () => {
+      const lines = [logged, 'a', 'b', 'c', 'd', 'upgrade failed with exit code 1'].map((line) => `10.0.0.1: ${line}`);
+      program(`process.stderr.write(${JSON.stringify(lines.join('\n'))}); process.exitCode = 1;`);
+      await assert.rejects(talos.upgrade('10.0.0.1', 'installer'), { trouble });
+    });
+
   it('reports the errors and keys of volumes, and those that are ready but not mounted', async () => {
     const ready = { phase: 'ready', type: 'partition', parentLocation: '/dev/sdb' };
     const specs = {

@@ -156,6 +156,13 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
     assertInService();
   });
 
+  it('does not restore the node if the installer fails after it has changed the default boot entry', async () => {
+    world.talos.upgrade = () => Promise.reject(new TalosError('half-installed', 'upgrade failed with exit code 7'));
+    await expectStepError(change('w1', UPGRADE), /exit code 7/, /lease is still held/);
+    world.proofs.set('run-1', true);
+    await expectStepError(world.clock.run(abortInPlace(world.inputs('w1'), world.run('run-2'))), /next boot of w1/);
+  });
+
   it('repeats an installation whose answer was lost, because only its client reboots the machine', async () => {
     const upgrade = world.talos.upgrade.bind(world.talos);
     world.talos.upgrade = () => {

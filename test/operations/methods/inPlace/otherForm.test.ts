@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { TalosError } from '../../../../operations/src/clients/talos';
-import {
-  hasPendingInstallation,
-  Upgrade,
-  UpgradeRollback,
-  type InPlace,
-} from '../../../../operations/src/methods/inPlace/inPlace';
+import { hasPendingInstallation } from '../../../../operations/src/methods/inPlace/bootEntry';
+import { Upgrade, UpgradeRollback, type InPlace } from '../../../../operations/src/methods/inPlace/inPlace';
 import { changeNodes } from '../../../../operations/src/procedure/changeNodes';
 import { addressOf, RELEASE, World } from '../../support/world';
 

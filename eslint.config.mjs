@@ -144,11 +144,9 @@ const WRITE_DIRECTLY = [
   // The writer, and those that fill its drafts.
   'operations/src/runtime/{draft,replaceFile}.ts',
   'driver/{stack/keepLayout,features/backup/store,features/secrets/copy}.ts',
-  // Locks, notes and the state in a backend's folder.
-  'driver/engine/locks/files.ts',
   // Temporary files and pipes.
-  'operations/src/{clients/secretFile,clients/secretPipes,runtime/stopNote}.ts',
-  'driver/{engine/stateFile,engine/stores/throughCli,features/adopt/scratch}.ts',
+  'operations/src/{clients/secretFile,clients/secretPipes,runtime/runFolder,runtime/stopNote}.ts',
+  'driver/{engine/locks/probe,engine/stateFile,features/adopt/scratch}.ts',
   // The event log only grows, and GitHub's runner owns the files of a step.
   'driver/{run/runLog,cli/ci/job,show/report/stepSummary}.ts',
   // It opens a file only to read it.

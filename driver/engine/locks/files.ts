@@ -1,7 +1,7 @@
-import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import type { StateLocation } from './location';
 import { S3Files } from './s3Files';
 
@@ -41,14 +41,9 @@ class LocalFiles implements BackendFiles {
   async write(path: string, content: string | Buffer): Promise<void> {
     const file = join(this.root, path);
     // Not in the same folder: the CLI takes every file among the locks for a lock.
-    const unfinished = join(this.root, `.pulumi/${randomUUID()}.new`);
-    for (const one of [file, unfinished]) await mkdir(dirname(one), { recursive: true });
-    try {
-      await writeFile(unfinished, content);
-      await rename(unfinished, file);
-    } finally {
-      await rm(unfinished, { force: true });
-    }
+    const draftFolder = join(this.root, '.pulumi');
+    for (const folder of [dirname(file), draftFolder]) await mkdir(folder, { recursive: true });
+    replaceFile(file, content, { draftFolder });
   }
 
   async remove(path: string): Promise<void> {

@@ -1,6 +1,7 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { CommandError, ExitCode } from '../../run/exit';
@@ -47,7 +48,7 @@ async function replace(stack: Stack, before: ExportedState, next: Deployment, op
       throw held('Another run has changed the state since this one read it, so this one has not written it.');
     keepOwnFolderOutOfGit(workspace.workDir);
     await mkdir(dirname(copy), { recursive: true, mode: 0o700 });
-    await writeFile(copy, encrypted, { mode: 0o600 });
+    replaceFile(copy, encrypted, { hasSecrets: true });
     try {
       await callPulumi(place, ['stack', 'import', '--stack', name], JSON.stringify(marked));
       break;

@@ -83,7 +83,7 @@ export function withMachines(
 }
 
 /** A direct `pulumi destroy` may come before the next run of prox-ops, so each VM must have its guard now. */
-function withGuards(state: Deployment): Deployment {
+export function withGuards(state: Deployment): Deployment {
   const guarded = new StackState(state);
   armGuards(guarded);
   // A guard knows its template by its name, and a later rollout may have built another one with the same id.

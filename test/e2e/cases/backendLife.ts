@@ -130,6 +130,7 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
     const more = ['--image-factory', imageFactoryUrl, '--linstor-url', linstorUrl];
     const before = generations(engine);
     await exits(0, 'adopt', '--yes', '--talosconfig', 'talosconfig', ...more);
+    await assertGuarded();
     await exits(0, 'up', '--yes');
     assert.deepEqual(generations(engine), before);
     const { invariants } = await engine.lab.monitor.judgement();

@@ -84,11 +84,14 @@ export class UnattendedRun {
     this.window = nextWindow(config?.rollout.windows ?? [], now);
   }
 
-  /** The run itself reports an invalid stack file or a state that does not answer, and sends a notification then. */
+  /**
+   * The run itself reports an invalid stack file, and sends a notification then.
+   * @throws Error if the notes cannot be read: they may have a pause, or a killed run whose node is still out of service.
+   */
   static async read(project: Project, now = Date.now(), onlyInWindows = false): Promise<UnattendedRun> {
     const note = new StackNote(project, 'unattended', shape);
     const config = await readStackFile(project.stackFile).catch(() => undefined);
-    const [memory, pause] = await Promise.all([note.read(), readPause(project)]).catch(() => []);
+    const [memory, pause] = await Promise.all([note.read(), readPause(project)]);
     return new UnattendedRun(project, note, memory ?? {}, config, now, pause, onlyInWindows);
   }
 

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { UnattendedRun } from '../../../driver/cli/unattended';
 import { pauseNote, watchPause } from '../../../driver/rollout/guards/pause';
@@ -36,6 +38,15 @@ describe('a pause', () => {
     assert.equal(await run.whyNotNow(open), `Nothing was changed, because ${TEXT}`);
     await run.begin({ runId: 'killed', log: new RunLog(project.directory, 'killed') } as Session);
     assert.equal(await (await UnattendedRun.read(project)).whyNotNow(open), undefined);
+  });
+
+  it('is not taken for absent by an unattended run that cannot read it', async () => {
+    await pause('2026-11-22T02:30:00.000Z');
+    const files = readdirSync(project.directory, { recursive: true, encoding: 'utf8' });
+    const note = join(project.directory, files.find((file) => file.endsWith('/pause.json')) ?? assert.fail());
+    rmSync(note);
+    mkdirSync(note);
+    await assert.rejects(UnattendedRun.read(project), /EISDIR/);
   });
 
   async function cluster(...events: Event[]) {

@@ -50,6 +50,7 @@ describe('the resources of the production cluster', () => {
       'talos:machine/bootstrap:Bootstrap': 1,
       'talos:cluster/kubeconfig:Kubeconfig': 1,
       'pulumi-nodejs:dynamic/prox-ops:NodeIdentity': 15,
+      'pulumi-nodejs:dynamic/prox-ops:Mark': 1,
       'pulumi-nodejs:dynamic/prox-ops:DataDisk': 12,
       'pulumi-nodejs:dynamic/prox-ops:DataDiskSize': 12,
       'pulumi-nodejs:dynamic/prox-ops:DeletionGuard': 21,

@@ -146,7 +146,7 @@ const WRITE_DIRECTLY = [
   'driver/{stack/keepLayout,features/backup/store,features/secrets/copy}.ts',
   // Temporary files and pipes.
   'operations/src/{clients/secretFile,clients/secretPipes,runtime/runFolder,runtime/stopNote}.ts',
-  'driver/{engine/locks/probe,engine/stateFile,features/adopt/scratch}.ts',
+  'driver/{engine/locks/probe,engine/project,engine/stateFile,features/adopt/scratch}.ts',
   // The event log only grows, and GitHub's runner owns the files of a step.
   'driver/{run/runLog,cli/ci/job,show/report/stepSummary}.ts',
   // It opens a file only to read it.

@@ -2,7 +2,7 @@ import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import * as k8s from '@pulumi/kubernetes';
 import * as pulumi from '@pulumi/pulumi';
 import { ciliumRelease, type CiliumRelease } from '../config/addOns/ciliumRelease';
-import { missingCrds } from '../config/addOns/missingCrds';
+import { missingCrds } from '../config/failures/missingCrds';
 import { withRunError } from '../config/load';
 import { ConfigError } from '../config/problem';
 import type { ClusterPlan } from '../config/plan';

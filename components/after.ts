@@ -2,7 +2,7 @@ import * as pulumi from '@pulumi/pulumi';
 
 export type Dependencies = pulumi.Input<pulumi.Resource>[];
 
-/** A resource, or anything else that is there once its URN is known. */
+/** A resource, or anything else that exists once its URN is known. */
 export type Prerequisite = Pick<pulumi.Resource, 'urn'>;
 
 /** The SDK waits for a dependency with this value, and then leaves it out. */

@@ -14,7 +14,7 @@ class InstallationRecord extends OwnResource {
   declare readonly status: pulumi.Output<Installation['status'] | undefined>;
 
   constructor(name: string, inputs: object, opts: pulumi.CustomResourceOptions) {
-    const path = '/addOns/installationProvider';
+    const path = '/lifecycle/installationProvider';
     super('installationProvider()', 'Mark', `${name}${RECORD_SUFFIX}`, { ...inputs, status: undefined }, opts, path);
   }
 
@@ -36,7 +36,7 @@ export interface InstallationsArgs {
   provider: pulumi.ProviderResource;
 }
 
-/** How the add-on is to be installed. */
+/** What the installation of an add-on must know. */
 export interface DueInstallation {
   /** For its Helm release. */
   provider: pulumi.ProviderResource;

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { bootstrapProblems, problemsOfFile, type FileProblems } from '../../config/addOns/bootstrap';
 import { ciliumFileProblems } from '../../config/addOns/ciliumRelease';
-import { missingCrds } from '../../config/addOns/missingCrds';
+import { missingCrds } from '../../config/failures/missingCrds';
 import { ConfigError } from '../../config/problem';
 import { decryptedText, isSopsFile } from '../../config/reading/sops';
 import type { StackConfig } from '../../config/schema';

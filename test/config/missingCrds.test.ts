@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { missingCrds } from '../../config/addOns/missingCrds';
+import { missingCrds } from '../../config/failures/missingCrds';
 import type { StackConfig } from '../../config/schema';
 import { production, REPOSITORY } from '../support/stack-files';
 

@@ -15,7 +15,7 @@ import { refuseMissingPrivileges } from '../../rollout/guards/blockers';
 import type { SCHEMA_NAMES } from '../../run/choices';
 import { ExitCode, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
-import { missingCrds } from '../../../config/addOns/missingCrds';
+import { missingCrds } from '../../../config/failures/missingCrds';
 import { firstBuildProblems } from '../../stack/firstBuildFiles';
 import { sharedWithOtherStacks } from '../../stack/otherStacks';
 import type { CheckedStack, FileProblem } from '../../stack/stackDocument';

@@ -55,7 +55,7 @@ export function reopenUnfinishedAddOns(state: StackState): number {
   return charts.length + tools.length;
 }
 
-/** The resources that a due record stands for, if all of them were created. Empty for any other entry. */
+/** The resources of an add-on whose record is due, if all of them were created. Empty for any other entry. */
 function installedBy(record: StateEntry, resources: StateEntry[]): StateEntry[] {
   const subject = record.outputs?.['status'] === 'due' ? subjectOf(record, resources) : undefined;
   if (!subject) return [];

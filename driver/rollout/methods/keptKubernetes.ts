@@ -10,7 +10,7 @@ import type { KeptKubernetes } from '../../plan/machines/render';
 import type { KnownNode } from '../node/runningNode';
 
 /**
- * The Kubernetes versions that a change of Talos or of settings must leave as they are. The node's release does not tell:
+ * The Kubernetes versions that a change of Talos or of settings must leave as they are. The node's release does not show them:
  * after an interrupted update, or `talosctl upgrade-k8s`, some of its components already run a newer version.
  * @throws Blocked if the machine does not answer, and is not known to be down.
  */

@@ -50,7 +50,7 @@ export interface NodeInProgress {
   savedBoot?: string;
   /** The boot in which the installation of a Talos release was begun. The next boot may start that release. */
   installBoot?: string;
-  /** How to tell after that boot that the machine runs its default boot entry: by its release, or by its boot id. */
+  /** What proves after that boot that the machine runs its default boot entry: its release, or its boot id. */
   defaultEntry?: TalosBuild | { boot: string } | undefined;
   /** `roll --replace` has asked for a new VM, and the node has not joined since. No plan would show that. */
   wantsNewVm?: boolean;

@@ -16,7 +16,9 @@ const tool = entry(RELEASE_TYPE, 'gitops-tool', { parent: gitOps.urn });
 const source = entry('kubernetes:argoproj.io/v1alpha1:Application', 'gitops-source', { parent: gitOps.urn });
 
 const summary = (entries: StateEntry[]): string[] =>
-  entries.map(({ urn, outputs }) => [urn.split('::a-')[1], outputs?.['status'] ?? []].flat().join(' '));
+  entries.map(({ urn, outputs }) =>
+    [urn.split('::a-')[1], (outputs?.['status'] as string | undefined) ?? []].flat().join(' '),
+  );
 
 describe('driver: add-ons in the state', () => {
   it('records an add-on as installed in place of its resources', () => {

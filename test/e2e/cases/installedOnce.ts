@@ -23,7 +23,7 @@ const NEWER_IMAGE = 'quay.io/cilium/cilium:v9.9.9';
 const objects = async (engine: EngineLab) => KubernetesObjectApi.makeApiClient(await adminConfig(engine));
 
 async function ciliumImage(engine: EngineLab): Promise<string | undefined> {
-  const agent = (await (await objects(engine)).read(AGENT)) as V1DaemonSet;
+  const agent = await (await objects(engine)).read<V1DaemonSet>(AGENT);
   return agent.spec?.template.spec?.containers[0]?.image;
 }
 
@@ -98,7 +98,7 @@ export function testInstalledOnce(engine: EngineLab): void {
     it('stay as a restored etcd has them, without an edit of the stack file', async () => {
       // Argo CD upgrades the objects, and leaves Helm's record alone.
       const api = await objects(engine);
-      const { spec } = (await api.read(AGENT)) as V1DaemonSet;
+      const { spec } = await api.read<V1DaemonSet>(AGENT);
       const containers = spec?.template.spec?.containers.map((container) => ({ ...container, image: NEWER_IMAGE }));
       const upgraded = { ...AGENT, spec: { template: { spec: { containers } } } };
       await api.patch(upgraded, undefined, undefined, 'argocd', undefined, PatchStrategy.MergePatch);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { bootstrapRelease, FIRST_CNI } from '../../../operations/src/addOns/firstRelease';
 import type { AddOn } from '../../../operations/src/addOns/installation';
-import { installationProvider } from '../../../operations/src/addOns/installationProvider';
+import { installationProvider } from '../../../operations/src/lifecycle/installationProvider';
 import { type InstalledFacts, installedFacts } from '../../../operations/src/addOns/installedFacts';
 import { UNKNOWN } from '../../../operations/src/lifecycle/diff';
 import type { Clock } from '../../../operations/src/runtime/contract';
@@ -115,7 +115,7 @@ describe('what a cluster has of the add-ons', () => {
   const answering = (...answers: [status: number, items?: object[]][]) =>
     installedFacts(async () => {
       const [status = 429, items] = answers.shift() ?? [];
-      return { status, text: JSON.stringify({ items }) } as never;
+      return { status, text: JSON.stringify({ items }) };
     }, clock);
 
   it('never takes a failed read for an empty answer', async () => {

@@ -1,11 +1,11 @@
-import { machinesOf } from '../failures/machine';
+import { machinesOf } from './machine';
 import { Problem } from '../problem';
 import { isMapping, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { readEntry } from './bootstrap';
-import { ciliumValues } from './ciliumRelease';
+import { readEntry } from '../addOns/bootstrap';
+import { ciliumValues } from '../addOns/ciliumRelease';
 
-/** A Helm value that makes a chart create an object of a kind that Kubernetes does not have by itself. */
+/** A Helm value that makes a chart create an object of a custom kind. */
 interface CrdUse {
   path: string;
   /** API group of the kind. */

@@ -1,9 +1,9 @@
-import { UNKNOWN } from '../lifecycle/diff.js';
+import { UNKNOWN } from './diff.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses } from '../runtime/processes.js';
-import { adminRequests } from './firstManifest.js';
-import { decideInstallation, type Installation, type InstallationRequest } from './installation.js';
-import { type InstalledFacts, installedFacts } from './installedFacts.js';
+import { adminRequests } from '../addOns/firstManifest.js';
+import { decideInstallation, type Installation, type InstallationRequest } from '../addOns/installation.js';
+import { type InstalledFacts, installedFacts } from '../addOns/installedFacts.js';
 
 export interface InstallationInputs extends InstallationRequest {
   /** Of the administrator. Empty for a new cluster. The state does not keep it. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { cordoned, editStack, generations, untilUnknown } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
 import { useCluster } from '../support/lab-suite';
+import { testManualMetadata } from './cases/manualMetadata';
 
 const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3', 'k8s-work-5'];
 const NODE = 'k8s-work-5';
@@ -52,4 +53,6 @@ describe('a worker whose machine is dead', () => {
     await engine.exits(0, 'health');
     assert.doesNotMatch((await engine.pulumi(['stack', 'export'])).stdout, /"nodeName": "thor"/);
   });
+
+  testManualMetadata(engine, NODE);
 });

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
-import type { V1NodeList } from '@kubernetes/client-node';
 import { clientOf } from '../../lab/cli/context';
 import { RELEASES } from '../../lab/real/site';
 import { keptServing } from '../../lab/real/tally';
+import type { Node } from '../../operations/src/clients/kubernetesObjects';
+import { manualMetadataOf } from '../../operations/src/node/manualMetadata';
 import { isAlive } from '../../tools/index';
 import { eventually, inPhotos, MINUTE, RealLab, startPhotos } from './harness';
 import { hostState, processesOf } from './host';
@@ -12,6 +13,11 @@ const [OLD, NEW] = RELEASES;
 /** The only node on its host. */
 const LOST = 'lab-ctrl-3';
 const REPLACED = ['lab-ctrl-2', 'lab-work-1'];
+const MANUAL = {
+  labels: { zigbee: 'true' },
+  annotations: { note: 'attic' },
+  taints: [{ key: 'dedicated', effect: 'PreferNoSchedule' }],
+};
 
 /**
  * Each test continues with the cluster of the one before it. There is only one cluster: two of them need more than two
@@ -49,11 +55,21 @@ describe('a cluster of real Talos nodes', function () {
   });
 
   it('gets a release on a control plane and a worker, and loses no request and no data', async () => {
-    await lab.proxOps('release', NEW.talos);
+    const { taints, ...metadata } = MANUAL;
+    await Promise.all([
+      lab.proxOps('release', NEW.talos),
+      lab.kubectl('patch', 'node', 'lab-work-1', '-p', JSON.stringify({ metadata, spec: { taints } })),
+    ]);
     const { replaced, requests } = await lab.watching(() => lab.proxOps('roll', '--yes', '--nodes', ...REPLACED));
     assert.deepEqual(replaced.sort(), REPLACED);
-    for (const { metadata, spec, status } of (await lab.get<V1NodeList>('nodes')).items) {
-      const { talos } = REPLACED.includes(metadata!.name!) ? NEW : OLD;
+    for (const { metadata, spec, status } of (await lab.get<{ items: Node[] }>('nodes', '--show-managed-fields'))
+      .items) {
+      // Nothing of the real kubelet, Talos and flannel may count as manual.
+      assert.deepEqual(
+        manualMetadataOf({ metadata, ...(spec && { spec }) }),
+        metadata.name === 'lab-work-1' ? MANUAL : { labels: {}, annotations: {}, taints: [] },
+      );
+      const { talos } = REPLACED.includes(metadata.name) ? NEW : OLD;
       const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status;
       assert.deepEqual(
         [ready, spec?.unschedulable, status?.nodeInfo?.osImage],

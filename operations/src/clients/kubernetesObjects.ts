@@ -13,6 +13,12 @@ export interface Metadata {
   labels?: Record<string, string>;
   annotations?: Record<string, string>;
   ownerReferences?: { kind: string; name: string; controller?: boolean }[];
+  managedFields?: { manager?: string; subresource?: string; fieldsV1?: FieldSet }[];
+}
+
+/** The fields that one program has written, like `{ 'f:metadata': { 'f:labels': { 'f:zone': {} } } }`. */
+interface FieldSet {
+  [field: string]: FieldSet | undefined;
 }
 
 export interface Condition {

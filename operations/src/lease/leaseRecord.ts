@@ -3,6 +3,7 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Lease } from '../clients/kubernetesObjects.js';
 import type { Memberships } from '../clients/proxmox/memberships.js';
 import { LEASE_NAME } from '../clients/permissions.js';
+import type { ManualMetadata } from '../node/manualMetadata.js';
 import type { Holder } from '../runtime/processes.js';
 import type { HeldSetting } from '../storage/backend.js';
 import type { SeenDisk } from '../storage/dataDisk.js';
@@ -42,6 +43,8 @@ export interface NodeInProgress {
   before?: Baseline;
   /** What must be back before the lease is released. Absent in a lease of an earlier release. */
   served?: Served;
+  /** What a person has set on the Node with this UID. Absent: nothing, or a lease of an earlier release. */
+  manual?: ManualMetadata & { uid: string };
   /** How its pods resolved outside names before the change. Absent in a lease of an earlier release. */
   namePaths?: NamePath[];
   /** Pool, HA and replication settings of its VM in Proxmox, to restore on the next VM with the same id. */
@@ -117,6 +120,7 @@ const PARTS = [
   ['prox-ops.io/before', 'before'],
   ['prox-ops.io/saved-boot', 'savedBoot'],
   ['prox-ops.io/served', 'served'],
+  ['prox-ops.io/manual', 'manual'],
   ['prox-ops.io/name-paths', 'namePaths'],
   ['prox-ops.io/memberships', 'memberships'],
   ['prox-ops.io/undo', 'undo'],

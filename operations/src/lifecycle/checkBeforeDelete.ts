@@ -2,6 +2,7 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import { readNode } from '../node/cordon.js';
+import { recordManualMetadata } from '../node/recreatedNode.js';
 import { drainNode, podsOf } from '../drain/drain.js';
 import { keepsDataDisk, waitUntilDispensable } from '../storageSteps/keptStorage.js';
 import { checkKeys, noteShutdown, releaseDataDisk } from '../storageSteps/dataDisks.js';
@@ -37,6 +38,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   if (vm && node) await assertDrained(step, node);
   // A run that was killed after it had deleted the VM has noted them already.
   if (!vm && !(await requireLease(step)).progress.longhornDisks) await noteDeletedDisks(step, node);
+  if (!vm) await recordManualMetadata(step);
   if (vm) {
     // First, because it may take minutes, in which the node can get a volume.
     if (keepsDataDisk(step)) await waitUntilDispensable(step, true);
@@ -49,6 +51,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     // Its kubelet may have registered a deleted node again, which then got pods.
     const registered = node ? undefined : await readNode(step);
     if (registered) await assertDrained(step, registered);
+    await recordManualMetadata(step);
     await noteShutdown(step);
     if (await hasRejoinedEtcd(step)) await leaveEtcd(step);
     isOnlyControlPlane = await saveForNextVm(step);

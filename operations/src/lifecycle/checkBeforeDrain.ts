@@ -15,6 +15,7 @@ import { refuseImpossibleVm } from './possibleVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { plannedVm, refuseOtherMachine, refuseProtectedVm } from '../vm/plannedVm.js';
 import { refuseFailingBoot } from '../node/bootGuard.js';
+import { recordManualMetadata } from '../node/recreatedNode.js';
 import { recordServed } from '../node/servedRecords.js';
 import { refuseLastCopies } from '../storageSteps/storageGuard.js';
 import { type HeldLease, otherMembersOut, recordProgress } from '../lease/rolloutLease.js';
@@ -71,6 +72,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     if (lease.wasInService) await recordProgress(step, { before: {} });
     return checkBeforeDrain(step, lease);
   }
+  await recordManualMetadata(step);
   step.report('all checks passed');
 }
 

@@ -27,6 +27,7 @@ import { probeAfterChange } from '../checks/outsideNames.js';
 import { checkBeforeDrain } from './checkBeforeDrain.js';
 import { forgetRemembered, type Remembered } from './forgetOrphan.js';
 import { forgetNode } from './removeNode.js';
+import { restoreManualMetadata } from '../node/recreatedNode.js';
 import { expectedBack, releaseWithRecord } from '../node/servedRecords.js';
 import { keepHolding, restoreSettings } from '../storageSteps/storageSettings.js';
 import { setTaints, type TaintedInputs } from '../node/taints.js';
@@ -377,6 +378,8 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   step.report(passedText(health));
   await ownChecksAfter(step);
   await fileSnapshot(step.inputs, step.ctx.clock);
+  // The kubelet may have registered a deleted Node during the checks, and the record ends with the lease.
+  await restoreManualMetadata(step);
   await releaseWithRecord(step, 'healthy');
   return { checks: `${health.passed}/${health.total}`, ...(copied > 0 && { copied: String(copied) }) };
 }
@@ -429,6 +432,7 @@ async function uncordonAndRegister(step: Step, pendingRestore: boolean): Promise
 
 /** Our mark on the node proves that prox-ops cordoned it, even when the lease was deleted since. */
 async function uncordonIfOurs(step: Step, pendingRestore: boolean): Promise<JoinResult> {
+  if (pendingRestore) await restoreManualMetadata(step);
   const node = await readNode(step);
   if (!node || !(cordonedByUs(node) || declaredByUs(node))) return { node: 'not cordoned by prox-ops' };
   if (!pendingRestore) await acquireLease(step);

@@ -8,7 +8,7 @@ import { Downloads } from '../node/downloads.js';
 import { waitForNetworkPlugins } from '../node/networkPlugins.js';
 import { isOwnInstaller } from '../node/ownInstaller.js';
 import { schematicOf } from '../node/runningRelease.js';
-import { cordonIfRecreated } from '../node/usable.js';
+import { secureRecreatedNode } from '../node/recreatedNode.js';
 import { waitFor, watching, type Step } from '../step/step.js';
 import { reportMissingVolumes } from '../storageSteps/dataDisks.js';
 import { readNode } from '../node/cordon.js';
@@ -105,7 +105,10 @@ class JoiningMachine {
   async look(): Promise<Look<Record<string, string>>> {
     try {
       const booting = await this.talos();
-      if (booting) return booting;
+      // Talos is ready only after its Node is, and by then pods may have started.
+      const secured = this.pendingRestore ? secureRecreatedNode(this.step) : Promise.resolve();
+      if (booting) return await secured.then(() => booting).catch(onError([KubernetesUnreachable], () => booting));
+      await secured;
       await this.verifyTalos();
       return await this.kubernetes();
     } catch (error) {
@@ -178,7 +181,6 @@ class JoiningMachine {
     const { node, inputs, session } = this.step;
     const found = await readNode(this.step);
     if (!found) return { waiting: 'its kubelet has not registered the node yet' };
-    if (this.pendingRestore) await cordonIfRecreated(this.step, found);
     // The Node object still shows the old machine until the new kubelet has updated it.
     const bootId = await session.talos.bootId(node.address);
     const info = found.status?.nodeInfo;

@@ -26,12 +26,18 @@ const WRITE_TRIES = 10;
  */
 export async function setTaints(kubernetes: Kubernetes, name: string, wanted: Taint[]): Promise<void> {
   for (const taint of wanted) await refuseRemoval(kubernetes, name, taint);
-  for (let attempt = 1; ; attempt++) {
+  await retryOnConflict(async () => {
     const node = await kubernetes.get<Node>(nodePath(name));
     const patch = node && patchOf(node, wanted);
-    if (!patch) return;
+    if (patch) await kubernetes.patch(nodePath(name), patch);
+  });
+}
+
+/** @param write reads a Node, and patches it with its resourceVersion, because a patch replaces all taints. */
+export async function retryOnConflict<T>(write: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
     try {
-      return void (await kubernetes.patch(nodePath(name), patch));
+      return await write();
     } catch (error) {
       if (!(error instanceof KubernetesError) || error.status !== 409 || attempt === WRITE_TRIES) throw error;
     }

@@ -2,9 +2,7 @@ import type { Symptom } from '../cluster/check.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { holds, type Condition, type KubeObject, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
-import { cordon, nodePath } from './cordon.js';
-import { requireLease } from '../lease/rolloutLease.js';
-import type { Step } from '../step/step.js';
+import { nodePath } from './cordon.js';
 import { subjectOn } from '../workloads/accepted.js';
 import type { Served, UsableMachine } from '../workloads/served.js';
 import { pluginStarts } from './networkPlugins.js';
@@ -26,13 +24,6 @@ export async function describeUsable(kubernetes: Kubernetes, node: Node, pods: P
     plugins: pluginStarts(name, pods),
     lacksCertificate: (await openRequest(kubernetes, name)) !== undefined,
   };
-}
-
-/** A cloud controller deletes the Node while its VM is gone. The kubelet then registers one without our cordon. */
-export async function cordonIfRecreated(step: Step, node: Node): Promise<void> {
-  if (node.spec?.unschedulable === true) return;
-  const before = (await requireLease(step)).progress.served?.machine;
-  if (before && before.uid !== (node.metadata.uid ?? '')) await cordon(step, node);
 }
 
 /** Why a node that has booted is of less use than before, although it is Ready. */

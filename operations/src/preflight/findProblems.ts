@@ -10,6 +10,7 @@ import { bootFindings, needsOf } from './bootNeeds.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
 import { isHeld, leaseFindings } from './lease.js';
+import { manualMetadataFindings } from './manualMetadata.js';
 import { drainOf, podFindings } from './pods.js';
 import { earlierNodeFindings, returnFindings } from './returnWaits.js';
 import { ownCheckFindings } from './ownChecks.js';
@@ -175,6 +176,7 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
       return bootFindings(change.name, needsOf(change.name, settings, hasImages), [drain], state);
     }),
     ...drainWarnings(drains, state),
+    ...manualMetadataFindings(changes, state),
     ...drains.flatMap((drain) => nodeStorageFindings(drain.change, drain, snapshot, request)),
   ];
 }

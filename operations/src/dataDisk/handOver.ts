@@ -31,6 +31,7 @@ import {
   readStatus,
 } from '../clients/proxmox/reads.js';
 import { storageOf, volumeExists } from '../clients/proxmox/volumes.js';
+import { formerDrive, notesWithOptions } from './driveOptions.js';
 import { earlierDisk, vacateHolder } from './earlierDisk.js';
 import { proxOps } from '../runtime/remedy.js';
 import { counted, named } from '../runtime/words.js';
@@ -229,7 +230,8 @@ async function moveToHolder(
     old && (await vacateHolder(api, user, old, report))
       ? old
       : await createHolder(api, { ...user, storage: storageOf(volume) }, 'none', ownerOf(volume));
-  await api.call('PUT', `${guestPath(holder)}/config?protection=1`);
+  const options = new URLSearchParams({ protection: '1', description: await notesWithOptions(api, user, holder) });
+  await api.call('PUT', `${guestPath(holder)}/config?${options.toString()}`);
   await reassign(api, user, keyOf(user), holder, 'unused0');
   const moved = await heldVolume(api, holder);
   if (moved !== undefined) return moved;
@@ -396,8 +398,9 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
           : { fix: `shut VM ${vmId} down and detach its ${key}`, which: 'attaches the right disk' },
     });
   if (attached !== undefined) return;
+  const former = holder && (await formerDrive(api, user, holder, held));
   // Proxmox backed it up while the VM owned it.
-  const drive = new URLSearchParams({ [key]: driveOf(held, slot, true) });
+  const drive = new URLSearchParams({ [key]: former ?? driveOf(held, slot, true) });
   await api.call('PUT', `${guestPath(user)}/config?${drive.toString()}`);
 }
 

@@ -209,6 +209,26 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       assert.equal(lab.cluster.running(8004), true);
       assert.equal(lab.cluster.hardware(8004)!.disks[1]!.content, content);
     });
+
+    const OPTIONS = 'backup=0,cache=writeback,serial=longhorn-1';
+
+    it('goes back with its serial number and options', async () => {
+      createVm({ scsi1: `local-lvm:20,${OPTIONS}` });
+      await handOver(api, user);
+      await handOver(api, user);
+      await takeBack(api, user);
+      assert.equal((await config(8004))['scsi1'], `${VOLUME},${OPTIONS},size=20G`);
+      assert.match(String((await config(HOLDER))['description']), /^Owns the data disk of k8s-work-1/);
+    });
+
+    it('does not give a later VM the options of this one', async () => {
+      createVm({ scsi1: `local-lvm:20,${OPTIONS}` });
+      await handOver(api, user);
+      lab.cluster.byHand.remove(8004);
+      createVm({}, false);
+      await takeBack(api, user);
+      assert.match(String((await config(8004))['scsi1']), /,serial=data\b/);
+    });
   });
 
   it('must be the one that the new VM has, before the node returns to service', async () => {

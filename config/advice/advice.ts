@@ -10,7 +10,7 @@ import { loadBalancerLabel } from '../patches/loadBalancerLabel';
 import { overwrittenSettings } from '../patches/overwritten';
 import { missingKernelArguments } from '../patches/kernelArguments';
 import { Problem } from '../problem';
-import { volumesWithoutDisk } from '../rules/dataDisks';
+import { selectorsWithoutMatch, volumesWithoutDisk } from '../rules/dataDisks';
 import { nodesOf } from '../rules/rule';
 import type { StackConfig } from '../schema';
 import { duplicates, hasGpuDrivers, hasNvidia } from '../nodes/conditions';
@@ -33,6 +33,7 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...unchosenKubeProxy(config),
     ...tooFewDriverHosts(config),
     ...volumesWithoutDisk(onlyVms(config)),
+    ...selectorsWithoutMatch(onlyVms(config)),
   ];
 }
 

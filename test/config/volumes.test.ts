@@ -61,4 +61,19 @@ describe('volumes in patches', () => {
     assert.match(adviceOn(sized('1GB')), /work-1.* volume data\. Set dataDisk/);
     assert.doesNotMatch(adviceOn({ ...sized('1GB'), ...DATA_DISK }), /dataDisk/);
   });
+
+  const link = (id: string) => `'/dev/disk/by-id/scsi-0QEMU_QEMU_HARDDISK_${id}' in disk.symlinks`;
+
+  it('warns about a selector for a serial number that no disk shows, and gives one that it accepts', () => {
+    for (const match of [link('store-1'), link('data2'), "disk.serial == 'data'", 'disk.serial=="store-1"']) {
+      const [, working] = /work-1.* Select .*: (.*)$/m.exec(adviceOn({ ...sized('1GB', match), ...DATA_DISK })) ?? [];
+      assert.match(working ?? '', /_data'.*-scsi1'/, match);
+      assert.equal(adviceOn({ ...sized('1GB', working), ...DATA_DISK }), adviceOn(DATA_DISK));
+    }
+  });
+
+  it('does not warn about the link of a disk that exists, or about a selector with an alternative', () => {
+    for (const match of [link('data'), link('drive-scsi1'), link('drive-scsi0'), `${link('old')} || !system_disk`])
+      assert.equal(adviceOn({ ...sized('1GB', match), ...DATA_DISK }), adviceOn(DATA_DISK), match);
+  });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Node } from '../../../operations/src/clients/kubernetesObjects';
-import { killAfter } from '../../support/engine-cluster';
+import { cordoned, generations, killAfter } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 
 const TAINT = { key: 'dedicated', value: 'home', effect: 'PreferNoSchedule' };
@@ -36,6 +36,15 @@ export function testManualMetadata(engine: EngineLab, name: string): void {
       assert.notEqual((await read()).metadata.uid, before.metadata.uid);
     }
 
+    async function replaceDirectly(): Promise<void> {
+      const before = generations(engine)[name];
+      const { deployment } = JSON.parse((await engine.pulumi(['stack', 'export'])).stdout);
+      const urns: string[] = deployment.resources.map(({ urn }: { urn: string }) => urn);
+      const vm = urns.find((urn) => urn.endsWith(`VmLegacy::${name}-vm`)) ?? assert.fail();
+      await engine.pulumiSucceeds('up', '--yes', '--skip-preview', '--replace', vm);
+      assert.notEqual(generations(engine)[name], before);
+    }
+
     before(async () => {
       writeFileSync(kubeconfig(), await engine.lab.parts.kubernetes.adminKubeconfig(), { mode: 0o600 });
       await kubectl('label', 'node', name, 'zigbee=true');
@@ -55,6 +64,12 @@ export function testManualMetadata(engine: EngineLab, name: string): void {
       const managers = ({ metadata }: Node) =>
         metadata.managedFields?.filter(({ fieldsV1 }) => fieldsV1?.['f:spec']?.['f:taints']).map((one) => one.manager);
       assert.deepEqual([managers(before), managers(node)], [['kubectl-taint'], ['kube-controller-manager']]);
+    });
+
+    it('comes back in a direct pulumi up if the Node is deleted, without the label of a controller', async () => {
+      await withCloudController(replaceDirectly);
+      assert.deepEqual(shown(await read()), { ...MANUAL, ofController: undefined });
+      assert.equal(await cordoned(engine, name), false);
     });
 
     it('comes back after a killed run if the Node is deleted', async () => {

@@ -26,7 +26,7 @@ export const IMAGE_RULES: Rule[] = [
           `a name with its publisher, like siderolabs/${name}, because the image factory builds this variant`,
           name,
           `The image factory builds this variant, and knows ${name} only with its publisher. ` +
-            `Write it like siderolabs/${name}.`,
+            `Write it like siderolabs/${name}. If it is your own extension, set releases.${config.releases.active}.images.${variant}.installer.`,
         );
     }
   }),

@@ -44,9 +44,8 @@ export const MACHINE_RULES: Rule[] = [
     if (!config.linstor) return;
     const count = satellites(config).length;
     const hasVms = nodesOf(config).some(([, { metal }]) => !metal);
-    const { placeCount, guardEnabled } = config.linstor;
-    const needed = guardEnabled ? placeCount + 1 : placeCount;
-    const why = guardEnabled ? ' plus one, so that a node can be evacuated' : '';
+    // With no node to spare, only an evacuation is impossible, and the preflight blocks that.
+    const { placeCount } = config.linstor;
     if (count === 0 && hasVms && config.roles.worker.dataDisk === undefined)
       yield new Problem(
         ['roles', 'worker', 'dataDisk'],
@@ -54,12 +53,12 @@ export const MACHINE_RULES: Rule[] = [
         'none',
         'LINSTOR has no place for volumes, because no node has a data disk. Set roles.worker.dataDisk.',
       );
-    else if (count < needed)
+    else if (count < placeCount)
       yield new Problem(
         ['linstor', 'placeCount'],
-        `at least ${needed} nodes with a data disk (placeCount ${placeCount}${why})`,
+        `at least ${placeCount} nodes with a data disk`,
         `${count}`,
-        `LINSTOR needs ${counted(needed, 'node')} with a data disk (placeCount ${placeCount}${why}), but the ` +
+        `LINSTOR needs ${counted(placeCount, 'node')} with a data disk (placeCount ${placeCount}), but the ` +
           `cluster has ${count}. Add a node with a data disk, or lower placeCount.`,
       );
   }),

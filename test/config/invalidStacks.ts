@@ -121,7 +121,7 @@ const EDITS: Record<string, Edit> = {
   'label-not-quoted': { 'address: 10.0.0.2': '$&, labels: {example.org/fast: 1.10}' },
   'label-value-invalid': { 'address: 10.0.0.2': '$&, labels: {model: "rtx a2000"}' },
   'linstor-too-few-satellites': {
-    'prox-ops:nodes:': 'prox-ops:linstor: {placeCount: 2}\n  $&',
+    'prox-ops:nodes:': 'prox-ops:linstor: {placeCount: 3}\n  $&',
     'address: 10.0.0.2}': '$&\n    work-2: {role: worker, vmId: 103, host: odin, address: 10.0.0.3}',
     'memory: 16384': 'memory: 65536',
     'memory: 8192, disk: 20': '$&, dataDisk: 50',

@@ -110,7 +110,7 @@ export const REFUSALS: Record<string, string> = {
   'label-value-invalid':
     'line 22, prox-ops:nodes.work-1.labels.model: expected a Kubernetes label value (letters, digits, -_. up to 63), found "rtx a2000"',
   'linstor-too-few-satellites':
-    'line 20, prox-ops:linstor.placeCount: LINSTOR needs 3 nodes with a data disk (placeCount 2 plus one, so that a node can be evacuated), but the cluster has 2. Add a node with a data disk, or lower placeCount.',
+    'line 20, prox-ops:linstor.placeCount: LINSTOR needs 3 nodes with a data disk (placeCount 3), but the cluster has 2. Add a node with a data disk, or lower placeCount.',
   'linstor-without-data-disk':
     'line 19, prox-ops:roles.worker.dataDisk: LINSTOR has no place for volumes, because no node has a data disk. Set roles.worker.dataDisk.',
   'linstor-without-drbd':

@@ -5,9 +5,10 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { stringify } from 'yaml';
-import { mapping, valueAt } from '../../../config/reading/values';
+import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import { warn, sayResult } from '../../../tools/print';
-import { adopt } from '../../features/adopt/adopt';
+import { adopt, Refusal } from '../../features/adopt/adopt';
+import { draftFile, draftText, editedDraft, removeDraft, writeDraft } from '../../features/adopt/draft';
 import { text } from '../../features/adopt/liveCluster';
 import { adoptionText, allDifferences } from '../../features/adopt/view';
 import { refuseExistingStack, valuesIn, writeAdoption } from '../../features/adopt/write';
@@ -49,6 +50,8 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   const hasBackend = isNew ? isNamed : namedBackend(directory) !== undefined;
   if (!dryRun && hasBackend) requireBackend(directory);
   const overwrite = dryRun || options.overwrite === true || (await refuseExistingStack(project));
+  const draft = editedDraft(project);
+  if (draft && !json) warn(`continuing from ${draftFile(project)}`);
   const talos = talosAccess(options);
   const proxmox = options.metal === true ? undefined : await proxmoxAccess(project, options);
   const { endpoint: proxmoxEndpoint = '', token: proxmoxToken = '', certificate } = proxmox ?? {};
@@ -59,8 +62,11 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
     ...access,
     metal: options.metal,
     project,
+    draft,
     report: json ? () => undefined : warn,
   }).catch((error: unknown) => {
+    if (error instanceof Refusal)
+      throw new Blocked(`${error.message}\n${offerDraft(project, draft ? undefined : error.draft, options)}`);
     if (error instanceof TalosError || error instanceof ProxmoxError)
       throw new Blocked(
         `The cluster cannot be read: ${ended(error.message)}\nNothing was written. Check the talosconfig and the API token.`,
@@ -71,10 +77,24 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   if (secrets !== undefined) keepOutOfGit(secrets);
   const prepare = (): string[] => [...scaffold(directory), ...withAccess(project, proxmoxToken, hasBackend)];
   const written = dryRun ? [] : await writeAdoption(project, adoption, { overwrite, prepare });
+  if (!dryRun) removeDraft(project);
   const { nodes, templates, creates } = adoption;
   const result = { nodes, templates, creates, differences: allDifferences(adoption) };
   sayResult({ json }, result, adoptionText(project, adoption, written));
   if (dryRun && !json) process.stdout.write(`\n${adoption.stackFile}\n`);
+}
+
+/** @param draft undefined if the user has edited one, which stays. @returns what the user can do with it. */
+function offerDraft(project: Project, draft: Mapping | undefined, { dryRun, json }: AdoptCommandOptions): string {
+  const file = draftFile(project);
+  const howTo = `Correct a problem that begins with a key in ${file}, and the others in the cluster. Then run the same command again.`;
+  if (!draft) return `${howTo} To start with a new draft, delete that file.`;
+  if (dryRun) {
+    if (!json) process.stdout.write(`${draftText(draft)}\n`);
+    return `Without --dry-run, adopt writes a draft of the stack file to ${file}, and continues from your corrections.`;
+  }
+  writeDraft(project, draft);
+  return `A draft of the stack file was written. ${howTo}`;
 }
 
 /** Saves the access as `init` does, unless the user's own settings provide it. @returns what was written. */

@@ -13,9 +13,11 @@ import { Blocked } from '../../run/exit';
 import type { Project } from '../../engine/project';
 import { compose, type Composed } from './compose';
 import { describeMachines, type Described } from './describe';
+import { draftProblems } from './draft';
 import { Findings } from './findings';
 import { readNodes, type LiveNode } from './liveCluster';
 import { readLinstor } from './liveLinstor';
+import { obstaclesOf } from './obstacles';
 import { pairNodes, type Pair } from './pairing';
 import { findPciMappings } from './pciAddresses';
 import { policyWarnings } from './policyWarnings';
@@ -42,6 +44,8 @@ export interface AdoptOptions {
   secrets: string | undefined;
   imageFactory: string | undefined;
   linstorUrl: string | undefined;
+  /** The sections of an edited draft, which take the place of those that the cluster would give. */
+  draft: Mapping | undefined;
   report: (line: string) => void;
 }
 
@@ -50,6 +54,21 @@ export interface Adoption extends Trial, Pick<Described, 'plaintexts' | 'differe
   nodes: string[];
   hasVms: boolean;
   templates: string[];
+}
+
+/** The adoption has problems. */
+export class Refusal extends Blocked {
+  /** @param draft the sections that the cluster gives, which may be what has the problems. */
+  constructor(
+    problems: string[],
+    readonly draft: Mapping,
+  ) {
+    const lines = problems.map((problem) => `  ${problem}`).join('\n');
+    super(
+      `${counted(problems.length, 'problem prevents', 'problems prevent')} the adoption. ` +
+        `The cluster was not changed.\n${lines}`,
+    );
+  }
 }
 
 interface Live extends Described {
@@ -63,7 +82,7 @@ interface Live extends Described {
 /**
  * Reads a running cluster, and creates a stack file and a state for it, so that the first preview shows no changes of
  * existing machines. Changes nothing in the cluster, and writes only to a temporary directory.
- * @throws CommandError with all problems.
+ * @throws Refusal with all problems.
  */
 export async function adopt(options: AdoptOptions): Promise<Adoption> {
   const findings = new Findings();
@@ -79,7 +98,7 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
     const trial = await withSecretPipe(live.secrets, (secrets) =>
       tryOut({ scratch, findings, keep, nodes, kubeconfig, secrets, stackFile }),
     );
-    refuse(findings);
+    refuse(findings, live.composed);
     findings.differences.push(...policyWarnings(live.config, options.project.stackName));
     return {
       ...trial,
@@ -112,24 +131,28 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const others = nodes.filter((node) => !metal.some((pair) => pair.node === node));
   const pairs = [...pairNodes(others, proxmox, findings), ...metal];
   await findPciMappings(client, pairs, findings);
-  for (const { name, ready } of nodes) if (!ready) findings.problem(`The node ${name} is not Ready. Repair it first.`);
+  findings.problems.push(...obstaclesOf(nodes));
   const secrets = await readSecrets(options.secrets, nodes, talos, findings);
   const composed = compose(pairs, proxmox, { endpoint, certificate, imageFactory, linstor }, findings);
+  const draft = options.draft ?? composed.raw;
+  // A problem of the cluster would come again as one of its stack file.
+  if (findings.problems.length === 0) findings.problems.push(...draftProblems(draft, pairs));
+  refuse(findings, composed);
   const check = (raw: Mapping): void => {
-    for (const { path, message } of inspect(raw).problems) findings.problem(`${path}: ${message}`);
-    refuse(findings);
+    for (const { at, path, message } of inspect(raw).problems)
+      findings.problem(
+        at.includes('patches')
+          ? `The machine configuration, which would become ${path}: ${message} Change it with talosctl first.`
+          : `${path}: ${message}`,
+      );
+    refuse(findings, composed);
   };
-  const described = await describeMachines(composed.raw, pairs, secrets, check);
+  const described = await describeMachines(draft, pairs, secrets, check);
   return { nodes, pairs, composed, kubeconfig, secrets, ...described };
 }
 
-function refuse({ problems }: Findings): void {
-  if (problems.length === 0) return;
-  const lines = problems.map((problem) => `  ${problem}`).join('\n');
-  throw new Blocked(
-    `${counted(problems.length, 'problem prevents', 'problems prevent')} the adoption. ` +
-      `Nothing was changed.\n${lines}`,
-  );
+function refuse({ problems }: Findings, { raw }: Composed): void {
+  if (problems.length > 0) throw new Refusal(problems, raw);
 }
 
 /** The description is always kept. prox-ops stores the name of the image in it, which these VMs do not have. */

@@ -21,6 +21,7 @@ export interface LiveLinstor extends Omit<LinstorAccess, 'selector'> {
   pools: string[];
   /** Those that have one. */
   nodes?: string[];
+  placeCount?: number;
 }
 
 export interface ComposeOptions {
@@ -91,28 +92,13 @@ interface RawRelease {
 function composeReleases(pairs: Pair[], { of }: Variants, findings: Findings): { a: RawRelease; b?: RawRelease } {
   const versions = [...new Set(pairs.map(({ node }) => node.talos))];
   const main = mostCommon(pairs.map(({ node }) => node.talos)) ?? '';
-  const others = versions.filter((version) => version !== main);
-  if (others.length > 1)
-    findings.problem(
-      `The nodes run Talos ${named(versions)}, but a stack has at most two releases. ` +
-        'Upgrade the oldest nodes first.',
-    );
   const release = (talos: string): RawRelease => {
     const own = pairs.filter(({ node }) => node.talos === talos);
-    return { talos, kubernetes: kubernetesOf(own, findings), images: composeImages(own, of, findings) };
+    const kubernetes = mostCommon(own.map(({ node }) => node.kubernetes)) ?? '';
+    return { talos, kubernetes, images: composeImages(own, of, findings) };
   };
-  const [other] = others;
+  const other = versions.find((version) => version !== main);
   return { a: release(main), ...(other !== undefined && { b: release(other) }) };
-}
-
-function kubernetesOf(own: Pair[], findings: Findings): string {
-  const main = mostCommon(own.map(({ node }) => node.kubernetes)) ?? '';
-  for (const { node } of own.filter(({ node: { kubernetes } }) => kubernetes !== main))
-    findings.problem(
-      `${node.name} runs the kubelet ${node.kubernetes}, but the other nodes with its Talos release run ` +
-        `${main}. Finish the upgrade of Kubernetes first.`,
-    );
-  return main;
 }
 
 function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: string } {
@@ -201,7 +187,7 @@ function composeTalos(pairs: Pair[], variants: Variants, { imageFactory }: Compo
   return filled({ contract, imageFactory, imageFormat: 'qcow2', extensions, kernelArgs, customization, secureBoot });
 }
 
-function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, findings: Findings): Mapping {
+function composeLinstor({ namespace, url, clientSecret, pools, placeCount }: LiveLinstor, findings: Findings): Mapping {
   const storagePool = mostCommon(pools);
   const names = [...new Set(pools)].sort();
   if (names.length > 1) {
@@ -216,5 +202,5 @@ function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, fi
         'linstor.storagePool.',
     );
   }
-  return { url, namespace, clientSecret, storagePool };
+  return { url, namespace, clientSecret, storagePool, placeCount };
 }

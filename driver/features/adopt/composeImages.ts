@@ -1,4 +1,4 @@
-import { isPrivateExtension, releaseInTag } from '../../../config/nodes/images';
+import { releaseInTag } from '../../../config/nodes/images';
 import type { Mapping } from '../../../config/reading/values';
 import { customization } from '../../../config/shapes/images';
 import { mainDocument } from '../../plan/machines/documents';
@@ -36,7 +36,7 @@ export function composeImages(
 ): Mapping | undefined {
   const images: Record<string, { installer: string }> = {};
   for (const pair of pairs) {
-    const { name, extensions, customization: live = {} } = pair.node;
+    const { name, customization: live = {} } = pair.node;
     const [installer, variant] = [ownInstaller(pair), variants[name] ?? 'standard'];
     for (const key of Object.keys(live).filter((one) => !(one in customizationOf(pair))))
       findings.differs(
@@ -47,15 +47,7 @@ export function composeImages(
         `The next image of ${name} will lack customization.${key} of its schematic, which the stack file has ` +
           'no key for. To keep it, build your own image.',
       );
-    if (installer === undefined) {
-      const unknown = extensions.filter(isPrivateExtension);
-      if (unknown.length > 0)
-        findings.problem(
-          `${name} would lose the extensions ${unknown.join(', ')}, because no image factory has built its image. ` +
-            'Set machine.install.image in its machine configuration to your installer.',
-        );
-      continue;
-    }
+    if (installer === undefined) continue;
     const kept = (images[variant] ??= { installer }).installer;
     const configured = configuredInstaller(pair) ?? '';
     if (kept !== configured)

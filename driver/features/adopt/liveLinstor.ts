@@ -1,6 +1,7 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { LinstorClient } from '@prox-ops/operations/clients/linstor/client';
 import { linstorTransport } from '@prox-ops/operations/clients/session';
+import { placeCounts, sameName } from '@prox-ops/operations/storage/linstor/rules';
 import type { LiveLinstor } from './compose';
 import type { Findings } from './findings';
 import { messageOf } from '../../run/exit';
@@ -8,6 +9,8 @@ import { messageOf } from '../../run/exit';
 /** Label of the controller's pod, set by the Piraeus operator and its charts. */
 export const CONTROLLER = 'app.kubernetes.io/component=linstor-controller';
 const DISKLESS = 'DISKLESS';
+/** Every controller has it, with two replicas. Storage classes have their own groups. */
+const DEFAULT_GROUP = 'DfltRscGrp';
 const CLIENT_SECRET = 'linstor-client-tls';
 
 /**
@@ -30,9 +33,21 @@ export async function readLinstor(
     const client = new LinstorClient(linstorTransport(kubernetes, { ...access, selector: CONTROLLER }));
     const diskful = (await client.pools()).filter(({ provider_kind }) => provider_kind !== DISKLESS);
     const pools = diskful.map((pool) => pool.storage_pool_name);
-    return { ...access, pools, nodes: diskful.map((pool) => pool.node_name.toLowerCase()) };
+    const nodes = diskful.map((pool) => pool.node_name.toLowerCase());
+    return { ...access, pools, nodes, placeCount: await readPlaceCount(client, new Set(nodes).size) };
   } catch (error) {
     findings.problem(`The LINSTOR controller in the namespace ${where} does not answer: ${messageOf(error)}`);
     return undefined;
   }
+}
+
+/** The most replicas that a volume has. Without a volume, the most that a storage class asks for and can get. */
+export async function readPlaceCount(
+  client: Pick<LinstorClient, 'resources' | 'groups'>,
+  satellites: number,
+): Promise<number> {
+  const counts = Object.values(placeCounts(await client.resources()));
+  if (counts.length > 0) return Math.max(...counts);
+  const groups = (await client.groups()).filter(({ name }) => !sameName(name, DEFAULT_GROUP));
+  return Math.max(1, ...groups.map(({ select_filter: filter }) => Math.min(filter?.place_count ?? 1, satellites)));
 }

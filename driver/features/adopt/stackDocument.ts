@@ -8,8 +8,8 @@ export const UNFINISHED = ' prox-ops adopt was interrupted here: run it again.';
 const HEADER = [
   ' Created by `prox-ops adopt`. Every value was read from the running cluster.',
   ' It describes the nodes after their first rollout. Until then, `prox-ops:adopted` keeps them as they are.',
-  ` yaml-language-server: $schema=${packagePath('config/schemas/stack.schema.json')}`,
 ].join('\n');
+const SCHEMA = ` yaml-language-server: $schema=${packagePath('config/schemas/stack.schema.json')}`;
 
 const COMMENTS: Record<string, string> = {
   hosts: ' Template ids depend on the order of this list: add new hosts at the end.',
@@ -26,10 +26,10 @@ const COMMENTS: Record<string, string> = {
 const FLOW = 100;
 
 /** The stack file as text, with comments. @param raw the sections, without the namespace. */
-export function stackDocument(raw: Record<string, unknown>): string {
+export function stackDocument(raw: Record<string, unknown>, header = HEADER): string {
   const config = Object.fromEntries(Object.entries(raw).map(([key, value]) => [`prox-ops:${key}`, value]));
   const document = yamlDocument({ config });
-  document.commentBefore = HEADER;
+  document.commentBefore = `${header}\n${SCHEMA}`;
   visit(document, {
     Pair(_, pair, path) {
       const key = isScalar(pair.key) ? pair.key : undefined;

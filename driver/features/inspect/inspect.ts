@@ -7,6 +7,7 @@ import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { distinct, findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
 import semver from 'semver';
 import { isSupportedKubernetes } from '../../../config/releases/versions';
+import { obstaclesOf } from '../adopt/obstacles';
 import { controlPlanesOf, readLiveCluster, type Clients, type Gap, type InspectedNode, type LiveCluster } from './read';
 
 /** The releases to upgrade to. Without them, the path between releases is not checked. */
@@ -30,6 +31,8 @@ export interface Inspection extends Omit<Costs, 'lost'> {
   target: Target;
   inPlace: Outlook;
   replacement: Outlook;
+  /** Why `adopt` would refuse the cluster, as far as the Kubernetes API shows it. */
+  adoptionProblems: string[];
   notChecked: Gap[];
 }
 
@@ -65,6 +68,7 @@ export async function inspectCluster(clients: Clients, target: Target, clock: Cl
     replacement: outlook(replacement),
     emptyDirs,
     outages: [...apiOutage(nodes), ...outages],
+    adoptionProblems: [...obstaclesOf(nodes), ...unsupported(nodes, {}).flatMap(({ message }) => message ?? [])],
     notChecked,
   };
 }
@@ -151,7 +155,7 @@ function outOfReach({ talos, kubernetes }: Target): Gap[] {
     ...((talos ?? kubernetes) === undefined ? [path] : []),
     {
       what: 'Proxmox, images and machine configurations',
-      why: 'npx prox-ops plan checks them once the cluster is adopted. A disk other than the system disk counts as kept here',
+      why: 'npx prox-ops adopt --dry-run checks whether they can be adopted. A disk other than the system disk counts as kept here',
     },
   ].map((gap) => ({ ...gap, essential: false }));
 }

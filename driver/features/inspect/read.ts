@@ -1,5 +1,5 @@
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import { talosAddress, type Node } from '@prox-ops/operations/clients/kubernetesObjects';
+import { holds, talosAddress, type Node } from '@prox-ops/operations/clients/kubernetesObjects';
 import { LinstorClient } from '@prox-ops/operations/clients/linstor/client';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { linstorTransport, type Session } from '@prox-ops/operations/clients/session';
@@ -24,6 +24,7 @@ export interface InspectedNode {
   address: string;
   talos: string;
   kubernetes: string;
+  ready: boolean;
 }
 
 /** Something that could not be checked. */
@@ -117,13 +118,15 @@ async function readNodes(kubernetes: Kubernetes): Promise<InspectedNode[]> {
   throw new CommandError('No node of this cluster runs Talos. Choose another cluster with --context or --kubeconfig.');
 }
 
-function described({ metadata, status }: Node): InspectedNode {
+function described(node: Node): InspectedNode {
+  const { metadata, status } = node;
   return {
     name: metadata.name,
     role: metadata.labels?.['node-role.kubernetes.io/control-plane'] === undefined ? 'worker' : 'controlplane',
     address: talosAddress({ status }) ?? metadata.name,
     talos: /^Talos \((v[^)]+)\)/.exec(status?.nodeInfo?.osImage ?? '')?.[1] ?? '',
     kubernetes: status?.nodeInfo?.kubeletVersion ?? '',
+    ready: holds(node, 'Ready'),
   };
 }
 

@@ -33,6 +33,10 @@ export function inspectionText(context: string, found: Inspection): string {
     ...section('DATA AT RISK', dataLines(found, none)),
     ...section('APPLICATIONS THAT WOULD BE DOWN (in place and in a replacement)', orElse(outages, none)),
     ...section('WARNINGS', byWay(found, 'warnings')),
+    ...section(
+      'WHAT ADOPT WOULD REFUSE',
+      found.adoptionProblems.map((problem) => `✗ ${problem}`),
+    ),
     ...section('NOT CHECKED', gaps),
     ...section('RESULT', result(found)),
   ];
@@ -191,9 +195,11 @@ function result(found: Inspection): string[] {
     if (blockers > 0) return `blocked by ${counted(blockers, 'problem')}.`;
     return isIncomplete(found) ? 'not known, because the checks marked with ? could not run.' : 'nothing blocks it.';
   };
+  const refusals = found.adoptionProblems.length;
   return [
     `In place:    ${verdict(found.inPlace)}`,
     `Replacement: ${verdict(found.replacement)}`,
+    ...(refusals > 0 ? [`Adoption:    blocked by ${counted(refusals, 'problem')}.`] : []),
     'Nothing was changed. The commands and settings of prox-ops above need an adopted cluster.',
     'To see what that would take: npx prox-ops adopt --dry-run',
   ];

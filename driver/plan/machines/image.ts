@@ -5,6 +5,7 @@ import { hasSecureBoot, isPrivateExtension, ownImageOf, type ImageKey } from '..
 import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { extensionsOf } from '../../../config/nodes/variants';
+import { isOfficialExtension } from './officialExtensions';
 import { oneLine, withoutSecrets } from './shown';
 
 export interface LiveImage {
@@ -19,9 +20,6 @@ export interface LiveImage {
   bootedWithUki?: boolean;
 }
 
-/** Many official extensions have other authors. prox-ops acts on these, so it must recognise them. */
-const WELL_KNOWN = /^(qemu-guest-agent|drbd|i915|xe|amdgpu|(nonfree-kmod-)?nvidia[\w-]*)$/;
-
 /** The image factory writes the schematic into its images. Others only list their extensions, without the publisher. */
 export async function readImage(talos: Pick<TalosCli, 'specs'>, address: string): Promise<LiveImage> {
   const specs = await talos.specs(address, 'extensionstatuses');
@@ -31,7 +29,7 @@ export async function readImage(talos: Pick<TalosCli, 'specs'>, address: string)
   const { systemExtensions, extraKernelArgs, ...customization } = mapping(documentsOf(extraInfo)[0]?.['customization']);
   const names = layers.flatMap(({ name = '', author = '' }) => {
     if (name === 'schematic' || name === 'modules.dep') return [];
-    const isOfficial = schematic !== undefined || author.includes('Sidero') || WELL_KNOWN.test(name);
+    const isOfficial = schematic !== undefined || isOfficialExtension(name, author);
     return isOfficial ? `siderolabs/${name}` : name;
   });
   const extensions = (valueAt(systemExtensions, ['officialExtensions']) as string[] | undefined) ?? names;

@@ -44,7 +44,7 @@ describe('driver/stack/settings: settings of one run (--set)', () => {
     for (const [given, expected] of [
       ['rollout.maxRemediation=1', /rollout.*maxRemediation/],
       ['rollout.rebootMode=soft', /rebootMode.*default, powercycle, force/],
-      ['linstor.placeCount=12', /placeCount: .*13 nodes/],
+      ['linstor.placeCount=13', /placeCount: .*13 nodes/],
     ] as const)
       assert.throws(() => applied(given), expected);
   });

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { stringify } from 'yaml';
 import type { Details, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
 import { validate } from '../../../../config/validate';
 import { compose, type Composed } from '../../../../driver/features/adopt/compose';
+import { draftFile, draftProblems, editedDraft, writeDraft } from '../../../../driver/features/adopt/draft';
 import { Findings } from '../../../../driver/features/adopt/findings';
 import type { LiveNode } from '../../../../driver/features/adopt/liveCluster';
 import { withVmArguments } from '../../../../driver/features/adopt/keepVmArguments';
@@ -244,14 +248,12 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.deepEqual(composed(cluster).result.raw, composed(live()).result.raw);
   });
 
-  it('puts a second release in slot b, and refuses a third one', () => {
+  it('puts a second release in slot b', () => {
     const cluster = live();
     Object.assign(cluster.nodes[4] ?? {}, { talos: 'v1.12.4' });
     const { result, findings } = composed(cluster);
     assert.equal(rawNode(result, 'node-5')['release'], 'b');
     assert.deepEqual(findings.problems, []);
-    Object.assign(cluster.nodes[3] ?? {}, { talos: 'v1.10.0' });
-    assert.match(composed(cluster).findings.problems.join('\n'), /v1\.10\.0.* two releases/);
   });
 
   it('reports all problems at once', () => {
@@ -277,6 +279,76 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.match(text, /^# Created by `prox-ops adopt`/);
     assert.match(text, /templateIds: \{ a: 9010, b: 9020 \}/);
     assert.match(text, /# Template ids .*\n\s+hosts:/);
+  });
+
+  it('is valid for a cluster whose only storage node cannot be evacuated', () => {
+    const { nodes, proxmox } = live();
+    Object.assign(proxmox.vms[3]?.config ?? {}, { scsi1: 'ceph:vm-103-disk-1,size=60G' });
+    for (const { extensions } of nodes) extensions.push('siderolabs/drbd');
+    const linstor = { namespace: 'piraeus-datastore', pools: ['lvm'], placeCount: 1 };
+    const { raw } = compose(
+      pairNodes(nodes, proxmox, new Findings()),
+      proxmox,
+      { ...OPTIONS, linstor },
+      new Findings(),
+    );
+    assert.equal(validate(raw).linstor?.placeCount, 1);
+  });
+
+  describe('as a draft', () => {
+    let project: { directory: string; stackName: string };
+    beforeEach(() => void (project = { directory: mkdtempSync(join(tmpdir(), 'draft-')), stackName: 'home' }));
+    afterEach(() => rmSync(project.directory, { recursive: true }));
+
+    function problemsAfter(edit: (text: string) => string, cluster = live()): string {
+      writeDraft(project, composed(cluster).result.raw);
+      writeFileSync(draftFile(project), edit(readFileSync(draftFile(project), 'utf8')));
+      const pairs = pairNodes(cluster.nodes, cluster.proxmox, new Findings());
+      return draftProblems(editedDraft(project) ?? assert.fail('not edited'), pairs).join('\n');
+    }
+
+    it('is ignored until it is edited, also after an editor has changed its line ends', () => {
+      writeDraft(project, composed(live()).result.raw);
+      assert.equal(editedDraft(project), undefined);
+      writeFileSync(draftFile(project), readFileSync(draftFile(project), 'utf8').replaceAll('\n', '\r\n'));
+      assert.equal(editedDraft(project), undefined);
+    });
+
+    it('names an extension without a publisher, and is accepted after each of the two corrections', () => {
+      const cluster = live();
+      for (const { extensions } of cluster.nodes.slice(0, 4)) extensions.push('frr');
+      assert.match(
+        problemsAfter((text) => `# mine\n${text}`, cluster),
+        /^talos\.extensions\.standard: .*siderolabs\/frr.*releases\.a\.images\.standard\.installer/,
+      );
+      const own = '$&, images: { standard: { installer: "example.org/own:v1.11.3" } }';
+      assert.equal(
+        problemsAfter((text) => text.replace('frr', 'siderolabs/frr'), cluster),
+        '',
+      );
+      assert.equal(
+        problemsAfter((text) => text.replace('kubernetes: v1.34.1', own), cluster),
+        '',
+      );
+    });
+
+    it('must describe the nodes that the cluster has', () => {
+      for (const [from, to, expected] of [
+        ['talos: v1.11.3', 'talos: v1.11.5', /nodes\.node-1: .*talos v1\.11\.3.*v1\.11\.5/],
+        ['vmId: 103', 'vmId: 203', /^nodes\.node-4: .*vmId 103.*203/],
+        ['node-4:', 'node-9:', /nodes\.node-9: .*no such node[^]*also has the node node-4/],
+        ['vmId: 103', '$&\n      patches: ["@mine.yaml"]', /^nodes\.node-4\.patches: .*after the adoption/],
+      ] as const)
+        assert.match(
+          problemsAfter((text) => text.replace(from, to)),
+          expected,
+        );
+    });
+
+    it('gets one error with the name of the file if it is no stack file', () => {
+      for (const text of ['', 'config: [', 'nodes: {}'])
+        assert.throws(() => problemsAfter(() => text), /CommandError: .*home\.draft\.yaml/);
+    });
   });
 
   it('lists all LINSTOR pools, because the stack file can have only one', () => {

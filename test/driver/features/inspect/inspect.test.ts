@@ -50,6 +50,18 @@ describe('prox-ops inspect', () => {
       kinds.test(path) ? Promise.reject(new KubernetesError(403, 'Forbidden', 'forbidden', path)) : list(path, query);
   }
 
+  it('names what adopt would refuse', async () => {
+    assert.deepEqual((await inspect()).adoptionProblems, []);
+    delete node('c3').metadata.labels['node-role.kubernetes.io/control-plane'];
+    node('w1').status.nodeInfo.osImage = 'Talos (v1.13.1)';
+    node('w2').status.nodeInfo.osImage = 'Talos (v1.13.2)';
+    node('w3').status.nodeInfo.kubeletVersion = 'v1.36.1';
+    assert.match(
+      await text(),
+      /ADOPT WOULD REFUSE .*2 control planes.*at most two releases.*w3 runs the kubelet v1.36.1.*Adoption: blocked by 3 problems/,
+    );
+  });
+
   it('finds nothing in a tidy cluster, and still says what it has not checked', async () => {
     deploy(world, 'Deployment', 'web', ['w1', 'w2']);
     assert.deepEqual(await verdicts(), [true, true]);

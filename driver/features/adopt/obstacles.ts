@@ -1,0 +1,38 @@
+import { counted, named } from '@prox-ops/operations/runtime/words';
+import { isGoodForQuorum } from '../../../config/nodes/conditions';
+import { dnsLabel } from '../../../config/shapes/scalars';
+import { groupedBy } from '../../run/format';
+import type { LiveNode } from './liveCluster';
+import { mostCommon } from './properties';
+
+type Node = Pick<LiveNode, 'name' | 'role' | 'ready' | 'talos' | 'kubernetes'>;
+
+/** What the owner must change in the cluster before an adoption. The Kubernetes API shows all of it, also to `inspect`. */
+export function obstaclesOf(nodes: Node[]): string[] {
+  const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').length;
+  const byRelease = groupedBy(nodes, ({ talos }) => talos);
+  const obstacles = [
+    ...nodes.map(({ name, ready }) => !ready && `The node ${name} is not Ready. Repair it first.`),
+    ...nodes.map(
+      ({ name }) =>
+        !dnsLabel.safeParse(name).success &&
+        `A stack file cannot have a node named ${name}, because it allows only lower-case letters, digits and hyphens. Rename the node first.`,
+    ),
+    !isGoodForQuorum(controlPlanes) &&
+      `The cluster has ${counted(controlPlanes, 'control plane')}, but etcd needs an odd number to keep a majority. Add or remove one with talosctl first.`,
+    byRelease.size > 2 &&
+      `The nodes run Talos ${named([...byRelease.keys()])}, but a stack has at most two releases. Upgrade the oldest nodes first.`,
+    ...[...byRelease.values()].flatMap(otherKubelets),
+  ];
+  return obstacles.filter((one) => one !== false);
+}
+
+function otherKubelets(nodes: Node[]): string[] {
+  const usual = mostCommon(nodes.map(({ kubernetes }) => kubernetes));
+  return nodes
+    .filter(({ kubernetes }) => kubernetes !== usual)
+    .map(
+      ({ name, kubernetes }) =>
+        `${name} runs the kubelet ${kubernetes}, but the other nodes with its Talos release run ${usual}. Finish the upgrade of Kubernetes first.`,
+    );
+}

@@ -5,8 +5,9 @@ import { hasSecureBoot } from '../config/nodes/images';
 import { describeMachine, type NodePlan, targetOf } from '../config/plan';
 import { propertyOf, VM_PROPERTIES } from '../config/planner/vmProperties';
 import type { StackConfig } from '../config/schema';
+import { cloudInitOf } from '../config/machines/cloudInit';
 import { bootConfiguration } from '../config/nodes/bootConfiguration';
-import { dataDiskOf, firstAddress, scratchDisks, systemDiskOf, vmHardware } from '../config/machines/vmHardware';
+import { dataDiskOf, scratchDisks, systemDiskOf, vmHardware } from '../config/machines/vmHardware';
 import { OPTION_KINDS, propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
@@ -92,7 +93,7 @@ export function nodeVmArgs(
     // Gives the machine its address in maintenance mode too, so that it is reachable before it is configured.
     initialization: {
       datastoreId: storage,
-      ipConfigs: [firstAddress(config, node)],
+      ...cloudInitOf(config, node),
     },
   };
   const kept = Object.entries(node.inPlace?.vm ?? {}).map(([key, value]) => [key, value ?? undefined]);

@@ -15,6 +15,7 @@ import { refusedLabels } from './labels';
 import { machinesOf, type Failure } from './machine';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
 import { collidingFlags } from './newFlags';
+import { addressAboveNic } from './ownNetwork';
 import { runtimeConfigRule } from './runtimeConfig';
 import { unfilledTemplates } from './templates';
 
@@ -54,6 +55,7 @@ export function failuresOf(
     unreadableDocuments,
     untestedTalos,
     wrongNameServers,
+    addressAboveNic,
     () => (values ? advisedCiliumValues(config, values) : []),
   ];
   const all = new Map<string, NodesFailure>();

@@ -1,5 +1,5 @@
 import { contractOf, hasHostnameDocument } from '../releases/contract';
-import { familyOf, hostOf } from '../values/ip';
+import { hostOf } from '../values/ip';
 import { patchText } from '../reading/patchText';
 import { translated } from '../reading/translated';
 import { mapping, type Mapping } from '../reading/values';
@@ -8,6 +8,7 @@ import type { StackConfig } from '../schema';
 import { taintsOf } from '../values/taints';
 import { hasNvidiaGpu } from '../nodes/variants';
 import { installDisk } from '../nodes/vmArguments';
+import { nicEntries, withNodeValues } from './nics';
 import { olderLayers, type OlderLayer } from './olderLayers';
 import { intoOwnDocuments } from './ownDocuments';
 
@@ -19,7 +20,7 @@ import { intoOwnDocuments } from './ownDocuments';
 function writtenPatches(config: StackConfig, node: NodePlan, installer: string): Mapping[] {
   const own = config.talos.patches;
   const patches = [
-    clusterPatch(config),
+    clusterPatch(config, node),
     ...own.cluster,
     rolePatch(config, node),
     ...own[node.role],
@@ -37,7 +38,10 @@ function writtenPatches(config: StackConfig, node: NodePlan, installer: string):
 
 /** The patches that make a node's machine configuration, in the older form, each with the one that it comes from. */
 export function tracedLayers(config: StackConfig, node: NodePlan, installer: string): OlderLayer[] {
-  const layers = olderLayers(writtenPatches(config, node, installer), node.role);
+  const layers = olderLayers(writtenPatches(config, node, installer), node.role).map(({ patch, written }) => ({
+    patch: withNodeValues(config.cluster, node, patch),
+    written,
+  }));
   const moves = intoOwnDocuments(layers.map(({ patch }) => patch)).map(mapping);
   return [...layers, ...moves.map((patch) => ({ patch, written: patch }))];
 }
@@ -48,35 +52,48 @@ export function patchLayers(config: StackConfig, node: NodePlan, installer: stri
 
 /** The patches as YAML, each translated separately. For digests: only `patchLayers` renders what Talos means. */
 export function machinePatches(config: StackConfig, node: NodePlan, installer: string): string[] {
-  const patches = writtenPatches(config, node, installer).flatMap(translated);
+  const patches = writtenPatches(config, node, installer)
+    .flatMap(translated)
+    .map((patch) => withNodeValues(config.cluster, node, patch));
   return [...patches, ...intoOwnDocuments(patches)].map(patchText);
 }
 
-function clusterPatch({ cluster, talos }: StackConfig): object {
-  const { extraArgs } = talos.kubelet;
+function clusterPatch({ cluster, talos }: StackConfig, { role }: NodePlan): object {
+  const {
+    presets = true,
+    kubelet: { extraArgs },
+  } = talos;
+  const { nameservers, timeServers } = cluster;
   const mirrors = Object.entries(talos.registryMirrors).map(([registry, endpoints]) => [registry, { endpoints }]);
+  // Only control planes read the CNI and kube-proxy.
+  const hasCni = presets || role === 'controlplane';
+  const disabled = cluster.cni !== 'flannel';
   return {
-    machine: {
-      network: { nameservers: cluster.nameservers, disableSearchDomain: true },
-      time: { servers: cluster.timeServers },
+    machine: withoutEmpty({
+      network: { ...(nameservers.length > 0 && { nameservers }), ...(presets && { disableSearchDomain: true }) },
+      time: timeServers.length > 0 ? { servers: timeServers } : {},
       kubelet: {
         // Without it, the kubelet could choose an address on a VLAN.
-        nodeIP: { validSubnets: inOrder(cluster, [cluster.subnet], cluster.ipv6?.subnet) },
+        ...(presets && { nodeIP: { validSubnets: inOrder(cluster, [cluster.subnet], cluster.ipv6?.subnet) } }),
         ...(Object.keys(extraArgs).length > 0 && { extraArgs }),
       },
       ...(mirrors.length > 0 && { registries: { mirrors: Object.fromEntries(mirrors) as object } }),
       features: { kubePrism: { enabled: true, port: 7445 } },
-    },
+    }),
     cluster: {
       network: {
         // Talos can install only flannel.
-        cni: { name: cluster.cni === 'flannel' ? 'flannel' : 'none' },
+        ...(hasCni && { cni: { name: cluster.cni === 'flannel' ? 'flannel' : 'none' } }),
         podSubnets: inOrder(cluster, cluster.podSubnets, cluster.ipv6?.podSubnet),
         serviceSubnets: inOrder(cluster, cluster.serviceSubnets, cluster.ipv6?.serviceSubnet),
       },
-      proxy: { disabled: cluster.cni !== 'flannel' },
+      ...((presets || (hasCni && disabled)) && { proxy: { disabled } }),
     },
   };
+}
+
+function withoutEmpty(sections: Record<string, object>): object {
+  return Object.fromEntries(Object.entries(sections).filter(([, section]) => Object.keys(section).length > 0));
 }
 
 /**
@@ -90,6 +107,8 @@ function inOrder({ ipv6 }: StackConfig['cluster'], subnets: string[], ofIpv6: st
 
 function rolePatch(config: StackConfig, node: NodePlan): object {
   if (node.role === 'worker') return {};
+  if (config.talos.presets === false)
+    return runsPodsOnControlPlanes(config) ? { cluster: { allowSchedulingOnControlPlanes: true } } : {};
   const { subnet, ipv6 } = config.cluster;
   return {
     cluster: {
@@ -122,19 +141,7 @@ function variantPatch(config: StackConfig, node: NodePlan): object {
 }
 
 function nodePatch(config: StackConfig, node: NodePlan): object {
-  const vip = node.role === 'controlplane' ? config.cluster.vip : undefined;
-  const interfaces = node.nics.map((nic, index) => ({
-    // Talos compares hardware addresses in lower case.
-    deviceSelector: { hardwareAddr: nic.mac.toLowerCase() },
-    dhcp: index === 0 && config.cluster.dhcp,
-    // A trunk has no address, because only pods use its VLANs.
-    addresses: [index === 0 && config.cluster.dhcp ? undefined : nic.address, nic.ipv6].filter(
-      (address) => address !== undefined,
-    ),
-    ...(index === 0 ? { routes: defaultRoutes(config) } : {}),
-    ...(index === 0 && vip !== undefined ? { vip: { ip: vip } } : {}),
-    ...(nic.mtu !== undefined && { mtu: nic.mtu }),
-  }));
+  const interfaces = nicEntries(config, node);
   return {
     machine: {
       ...(interfaces.length > 0 && { network: { interfaces } }),
@@ -154,13 +161,6 @@ function taintSettings({ talos: { patches } }: StackConfig, node: NodePlan): obj
   // Talos appends the lists of several patches, and a node with the same taint twice cannot register.
   if (own.includes('"registerWithTaints"')) return {};
   return { kubelet: { extraConfig: { registerWithTaints: taintsOf(node.taints) } } };
-}
-
-function defaultRoutes({ cluster: { dhcp, gateway, ipv6 } }: StackConfig): object[] {
-  return [
-    ...(dhcp ? [] : [{ network: familyOf(gateway) === 4 ? '0.0.0.0/0' : '::/0', gateway }]),
-    ...(ipv6?.gateway === undefined ? [] : [{ network: '::/0', gateway: ipv6.gateway }]),
-  ];
 }
 
 /** Keeps the kubelet at its current version until all API servers are upgraded. */

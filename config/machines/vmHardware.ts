@@ -3,7 +3,7 @@ import type { VmNeeds } from '@prox-ops/operations/runtime/contract';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import { serialOf } from '@prox-ops/operations/clients/diskSlots';
 import type { Unwrap } from '@pulumi/pulumi';
-import { familyOf } from '../values/ip';
+import { cloudInitOf } from './cloudInit';
 import type { DataDiskPlan } from '../nodes/placement';
 import type { NicPlan, NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
@@ -119,13 +119,6 @@ function diskAt(slot: string, { vm }: NodePlan): Disk {
   return { interface: slot, iothread: !isScsi || vm.scsiHardware !== 'virtio-scsi-pci', discard: 'on', ssd: isScsi };
 }
 
-/** Of the first NIC, for cloud-init. */
-export function firstAddress({ cluster: { dhcp, gateway } }: StackConfig, { nics, address }: NodePlan) {
-  if (dhcp) return { ipv4: { address: 'dhcp' } };
-  const fixed = { address: nics[0]?.address ?? address, gateway };
-  return familyOf(address) === 4 ? { ipv4: fixed } : { ipv6: fixed };
-}
-
 /** Whether the rules of its VM in Proxmox have an effect. */
 export function usesFirewall({ vm }: Pick<NodePlan, 'vm'>): boolean {
   return Object.values(vm.networkDevices ?? {}).some(({ firewall }) => firewall === true);
@@ -139,5 +132,5 @@ export function nextVm(config: StackConfig, node: NodePlan): object {
     node,
     dataDisks.map(({ storage }) => `${storage}:kept`),
   );
-  return { ...hardware, name, tags, onBoot, startup, initialization: { ipConfigs: [firstAddress(config, node)] } };
+  return { ...hardware, name, tags, onBoot, startup, initialization: cloudInitOf(config, node) };
 }

@@ -144,6 +144,12 @@ export const NETWORK_RULES: Rule[] = [
   }),
 
   rule(['nodes'], function* (config) {
+    for (const [name, { cloudInit, networks }] of nodesOf(config))
+      for (const network of cloudInit?.networks?.filter((one) => !(one in networks)) ?? [])
+        yield new Problem(['nodes', name, 'cloudInit', 'networks'], `a key of nodes.${name}.networks`, network);
+  }),
+
+  rule(['nodes'], function* (config) {
     for (const [name, { nicOrder = [], networks, trunk }] of nodesOf(config)) {
       const nics = [...Object.keys(networks), ...(trunk ? ['trunk'] : [])];
       const expected = `a further NIC of the node (${nics.join(', ') || 'it has none'}), each only once`;

@@ -48,12 +48,16 @@ export const cluster = z
       .describe(
         'Nodes get their address from DHCP. Your DHCP server must reserve `nodes.<name>.address` for `nodes.<name>.mac`.',
       ),
-    nameservers: z.array(ip).min(1).describe('DNS servers, in order of preference.'),
+    configureNics: flag
+      .optional()
+      .describe(
+        'With false, VMs get their network from your patches, DHCP or cloud-init. Patches can then use `${node.address}`, `${node.ipv6}`, `${node.mac}`, `${cluster.vip}` and `${cluster.gateway}`. Default: true.',
+      ),
+    nameservers: z.array(ip).describe('DNS servers, in order of preference. `[]`: those of DHCP or cloud-init.'),
     timeServers: z
       .array(text)
-      .min(1)
       .default(['time.cloudflare.com'])
-      .describe('NTP servers, as names or addresses. The default is that of Talos.'),
+      .describe('NTP servers, as names or addresses. `[]`: those of DHCP, or else that of Talos.'),
     podSubnets: oneSubnet.default(['10.42.0.0/16']).describe('Addresses of pods.'),
     serviceSubnets: oneSubnet.default(['10.43.0.0/16']).describe('Addresses of services.'),
     ipv6: dualStack

@@ -79,6 +79,18 @@ const startup = z.strictObject({
     .describe('Seconds that Proxmox waits for this VM to shut down. Default: 600 with the QEMU guest agent.'),
 });
 
+const cloudInit = z.strictObject({
+  nameservers: z
+    .array(ip)
+    .min(1)
+    .optional()
+    .describe('DNS servers, unless cluster.nameservers or DHCP names some. Default: those of the Proxmox host.'),
+  networks: z
+    .array(text)
+    .optional()
+    .describe('Further networks whose address cloud-init gives, instead of the machine configuration.'),
+});
+
 const trunk = z.strictObject({
   vlans: z.array(vlanId).default([]).describe('VLAN tags of the NIC. Default: all VLANs of the bridge.'),
   mtu: mtu.optional().describe('MTU of the NIC.'),
@@ -137,6 +149,7 @@ export const nodeShape = z.strictObject({
   hardware: hardwareOverrides.prefault({}).describe('Overrides of the hardware of the role.'),
   bios: oneOf('seabios', 'ovmf').default('seabios').describe('Firmware; ovmf is UEFI.'),
   startup: startup.prefault({}).describe('When Proxmox starts the VM with its host.'),
+  cloudInit: cloudInit.optional().describe('What cloud-init tells the VM.'),
   onBoot: flag.default(true).describe('Whether Proxmox starts the VM with its host.'),
   tags: z.array(proxmoxTag).default([]).describe('Further Proxmox tags.'),
   labels: z.record(text, quoted).default({}).describe('Kubernetes node labels.'),

@@ -56,6 +56,11 @@ export const talos = z
       .record(text, flag)
       .optional()
       .describe('Whether a variant has Secure Boot. New VMs need Talos v1.14. A change replaces the nodes.'),
+    presets: flag
+      .optional()
+      .describe(
+        'With false, prox-ops leaves these to Talos and your patches: the subnets in which the kubelet and etcd choose their address, the search domain, and the names in the certificate of the API server. Default: true.',
+      ),
     kernelModules: z
       .array(kernelModule)
       .default([])

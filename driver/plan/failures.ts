@@ -28,6 +28,7 @@ export async function failureFindings(
     always: () => true,
     'unless it has booted': (node) => !joined.has(node),
     'on a new disk': (node) => !joined.has(node) || replaced.has(node),
+    'possibly on a new disk': () => false,
     never: () => false,
   };
   const readable = isEncrypted(config) ? withPlaintexts(config, await nestedSecrets(stack)) : config;
@@ -39,9 +40,12 @@ export async function failureFindings(
   const ofNics = repeatedInterfaces(readable).map(({ path, expected, found, message }) =>
     warning('patched-nic', { object: path, expected, found, message, advice: '' }),
   );
-  const findings = failuresOf(readable, stack.workspace.workDir, live?.cilium, running).map((failure) => {
+  const findings = failuresOf(readable, stack.workspace.workDir, live?.cilium, running).flatMap((failure) => {
     const failing = failure.nodes.filter(fails[failure.certain]);
-    const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, failure.nodes];
+    const isOnlyForNew = failure.certain === 'possibly on a new disk';
+    const warned = isOnlyForNew ? failure.nodes.filter(fails['on a new disk']) : failure.nodes;
+    const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, warned];
+    if (nodes.length === 0) return [];
     const { path, expected, found } = problemOf(failure);
     const message = failure.message(named(nodes));
     return make('failing-configuration', { object: path, expected, found, message, advice: failure.remedy });

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { patchLayers } from '../../config/machines/machinePatches';
 import { installerImage, type NodePlan, planCluster, targetOf } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { firstAddress, vmHardware } from '../../config/machines/vmHardware';
+import { cloudInitOf } from '../../config/machines/cloudInit';
+import { vmHardware } from '../../config/machines/vmHardware';
 import { newSecrets, renderMachine } from '../../driver/stack/renderMachine';
 import { Closers } from '../../lab/daemon/closers';
 import { command } from '../../lab/real/command';
@@ -87,7 +88,7 @@ export class VmNode {
       truncateSync(file, Math.max(statSync(file).size, disk.size! * GIB));
     }
     const macs = networkDevices.map(({ macAddress }) => macAddress!);
-    const ip = firstAddress(config, plan).ipv4 as { address: string; gateway: string };
+    const ip = cloudInitOf(config, plan).ipConfigs[0]?.ipv4 as { address: string; gateway: string };
     this.running = await Qemu.start(parts.debian, {
       uuid: smbios!.uuid!,
       memory: memory!.dedicated!,

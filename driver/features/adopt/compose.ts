@@ -5,14 +5,15 @@ import type { Details, LiveHost } from '@prox-ops/operations/clients/proxmox/det
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { hasHostnameDocument, newestContract } from '../../../config/releases/contract';
 import type { Mapping } from '../../../config/reading/values';
-import { mainDocument, objects } from '../../plan/machines/documents';
+import { mainDocument } from '../../plan/machines/documents';
 import { composeImages } from './composeImages';
-import { apiAddress, clusterNetwork } from './composeNetwork';
+import { apiAddress, clusterNetwork, patchedNetworks } from './composeNetwork';
 import { composeNode, mappingsOf, overrides, placesOf, roleHardware, type Places } from './composeNodes';
+import { sharedServers } from './composeServers';
 import { findTemplates, templateIds, type FoundTemplate } from './composeTemplates';
 import { composeVariants, type Variants } from './composeVariants';
 import type { Findings } from './findings';
-import { at, strings, text } from './liveCluster';
+import { at, text } from './liveCluster';
 import type { Pair } from './pairing';
 import { filled, mostCommon, numbered } from './properties';
 import { scratchSlotOf } from './scratchDisk';
@@ -72,7 +73,7 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
     talos: composeTalos(pairs, variants, options),
     releases: { active: 'a', ...releases },
     roles: isAllMetal ? undefined : roles,
-    networks,
+    networks: { ...networks, ...patchedNetworks(vms, cluster, networks) },
     nodes: Object.fromEntries(nodes),
     linstor: linstor && composeLinstor(linstor, findings),
     // The first update must not write anything to the cluster.
@@ -102,24 +103,14 @@ function composeReleases(pairs: Pair[], { of }: Variants, findings: Findings): {
 }
 
 function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: string } {
-  const { documents = [], node, options } = pairs.find((pair) => pair.node.role === 'controlplane') ?? {};
-  const main = mainDocument(documents);
-  const ofKind = (wanted: string): Mapping | undefined => documents.find(({ kind }) => kind === wanted);
-  const ntpServers = at(ofKind('TimeSyncConfig'), 'ntp', 'servers');
-  const firstOf = (...lists: unknown[]): string[] | undefined => lists.map(strings).find(({ length }) => length > 0);
+  const controlPlanes = pairs.filter(({ node }) => node.role === 'controlplane');
+  const main = mainDocument(controlPlanes[0]?.documents ?? []);
   const network = clusterNetwork(pairs, main, findings);
   return {
     name: text(at(main, 'cluster', 'clusterName')) ?? '',
-    ...apiAddress(main, network),
+    ...apiAddress(controlPlanes, network),
     ...network,
-    nameservers: firstOf(
-      at(main, 'machine', 'network', 'nameservers'),
-      objects(at(ofKind('ResolverConfig'), 'nameservers')).map(({ address }) => address),
-      node?.nameservers,
-      options?.['nameserver']?.['']?.split(/[ ,;]+/),
-      ['1.1.1.1', '8.8.8.8'],
-    ),
-    timeServers: firstOf(at(main, 'machine', 'time', 'servers'), ntpServers, ['time.cloudflare.com']),
+    ...sharedServers(pairs),
     cni: (at(main, 'cluster', 'network', 'cni', 'name') ?? 'flannel') === 'flannel' ? 'flannel' : 'none',
     allowSchedulingOnControlPlanes:
       (at(main, 'cluster', 'allowSchedulingOnControlPlanes') ?? at(main, 'cluster', 'allowSchedulingOnMasters')) ===

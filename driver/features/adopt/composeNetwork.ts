@@ -7,6 +7,7 @@ import {
   shortForm,
   urlHost,
 } from '../../../config/values/ip';
+import { linkAddressesIn } from '../../../config/machines/nics';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import { INTERFACES, mainDocument, objects } from '../../plan/machines/documents';
 import type { Findings } from './findings';
@@ -121,38 +122,62 @@ function bare(cidr: string): string {
 
 /** A new VM gets the node's address on its first NIC, and must be reachable there before it is configured. */
 function firstNic(pair: Pair, findings: Findings): (LiveNic & { own: string })[] {
-  const { name, address, addresses } = pair.node;
+  const { name, address, addresses, documents } = pair.node;
   const [nic, ...others] = nicsOf(pair);
   const own = [...(nic?.addresses ?? []), ...addresses].find((one) => one.startsWith(`${address}/`));
-  const links = [
-    at(mainDocument(pair.documents), ...INTERFACES),
-    pair.documents.map((one) => one['addresses']),
-    others,
-  ];
-  const isElsewhere = JSON.stringify(links).includes(`"${own}"`);
-  if (nic && own !== undefined && (nic.addresses.includes(own) || !isElsewhere)) return [{ ...nic, own }];
+  if (nic && own !== undefined && !others.some((other) => other.addresses.includes(own))) {
+    // It may be on a bond or a VLAN above the NIC.
+    const isFixed = linkAddressesIn(documents).some((one) => one.address === address);
+    return [{ ...nic, own, dhcp: nic.dhcp && !isFixed }];
+  }
   findings.problem(
-    `${name} would lose its address ${address}, because it is on another NIC than the first, or on a ` +
-      'bond, a bridge or a VLAN of Talos. Move it to the first NIC, and set the VLAN tag in Proxmox.',
+    `${name} would lose its address ${address}, because a new VM gets it on its first NIC, and it is on another one. ` +
+      'Swap the NICs in Proxmox, so that net0 has that address.',
   );
   return [];
 }
 
 /**
  * The keys `vip` and `endpoint`. The endpoint must not change, because the tokens of service accounts name it.
- * @param network from `clusterNetwork`. A VIP outside its subnets stays in a patch.
+ * @param network from `clusterNetwork`. A VIP outside its subnets, or of only some VMs, stays in a patch.
  */
-export function apiAddress(main: Mapping, network: Mapping): Mapping {
+export function apiAddress(controlPlanes: Pair[], network: Mapping): Mapping {
   const subnets = strings([network['subnet'], mapping(network['ipv6'])['subnet']]).filter((one) => one !== '');
-  const vip = strings(objects(at(main, ...INTERFACES)).map((entry) => at(entry, 'vip', 'ip'))).find((address) =>
-    subnets.some((subnet) => contains(parseNetwork(subnet), address)),
+  const vips = controlPlanes.map(({ node, metal }) => (metal ? [] : vipsIn(node.documents)));
+  const vip = vips[0]?.find(
+    (address) =>
+      vips.every((own) => own.includes(address)) && subnets.some((subnet) => contains(parseNetwork(subnet), address)),
   );
+  const main = mainDocument(controlPlanes[0]?.documents ?? []);
   const endpoint = text(at(main, 'cluster', 'controlPlane', 'endpoint'))?.replace(/(?<!:\d+\/?)\/?$/, ':443');
   return { vip, endpoint: endpoint === `https://${urlHost(vip ?? '')}:6443` ? undefined : endpoint };
 }
 
+function vipsIn(documents: Mapping[]): string[] {
+  const links = objects(at(mainDocument(documents), ...INTERFACES)).flatMap((one) => [one, ...objects(one['vlans'])]);
+  return strings([
+    ...links.map((link) => at(link, 'vip', 'ip')),
+    ...documents.filter(({ kind }) => kind === 'Layer2VIPConfig').map(({ name }) => name),
+  ]);
+}
+
+/** The networks of links that only patches describe, like WireGuard. A policy refuses an address outside the declared ones. */
+export function patchedNetworks(pairs: Pair[], cluster: Mapping, networks: Record<string, Mapping>): Mapping {
+  const known = strings([cluster, ...Object.values(networks)].map(({ subnet }) => subnet)).filter(Boolean);
+  const links = pairs.flatMap(({ documents }) => objects(at(mainDocument(documents), ...INTERFACES)));
+  const addresses = links
+    .filter((link) => link['dummy'] !== true && link['interface'] !== 'lo')
+    .flatMap((link) => strings(link['addresses']))
+    .filter((cidr) => cidr.includes('/') && familyOf(cidr) === familyOf(known[0] ?? ''));
+  const added: string[] = [];
+  for (const cidr of addresses)
+    if (![...known, ...added].some((subnet) => contains(parseNetwork(subnet), bare(cidr)))) added.push(networkOf(cidr));
+  return Object.fromEntries(added.map((subnet, index) => [`patched-${index + 1}`, { subnet }]));
+}
+
 /** The further NICs of a node. @param networks gets those that it lacks, named after their VLAN or bridge. */
-export function furtherNics(pair: Pair, networks: Record<string, Mapping>): Mapping {
+export function furtherNics(pair: Pair, networks: Record<string, Mapping>): Mapping & { ofCloudInit: string[] } {
+  const configured = linkAddressesIn(pair.node.documents).map(({ address }) => address);
   const addresses: Record<string, string> = {};
   const macs: Record<string, string> = {};
   let trunk: Mapping | undefined;
@@ -170,5 +195,6 @@ export function furtherNics(pair: Pair, networks: Record<string, Mapping>): Mapp
       macs['trunk'] = mac;
     }
   }
-  return { networks: addresses, macs, ...trunk };
+  const ofCloudInit = Object.keys(addresses).filter((name) => !configured.includes(bare(addresses[name] ?? '')));
+  return { networks: addresses, macs, ...trunk, ofCloudInit };
 }

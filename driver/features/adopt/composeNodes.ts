@@ -5,6 +5,7 @@ import { mapping, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument, objects } from '../../plan/machines/documents';
 import { furtherNics, ipv6In, nicsOf } from './composeNetwork';
+import { cloudInitServers } from './composeServers';
 import { at, text } from './liveCluster';
 import type { Pair } from './pairing';
 import { filled, mostCommon, numbered } from './properties';
@@ -80,12 +81,14 @@ export function composeNode(
   const common = {
     variant: variant === 'standard' ? undefined : variant,
     labels: overrides(labels, node.role === 'controlplane' ? { [OWN_LABEL]: '' } : {}),
-    taints: { ...registeredTaints(machine), ...textMap(at(machine, 'nodeTaints')) },
+    // prox-ops writes these in one way for each role. The other one stays in a patch.
+    taints: node.role === 'worker' ? registeredTaints(machine) : textMap(at(machine, 'nodeTaints')),
     release,
   };
   // Without `mac`, its network stays as it is, in its patches.
   if (pair.metal)
     return filled({ role: node.role, metal: pair.metal, address: node.address, uuid: node.uuid, ...common });
+  const { ofCloudInit, ...nics } = furtherNics(pair, networks);
   return filled({
     role: node.role,
     vmId: vm.vmId,
@@ -94,7 +97,7 @@ export function composeNode(
     ipv6: ipv6In(ipv6Subnet, pair),
     uuid: vm.uuid,
     mac: nicsOf(pair)[0]?.mac,
-    ...furtherNics(pair, networks),
+    ...nics,
     ...overrides(placesOf(pair), places),
     pool: vm.pool,
     pci: mappingsOf(pair, 'hostpci'),
@@ -102,6 +105,7 @@ export function composeNode(
     hardware: overrides(hardwareOf(pair), { dataDisk: 0, ...role }),
     vm: scratchDiskOf(pair),
     bios: options['bios']?.[''],
+    cloudInit: filled({ nameservers: cloudInitServers(pair), networks: ofCloudInit }),
     onBoot: options['onboot']?.[''] === '1' ? undefined : false,
     startup: argumentsFor('startup', options['startup'] ?? {}),
     tags: Object.keys(options['tags'] ?? {}).filter((tag) => !ownTags.includes(tag) && TAG.test(tag)),

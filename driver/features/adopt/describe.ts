@@ -6,9 +6,10 @@ import { differenceOf } from '../../plan/machines/configuration';
 import { withPlaintexts } from '../../plan/machines/render';
 import type { Plaintexts } from '../../engine/stackSecrets';
 import type { MachineDifference } from '../../plan/rollPlan';
+import { settingChanges } from '../../plan/machines/settings';
 import { compareVm } from '../../plan/machines/vm';
-import { changesOf, withPatches } from './keepConfiguration';
-import { withNamesAfterUpgrade, withNicOrder } from './keepNicNames';
+import { nextDocuments, withPatches } from './composePatches';
+import { withNicOrder } from './keepNicNames';
 import { withVmArguments } from './keepVmArguments';
 import { planned, type Pair } from './pairing';
 
@@ -35,7 +36,7 @@ export async function describeMachines(
   check(composed);
   const vms = pairs.filter(({ metal }) => !metal);
   const withVms = withVmArguments(withNicOrder(composed, vms), vms);
-  const { raw, plaintexts } = await withPatches(withVms, pairs.map(withNamesAfterUpgrade), secrets);
+  const { raw, plaintexts } = await withPatches(withVms, pairs, secrets);
   check(raw);
   const config = withPlaintexts(validate(raw), plaintexts);
   const differences: Described['differences'] = [];
@@ -46,7 +47,7 @@ export async function describeMachines(
       const mapping = one.part === 'host' ? pair.options[one.option]?.['mapping'] : undefined;
       differences.push({ ...one, ...(mapping !== undefined && { next: `the mapping ${mapping}` }), node, of: 'vm' });
     }
-    for (const change of await changesOf(config, pair, secrets))
+    for (const change of settingChanges(pair.node.documents, await nextDocuments(config, pair.node, secrets)))
       differences.push({ ...differenceOf(node, change, [...plaintexts.values()]), node, of: 'configuration' });
   }
   return { raw, plaintexts, config, differences };

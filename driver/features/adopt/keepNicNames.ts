@@ -1,10 +1,7 @@
-import semver from 'semver';
 import { hasPredictableNames, isPredictableName, PREDICTABLE_NAMES } from '../../../config/values/nicNames';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import { validate } from '../../../config/validate';
 import { macsOf } from '../../plan/machines/compare';
-import { mainDocument } from '../../plan/machines/documents';
-import { at, strings } from './liveCluster';
 import { planned, type Pair } from './pairing';
 
 /** Adds `nicOrder` to the nodes whose NICs would change places. @param raw a valid stack file. */
@@ -31,22 +28,4 @@ export function withSameNames(kernelArgs: string[], pair: Pair): string[] {
   const bySlot = namesBySlot(pair);
   if (bySlot === undefined || bySlot === hasPredictableNames(kernelArgs)) return kernelArgs;
   return [...kernelArgs.filter((one) => !/^-?net\.ifnames\b/.test(one)), ...(bySlot ? [PREDICTABLE_NAMES] : [])];
-}
-
-/**
- * The pair with the configuration that its next VM needs, so that an upgrade in place does not rename the NICs. By default, the
- * installer gives GRUB the kernel arguments of the platform, and not those of its image.
- */
-export function withNamesAfterUpgrade(pair: Pair): Pair {
-  const main = mainDocument(pair.documents);
-  const { grubUseUKICmdline, extraKernelArgs } = mapping(at(main, 'machine', 'install'));
-  const extra = strings(extraKernelArgs);
-  const isSafe = pair.node.bootedWithUki === true || grubUseUKICmdline === true || hasPredictableNames(extra);
-  if (namesBySlot(pair) !== true || isSafe || at(main, 'machine', 'install') === undefined) return pair;
-  // Talos knows the first setting since 1.12, and refuses it next to the second one.
-  const canUseImage = semver.minor(pair.node.talos) >= 12 && grubUseUKICmdline === undefined && extra.length === 0;
-  const changed = canUseImage
-    ? withValueAt(main, ['machine', 'install', 'grubUseUKICmdline'], true)
-    : withValueAt(main, ['machine', 'install', 'extraKernelArgs'], [...extra, PREDICTABLE_NAMES]);
-  return { ...pair, documents: pair.documents.map((one) => (one === main ? mapping(changed) : one)) };
 }

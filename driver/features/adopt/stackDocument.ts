@@ -5,13 +5,12 @@ import { yamlDocument } from '../../plan/machines/shown';
 /** First line of the stack file until the adoption has finished. A file with this line may be overwritten. */
 export const UNFINISHED = ' prox-ops adopt was interrupted here: run it again.';
 
-const HEADER = [
-  ' Created by `prox-ops adopt`. Every value was read from the running cluster.',
-  ' It describes the nodes after their first rollout. Until then, `prox-ops:adopted` keeps them as they are.',
-].join('\n');
+const HEADER = ' Created by `prox-ops adopt`. Every value was read from the running cluster.';
 const SCHEMA = ` yaml-language-server: $schema=${packagePath('config/schemas/stack.schema.json')}`;
 
 const COMMENTS: Record<string, string> = {
+  configureNics: ' The VMs get their network from DHCP, cloud-init or the patches below.',
+  presets: ' The machine configuration has only the defaults of Talos, and what this file says.',
   hosts: ' Template ids depend on the order of this list: add new hosts at the end.',
   templateIds:
     ' First id of each slot, with two ids per host. Slot a has the current templates, slot b is for the next release.',

@@ -95,13 +95,13 @@ async function nameTrouble({ talos, node, cluster }: Asked): Promise<string | un
   const name = `prox-ops-${randomBytes(4).toString('hex')}.invalid`;
   const error = await talos.clock(node.address, name).then(() => '', messageOf);
   if (!/lookup |no answer within/.test(error) || error.includes('no such host')) return undefined;
-  return `No name server answers the machine (${named(cluster.nameservers)}). Check cluster.nameservers, and that cluster.gateway lets DNS through.`;
+  return `No name server answers the machine (${named(cluster.nameservers) || 'those of DHCP or cloud-init'}). Check cluster.nameservers, and that cluster.gateway lets DNS through.`;
 }
 
 async function timeTrouble({ talos, node, cluster }: Asked): Promise<string | undefined> {
   const error = await talos.clock(node.address).then(() => undefined, messageOf);
   if (error === undefined) return undefined;
-  return `No time server answers the machine (${named(cluster.timeServers)}: ${reasonIn(error)}). Check ${withNames('cluster.timeServers', error)}, and that cluster.gateway lets NTP (UDP port 123) through.`;
+  return `No time server answers the machine (${named(cluster.timeServers) || 'that of DHCP or Talos'}: ${reasonIn(error)}). Check ${withNames('cluster.timeServers', error)}, and that cluster.gateway lets NTP (UDP port 123) through.`;
 }
 
 /** The log has the images and mirrors that the machine really uses. */

@@ -91,6 +91,8 @@ function differsOnlyInOrder({ nic, path }: Place, live: unknown, next: unknown):
 }
 
 function meaningOf(value: unknown, path: string[]): unknown {
+  // Talos' default.
+  if (value === 'flannel' && path.join('.') === 'cluster.network.cni.name') return undefined;
   if (TEXTS.test(path.at(-2) ?? ''))
     return typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
   return isEmpty(value) ? undefined : value;

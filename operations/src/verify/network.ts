@@ -29,7 +29,9 @@ function linkProblems({ mac, address }: ExpectedNic, what: string, { links, addr
   const link = links.find((candidate) => candidate.mac === mac.toLowerCase() && candidate.type === 'ether');
   if (!link) return [`${what} does not exist`];
   const state = link.up ? [] : [`${what} ${link.name} has no carrier`];
-  const own = addresses.filter((found) => found.link === link.name).map((found) => found.address);
+  // A bond, a bridge and a VLAN have the MAC address of their NIC.
+  const names = links.filter((other) => other.mac === link.mac).map(({ name }) => name);
+  const own = addresses.filter((found) => names.includes(found.link)).map((found) => found.address);
   if (address === undefined || own.includes(address)) return state;
   return [...state, `${what} ${link.name} has ${own.join(', ') || 'no address'} instead of ${address}`];
 }

@@ -85,6 +85,8 @@ export function plannedOptions(args: object): VmOptions {
     }
   }
   const { ipConfigs = [] } = (all['initialization'] ?? {}) as { ipConfigs?: Record<string, Parts | undefined>[] };
+  const { dns } = (all['initialization'] ?? {}) as { dns?: { servers?: string[] } | null };
+  if (dns?.servers?.length) options['nameserver'] = normal('nameserver', { '': dns.servers.join(' ') });
   for (const [index, { ipv4, ipv6 }] of ipConfigs.entries()) {
     const parts = { ip: ipv4?.['address'], gw: ipv4?.['gateway'], ip6: ipv6?.['address'], gw6: ipv6?.['gateway'] };
     options[`ipconfig${index}`] = normal('ipconfig0', parts);

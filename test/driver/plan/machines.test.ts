@@ -4,7 +4,8 @@ import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings
 import { stringify } from 'yaml';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { firstAddress, vmHardware } from '../../../config/machines/vmHardware';
+import { cloudInitOf } from '../../../config/machines/cloudInit';
+import { vmHardware } from '../../../config/machines/vmHardware';
 import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import { compareMachine, type Renewal, type Sources } from '../../../driver/plan/machines/compare';
 import { differenceLines } from '../../../driver/show/differences';
@@ -73,7 +74,7 @@ async function plan({
     [VM_TYPE]: {
       ...before,
       ...vmHardware(config, before),
-      initialization: { ipConfigs: [firstAddress(config, before)] },
+      initialization: cloudInitOf(config, before),
     },
     [CONFIGURATION_TYPE]: { machineConfigurationInput: stringify({ machine: applied }) },
     [NODE_READY_TYPE]: { release: { schematic: 'abc' } },

@@ -147,10 +147,12 @@ export function bootOrders(config: VmConfig): Value {
 export function initialization(config: VmConfig, drive: PropertyMap | undefined): PropertyMap | undefined {
   const ipConfigs = numbered(config, 'ipconfig').map((value): Value => {
     const read = optionMap(value ?? '');
-    return { ipv4: { address: read['ip'] ?? '', gateway: read['gw'] ?? '' } };
+    const ipv6 = read['ip6'] !== undefined && { ipv6: { address: read['ip6'], gateway: read['gw6'] ?? '' } };
+    return { ipv4: { address: read['ip'] ?? '', gateway: read['gw'] ?? '' }, ...ipv6 };
   });
   if (!drive && ipConfigs.length === 0) return undefined;
-  return { ...drive, ...(ipConfigs.length > 0 && { ipConfigs }) };
+  const servers = setting(config, 'nameserver').split(' ').filter(Boolean);
+  return { ...drive, ...(servers.length > 0 && { dns: { servers } }), ...(ipConfigs.length > 0 && { ipConfigs }) };
 }
 
 /** Addresses and names that the guest agent reports for each network interface. */

@@ -131,12 +131,16 @@ export function vga(value: Value | undefined): Params {
   return block ? { vga: [...pairsOf(OF_VGA, block), ...pair('type', text(block['type']))].join(',') } : {};
 }
 
-/** cloud-init's addresses. */
+/** cloud-init's addresses and name servers. */
 export function cloudInit(block: PropertyMap): Params {
   const params: Params = {};
+  const servers = member(block['dns'])?.['servers'];
+  if (Array.isArray(servers) && servers.length > 0) params['nameserver'] = servers.map((one) => text(one)).join(' ');
   maps(block['ipConfigs']).forEach((config, i) => {
-    const v4 = member(config['ipv4']) ?? {};
-    const options = [...pair('gw', text(v4['gateway'])), ...pair('ip', text(v4['address']))];
+    const options = Object.entries({ ipv4: '', ipv6: '6' }).flatMap(([family, suffix]) => {
+      const { gateway, address } = member(config[family]) ?? {};
+      return [...pair(`gw${suffix}`, text(gateway)), ...pair(`ip${suffix}`, text(address))];
+    });
     if (options.length > 0) params[`ipconfig${i}`] = options.join(',');
   });
   return params;

@@ -55,11 +55,14 @@ const networkDevice = block({
   vlanId: number({ default: 0 }),
 });
 
+const ipConfig = block({ address: string(), gateway: string() });
+
 const initialization = block({
   datastoreId: string({ default: 'local-lvm' }),
   fileFormat: string({ computed: true }),
   interface: string({ same: (_, planned) => text(planned) === '' }),
-  ipConfigs: list(block({ ipv4: block({ address: string(), gateway: string() }) })),
+  dns: block({ servers: list(string()) }),
+  ipConfigs: list(block({ ipv4: ipConfig, ipv6: ipConfig })),
 });
 
 const hostpci = block({

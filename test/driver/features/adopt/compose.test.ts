@@ -128,7 +128,9 @@ describe('adopt: the stack file for an existing cluster', () => {
     const cluster = live();
     const kubelet = { extraConfig: { registerWithTaints: [{ key: 'gpu', value: 'true', effect: 'NoSchedule' }] } };
     for (const { documents } of cluster.nodes) Object.assign(documents[0]?.['machine'] as object, { kubelet });
-    assert.deepEqual(rawNode(composed(cluster).result, 'node-1')['taints'], { gpu: 'true:NoSchedule' });
+    const { nodes } = validate(composed(cluster).result.raw);
+    // As a key, a control plane would get them as nodeTaints, which it does not have.
+    assert.deepEqual([nodes['node-4']?.taints, nodes['node-1']?.taints], [{ gpu: 'true:NoSchedule' }, {}]);
   });
 
   it('does not take a volume of Proxmox CSI for a data disk', () => {
@@ -220,15 +222,15 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.deepEqual(raw['proxmox']?.['templateIds'], { a: 9010, b: 9030 });
   });
 
-  it('has the VLAN of the first NIC, and the gateway and name servers that DHCP gave', () => {
+  it('has the VLAN of the first NIC, and the gateway that DHCP gave, and leaves the servers to DHCP', () => {
     const cluster = live();
     for (const { config } of cluster.proxmox.vms) config['net0'] = `${String(config['net0'])},tag=20`;
     for (const one of cluster.nodes) {
       Object.assign(one, { gateways: ['10.0.0.250'], nameservers: ['10.0.0.53'] });
       Object.assign(one.documents[0] ?? {}, { machine: {} });
     }
-    const { vlan, dhcp, gateway, nameservers } = composed(cluster).result.raw['cluster'] ?? {};
-    assert.deepEqual([vlan, dhcp, gateway, nameservers], [20, true, '10.0.0.250', ['10.0.0.53']]);
+    const { vlan, dhcp, gateway, nameservers, timeServers } = composed(cluster).result.raw['cluster'] ?? {};
+    assert.deepEqual([vlan, dhcp, gateway, nameservers, timeServers], [20, true, '10.0.0.250', [], []]);
   });
 
   it('reads the network documents of Talos 1.12', () => {
@@ -258,7 +260,8 @@ describe('adopt: the stack file for an existing cluster', () => {
 
   it('reports all problems at once', () => {
     const cluster = live();
-    const interfaces = [{ interface: 'eth0', vlans: [{ vlanId: 5, addresses: ['10.0.0.4/24'] }] }];
+    const interfaces = [{ interface: 'eth1', addresses: ['10.0.0.4/24'] }];
+    Object.assign(cluster.proxmox.vms[3]?.config ?? {}, { net1: 'virtio=BC:24:11:00:00:98,bridge=vmbr1' });
     Object.assign(cluster.nodes[3]?.documents[0] ?? {}, { machine: { network: { interfaces } } });
     Object.assign(cluster.proxmox.vms[4]?.config ?? {}, { net0: 'virtio=BC:24:11:00:00:99,bridge=vmbr1,tag=7' });
     for (const { storages } of cluster.proxmox.hosts) storages.shift();

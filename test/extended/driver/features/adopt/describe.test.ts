@@ -7,12 +7,16 @@ import { promisify } from 'node:util';
 import { parse } from 'yaml';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { cloudInitOf } from '../../../../../config/machines/cloudInit';
 import { planCluster, stableUuid } from '../../../../../config/plan';
 import { compose } from '../../../../../driver/features/adopt/compose';
 import { describeMachines } from '../../../../../driver/features/adopt/describe';
 import { Findings } from '../../../../../driver/features/adopt/findings';
 import { pairNodes } from '../../../../../driver/features/adopt/pairing';
 import { stackDocument } from '../../../../../driver/features/adopt/stackDocument';
+import { isSetByProxOps } from '../../../../../driver/plan/machines/configuration';
+import { render } from '../../../../../driver/plan/machines/render';
+import { settingChanges } from '../../../../../driver/plan/machines/settings';
 import { generateFiles } from '../../../../../lab/handmade/cluster';
 import { LabNetwork } from '../../../../../lab/world/network';
 import { ensureTools } from '../../../../../tools/index';
@@ -108,6 +112,12 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     const secrets = await new TalosCli('').secretsOf(inForm(read(`${spec.nodes[0].name}.yaml`)));
     assert.deepEqual(parse(secrets), parse(read('secrets.yaml')));
     const { config, differences, raw: complete } = await describeMachines(raw, pairs, secrets);
+    // The first edit applies the whole rendering, so it must not bring anything along.
+    for (const { name, documents } of nodes) {
+      const changes = settingChanges(documents, documentsOf(await render(config, name, secrets)));
+      const others = changes.filter((change) => !isSetByProxOps(change)).map((change) => change.name);
+      assert.deepEqual(others, [], name);
+    }
     const lost = differences.filter(({ vanishes }) => vanishes).map(({ setting }) => setting);
     return { config, differences, lost, text: stackDocument(complete) };
   }
@@ -202,7 +212,11 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     const { lost, config } = await adopted(metalLab);
     assert.deepEqual([lost, config.talos.kernelArgs], [[], { standard: ['-net.ifnames'] }]);
     assert.deepEqual(config.nodes['talos-01']?.nicOrder, ['trunk', 'vlan62']);
-    assert.match(JSON.stringify(config.talos.patches), /"install":\{"extraKernelArgs":\["-net\.ifnames"\]/);
+    assert.deepEqual(cloudInitOf(config, planCluster(config).first).ipConfigs.slice(1), [
+      {},
+      { ipv4: { address: '198.51.100.4/24' } },
+    ]);
+    assert.doesNotMatch(JSON.stringify(config.talos.patches), /ifnames|grubUseUKICmdline/);
   });
 
   it('keeps IPv6 first, its VIP and the addresses without a patch, and the loopback addresses of etcd with one', async () => {

@@ -1,0 +1,121 @@
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { planCluster } from '../../../config/plan';
+import { mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
+import { validate } from '../../../config/validate';
+import { isSetByProxOps } from '../../plan/machines/configuration';
+import { objects } from '../../plan/machines/documents';
+import { render } from '../../plan/machines/render';
+import type { Plaintexts } from '../../engine/stackSecrets';
+import {
+  editsFor,
+  isSame,
+  onlyIn,
+  patchesFrom,
+  settingChanges,
+  type Edit,
+  type SettingChange,
+} from '../../plan/machines/settings';
+import { isSecret, mapTexts } from '../../plan/machines/shown';
+import type { LiveNode } from './liveCluster';
+import { isOfNetwork, sharesNetwork, withSharableNetwork } from './networkPatches';
+import { planned, type Pair } from './pairing';
+import { byOwner, nodePath } from './sharing';
+
+/** The settings that `talos.presets: false` leaves out. */
+const PRESET = /\.(disableSearchDomain|disableDefault|validSubnets|advertisedSubnets|apiServer\.certSANs)$/;
+/** prox-ops sets these after the patches of the cluster and of a role. */
+const SET_LATE = /^machine\.(kernel\.modules|kubelet\.extraConfig\.registerWithTaints)$/;
+/** With such a document, prox-ops writes the servers of the stack file into it. */
+const SERVER_DOCUMENTS = { ResolverConfig: 'nameservers', TimeSyncConfig: 'timeServers' } as const;
+
+/** The machine configuration that a node would get. @param secrets text of the secrets.yaml. */
+export async function nextDocuments(config: StackConfig, node: LiveNode, secrets: string): Promise<Mapping[]> {
+  const installer = planCluster(config).nodes.find(({ name }) => name === node.name)?.installer;
+  return documentsOf(await render(config, node.name, secrets, installer ?? node.schematic));
+}
+
+async function changesByNode(raw: Mapping, pairs: Pair[], secrets: string): Promise<Map<LiveNode, SettingChange[]>> {
+  const config = validate(raw);
+  const changes = new Map<LiveNode, SettingChange[]>();
+  for (const { node } of pairs) {
+    const all = settingChanges(node.documents, await nextDocuments(config, node, secrets));
+    changes.set(
+      node,
+      all.filter((change) => !isSetByProxOps(change)),
+    );
+  }
+  return changes;
+}
+
+/**
+ * Makes the stack file render the live machine configurations: turns off what prox-ops would add, and patches the rest.
+ * @param composed a valid stack file. @returns it with a placeholder in each `secure`, and the secrets by their placeholders.
+ */
+export async function withPatches(
+  composed: Mapping,
+  pairs: Pair[],
+  secrets: string,
+): Promise<{ raw: Mapping; plaintexts: Plaintexts }> {
+  const seeded = withServerDocuments(composed, pairs);
+  const raw = withoutAdditions(seeded, [...(await changesByNode(seeded, pairs, secrets)).values()].flat());
+  const config = validate(raw);
+  const changes = await changesByNode(raw, pairs, secrets);
+  for (const [{ node }, plan] of planned(config, pairs))
+    changes.set(node, withSharableNetwork(config, plan, node, changes.get(node) ?? []));
+  const plaintexts: Plaintexts = new Map();
+  const encrypted = (text: string, path: string[]): unknown => {
+    if (text === '' || path.at(-1) === '$patch' || !isSecret(path, text)) return text;
+    const secure = `ENCRYPTED-${plaintexts.size + 1}-WHEN-WRITTEN`;
+    plaintexts.set(secure, text);
+    return { secure };
+  };
+  const isOwn = (change: SettingChange, node: LiveNode): boolean => {
+    const { name, live, next } = change;
+    if (isOfNetwork(change)) return !sharesNetwork(node, changes);
+    return (SET_LATE.test(name) && next !== undefined) || live === node.address || live === node.name;
+  };
+  let patched = raw;
+  for (const [owner, own] of byOwner(changes, isOwn)) {
+    const at = nodePath(owner)?.concat('patches') ?? ['talos', 'patches', owner];
+    const patches = patchesFrom(own.flatMap(exactEdits));
+    const seeds = objects(valueAt(raw, at)).filter(({ kind }) => !patches.some((one) => one['kind'] === kind));
+    patched = mapping(withValueAt(patched, at, mapTexts([...seeds, ...patches], [], encrypted)));
+  }
+  return { raw: patched, plaintexts };
+}
+
+/** Adds an empty document where all nodes have the servers of the stack file in one. */
+function withServerDocuments(raw: Mapping, pairs: Pair[]): Mapping {
+  const { cluster } = validate(raw);
+  const seeds = Object.entries(SERVER_DOCUMENTS)
+    .filter(([, key]) => cluster[key].length > 0)
+    .filter(([kind]) => pairs.every(({ node }) => node.documents.some((one) => one['kind'] === kind)))
+    .map(([kind]) => ({ apiVersion: 'v1alpha1', kind }));
+  return seeds.length === 0 ? raw : mapping(withValueAt(raw, ['talos', 'patches', 'cluster'], seeds));
+}
+
+/** One key is easier to read than patches that delete each of our settings. */
+function withoutAdditions(raw: Mapping, changes: SettingChange[]): Mapping {
+  const additions = changes.filter(isAddition);
+  const off = [
+    ...(additions.some(({ name }) => PRESET.test(name)) ? [['talos', 'presets']] : []),
+    ...(additions.some(({ nic }) => nic) ? [['cluster', 'configureNics']] : []),
+  ];
+  return off.reduce((all, key) => mapping(withValueAt(all, key, false)), raw);
+}
+
+/** Whether prox-ops writes something that the node lacks. A patch can append to a list of ours. */
+function isAddition({ live, next, nic }: SettingChange): boolean {
+  if (!Array.isArray(live) || !Array.isArray(next)) return next !== undefined;
+  return nic ? onlyIn(next, live).length > 0 : !isSame(live.slice(0, next.length), next);
+}
+
+/** The advice of `plan` only adds the missing entries to a list. Here, their order and their repetitions must match, too. */
+function exactEdits(change: SettingChange): Edit[] {
+  const { live, next, nic } = change;
+  if (nic || !Array.isArray(live) || !Array.isArray(next) || !change.name.endsWith('.certSANs'))
+    return editsFor(change);
+  const setTo = (value: unknown[] | undefined): Edit[] => editsFor({ ...change, live: value, next: undefined });
+  return isAddition(change) ? [...setTo(undefined), ...setTo(live)] : setTo(live.slice(next.length));
+}

@@ -1,0 +1,127 @@
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { failuresOf } from '../../config/failures/index';
+import { cloudInitOf } from '../../config/machines/cloudInit';
+import { machinePatches, patchLayers } from '../../config/machines/machinePatches';
+import { nextVm } from '../../config/machines/vmHardware';
+import { planCluster } from '../../config/plan';
+import { mergedDocuments } from '../../config/reading/merged';
+import { valueAt, withValueAt } from '../../config/reading/values';
+import { validate } from '../../config/validate';
+import { REPOSITORY } from '../support/stack-files';
+import { configIn } from '../support/typed-stacks';
+
+/** Digests that the code of that release has computed. A change gives existing nodes a new configuration. */
+const RELEASED = {
+  'brief.yaml': '7e5d26e45b599996',
+  'everything.yaml': 'd9adc36923bf281b',
+  'home.yaml': 'd48ce4893f59c871',
+  'ipv6.yaml': '32e8d9fdd64cf63d',
+  'small.yaml': '7e5d26e45b599996',
+};
+
+const MAC = '02:00:00:00:00:11';
+const BASE = {
+  cluster: { name: 'home', subnet: '192.0.2.0/24', gateway: '192.0.2.1' },
+  proxmox: {
+    endpoint: 'https://192.0.2.2:8006',
+    hosts: [{ name: 'pve', memory: 65_536, cores: 16, bridges: ['vmbr0'], storages: ['local', 'local-lvm'] }],
+    ...{ storage: 'local-lvm', trunkBridge: 'vmbr0', templateIds: { a: 9000, b: 9010 } },
+  },
+  talos: { extensions: { standard: [] } },
+  releases: { a: { talos: 'v1.13.0', kubernetes: 'v1.35.2' } },
+  roles: { controlplane: { cores: 2, memory: 4096, disk: 40 } },
+  nodes: { c1: { role: 'controlplane', vmId: 101, host: 'pve', address: '192.0.2.11', mac: MAC } },
+};
+
+function nodeWith(keys: Record<string, unknown>) {
+  const raw = Object.entries(keys).reduce<unknown>(
+    (all, [key, value]) => withValueAt(all, key.split('.'), value),
+    BASE,
+  );
+  const config = validate(raw as typeof BASE);
+  const { first } = planCluster(config);
+  const documents = mergedDocuments(patchLayers(config, first, 'installer'));
+  return {
+    documents,
+    setting: (path: string) => valueAt(documents[0], path.split('.')),
+    cloudInit: cloudInitOf(config, first),
+    failures: failuresOf(config, REPOSITORY).map(({ certain, at }) => `${at.join('.')}: ${certain}`),
+  };
+}
+
+describe('the settings that prox-ops writes itself', () => {
+  const OWN_NETWORK = { 'cluster.configureNics': false };
+  const INTERFACES = 'machine.network.interfaces';
+  const link = (kind: string) => ({
+    ...{ apiVersion: 'v1alpha1', kind, name: 'link0' },
+    addresses: [{ address: '${node.address}/24' }],
+  });
+
+  it('are those of release 0.8.0 for its stack files', () => {
+    const digests = Object.keys(RELEASED).map((file) => {
+      const config = configIn(readFileSync(join(REPOSITORY, 'test/fixtures/valid', file), 'utf8'));
+      const nodes = planCluster(config).nodes.map((node) => [
+        patchLayers(config, node, 'installer'),
+        machinePatches(config, node, 'installer'),
+        (nextVm(config, node) as { initialization: object }).initialization,
+      ]);
+      return [file, createHash('sha256').update(JSON.stringify(nodes)).digest('hex').slice(0, 16)];
+    });
+    assert.deepEqual(Object.fromEntries(digests), RELEASED);
+  });
+
+  it('leave the name and time servers to DHCP if their lists are empty', () => {
+    const { setting } = nodeWith({ 'cluster.nameservers': [], 'cluster.timeServers': [] });
+    assert.deepEqual([setting('machine.network.nameservers'), setting('machine.time')], [undefined, undefined]);
+  });
+
+  it('lack the presets on request', () => {
+    const { setting } = nodeWith({ 'talos.presets': false });
+    for (const path of ['machine.kubelet', 'machine.network.disableSearchDomain', 'cluster.etcd', 'cluster.apiServer'])
+      assert.equal(setting(path), undefined, path);
+    assert.equal(setting('cluster.allowSchedulingOnControlPlanes'), true);
+  });
+
+  it('leave the first NIC to cloud-init, which has its addresses and name servers', () => {
+    const ipv6 = { subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112' };
+    const own = { 'nodes.c1.ipv6': 'fd00:1::11', 'nodes.c1.cloudInit.nameservers': ['192.0.2.53'] };
+    const { setting, cloudInit } = nodeWith({ ...OWN_NETWORK, 'cluster.ipv6': ipv6, ...own });
+    assert.equal(setting(INTERFACES), undefined);
+    assert.deepEqual(cloudInit, {
+      ipConfigs: [{ ipv4: { address: '192.0.2.11/24', gateway: '192.0.2.1' }, ipv6: { address: 'fd00:1::11/64' } }],
+      dns: { servers: ['192.0.2.53'] },
+    });
+  });
+
+  it('still have a VIP and a further network that no patch has, and keep DHCP on', () => {
+    const further = { 'networks.nas.subnet': '198.51.100.0/24', 'nodes.c1.networks.nas': '198.51.100.4/24' };
+    const { setting } = nodeWith({ ...OWN_NETWORK, 'cluster.dhcp': true, 'cluster.vip': '192.0.2.10', ...further });
+    const entries = setting(INTERFACES) as { dhcp: boolean; vip?: object; addresses: string[] }[];
+    assert.deepEqual(
+      entries.map(({ dhcp, vip, addresses }) => [dhcp, vip, addresses]),
+      [
+        [true, { ip: '192.0.2.10' }, []],
+        [false, undefined, ['198.51.100.4/24']],
+      ],
+    );
+  });
+
+  it('fill in the variables of a patch only without configureNics, and otherwise warn', () => {
+    const patches = { 'talos.patches.cluster': [link('LinkConfig')] };
+    const [filled, literal] = [nodeWith({ ...patches, ...OWN_NETWORK }), nodeWith(patches)];
+    assert.deepEqual([filled.documents[1]?.['addresses'], filled.failures], [[{ address: '192.0.2.11/24' }], []]);
+    assert.deepEqual(literal.documents[1]?.['addresses'], [{ address: '${node.address}/24' }]);
+    assert.deepEqual(literal.failures, ['talos.patches.cluster.0: never']);
+  });
+
+  it('block a new VM whose address is on a VLAN, warn of one on a bond, and refuse a VIP that the bond lacks', () => {
+    const failures = (kind: string, more = {}) =>
+      nodeWith({ ...OWN_NETWORK, 'talos.patches.cluster': [link(kind)], ...more }).failures;
+    assert.deepEqual(failures('VLANConfig'), ['cluster.configureNics: on a new disk']);
+    assert.deepEqual(failures('BondConfig'), ['cluster.configureNics: possibly on a new disk']);
+    assert.equal(failures('BondConfig', { 'cluster.vip': '192.0.2.10' })[0], 'cluster.vip: always');
+  });
+});

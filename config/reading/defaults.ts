@@ -1,4 +1,5 @@
 import type { Problem } from '../problem';
+import { inheritFromRoles, withoutSharedKeys } from './roleKeys';
 import { isMapping, mapping, valueAt, type Mapping } from './values';
 
 interface Default {
@@ -35,12 +36,13 @@ export const DEFAULTS: Default[] = [
     of: ({ controlplane }, { nodes }) =>
       Object.values(mapping(nodes)).some((node) => valueAt(node, ['role']) === 'worker' && !mapping(node).metal)
         ? undefined
-        : controlplane,
+        : withoutSharedKeys(controlplane),
   },
 ];
 
 /** @returns whether a problem is that of a default, and only repeats one of the keys that were typed. */
 export function addDefaults(whole: Mapping): (problem: Problem, all: Problem[]) => boolean {
+  inheritFromRoles(whole);
   const added = DEFAULTS.filter(({ section, key, from, of }) => {
     const values = whole[section];
     if (!isMapping(values) || (values[key] ?? null) !== null) return false;

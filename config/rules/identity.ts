@@ -1,5 +1,5 @@
 import { isInSlot, templateSlots } from '../nodes/conditions';
-import { reservedTags, planNics } from '../plan';
+import { ownTags, reservedTags, planNics } from '../plan';
 import { Problem } from '../problem';
 import { claimedTwice, nodeClaims, nodesOf, rule, type Rule } from './rule';
 
@@ -61,7 +61,8 @@ export const IDENTITY_RULES: Rule[] = [
     for (const [name, node] of nodesOf(config))
       for (const [index, tag] of node.tags.entries()) {
         const at = ['nodes', name, 'tags', index];
-        if (reservedTags(config, node).includes(tag))
+        // A tag that the node gets anyway does no harm. Another one of ours would mislead.
+        if (reservedTags(config, node).includes(tag) && !ownTags(config, node).includes(tag))
           yield new Problem(at, 'a tag that prox-ops does not set itself', tag);
         else if (node.tags.indexOf(tag) < index) yield new Problem(at, 'each tag once', tag);
       }

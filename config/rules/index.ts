@@ -9,7 +9,7 @@ import { LABEL_RULES } from './kubernetesNames';
 import { MACHINE_RULES } from './machines';
 import { NETWORK_RULES } from './networks';
 import { RELEASE_RULES } from './releases';
-import type { Rule } from './rule';
+import { atRole, type Rule } from './rule';
 import { ENDPOINT_RULES } from './endpoint';
 import { VARIANT_RULES } from './variants';
 import { VM_ARGUMENT_RULES } from './vmArguments';
@@ -37,4 +37,4 @@ export const RULES: Rule[] = [
   ...ADOPTED_RULES,
   ...AUTOMATION_RULES,
   ...ADD_ON_RULES,
-];
+].map(atRole);

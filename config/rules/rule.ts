@@ -1,6 +1,8 @@
 import { duplicates } from '../nodes/conditions';
 import { Problem } from '../problem';
+import { valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
+import { sharedKeys } from '../shapes/nodes';
 
 type Section = keyof StackConfig;
 
@@ -54,4 +56,23 @@ export function* claimedTwice(what: string, claims: Claim[]): Generator<Problem>
         `${value}, already used by ${first.owner}`,
         `${value} is already used by ${first.owner}. Each ${what} may be used only once.`,
       );
+}
+
+/** The same rule, but a value that nodes have from their role is reported there, and once. */
+export function atRole(original: Rule): Rule {
+  const check = (config: StackConfig): Problem[] => {
+    const moved = new Set<string>();
+    return original.check(config).flatMap((problem) => {
+      const { at, expected, found, sentence } = problem;
+      const [section, name = '', key = ''] = at;
+      const place = ['roles', String(valueAt(config, ['nodes', name, 'role'])), ...at.slice(2)];
+      const value = section === 'nodes' && key in sharedKeys ? valueAt(config, place) : undefined;
+      if (value === undefined || value !== valueAt(config, at)) return problem;
+      const ofRole = new Problem(place, expected, found, sentence);
+      if (moved.has(ofRole.path)) return [];
+      moved.add(ofRole.path);
+      return ofRole;
+    });
+  };
+  return { ...original, check };
 }

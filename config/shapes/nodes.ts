@@ -64,13 +64,6 @@ const hardwareOverrides = z.strictObject({
   dataDisk: dataDisks(0).describe('Data disk in GiB, which outlives the VM, or a list of them. 0: none on this node.'),
 });
 
-export const roles = z
-  .strictObject({
-    controlplane: hardware.describe('Hardware of control planes.'),
-    worker: hardware.describe('Hardware of workers.'),
-  })
-  .describe('Hardware of each role.');
-
 const startup = z.strictObject({
   order: whole(0).optional().describe('Lower starts first. Default: 1 control planes, 2 workers.'),
   upDelay: whole(0).optional().describe('Seconds to wait after this VM has started.'),
@@ -90,6 +83,26 @@ const cloudInit = z.strictObject({
     .optional()
     .describe('Further networks whose address cloud-init gives, instead of the machine configuration.'),
 });
+
+/** The keys of a node that its role can set, too. They have no default here, so that the node's own default applies. */
+export const sharedKeys = {
+  variant: variant.optional().describe('Default for the nodes of this role.'),
+  pool: pool.optional().describe('Default for the nodes of this role.'),
+  bios: oneOf('seabios', 'ovmf').optional().describe('Default for the nodes of this role.'),
+  onBoot: flag.optional().describe('Default for the nodes of this role.'),
+  startup: startup.optional().describe('Defaults for the nodes of this role.'),
+  cloudInit: cloudInit.pick({ nameservers: true }).optional().describe('Defaults for the nodes of this role.'),
+  tags: z.array(proxmoxTag).optional().describe('Further Proxmox tags of all nodes of this role.'),
+  labels: z.record(text, quoted).optional().describe('Kubernetes labels of all nodes of this role.'),
+  taints: z.record(text, quoted).optional().describe('Kubernetes taints of all nodes of this role.'),
+};
+
+export const roles = z
+  .strictObject({
+    controlplane: hardware.extend(sharedKeys).describe('What control planes share.'),
+    worker: hardware.extend(sharedKeys).describe('What workers share.'),
+  })
+  .describe('The hardware of each role, and what else its nodes share.');
 
 const trunk = z.strictObject({
   vlans: z.array(vlanId).default([]).describe('VLAN tags of the NIC. Default: all VLANs of the bridge.'),

@@ -6,6 +6,7 @@ import { realClock } from '@prox-ops/operations/runtime/clock';
 import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
+import { failuresOf, problemOf } from '../../../config/failures/index';
 import { nodeImage, templateImage } from '../../../config/nodes/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';
@@ -148,6 +149,10 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
     refuse(findings, composed);
   };
   const described = await describeMachines(draft, pairs, secrets, check);
+  for (const { path, expected, found, message } of failuresOf(described.config, options.project.directory)
+    .filter(({ certain }) => certain !== 'never')
+    .map(problemOf))
+    findings.differs(path, found, expected, message, message);
   return { nodes, pairs, composed, kubeconfig, secrets, ...described };
 }
 

@@ -7,8 +7,9 @@ import { hasHostnameDocument, newestContract } from '../../../config/releases/co
 import type { Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
 import { composeImages } from './composeImages';
-import { apiAddress, clusterNetwork, patchedNetworks } from './composeNetwork';
+import { apiAddress, clusterNetwork, noteLeases, patchedNetworks } from './composeNetwork';
 import { composeNode, mappingsOf, overrides, placesOf, roleHardware, type Places } from './composeNodes';
+import { withSharedKeys } from './composeRoles';
 import { sharedServers } from './composeServers';
 import { findTemplates, templateIds, type FoundTemplate } from './composeTemplates';
 import { composeVariants, type Variants } from './composeVariants';
@@ -60,6 +61,8 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
     return [name, composeNode(pair, { ...own, clusterName: cluster.name, ipv6Subnet, networks, release })];
   });
   const isAllMetal = vms.length === 0 && pairs.length > 0;
+  const shared = withSharedKeys(roles, nodes);
+  noteLeases(pairs, findings);
   const raw = filled({
     cluster,
     proxmox: isAllMetal
@@ -72,9 +75,9 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
         },
     talos: composeTalos(pairs, variants, options),
     releases: { active: 'a', ...releases },
-    roles: isAllMetal ? undefined : roles,
+    roles: isAllMetal ? undefined : shared.roles,
     networks: { ...networks, ...patchedNetworks(vms, cluster, networks) },
-    nodes: Object.fromEntries(nodes),
+    nodes: shared.nodes,
     linstor: linstor && composeLinstor(linstor, findings),
     // The first update must not write anything to the cluster.
     addons: { driverAccess: false, nvidiaRuntimeClass: false },

@@ -1,3 +1,4 @@
+import { named } from '@prox-ops/operations/runtime/words';
 import {
   addressText,
   contains,
@@ -118,6 +119,25 @@ export function ipv6In(subnet: string | undefined, pair: Pair): string | undefin
 
 function bare(cidr: string): string {
   return cidr.split('/')[0] ?? '';
+}
+
+/** prox-ops finds a node by its address, so a lease must not move. */
+export function noteLeases(pairs: Pair[], findings: Findings): void {
+  const leased = pairs.filter((pair) => {
+    const { address, documents } = pair.node;
+    const isFixed = linkAddressesIn(documents).some((one) => one.address === address);
+    return !isFixed && (pair.metal ? pair.metal['platform'] === undefined : nicsOf(pair)[0]?.dhcp === true);
+  });
+  if (leased.length === 0) return;
+  const names = named(leased.map(({ node }) => node.name));
+  const settle = 'reserve the `address` of each for its MAC address in your DHCP server';
+  findings.differs(
+    'DHCP leases',
+    `${names} from DHCP`,
+    'fixed addresses',
+    settle,
+    `DHCP gives the addresses of ${names}. prox-ops cannot reach a node whose address changes, so ${settle}.`,
+  );
 }
 
 /** A new VM gets the node's address on its first NIC, and must be reachable there before it is configured. */

@@ -15,7 +15,7 @@ const COMMENTS: Record<string, string> = {
   templateIds:
     ' First id of each slot, with two ids per host. Slot a has the current templates, slot b is for the next release.',
   releases: ' Slot a is the current release. `npx prox-ops release VERSION` adds another one in slot b.',
-  roles: ' The hardware of most nodes. `hardware` of a single node has the differences.',
+  roles: ' What the nodes of a role share. A new node gets it, too.',
   'prox-ops:linstor': ' Found by the label of the controller. The timeouts are the defaults.',
   addons: ` Objects that \`npx prox-ops up\` can create in Kubernetes: ${packagePath('docs/gitops.md#add-ons')}.`,
   'prox-ops:adopted': ` The machines as they were found. prox-ops removes an entry when it no longer needs it: ${packagePath('docs/adopt.md')}.`,

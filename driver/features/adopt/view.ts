@@ -1,6 +1,8 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { counted } from '@prox-ops/operations/runtime/words';
+import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { Project } from '../../engine/project';
+import { isSetByProxOps } from '../../plan/machines/configuration';
+import { groupedBy } from '../../run/format';
 import { differenceLines } from '../../show/differences';
 import type { Adoption } from './adopt';
 import type { Deviation } from './findings';
@@ -26,12 +28,23 @@ export function allDifferences({ findings, differences }: Shown): Deviation[] {
 /** @param written empty after a dry run. The caller then prints the stack file, whose lines must stay whole. */
 export function adoptionText({ stackFile }: Pick<Project, 'stackFile'>, adoption: Shown, written: string[]): string {
   const { findings, nodes, differences, hasVms } = adoption;
-  const changed = differenceLines(differences.filter(({ vanishes }) => !vanishes));
-  const lost = differences.filter(({ vanishes }) => vanishes).map(asFinding);
   const lines = [`${counted(nodes.length, 'node')} can be adopted without a restart or any other change.`];
-  if (changed.length > 0) lines.push('The first rollout of a node changes these settings.', ...changed);
-  if (lost.length > 0) lines.push('', 'The stack file lacks these settings. Each blocks the rollout of its node:');
-  for (const { message } of lost) lines.push(`  ✗ ${message}`);
+  const ofVms = differences.filter(({ of, vanishes }) => of === 'vm' && !vanishes);
+  const options = [...new Set(ofVms.map(({ setting }) => setting.replace(/\..*/, '')))].sort();
+  if (options.length > 0)
+    lines.push(`A new VM for a node would differ in ${named(options, Infinity)}. The plan shows the values first.`);
+  const ofTalos = differences.filter(
+    (one) => one.of === 'configuration' && !one.vanishes && !isSetByProxOps({ name: one.setting, live: one.live }),
+  );
+  if (ofTalos.length > 0)
+    lines.push('', 'The stack file adds these settings, so the plan will ask about them:', ...differenceLines(ofTalos));
+  const lost = groupedBy(
+    differences.filter(({ vanishes }) => vanishes),
+    ({ setting, live, toKeep }) => JSON.stringify([setting, live, toKeep]),
+  );
+  if (lost.size > 0) lines.push('', 'The stack file lacks these settings. Each blocks a replacement of its node:');
+  for (const same of lost.values())
+    lines.push(`  ✗ ${asFinding({ ...same[0]!, node: named(same.map(({ node }) => node)) }).message}`);
   for (const { message } of findings.differences) lines.push('', `  ! ${message}`);
   const effect = hasVms ? 'creates the VM templates' : 'completes the state';
   if (written.length === 0) lines.push('', `Nothing was written. ${stackFile} would be:`);

@@ -9,7 +9,7 @@ const SET_BY_PROX_OPS =
 const IMAGE_OF_RELEASE = /^(ghcr\.io\/siderolabs\/kubelet|registry\.k8s\.io\/kube-[a-z-]+):v[\d.]+$/;
 
 /** Whether the next value follows from the release and the node, so that no patch should keep the live one. */
-export function isSetByProxOps({ name, live }: SettingChange): boolean {
+export function isSetByProxOps({ name, live }: Pick<SettingChange, 'name' | 'live'>): boolean {
   if (SET_BY_PROX_OPS.test(name)) return true;
   return name.endsWith('.image') && (live === undefined || (typeof live === 'string' && IMAGE_OF_RELEASE.test(live)));
 }

@@ -211,6 +211,23 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.deepEqual(node1['tags'], ['mine']);
   });
 
+  it('has once what the nodes of a role share, but not what only one has or what names its host', () => {
+    const cluster = live();
+    for (const { config } of cluster.proxmox.vms.slice(0, 5)) Object.assign(config, { bios: 'ovmf', tags: 'k8s' });
+    Object.assign(cluster.proxmox.vms[2]?.config ?? {}, { bios: 'seabios', tags: 'k8s;old' });
+    Object.assign(cluster.proxmox.vms[4] ?? {}, { host: 'odin' });
+    for (const { name, documents } of cluster.nodes.slice(3)) {
+      const nodeLabels = { region: 'home', zone: 'odin', ...(name === 'node-4' && { zigbee: 'true' }) };
+      Object.assign(documents[0]?.['machine'] as object, { nodeLabels });
+    }
+    const { result } = composed(cluster);
+    const { bios, tags, labels } = result.raw['roles']?.['worker'] as Record<string, unknown>;
+    assert.deepEqual([bios, tags, labels], ['ovmf', ['k8s'], { region: 'home' }]);
+    assert.deepEqual([rawNode(result, 'node-1')['bios'], rawNode(result, 'node-1')['tags']], [undefined, undefined]);
+    assert.deepEqual([rawNode(result, 'node-3')['bios'], rawNode(result, 'node-3')['tags']], ['seabios', ['old']]);
+    assert.deepEqual(rawNode(result, 'node-4')['labels'], { zone: 'odin', zigbee: 'true' });
+  });
+
   it('adopts only templates of prox-ops, and chooses free ids for the others', () => {
     const cluster = live();
     assert.equal(composed(cluster).result.templates.size, 0);

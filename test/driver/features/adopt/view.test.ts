@@ -19,7 +19,7 @@ describe('what adopt prints', () => {
 
   it('speaks of templates only if a node has a VM', () => {
     assert.match(textFor(true), /VM templates.*: npx prox-ops up\n$/);
-    assert.match(textFor(false), /^1 node can be adopted[^]*first rollout[^]*: npx prox-ops up\n$/);
+    assert.match(textFor(false), /^1 node can be adopted[^]*machine\.time\.servers[^]*: npx prox-ops up\n$/);
     assert.doesNotMatch(textFor(false), /template|replace|VM/);
   });
 

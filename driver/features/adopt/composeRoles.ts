@@ -1,0 +1,64 @@
+import { isDeepStrictEqual } from 'node:util';
+import { listOf, mapping, type Mapping } from '../../../config/reading/values';
+import { filled, mostCommon } from './properties';
+
+type Node = [name: string, keys: Mapping];
+
+/** A node can override these, so its role gets the most common value. Each has its default here. */
+const VALUES = { bios: 'seabios', onBoot: true };
+/** A node cannot take these back, so its role gets only what all its nodes have. */
+const WHOLE = ['variant', 'pool'];
+const BY_ENTRY = ['startup', 'cloudInit', 'labels', 'taints'];
+
+/** Moves what the nodes of a role share to that role, so that a new node is like them. */
+export function withSharedKeys(roles: Record<string, Mapping>, nodes: Node[]): { roles: Mapping; nodes: Mapping } {
+  const shared = Object.fromEntries(Object.keys(roles).map((role) => [role, sharedBy(role, nodes)]));
+  return {
+    roles: Object.fromEntries(Object.entries(roles).map(([role, own]) => [role, { ...own, ...shared[role] }])),
+    nodes: Object.fromEntries(nodes.map(([name, node]) => [name, without(node, shared[String(node['role'])] ?? {})])),
+  };
+}
+
+function sharedBy(role: string, all: Node[]): Mapping {
+  const own = all.filter(([, node]) => node['role'] === role);
+  const vms = own.filter(([, { metal }]) => !metal);
+  if (vms.length === 0) return {};
+  // One node does not show what is usual for its role. Then a label, a taint or a tag must be on the whole cluster.
+  const witnesses = own.length > 1 ? own : all;
+  const isEverywhere = (nodes: Node[], has: (node: Mapping) => boolean): boolean =>
+    nodes.every(([, node]) => has(node));
+  const [[name, first]] = vms as [Node];
+  const values = Object.entries(VALUES).map(([key, usual]) => {
+    const value = mostCommon(vms.map(([, node]) => node[key] ?? usual));
+    return [key, value === usual ? undefined : value];
+  });
+  const whole = WHOLE.filter((key) => isEverywhere(key === 'variant' ? own : vms, (node) => node[key] === first[key]))
+    // It needs a device, which a new node lacks.
+    .filter((key) => key !== 'variant' || first['pci'] === undefined)
+    .map((key) => [key, first[key]]);
+  const entries = BY_ENTRY.map((key) => {
+    const nodes = key === 'labels' || key === 'taints' ? witnesses : vms;
+    const isShared = ([entry, value]: [string, unknown]): boolean =>
+      ![name, first['host']].includes(value) &&
+      entry !== 'networks' &&
+      isEverywhere(nodes, (node) => isDeepStrictEqual(mapping(node[key])[entry], value));
+    return [key, Object.fromEntries(Object.entries(mapping(first[key])).filter(isShared))];
+  });
+  const tags = listOf(first['tags']).filter((tag) =>
+    isEverywhere(witnesses, (node) => node['metal'] !== undefined || listOf(node['tags']).includes(tag)),
+  );
+  return filled({ ...(Object.fromEntries([...whole, ...values, ...entries]) as Mapping), tags });
+}
+
+function without(node: Mapping, shared: Mapping): Mapping {
+  const rest = Object.entries(shared).map(([key, value]): [string, unknown] => {
+    if (key in VALUES && node['metal'] === undefined) {
+      const own = node[key] ?? mapping(VALUES)[key];
+      return [key, own === value ? undefined : own];
+    }
+    if (key === 'tags') return [key, listOf(node[key]).filter((tag) => !listOf(value).includes(tag))];
+    const entries = Object.entries(mapping(node[key])).filter(([entry]) => !(entry in mapping(value)));
+    return [key, Object.fromEntries(entries)];
+  });
+  return filled({ ...node, ...Object.fromEntries(rest) });
+}

@@ -60,7 +60,7 @@ export function clusterNetwork(pairs: Pair[], main: Mapping, findings: Findings)
     metal ? node.addresses.filter((one) => one.startsWith(`${node.address}/`)) : [],
   );
   const subnet = mostCommon([...firsts.map(({ own }) => own), ...ofMetal].map(networkOf)) ?? '';
-  const dhcp = firsts.every(({ dhcp: asks, own, addresses }) => asks && !addresses.includes(own));
+  const dhcp = firsts.every((nic) => nic.dhcp);
   const [vlan, ...otherVlans] = new Set(firsts.map((nic) => nic.vlan));
   if (otherVlans.length > 0) {
     const found = [vlan, ...otherVlans].map((one) => one ?? 'none').join(', ');
@@ -121,13 +121,19 @@ function bare(cidr: string): string {
   return cidr.split('/')[0] ?? '';
 }
 
+/** Whether the node has its address from DHCP. */
+export function usesDhcp(pair: Pair): boolean {
+  const { address, documents, hasFixedAddress } = pair.node;
+  // It may be on a bond or a VLAN above the NIC.
+  if (hasFixedAddress === true || linkAddressesIn(documents).some((one) => one.address === address)) return false;
+  if (pair.metal) return pair.metal['platform'] === undefined;
+  const [nic] = nicsOf(pair);
+  return nic?.dhcp === true && !nic.addresses.some((one) => bare(one) === address);
+}
+
 /** prox-ops finds a node by its address, so a lease must not move. */
 export function noteLeases(pairs: Pair[], findings: Findings): void {
-  const leased = pairs.filter((pair) => {
-    const { address, documents } = pair.node;
-    const isFixed = linkAddressesIn(documents).some((one) => one.address === address);
-    return !isFixed && (pair.metal ? pair.metal['platform'] === undefined : nicsOf(pair)[0]?.dhcp === true);
-  });
+  const leased = pairs.filter(usesDhcp);
   if (leased.length === 0) return;
   const names = named(leased.map(({ node }) => node.name));
   const settle = 'reserve the `address` of each for its MAC address in your DHCP server';
@@ -142,14 +148,11 @@ export function noteLeases(pairs: Pair[], findings: Findings): void {
 
 /** A new VM gets the node's address on its first NIC, and must be reachable there before it is configured. */
 function firstNic(pair: Pair, findings: Findings): (LiveNic & { own: string })[] {
-  const { name, address, addresses, documents } = pair.node;
+  const { name, address, addresses } = pair.node;
   const [nic, ...others] = nicsOf(pair);
   const own = [...(nic?.addresses ?? []), ...addresses].find((one) => one.startsWith(`${address}/`));
-  if (nic && own !== undefined && !others.some((other) => other.addresses.includes(own))) {
-    // It may be on a bond or a VLAN above the NIC.
-    const isFixed = linkAddressesIn(documents).some((one) => one.address === address);
-    return [{ ...nic, own, dhcp: nic.dhcp && !isFixed }];
-  }
+  if (nic && own !== undefined && !others.some((other) => other.addresses.includes(own)))
+    return [{ ...nic, own, dhcp: usesDhcp(pair) }];
   findings.problem(
     `${name} would lose its address ${address}, because a new VM gets it on its first NIC, and it is on another one. ` +
       'Swap the NICs in Proxmox, so that net0 has that address.',

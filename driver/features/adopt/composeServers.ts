@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Mapping } from '../../../config/reading/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
-import { nicsOf } from './composeNetwork';
+import { usesDhcp } from './composeNetwork';
 import { at, strings } from './liveCluster';
 import type { Pair } from './pairing';
 
@@ -44,6 +44,5 @@ export function cloudInitServers(pair: Pair): string[] | undefined {
   const ofVm = options['nameserver']?.['']?.split(/[ ,;]+/);
   const hasThoseOfHost = options['ipconfig0'] !== undefined && ofVm === undefined;
   if (nameserversOf(pair).length > 0 || hasThoseOfHost) return undefined;
-  const isFixed = nicsOf(pair)[0]?.dhcp !== true;
-  return isFixed && node.nameservers.length > 0 ? node.nameservers : ofVm;
+  return !usesDhcp(pair) && node.nameservers.length > 0 ? node.nameservers : ofVm;
 }

@@ -18,6 +18,8 @@ export interface LiveNode extends LiveImage {
   /** Addresses of all interfaces in CIDR notation. */
   addresses: string[];
   links?: Link[];
+  /** Talos shows that its address is not from DHCP. It may be from the dashboard or a kernel argument. */
+  hasFixedAddress?: boolean;
   /** Lower case. */
   uuid: string;
   ready: boolean;
@@ -51,7 +53,7 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
       if (error instanceof TalosError && error.trouble !== 'unreachable') return [];
       throw error;
     });
-  const [version, image, configuration, addresses, routes, resolvers, links] = await Promise.all([
+  const [version, image, configuration, addresses, routes, resolvers, links, sources] = await Promise.all([
     talos.version(address),
     readImage(talos, address),
     talos.machineConfiguration(address),
@@ -59,6 +61,7 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     inUse('routes'),
     inUse('resolvers'),
     talos.links(address),
+    inUse('addressspecs'),
   ]);
   const documents = documentsOf(configuration);
   return {
@@ -68,6 +71,9 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     ipv6: own.find((one) => familyOf(one) === 6),
     addresses: addresses.map((found) => found.address),
     links,
+    hasFixedAddress: sources.some(
+      (one) => String(one['address']).startsWith(`${address}/`) && one['layer'] !== 'operator',
+    ),
     uuid: status?.nodeInfo?.systemUUID.toLowerCase() ?? '',
     ready: holds(node, 'Ready'),
     kubernetes: status?.nodeInfo?.kubeletVersion ?? '',

@@ -89,15 +89,14 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
   const findings = new Findings();
   const live = await readLive(options, findings);
   const keep = keptAlways(live);
-  const stackFile = (configurations: string[]): string =>
-    stackDocument({ ...live.raw, adopted: adopted(live, keep, configurations) });
+  const stackFile = (): string => stackDocument({ ...live.raw, adopted: adopted(live, keep) });
   options.report('checking that the first update would change no machine');
   const environment = { ...process.env, PROXMOX_VE_API_TOKEN: options.proxmoxToken };
-  const scratch = await Scratch.open(options.project, stackFile([]), live.plaintexts, environment);
+  const scratch = await Scratch.open(options.project, stackFile(), live.plaintexts, environment);
   try {
     const { nodes, kubeconfig, plaintexts, differences } = live;
     const trial = await withSecretPipe(live.secrets, (secrets) =>
-      tryOut({ scratch, findings, keep, nodes, kubeconfig, secrets, stackFile }),
+      tryOut({ scratch, findings, keep, kubeconfig, secrets, stackFile }),
     );
     refuse(findings, live.composed);
     findings.differences.push(...policyWarnings(live.config, options.project.stackName));
@@ -167,7 +166,7 @@ function keptAlways({ pairs, composed }: Live): KeptProperties {
   return new Map([...vms, ...templates].map((resource) => [resource, ['description']]));
 }
 
-function adopted({ pairs, composed, config, differences }: Live, keep: KeptProperties, kept: string[]): object {
+function adopted({ pairs, composed, config, differences }: Live, keep: KeptProperties): object {
   const nodes = pairs.map(({ node: { name }, vm }): [string, object] => {
     const node = config.nodes[name];
     return [
@@ -176,7 +175,6 @@ function adopted({ pairs, composed, config, differences }: Live, keep: KeptPrope
         image: node ? nodeImage(config, node) : '',
         ...(vm.name !== name && { vmName: vm.name }),
         keep: keep.get(`${name}-vm`),
-        ...(kept.includes(name) && { keepConfiguration: true }),
         undescribed: differences.filter((one) => one.node === name && one.vanishes).map(({ setting }) => setting),
       },
     ];

@@ -1,5 +1,4 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
-import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { named } from '@prox-ops/operations/runtime/words';
 import { isFromGuest, propertyOf } from '../../../config/planner/vmProperties';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
@@ -7,18 +6,14 @@ import {
   editedOutputs,
   entryFor,
   ordered,
-  plain,
-  secret,
   skeleton,
   withKnownDependencies,
   withProviderIds,
   type Deployment,
   type StateEntry,
 } from '../../engine/deployment';
-import { settingChanges } from '../../plan/machines/settings';
 import { inputsAfter, type PlannedResource } from '../../engine/enginePlan';
 import type { Findings } from './findings';
-import type { LiveNode } from './liveCluster';
 import type { ImportOrder, Scratch } from './scratch';
 import { isRead, SECRETS_TYPE, writtenEntry } from '../../engine/stateEntries';
 
@@ -28,11 +23,10 @@ export type KeptProperties = Map<string, string[]>;
 export interface TrialOptions {
   scratch: Scratch;
   findings: Findings;
-  /** Creates the stack file. @param keepConfiguration nodes whose machine configuration is not changed. */
-  stackFile: (keepConfiguration: string[]) => string;
+  /** Creates the stack file. */
+  stackFile: () => string;
   /** The trial adds to them, and `stackFile` writes them. */
   keep: KeptProperties;
-  nodes: LiveNode[];
   /** Path of a secrets.yaml. */
   secrets: string;
   /** Kubeconfig of an administrator. */
@@ -66,10 +60,9 @@ export async function tryOut(options: TrialOptions): Promise<Trial> {
   await readLive(options, await scratch.plan());
   keepWhatDiffers(options, await scratch.plan());
   // From here on, no VM would be replaced, so the values that depend on their ids are known.
-  scratch.describe(options.stackFile([]));
+  scratch.describe(options.stackFile());
   await writeEntries(options, await scratch.plan());
-  const stackFile = options.stackFile(await keepConfigurations(options));
-  scratch.describe(stackFile);
+  const stackFile = options.stackFile();
   const last = await acceptFormatting(scratch);
   refuseChanges(options.findings, last);
   const creates = last.filter(({ steps }) => steps.includes('create')).map(({ type, name }) => `${type} ${name}`);
@@ -131,25 +124,6 @@ async function writeEntries({ scratch, kubeconfig }: TrialOptions, plan: Planned
     return [entryFor(planned, { ...(id !== undefined && { id }), ...(outputs && { outputs }) }, known.inputs)];
   });
   await replaceState(scratch, resources);
-}
-
-/** Keeps machine configurations that differ. @returns the names of their nodes. */
-async function keepConfigurations({ scratch, nodes }: TrialOptions): Promise<string[]> {
-  const state = await scratch.export(true);
-  const kept: string[] = [];
-  for (const entry of state.deployment.resources ?? []) {
-    if (entry.type !== CONFIGURATION_TYPE) continue;
-    const wanted = plain(entry.inputs?.['machineConfigurationInput']);
-    const node = nodes.find(({ name }) => entry.urn.endsWith(`::${name}-config`));
-    if (!node || typeof wanted !== 'string') continue;
-    if (settingChanges(node.documents, documentsOf(wanted)).length === 0) continue;
-    kept.push(node.name);
-    const machineConfiguration = secret(node.configuration);
-    entry.inputs = { ...entry.inputs, machineConfigurationInput: machineConfiguration };
-    entry.outputs = { ...entry.outputs, machineConfigurationInput: machineConfiguration, machineConfiguration };
-  }
-  await scratch.import(state);
-  return kept;
 }
 
 /** The provider formats machine configurations differently. Accepts its format until nothing differs. */

@@ -5,7 +5,7 @@ import { NO_PROXMOX, NO_ROLES } from './nodes/metal';
 import { ConfigError, Problem } from './problem';
 import { expandPatches, type Expanded } from './reading/expand';
 import { cleanStack } from './rules/cleanStack';
-import { addDefaults } from './reading/defaults';
+import { addDefaults, surprisingDefaults } from './reading/defaults';
 import { decryptedValues } from './reading/sops';
 import { isMapping, mapping, valueAt } from './reading/values';
 import { RULES } from './rules/index';
@@ -49,13 +49,19 @@ export function validate(raw: Raw, directory?: string, options?: Options): Stack
 export function inspect(typed: Raw, directory?: string, options: Options = {}): Inspected & Expanded {
   const { decrypted = false, runsSops = decrypted } = options;
   const raw = cleanStack(typed);
+  const surprises = surprisingDefaults(raw);
   const isCopy = addDefaults(raw);
   const patches = expandPatches(raw, directory, runsSops);
   const wasEncrypted = (at: PropertyKey[]): boolean => decrypted || decryptedValues().has(String(valueAt(raw, at)));
   const secrets = plainSecrets(raw, []).filter(({ at }) => !at.includes('patches') || !wasEncrypted(at));
   const found = inspectClean(raw, secrets);
   const problems = found.problems.filter((problem) => !isCopy(problem, found.problems)).map(patches.asWritten);
-  return { ...patches, ...found, problems: [...patches.problems, ...problems] };
+  return {
+    ...patches,
+    ...found,
+    problems: [...patches.problems, ...problems],
+    doubts: [...patches.doubts, ...surprises],
+  };
 }
 
 function inspectClean(raw: Raw, known: Problem[]): Inspected {

@@ -15,7 +15,7 @@ import { refusedLabels } from './labels';
 import { machinesOf, type Failure } from './machine';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
 import { collidingFlags } from './newFlags';
-import { addressAboveNic } from './ownNetwork';
+import { addressAboveNic, lowerAddress } from './ownNetwork';
 import { runtimeConfigRule } from './runtimeConfig';
 import { unfilledTemplates } from './templates';
 
@@ -56,6 +56,7 @@ export function failuresOf(
     untestedTalos,
     wrongNameServers,
     addressAboveNic,
+    lowerAddress,
     () => (values ? advisedCiliumValues(config, values) : []),
   ];
   const all = new Map<string, NodesFailure>();

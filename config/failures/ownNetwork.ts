@@ -1,4 +1,5 @@
 import { hasOwnNetwork, patchedAddresses } from '../machines/nics';
+import { addressNumber, familyOf } from '../values/ip';
 import type { Failure, Machine } from './machine';
 
 /** prox-ops knows only the first NIC, but the patches put the node's address on a link above it. */
@@ -33,4 +34,21 @@ export function addressAboveNic({ config, node }: Machine): Failure[] {
           remedy: 'Try it with one worker first. An upgrade in place is not affected.',
         };
   return lacksVip ? [ofVip, ofNewVm] : [ofNewVm];
+}
+
+/** Without a subnet, Talos gives the kubelet and etcd the lowest address of the machine. */
+export function lowerAddress({ config, node, setting }: Machine): Failure[] {
+  if (config.talos.presets !== false || setting('machine.kubelet.nodeIP.validSubnets') !== undefined) return [];
+  const further = node.nics.slice(1).flatMap(({ address }) => address?.split('/')[0] ?? []);
+  const isLower = (one: string): boolean =>
+    familyOf(one) === familyOf(node.address) && addressNumber(one) < addressNumber(node.address);
+  if (!further.some(isLower)) return [];
+  return [
+    {
+      ...{ certain: 'never', at: ['talos', 'presets'], expected: 'a subnet for the kubelet', found: 'none' },
+      message: (nodes) =>
+        `The kubelet and etcd of ${nodes} may move to a further network, because it has a lower address and nothing names their subnet.`,
+      remedy: 'Remove talos.presets before you add that network.',
+    },
+  ];
 }

@@ -1,4 +1,4 @@
-import type { Problem } from '../problem';
+import { Problem } from '../problem';
 import { inheritFromRoles, withoutSharedKeys } from './roleKeys';
 import { isMapping, mapping, valueAt, type Mapping } from './values';
 
@@ -39,6 +39,16 @@ export const DEFAULTS: Default[] = [
         : withoutSharedKeys(controlplane),
   },
 ];
+
+/** Call it before `addDefaults`. It is no error, because existing nodes have the gateway as their name server. */
+export function surprisingDefaults({ cluster }: Mapping): Problem[] {
+  const { dhcp, nameservers = null } = mapping(cluster);
+  if (dhcp !== true || nameservers !== null) return [];
+  const text =
+    'The nodes ignore the name servers of DHCP, because cluster.nameservers is missing and defaults to the gateway. ' +
+    'Set it to [] to use those of DHCP, or list the servers.';
+  return [new Problem(['cluster', 'dhcp'], 'cluster.nameservers', 'none', text)];
+}
 
 /** @returns whether a problem is that of a default, and only repeats one of the keys that were typed. */
 export function addDefaults(whole: Mapping): (problem: Problem, all: Problem[]) => boolean {

@@ -9,7 +9,7 @@ import { nextVm } from '../../config/machines/vmHardware';
 import { planCluster } from '../../config/plan';
 import { mergedDocuments } from '../../config/reading/merged';
 import { valueAt, withValueAt } from '../../config/reading/values';
-import { validate } from '../../config/validate';
+import { inspect, validate } from '../../config/validate';
 import { REPOSITORY } from '../support/stack-files';
 import { configIn } from '../support/typed-stacks';
 
@@ -76,6 +76,22 @@ describe('the settings that prox-ops writes itself', () => {
   it('leave the name and time servers to DHCP if their lists are empty', () => {
     const { setting } = nodeWith({ 'cluster.nameservers': [], 'cluster.timeServers': [] });
     assert.deepEqual([setting('machine.network.nameservers'), setting('machine.time')], [undefined, undefined]);
+  });
+
+  it('have the gateway as the name server also with DHCP, which gets a warning until the key is set', () => {
+    const warnings = (more: object) => inspect({ ...BASE, cluster: { ...BASE.cluster, ...more } }).doubts;
+    assert.match(warnings({ dhcp: true })[0]?.message ?? '', /name servers of DHCP.*cluster\.nameservers/);
+    assert.deepEqual([warnings({}), warnings({ dhcp: true, nameservers: ['192.0.2.1'] })], [[], []]);
+  });
+
+  it('warn without the presets if a further network would take the kubelet', () => {
+    const failures = (prefix: string) =>
+      nodeWith({
+        'talos.presets': false,
+        'networks.nas.subnet': `${prefix}.0/24`,
+        'nodes.c1.networks.nas': `${prefix}.4/24`,
+      }).failures;
+    assert.deepEqual([failures('10.1.0'), failures('198.51.100')], [['talos.presets: never'], []]);
   });
 
   it('lack the presets on request', () => {

@@ -1,0 +1,225 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { cloudInitOf } from '../../../../../config/machines/cloudInit';
+import { planCluster, stableUuid } from '../../../../../config/plan';
+import { mapping, valueAt } from '../../../../../config/reading/values';
+import { validate } from '../../../../../config/validate';
+import { compose } from '../../../../../driver/features/adopt/compose';
+import { describeMachines } from '../../../../../driver/features/adopt/describe';
+import { Findings } from '../../../../../driver/features/adopt/findings';
+import { readNodes } from '../../../../../driver/features/adopt/liveCluster';
+import { pairNodes } from '../../../../../driver/features/adopt/pairing';
+import { stackDocument } from '../../../../../driver/features/adopt/stackDocument';
+import { adoptionText } from '../../../../../driver/features/adopt/view';
+import { isSetByProxOps } from '../../../../../driver/plan/machines/configuration';
+import { render, withPlaintexts } from '../../../../../driver/plan/machines/render';
+import { settingChanges } from '../../../../../driver/plan/machines/settings';
+import { generateFiles } from '../../../../../lab/handmade/cluster';
+import { ensureTools } from '../../../../../tools/index';
+import { GATEWAY, PUBLIC_CLUSTERS, VIP, type PublicCluster } from '../../../../support/public-clusters';
+
+const NAME_SERVER = '192.0.2.53';
+const ADDED = { role: 'worker', host: 'pve2', vmId: 109, address: '192.0.2.19', mac: '02:00:00:00:00:19' };
+const HOSTS = ['pve1', 'pve2', 'pve3'].map((name) => ({
+  ...{ name, memory: 65_536, free: 0, cores: 16, bridges: ['vmbr0', 'vmbr1'], pci: [] },
+  storages: ['local', 'local-lvm'].map((one) => ({
+    name: one,
+    kind: 'dir',
+    shared: false,
+    free: 0,
+    content: ['import'],
+  })),
+}));
+
+describe('adopt: common kinds of cluster', function () {
+  this.timeout(120_000);
+  const environment = process.env;
+  let root: string;
+  let program: string;
+
+  before(async () => {
+    root = mkdtempSync(join(tmpdir(), 'adopt-public-'));
+    program = (await ensureTools(['talosctl'])).talosctl;
+    process.env = { ...environment, PROX_OPS_TALOSCTL: program };
+  });
+
+  after(() => {
+    process.env = environment;
+    rmSync(root, { recursive: true });
+  });
+
+  /** What Kubernetes, Talos and Proxmox answer for such a cluster. */
+  async function running(kind: PublicCluster) {
+    const folder = join(mkdtempSync(join(root, 'cluster-')), 'files');
+    const read = (name: string): string => readFileSync(join(folder, `${name}.yaml`), 'utf8');
+    const nodes = Object.entries(kind.nodes).map(([name, role], index) => {
+      const [address, mac] = [`192.0.2.1${index + 1}`, `02:00:00:00:00:1${index + 1}`];
+      const node = { name, role, address, mac, host: `pve${(index % 3) + 1}` };
+      const options = { name, net0: `virtio=${mac},bridge=vmbr0`, ...kind.vm(node) };
+      return {
+        ...node,
+        vmid: 101 + index,
+        uuid: stableUuid(name),
+        extensions: [],
+        options,
+        patches: kind.patches(node),
+      };
+    });
+    const spec = { clusterName: 'home', talos: kind.talos, kubernetes: 'v1.34.1' };
+    await generateFiles(
+      async (...args) => (await promisify(execFile)(program, args)).stdout,
+      { ...spec, endpoint: `https://${kind.hasVip ? VIP : '192.0.2.11'}:6443`, nodes: [nodes[0]!, ...nodes.slice(1)] },
+      folder,
+    );
+    const at = (address: string) => nodes.find((node) => node.address === address) ?? assert.fail(address);
+    const layers = (kind.extensions ?? ['schematic', 'qemu-guest-agent']).map((name) => ({ name, version: 'abc' }));
+    const resources = (address: string): Record<string, object[]> => ({
+      extensionstatuses: layers.map((layer) => ({ metadata: { ...layer, author: 'A contributor' } })),
+      routes: [{ table: 'main', gateway: GATEWAY }],
+      resolvers: [{ dnsServers: [mapping(at(address).options)['nameserver'] ?? NAME_SERVER] }],
+      addressspecs: [{ address: `${address}/24`, layer: kind.layer }],
+    });
+    const talos = {
+      version: () => kind.talos,
+      machineConfiguration: (address: string) => read(at(address).name),
+      specs: (address: string, type: string) => Promise.resolve(resources(address)[type] ?? []),
+      linkAddresses: (address: string) => [{ address: `${address}/24` }],
+      links: (address: string) => [{ name: kind.isMetal ? 'ens18' : 'eth0', mac: at(address).mac }],
+    };
+    const inKubernetes = nodes.map(({ name, address, uuid }) => ({
+      metadata: { name },
+      status: {
+        addresses: [{ type: 'InternalIP', address }],
+        nodeInfo: { systemUUID: uuid, kubeletVersion: spec.kubernetes },
+      },
+    }));
+    const vms = nodes.map(({ vmid: vmId, name, host, uuid, options }) => {
+      const text = JSON.stringify({ ...options, smbios1: `uuid=${uuid}` }).replaceAll('lvm:', `lvm:vm-${vmId}-`);
+      return { vmId, name, host, uuid, template: false, config: JSON.parse(text) as Record<string, string> };
+    });
+    const live = await readNodes({ list: () => inKubernetes } as never, talos as never);
+    return { live, proxmox: { hosts: HOSTS, vms, containerIds: [], offline: [] }, read };
+  }
+
+  /** Asserts what holds for every kind. @returns the result, and what a new worker of one line gets. */
+  async function adopted(kind: PublicCluster) {
+    const { live, proxmox, read } = await running(kind);
+    const [findings, secrets] = [new Findings(), read('secrets')];
+    const pairs = pairNodes(live, proxmox, findings);
+    const linstor = kind.placeCount ? { namespace: 'storage', pools: ['lvm'], placeCount: kind.placeCount } : undefined;
+    const options = { endpoint: 'https://192.0.2.2:8006', imageFactory: undefined, linstor };
+    const composed = compose(pairs, proxmox, options, findings);
+    const { raw, config, plaintexts, differences } = await describeMachines(composed.raw, pairs, secrets);
+    assert.deepEqual([findings.problems, differences.filter(({ vanishes }) => vanishes)], [[], []]);
+    for (const { name, configuration, documents } of live) {
+      const next = await render(config, name, secrets);
+      const changes = settingChanges(documents, documentsOf(next)).filter((one) => !isSetByProxOps(one));
+      assert.deepEqual(
+        changes.map((one) => one.name),
+        [],
+        name,
+      );
+      const risky = riskyChanges(configuration, next).map((one) => `${one.name}: ${one.effect}`);
+      assert.deepEqual(
+        risky.filter((one) => one !== 'HostnameConfig: at once'),
+        [],
+        name,
+      );
+    }
+    const shown = { findings, nodes: Object.keys(kind.nodes), differences, hasVms: true };
+    const report = adoptionText({ stackFile: 'Pulumi.home.yaml' }, shown, ['Pulumi.home.yaml']);
+    assert.ok(report.split('\n').length <= 12, report);
+    assert.equal(/DHCP gives .* reserve/.test(report), kind.layer === 'operator', report);
+    const larger = withPlaintexts(validate({ ...raw, nodes: { ...mapping(raw['nodes']), added: ADDED } }), plaintexts);
+    const plan = planCluster(larger).nodes.find(({ name }) => name === 'added') ?? assert.fail();
+    const text = await render(larger, 'added', secrets);
+    assert.match(text, /hostname: added\n/);
+    const documents = documentsOf(text);
+    const added = {
+      ...{ plan, cloudInit: cloudInitOf(larger, plan) },
+      setting: (path: string) => valueAt(documents[0], path.split('.')),
+      document: (wanted: string) => documents.find((one) => one['kind'] === wanted) ?? {},
+    };
+    return { config, added, file: stackDocument(raw) };
+  }
+
+  const FIXED = [{ ipv4: { address: '192.0.2.19/24', gateway: GATEWAY } }];
+
+  it("needs no patch for Sidero's guide, and leaves addresses and servers to DHCP", async () => {
+    const { file, config, added } = await adopted(PUBLIC_CLUSTERS.guide);
+    assert.doesNotMatch(file, /patches:|cloudflare|192\.0\.2\.53/);
+    assert.deepEqual([config.cluster.nameservers, config.cluster.timeServers], [[], []]);
+    assert.deepEqual([added.plan.bios, added.cloudInit], ['ovmf', { ipConfigs: [{ ipv4: { address: 'dhcp' } }] }]);
+  });
+
+  it('describes NICs with keys where they fit, and keeps the name server that cloud-init gave a worker', async () => {
+    const { file, config, added } = await adopted(PUBLIC_CLUSTERS.cloudInit);
+    assert.doesNotMatch(file, /patches:|configureNics/);
+    assert.deepEqual(added.plan.labels, { 'topology.kubernetes.io/region': 'home' });
+    assert.deepEqual(
+      planCluster(config).nodes.map((node) => cloudInitOf(config, node).dns),
+      [undefined, { servers: ['198.51.100.53'] }],
+    );
+  });
+
+  it('keeps the first of three control planes as the endpoint', async () => {
+    const { config, added } = await adopted(PUBLIC_CLUSTERS.module);
+    assert.deepEqual([config.cluster.endpoint, config.cluster.dhcp], ['https://192.0.2.11:6443', true]);
+    assert.equal(added.setting('machine.install.disk'), '/dev/vda');
+  });
+
+  it('takes a single LINSTOR node, and an image with official extensions that has no schematic', async () => {
+    const { config, added } = await adopted(PUBLIC_CLUSTERS.linstor);
+    assert.ok(config.talos.extensions.standard.includes('siderolabs/spin'));
+    assert.deepEqual([config.linstor?.placeCount, config.cluster.vip], [1, VIP]);
+    assert.deepEqual([added.plan.satellite, added.plan.bios, added.cloudInit.ipConfigs], [true, 'ovmf', FIXED]);
+  });
+
+  it('has a bond once, and gives a new worker the bond with its own address', async () => {
+    const { file, config, added } = await adopted(PUBLIC_CLUSTERS.bond);
+    assert.deepEqual([file.match(/BondConfig/g)?.length, config.cluster.vip], [1, VIP]);
+    assert.deepEqual(added.document('BondConfig')['addresses'], [{ address: '192.0.2.19/24' }]);
+    assert.match(JSON.stringify(added.document('LinkAliasConfig')), /02:00:00:00:00:19/);
+    assert.deepEqual([added.setting('machine.network.interfaces'), added.cloudInit.ipConfigs], [undefined, FIXED]);
+  });
+
+  it('shares the entries that name their NICs', async () => {
+    const { added } = await adopted(PUBLIC_CLUSTERS.staticByName);
+    assert.match(
+      JSON.stringify(added.setting('machine.network.interfaces')),
+      /"eth0","addresses":\["192.0.2.19\/24"\]/,
+    );
+  });
+
+  it("gives cloud-init the address and the name server that were typed into Talos' dashboard", async () => {
+    const { added } = await adopted(PUBLIC_CLUSTERS.dashboard);
+    assert.deepEqual(added.cloudInit, { ipConfigs: FIXED, dns: { servers: [NAME_SERVER] } });
+  });
+
+  it('has the servers of a ResolverConfig in the key, so that an edit of the key takes effect', async () => {
+    const { file, config, added } = await adopted(PUBLIC_CLUSTERS.appliance);
+    assert.deepEqual([config.cluster.nameservers, file.match(/198\.51\.100\.53/g)?.length], [['198.51.100.53'], 1]);
+    assert.deepEqual(added.document('ResolverConfig')['nameservers'], [{ address: '198.51.100.53' }]);
+  });
+
+  it("gives a new worker no part of a network that has another node's address, and declares that network", async () => {
+    const { staticByName } = PUBLIC_CLUSTERS;
+    const { config, added } = await adopted({
+      ...staticByName,
+      nodes: { cp: 'controlplane', one: 'worker' },
+      patches: (node) => {
+        const vlans = [{ vlanId: 30, addresses: [node.address.replace('192.0.2', '203.0.113') + '/24'] }];
+        const second = { interface: 'eth0', vlans, addresses: [node.address.replace('192.0.2', '198.51.100') + '/24'] };
+        return [...staticByName.patches(node), { machine: { network: { interfaces: [second] } } }];
+      },
+    });
+    assert.deepEqual([added.setting('machine.network.interfaces'), added.cloudInit.ipConfigs], [undefined, FIXED]);
+    assert.deepEqual(Object.values(config.networks), [{ subnet: '198.51.100.0/24' }]);
+  });
+});

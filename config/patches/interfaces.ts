@@ -32,7 +32,7 @@ export function repeatedInterfaces(config: StackConfig): Problem[] {
 }
 
 function repeatedIn(layers: Layer[], node: NodePlan): Problem[] {
-  const own = ownLinks(layers);
+  const own = ownLinks(layers, node);
   const aliases = layers.map(({ patch }) => mapping(patch)).filter(({ kind }) => kind === 'LinkAliasConfig');
   return layers.flatMap(({ patch, at }, index) => {
     if (!at || (!('kind' in patch) && isDeletedAfter(layers, index, INTERFACES))) return [];
@@ -40,23 +40,23 @@ function repeatedIn(layers: Layer[], node: NodePlan): Problem[] {
     if (found.size === 0) return [];
     const what = new Intl.ListFormat('en-GB').format(found);
     const text =
-      `The network of ${node.name} may not work, because this patch ${what}. prox-ops always configures the NICs itself. ` +
-      "Remove that from the patch, and use the node's address and networks, cluster.gateway, cluster.vip or cluster.dhcp.";
+      `The network of ${node.name} may not work, because this patch ${what}. prox-ops configures the NICs itself. ` +
+      "Remove that from the patch, and use the node's address and networks, cluster.gateway, cluster.vip or cluster.dhcp. " +
+      'Or leave the NICs of all VMs to your patches, with cluster.configureNics: false.';
     return [new Problem(at, 'settings that prox-ops does not write for a NIC', `a patch that ${what}`, text)];
   });
 }
 
 /** Without those that a later patch deletes, and without a trunk, which has no address to lose. */
-function ownLinks(layers: Layer[]): OwnLink[] {
+function ownLinks(layers: Layer[], { nics }: NodePlan): OwnLink[] {
   const index = layers.findIndex(({ patch, at }) => !at && entriesOf(patch).length > 0);
   if (isDeletedAfter(layers, index, INTERFACES)) return [];
   const deleted = JSON.stringify(layers.slice(index + 1).flatMap(({ patch }) => entriesOf(patch).filter(isDeletion)));
   return entriesOf(layers[index]?.patch)
-    .map((entry, position) => ({
-      ...ofEntry(entry),
-      mac: String(mapping(entry.deviceSelector).hardwareAddr),
-      index: position,
-    }))
+    .map((entry) => {
+      const mac = String(mapping(entry.deviceSelector).hardwareAddr);
+      return { ...ofEntry(entry), mac, index: nics.findIndex((nic) => nic.mac.toLowerCase() === mac) };
+    })
     .filter(({ mac, addresses, dhcp }) => !deleted.includes(mac) && (addresses.length > 0 || dhcp !== undefined));
 }
 

@@ -6,6 +6,7 @@ import { failuresOf } from '../../config/failures/index';
 import { cloudInitOf } from '../../config/machines/cloudInit';
 import { machinePatches, patchLayers } from '../../config/machines/machinePatches';
 import { nextVm } from '../../config/machines/vmHardware';
+import { repeatedInterfaces } from '../../config/patches/interfaces';
 import { planCluster } from '../../config/plan';
 import { mergedDocuments } from '../../config/reading/merged';
 import { valueAt, withValueAt } from '../../config/reading/values';
@@ -47,6 +48,7 @@ function nodeWith(keys: Record<string, unknown>) {
   return {
     documents,
     setting: (path: string) => valueAt(documents[0], path.split('.')),
+    repeated: repeatedInterfaces(config),
     cloudInit: cloudInitOf(config, first),
     failures: failuresOf(config, REPOSITORY).map(({ certain, at }) => `${at.join('.')}: ${certain}`),
   };
@@ -123,6 +125,12 @@ describe('the settings that prox-ops writes itself', () => {
         [false, undefined, ['198.51.100.4/24']],
       ],
     );
+  });
+
+  it('do not take a further NIC for the first one, which a patch may give DHCP', () => {
+    const further = { 'networks.nas.subnet': '198.51.100.0/24', 'nodes.c1.networks.nas': '198.51.100.4/24' };
+    const patches = [{ apiVersion: 'v1alpha1', kind: 'DHCPv4Config', name: 'ens18' }];
+    assert.deepEqual(nodeWith({ ...OWN_NETWORK, ...further, 'nodes.c1.patches': patches }).repeated, []);
   });
 
   it('fill in the variables of a patch only without configureNics, and otherwise warn', () => {

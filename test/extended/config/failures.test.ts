@@ -209,6 +209,19 @@ describe('what fails on a machine', () => {
     assert.equal(await severities([], 'reboot'), 'blocker,blocker');
   });
 
+  it('warns of an address on a bond only in a plan that gives the node a new VM', async () => {
+    const interfaces = [{ interface: 'bond0', bond: { interfaces: ['eth0'] }, addresses: ['${node.address}/24'] }];
+    const worker = { ...VM, patches: [{ machine: { network: { interfaces } } }] };
+    const config = stack({ cluster: { configureNics: false }, worker });
+    const [place, state] = [
+      { workspace: { workDir: REPOSITORY } } as never,
+      { joinedNodes: () => [{ name: 'w1' }] as never },
+    ];
+    const severities = async (action: 'upgrade' | 'replace') =>
+      (await failureFindings(place, { config, state }, [{ name: 'w1', action }])).map(({ severity }) => severity);
+    assert.deepEqual([await severities('upgrade'), await severities('replace')], [[], ['warning']]);
+  });
+
   it('warns in a plan of a patch that takes the first NIC into a bond', async () => {
     const interfaces = [{ interface: 'bond0', bond: { mode: 'active-backup', interfaces: ['eth0'] } }];
     const config = stack({ worker: { ...VM, patches: [{ machine: { network: { interfaces } } }] } });

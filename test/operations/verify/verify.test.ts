@@ -240,6 +240,13 @@ describe('verification', () => {
     assert.match(found, /w3: NIC 0 \(\S+\) eth0 has 10\.9\.9\.9\/24 instead of 10\.0\.1\.3\/23/);
   });
 
+  it('links: finds the address of a NIC on its bond', async () => {
+    const { links, addresses } = machine('w1');
+    links.push({ ...links.find(({ name }) => name === 'eth0')!, name: 'bond0' });
+    for (const one of addresses.filter(({ link }) => link === 'eth0')) one.link = 'bond0';
+    assert.match(await look('links'), /^pass/);
+  });
+
   it('vlans: fails for another bridge, tag or trunk, an additional NIC or a missing VM', async () => {
     const [w1, w2, w3] = ['w1', 'w2', 'w3'].map(node);
     vms.set(w1?.vmId ?? 0, { net0: `virtio=${w1?.nics[0]?.mac},bridge=vmbr9,tag=7` });

@@ -8,6 +8,7 @@ import { cleanStack } from './rules/cleanStack';
 import { addDefaults, surprisingDefaults } from './reading/defaults';
 import { decryptedValues } from './reading/sops';
 import { isMapping, mapping, valueAt } from './reading/values';
+import { inheritFromRoles } from './rules/roleKeys';
 import { RULES } from './rules/index';
 import { stackShape, STACK_KEYS, type NodeConfig, type StackConfig } from './schema';
 import { secretShape } from './values/secretShapes';
@@ -49,6 +50,7 @@ export function validate(raw: Raw, directory?: string, options?: Options): Stack
 export function inspect(typed: Raw, directory?: string, options: Options = {}): Inspected & Expanded {
   const { decrypted = false, runsSops = decrypted } = options;
   const raw = cleanStack(typed);
+  inheritFromRoles(raw);
   const surprises = surprisingDefaults(raw);
   const isCopy = addDefaults(raw);
   const patches = expandPatches(raw, directory, runsSops);

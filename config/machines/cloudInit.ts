@@ -14,7 +14,7 @@ interface CloudInit {
   dns?: { servers: string[] };
 }
 
-/** What cloud-init tells a new VM, as arguments of the provider. The machine configuration wins over it. */
+/** What cloud-init gives a new VM, as arguments of the provider. The machine configuration wins over it. */
 export function cloudInitOf(config: StackConfig, node: NodePlan): CloudInit {
   const { dhcp, gateway } = config.cluster;
   const fixed = { address: node.nics[0]?.address ?? node.address, gateway };

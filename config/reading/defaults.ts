@@ -1,5 +1,4 @@
 import { Problem } from '../problem';
-import { inheritFromRoles, withoutSharedKeys } from './roleKeys';
 import { isMapping, mapping, valueAt, type Mapping } from './values';
 
 interface Default {
@@ -36,7 +35,7 @@ export const DEFAULTS: Default[] = [
     of: ({ controlplane }, { nodes }) =>
       Object.values(mapping(nodes)).some((node) => valueAt(node, ['role']) === 'worker' && !mapping(node).metal)
         ? undefined
-        : withoutSharedKeys(controlplane),
+        : onlyHardware(controlplane),
   },
 ];
 
@@ -52,7 +51,6 @@ export function surprisingDefaults({ cluster }: Mapping): Problem[] {
 
 /** @returns whether a problem is that of a default, and only repeats one of the keys that were typed. */
 export function addDefaults(whole: Mapping): (problem: Problem, all: Problem[]) => boolean {
-  inheritFromRoles(whole);
   const added = DEFAULTS.filter(({ section, key, from, of }) => {
     const values = whole[section];
     if (!isMapping(values) || (values[key] ?? null) !== null) return false;
@@ -61,4 +59,10 @@ export function addDefaults(whole: Mapping): (problem: Problem, all: Problem[]) 
   });
   const isAdded = ({ at }: Problem): boolean => added.some(({ section, key }) => at[0] === section && at[1] === key);
   return (problem, all) => isAdded(problem) && all.some((other) => !isAdded(other) && other.at[0] === problem.at[0]);
+}
+
+/** A worker must not get the labels and taints of control planes. */
+function onlyHardware(role: unknown): unknown {
+  const keys = ['cores', 'sockets', 'memory', 'disk', 'dataDisk', 'vm'];
+  return isMapping(role) ? Object.fromEntries(Object.entries(role).filter(([key]) => keys.includes(key))) : role;
 }

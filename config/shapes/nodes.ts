@@ -162,7 +162,7 @@ export const nodeShape = z.strictObject({
   hardware: hardwareOverrides.prefault({}).describe('Overrides of the hardware of the role.'),
   bios: oneOf('seabios', 'ovmf').default('seabios').describe('Firmware; ovmf is UEFI.'),
   startup: startup.prefault({}).describe('When Proxmox starts the VM with its host.'),
-  cloudInit: cloudInit.optional().describe('What cloud-init tells the VM.'),
+  cloudInit: cloudInit.optional().describe('What cloud-init gives the VM.'),
   onBoot: flag.default(true).describe('Whether Proxmox starts the VM with its host.'),
   tags: z.array(proxmoxTag).default([]).describe('Further Proxmox tags.'),
   labels: z.record(text, quoted).default({}).describe('Kubernetes node labels.'),

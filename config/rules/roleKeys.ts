@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { sharedKeys } from '../shapes/nodes';
-import { isMapping, listOf, mapping, valueAt, type Mapping } from './values';
+import { isMapping, listOf, mapping, valueAt, type Mapping } from '../reading/values';
 
 /** The others describe a VM. */
 const OF_ANY_MACHINE = ['variant', 'labels', 'taints'];
@@ -20,8 +20,4 @@ export function inheritFromRoles({ roles, nodes }: Mapping): void {
         node[key] = [...listOf(shared), ...listOf(own).filter((one) => !shared.includes(one))];
       else node[key] = own ?? shared;
     }
-}
-
-export function withoutSharedKeys(role: unknown): unknown {
-  return isMapping(role) ? Object.fromEntries(Object.entries(role).filter(([key]) => !(key in sharedKeys))) : role;
 }

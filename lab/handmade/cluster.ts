@@ -32,8 +32,8 @@ export async function generateFiles(talosctl: Talosctl, spec: HandmadeSpec, fold
     );
   await generate('talosconfig', 'talosconfig');
   await talosctl('config', 'endpoint', spec.nodes[0].address, '--talosconfig', join(folder, 'talosconfig'));
-  for (const { name, role, patches: own, metal, extensions } of spec.nodes) {
-    const patches = metal ? [installPatch(extensions, spec.talos), ...own] : own;
+  for (const { name, role, patches: own, metal, fromIso, extensions } of spec.nodes) {
+    const patches = (metal ?? fromIso) ? [installPatch(extensions, spec.talos), ...own] : own;
     const files = patches.map((_, index) => join(folder, `${name}.${index}.patch`));
     await Promise.all(files.map((file, index) => writeFile(file, stringify(patches[index]))));
     await generate(
@@ -47,7 +47,7 @@ export async function generateFiles(talosctl: Talosctl, spec: HandmadeSpec, fold
   }
 }
 
-/** A machine without a VM installs the image that it has booted. */
+/** A machine that has booted from a medium installs the same image. */
 function installPatch(officialExtensions: string[], talos: string): object {
   const { id } = canonicalSchematic(stringify({ customization: { systemExtensions: { officialExtensions } } }));
   return { machine: { install: { disk: '/dev/sda', image: `factory.talos.dev/metal-installer/${id}:${talos}` } } };

@@ -26,18 +26,21 @@ export function makeMachines(
       computers.add({ ...metal, name, id: vmid, address: `${address}/${metal.prefix}`, image });
       continue;
     }
-    const image = `import/${name}.raw`;
+    const { fromIso, installer } = system;
+    const [image, platform] = fromIso ? [`iso/${name}.iso`, 'metal' as const] : [`import/${name}.raw`, system.platform];
     byHand.putImage(host, 'local', image, {
-      ...(system.installer === undefined
-        ? { schematic, version: spec.talos }
-        : images.resolveInstaller(system.installer)),
-      ...(system.platform && { platform: system.platform }),
+      ...(installer === undefined ? { schematic, version: spec.talos } : images.resolveInstaller(installer)),
+      ...(platform && { platform }),
       ...(system.secureBoot && { signed: true, secureBoot: true }),
     });
     const [slot, disk] = Object.entries(options).find(([, value]) => /^[\w-]+:0(,|$)/.test(value)) ?? [];
     if (slot === undefined) throw new Error(`${name}: expected a system disk like local-lvm:0, found none`);
-    const all = { boot: `order=${slot}`, ...options, [slot]: `${disk},import-from=local:${image}` };
+    const all = fromIso
+      ? { boot: `order=${slot};ide2;net0`, ...options, ide2: `local:${image},media=cdrom` }
+      : { boot: `order=${slot}`, ...options, [slot]: `${disk},import-from=local:${image}` };
     byHand.create({ name: options['name'] ?? name, host, vmid, options: all });
+    const { content } = proxmox.hardware(vmid)?.disks[0] ?? {};
+    if (content) content.state['generatedName'] = name;
     byHand.grow(vmid, slot, 20);
     if (pool !== undefined) site.pools.add(pool, vmid);
     byHand.start(vmid);

@@ -12,13 +12,18 @@ export interface HandmadeNode {
   address: string;
   pool?: string;
   extensions: string[];
-  /** `metal`, as from the usual ISO, calls its NICs ens18, ens19 and so on. Default: nocloud. */
+  /**
+   * It is installed from the ISO, which stays in ide2, and so has the platform `metal`. Without a host name in its patches,
+   * `name` is the one that Talos generates.
+   */
+  fromIso?: true;
+  /** `metal` calls its NICs ens18, ens19 and so on. Default: nocloud. */
   platform?: 'metal';
   /** Needs `bios: ovmf`. */
   secureBoot?: true;
   /** It runs this installer and not the factory's image, like `registry.example.org/own/frr:v1.12.4`. */
   installer?: string;
-  /** As for `qm create`. The disk with `:0` after its storage gets the image, and 20 GiB. */
+  /** As for `qm create`. The disk with `:0` after its storage gets Talos, and 20 GiB. */
   options: Record<string, string>;
   /** For `talosctl gen config`. */
   patches: object[];

@@ -50,13 +50,12 @@ export class ByHand {
     return vmid;
   }
 
-  /** Copies a disk image to a host's storage, as scp does. `name` is as in volume ids: import/talos.raw. */
+  /** Copies a disk image to a host's storage, as scp does. `name` is as in volume ids: import/talos.raw or iso/talos.iso. */
   putImage(host: string, storage: string, name: string, image: TalosImage): void {
     const bytes = 1_306_525_696;
     this.site.volumes.store(storage, host, {
       name,
-      type: 'import',
-      format: 'raw',
+      ...(name.startsWith('iso/') ? { type: 'iso', format: 'iso' } : { type: 'import', format: 'raw' }),
       bytes,
       content: { image: { ...image }, state: {} },
     });

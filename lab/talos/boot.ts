@@ -297,7 +297,7 @@ export class EmulatedBoot implements Boot {
     const served = this.api.serve(configuration);
     served.catch(() => undefined);
     if (isNew) await world.clock.delay(world.durations.install, this.signal);
-    if (isNew && this.guest.hardware.metal) return this.install(configuration);
+    if (isNew && (this.guest.hardware.metal ?? this.disk.isEmpty)) return this.install(configuration);
     if (!this.rebooted && world.faults.occurs('boot-stalls', this.guest.node)) await forever(this.signal);
     await this.prepareEphemeral();
     if (isNew) await this.firstStart.awaitNeeds();
@@ -340,10 +340,11 @@ export class EmulatedBoot implements Boot {
     this.fleet.world.events.emit({ type: 'machine.next-boot', vmid, node, errors });
   }
 
-  /** A VM boots from a disk image. Any other machine has booted from a medium, and must install Talos first. */
+  /** A machine that has booted from a medium must install Talos first. */
   private install({ v1alpha1 }: MachineConfiguration): void {
     const { disk, image = '' } = v1alpha1.machine?.install ?? {};
-    if (disk !== '/dev/sda') throw new Error(`the installer has erased ${disk}, which is not the system disk`);
+    const system = this.disk.disk.slot === 'virtio0' ? '/dev/vda' : '/dev/sda';
+    if (disk !== system) throw new Error(`the installer has erased ${disk}, which is not the system disk`);
     this.disk.installed = this.fleet.images.resolveInstaller(image);
     this.finish('reboot');
   }

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { isSystemDisk, type Hardware, type TalosImage, type VirtualDisk } from '../world/world.js';
 
 /** A bootable system on the disk. */
@@ -10,6 +11,8 @@ export interface InstalledSystem extends TalosImage {
 interface DiskState {
   /** STATE: the machine configuration. */
   configuration?: string;
+  /** STATE: the host name that Talos derives from the machine's random identity. */
+  generatedName?: string;
   /** Not on a real disk: the digest of the settings that the machine ran last. */
   settings?: string;
   /** BOOT: the system that boots next. */
@@ -26,21 +29,35 @@ interface DiskState {
 
 /** Accesses the contents of a VM's system disk. */
 export class SystemDisk {
-  private constructor(readonly disk: VirtualDisk) {}
+  private constructor(
+    readonly disk: VirtualDisk,
+    private readonly medium: TalosImage | undefined,
+  ) {}
 
-  /** The VM's system disk; undefined when it has none, or Talos is not installed on it. */
+  /** The VM's system disk; undefined when it has none, or neither it nor the CD-ROM has Talos. */
   static of(hardware: Hardware): SystemDisk | undefined {
     const disk = hardware.disks.find(isSystemDisk);
-    return disk?.content.image && new SystemDisk(disk);
+    return disk && (disk.content.image ?? hardware.medium) && new SystemDisk(disk, hardware.medium);
+  }
+
+  /** The machine boots from its CD-ROM. */
+  get isEmpty(): boolean {
+    return this.disk.content.image === undefined;
   }
 
   /** The system that boots next: initially the disk's image. */
   get installed(): InstalledSystem {
-    return this.state.installed ?? this.disk.content.image!;
+    return this.state.installed ?? this.disk.content.image ?? this.medium!;
   }
 
   set installed(system: InstalledSystem) {
+    this.disk.content.image ??= system;
     this.put('installed', system);
+  }
+
+  get generatedName(): string {
+    const random = (): string => randomBytes(2).toString('hex').slice(1);
+    return (this.state.generatedName ??= `talos-${random()}-${random()}`);
   }
 
   get configuration(): string | undefined {

@@ -36,14 +36,16 @@ export class EmulatedGuest implements Guest {
     return this.currentHardware;
   }
 
-  /** Address of the Talos API, from cloud-init. Empty when the machine has no network. */
+  /** Address of the Talos API, from cloud-init or DHCP. Empty when the machine has no network. */
   get address(): string {
     return this.currentHardware.ipConfigs[0]?.address.replace(/\/\d+$/, '') ?? '';
   }
 
-  /** Host name from the configuration, else the VM's name. */
+  /** Host name from the configuration, else the VM's name from cloud-init, else one that Talos generates. */
   get node(): string {
-    return this.boot?.configuration?.hostname ?? this.currentHardware.name;
+    const { currentHardware: hardware } = this;
+    const generated = hardware.withoutCloudInit && SystemDisk.of(hardware)?.generatedName;
+    return this.boot?.configuration?.hostname ?? generated ?? hardware.name;
   }
 
   get poweredOn(): boolean {

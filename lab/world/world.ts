@@ -33,7 +33,7 @@ export interface TalosImage {
 
 /** Contents of a virtual disk. Kept across reboots, deleted with the disk. */
 export interface DiskContent {
-  /** For a system disk: the Talos image that it was imported from. */
+  /** For a system disk: the Talos image that it was imported or installed from. For an ISO: the one that it boots. */
   image?: TalosImage;
   /** Files of the operating system: machine configuration, etcd member, installed version. Owned by lab/talos. */
   state: Record<string, unknown>;
@@ -59,7 +59,7 @@ export interface Hardware {
   /** SMBIOS system UUID. */
   uuid: string;
   nics: { slot: string; mac: string; bridge: string; tag?: number; trunks?: string }[];
-  /** The cloud-init options ipconfigN, by N: address in CIDR notation, and gateway. */
+  /** By NIC: the address in CIDR notation and the gateway, from cloud-init or else from DHCP. */
   ipConfigs: ({ address: string; gateway?: string } | undefined)[];
   disks: VirtualDisk[];
   /** Bytes. */
@@ -68,6 +68,10 @@ export interface Hardware {
   /** Names of PCI mappings. */
   pci: string[];
   uefi?: true;
+  /** It has no cloud-init drive, from which Talos could take a host name. */
+  withoutCloudInit?: true;
+  /** The Talos on the ISO in its CD-ROM drive. */
+  medium?: TalosImage;
 }
 
 /**

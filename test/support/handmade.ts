@@ -96,15 +96,40 @@ export function vlansLab(network: LabNetwork): HandmadeSpec {
   };
 }
 
+/** The lab's DHCP server derives the address from the MAC. */
+export function macFor(address: string): string {
+  const bytes = address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'));
+  return ['02:00', ...bytes].join(':').toUpperCase();
+}
+
+/** As in Sidero's guide: VMs from the wizard, with UEFI and the ISO. They have DHCP, generated host names and no cloud-init. */
+export function isoLab(network: LabNetwork): HandmadeSpec {
+  const node = (name: string, vmName: string, role: HandmadeNode['role'], last: number): HandmadeNode => {
+    const address = network.map(`10.20.67.${last}`);
+    const options = {
+      ...{ name: vmName, agent: '1', balloon: '0', cores: '2', sockets: '1', cpu: 'host', memory: '4096', numa: '0' },
+      ...{ bios: 'ovmf', efidisk0: 'local-lvm:1,efitype=4m', machine: 'q35', ostype: 'l26', scsihw: 'virtio-scsi-pci' },
+      scsi0: 'local-lvm:0,cache=writethrough',
+      net0: `virtio=${macFor(address)},bridge=vmbr0,firewall=1`,
+    };
+    const place = { host: 'baldar', vmid: 100 + last, address };
+    return { name, role, ...place, fromIso: true, extensions: [AGENT], options, patches: [] };
+  };
+  const first = node('talos-k3f-9xq', 'talos-cp', 'controlplane', 1);
+  return {
+    ...{ clusterName: 'talos-proxmox-cluster', endpoint: `https://${first.address}:6443` },
+    ...{ talos: 'v1.13.7', kubernetes: 'v1.35.2' },
+    nodes: [first, node('talos-7hd-w2m', 'talos-w1', 'worker', 2)],
+  };
+}
+
 /** One node with DHCP on a VLAN, without a VIP, in a pool, on virtio0 and with the defaults of Proxmox. */
 export function dhcpLab(network: LabNetwork): HandmadeSpec {
   const address = network.map('10.20.67.1');
-  // The lab's DHCP server derives the address from the MAC.
-  const mac = ['02:00', ...address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'))].join(':');
   const options = {
     ...{ cpu: 'x86-64-v2-AES', cores: '2', memory: '4096', scsihw: 'virtio-scsi-pci', ostype: 'l26' },
     virtio0: 'local-lvm:0,backup=0',
-    net0: `virtio=${mac.toUpperCase()},bridge=vmbr1,tag=40,firewall=1`,
+    net0: `virtio=${macFor(address)},bridge=vmbr1,tag=40,firewall=1`,
     ide2: 'local-lvm:cloudinit',
     ipconfig0: 'ip=dhcp',
   };

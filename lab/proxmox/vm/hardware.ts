@@ -1,7 +1,7 @@
-import { isSystemDisk, type Hardware, type VirtualDisk } from '../../world/world.js';
+import { isSystemDisk, type Hardware, type TalosImage, type VirtualDisk } from '../../world/world.js';
 import { parseProperties } from '../property-string.js';
 import type { Volumes } from '../volumes.js';
-import { isCloudInitDrive, ownDrives } from './drives.js';
+import { cloudInitKey, isCdrom, isCloudInitDrive, isDrive, ownDrives, parseDrive } from './drives.js';
 import { coresOf, memoryOf, nameOf, type Config, type Vm } from './model.js';
 import { parseNic } from './nics.js';
 import { uuidOf } from './smbios.js';
@@ -10,6 +10,7 @@ import { uuidOf } from './smbios.js';
 export function hardwareOf(vm: Vm, volumes: Volumes): Hardware {
   const config = vm.power?.config ?? vm.config;
   const nics = nicsOf(config);
+  const medium = mediumOf(vm, config, volumes);
   return {
     vmid: vm.vmid,
     generation: vm.generation,
@@ -17,13 +18,21 @@ export function hardwareOf(vm: Vm, volumes: Volumes): Hardware {
     host: vm.host,
     uuid: uuidOf(config),
     nics,
-    ipConfigs: ipConfigsOf(vm.power?.cloudInit ?? cloudInitOf(config), nics),
+    ipConfigs: ipConfigsOf({ ipconfig0: 'ip=dhcp', ...(vm.power?.cloudInit ?? cloudInitOf(config)) }, nics),
     disks: disksOf(vm, config, volumes),
     memory: memoryOf(config),
     cores: coresOf(config),
     pci: numbered(config, 'hostpci').flatMap(([, value]) => parseProperties(value, 'host').mapping ?? []),
     ...(config['bios'] === 'ovmf' && { uefi: true as const }),
+    ...(cloudInitKey(config) === undefined && { withoutCloudInit: true as const }),
+    ...(medium && { medium }),
   };
+}
+
+function mediumOf(vm: Vm, config: Config, volumes: Volumes): TalosImage | undefined {
+  const drives = Object.entries(config).flatMap(([key, value]) => (isDrive(key) ? [parseDrive(value)] : []));
+  const files = drives.filter(isCdrom).flatMap(({ file = '' }) => (file.includes(':iso/') ? file : []));
+  return files.map((file) => volumes.find(file, vm.host)?.content.image).find(Boolean);
 }
 
 /** Contents of a cloud-init drive generated now. Empty without such a drive, whatever the configuration contains. */
@@ -54,14 +63,15 @@ function nicsOf(config: Config): Hardware['nics'] {
   });
 }
 
-/** Index = N of ipconfigN. */
+/** Index = N of ipconfigN. Without one, Talos asks DHCP. */
 function ipConfigsOf(cloudInit: Config, nics: Hardware['nics']): Hardware['ipConfigs'] {
   const configs: Hardware['ipConfigs'] = [];
   for (const [index, value] of numbered(cloudInit, 'ipconfig')) {
-    while (configs.length < index) configs.push(undefined);
     const { ip, gw } = parseProperties(value, 'ip');
     const address = ip === 'dhcp' ? reservedAddress(nics[index]?.mac ?? '') : ip;
-    configs[index] = address === undefined ? undefined : { address, ...(gw === undefined ? {} : { gateway: gw }) };
+    if (address === undefined) continue;
+    while (configs.length < index) configs.push(undefined);
+    configs[index] = { address, ...(gw === undefined ? {} : { gateway: gw }) };
   }
   return configs;
 }

@@ -28,10 +28,10 @@ export const systemMethods: Methods = {
 };
 
 function version({ boot }: Guest): object {
-  const { version: tag } = boot!.system;
+  const { version: tag, platform: name = 'nocloud' } = boot!.system;
   const info = { tag, sha: '', built: '', go_version: 'go1.26.2', os: 'linux', arch: 'amd64' };
   const features = boot!.configuration ? { features: { rbac: true } } : {};
-  return { messages: [{ version: info, platform: { name: 'nocloud', mode: 'cloud' }, ...features }] };
+  return { messages: [{ version: info, platform: { name, mode: name === 'metal' ? 'metal' : 'cloud' }, ...features }] };
 }
 
 function restartService({ boot }: Guest, { id }: { id: string }): object {

@@ -5,10 +5,13 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { proxOps } from '../runtime/remedy.js';
 import { realPorts } from '../step/step.js';
 
+/** The plain installer of Sidero Labs has none. `verifyTalos` expects the same text after a reboot. */
+const NO_SCHEMATIC = '(none)';
+
 /**
  * The release that a machine runs now, as Talos and its kubelet report it. Changes nothing.
  * @param ownInstallers by Talos release, because the machine cannot report them.
- * @throws PreconditionFailed when its node is not registered or names no schematic; TalosError when its Talos API
+ * @throws PreconditionFailed when its node is not registered; TalosError when its Talos API
  * does not answer.
  */
 export async function runningRelease(
@@ -23,14 +26,12 @@ export async function runningRelease(
     talos.extensions(address),
     kubernetes.get<Node>(`/api/v1/nodes/${name}`),
   ]);
-  const schematic = ownInstallers[version] ?? schematicOf(extensions);
+  const schematic = ownInstallers[version] ?? schematicOf(extensions) ?? NO_SCHEMATIC;
   const kubelet = node?.status?.nodeInfo?.kubeletVersion;
   if (kubelet === undefined)
     throw new PreconditionFailed({
       message: `Kubernetes has no node ${name}. To register it again: ${proxOps('start')}`,
     });
-  if (schematic === undefined)
-    throw new PreconditionFailed({ message: `Talos does not report the schematic of ${name}.` });
   return { talos: version, kubernetes: kubelet, schematic };
 }
 

@@ -15,6 +15,7 @@ import { stepsFor } from '../../runtime/table.js';
 import { checkBeforeStop } from './beforeStop.js';
 import { hasPendingInstallation, noteBooted, prepareNotes, refusePendingInstallation } from './bootEntry.js';
 import { addNewParts, installRelease, lacksNewParts, readableBy } from './otherForm.js';
+import { forPlatform } from './platform.js';
 import { machineOf, unlessDown } from '../../node/unlessDown.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
@@ -147,7 +148,7 @@ export class Upgrade extends Installation {
     const pull = async (step: Step): Promise<void> => {
       await readableBy(step, this.inputs.release.talos);
       const signal = this.stepOptions.ctx?.signal ?? step.ctx.signal;
-      await pullImage({ ...step, ctx: { ...step.ctx, signal } }, image);
+      await pullImage({ ...step, ctx: { ...step.ctx, signal } }, await forPlatform(step, image));
     };
     await steps.phase('pull', () => steps.underLease('pull', pull));
     await this.drain();

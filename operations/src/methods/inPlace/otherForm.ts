@@ -8,6 +8,7 @@ import { readsNewForm } from '../../talosForm/newParts.js';
 import { riskyChanges, takesEffect } from '../settings/differences.js';
 import { rebootWith, whileHeld } from '../settings/machine.js';
 import { isPermanent } from '../settings/permanent.js';
+import { forPlatform } from './platform.js';
 
 /**
  * The machine's configuration, and the same without what this release cannot read; undefined if it can read all.
@@ -38,10 +39,11 @@ export async function readableBy(
  */
 export async function installRelease(
   step: Step,
-  { talos, image }: { talos: string; image: string },
+  { talos, image: given }: { talos: string; image: string },
   write: typeof fenced,
   note?: (installBoot: string) => Promise<void>,
 ): Promise<void> {
+  const image = await forPlatform(step, given);
   const forms = await readableBy(step, talos);
   if (!forms) return upgradeMachine(step, image, write, note);
   const apply = (text: string): Promise<void> =>

@@ -177,9 +177,10 @@ async function canMove(api: Api, order: DataDiskOrder, volume: string, isReplace
   const { description } = order;
   if (description === '') return false;
   const config = await readConfig(api, order);
-  const running = config.description;
+  // A person may have added notes.
+  const running = /^Talos v.*/m.exec(config.description ?? '')?.[0].trimEnd();
   if (fileIn(config[keyOf(order)]) !== volume) return false;
-  if (!isReplaced && (running === undefined || running.trimEnd() === description)) return false;
+  if (!isReplaced && (running === undefined || running === description)) return false;
   return (await readSnapshotNames(api, order)).length === 0;
 }
 

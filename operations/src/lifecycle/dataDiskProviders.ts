@@ -2,7 +2,7 @@ import type { LifecycleDiff } from './diff.js';
 import { type ProxmoxAccess } from '../vm/vmGuard.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { withoutTrace } from './providers.js';
-import { type Environment, nodeInRun } from '../runtime/runContext.js';
+import { type Environment, nodeInRun, runContext } from '../runtime/runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { type Processes, realProcesses } from '../runtime/processes.js';
 import { noteDataDisk } from './successors.js';
@@ -35,9 +35,10 @@ type Ending = Pick<Processes, 'endWithEngine'>;
 export function dataDiskProvider(env: Environment = process.env, processes: Ending = realProcesses) {
   const isReplaced = ({ node }: DataDiskOrder): boolean => nodeInRun(node, env).isReplaced === true;
   const provide = async (inputs: DataDiskInputs, recorded?: string): Promise<DataDiskInputs> => {
-    const { order } = inputs;
     processes.endWithEngine();
-    noteOrder(order);
+    noteOrder(inputs.order);
+    // Such a VM gets its new description without a replacement.
+    const order = nodeInRun(inputs.order.node, env).isUpgraded ? { ...inputs.order, description: '' } : inputs.order;
     const volume = await withoutTrace(() => provideDataDisk(writer(inputs), order, isReplaced(order), recorded));
     return { ...inputs, volume };
   };
@@ -50,7 +51,9 @@ export function dataDiskProvider(env: Environment = process.env, processes: Endi
     diff: (_id: string, olds: DataDiskInputs, news: DataDiskInputs): Promise<Partial<LifecycleDiff>> => {
       processes.endWithEngine();
       noteOrder(news.order);
-      const moves = olds.volume === '' && (olds.order.description !== news.order.description || isReplaced(news.order));
+      // The plan of a rollout has yet to decide whether a new description means a new VM.
+      const hasNewImage = !runContext(env).planOnly && !['', olds.order.description].includes(news.order.description);
+      const moves = olds.volume === '' && (hasNewImage || isReplaced(news.order));
       return Promise.resolve({ changes: moves || olds.order.host !== news.order.host });
     },
     update: async (_id: string, olds: DataDiskInputs, news: DataDiskInputs) => ({

@@ -60,6 +60,7 @@ const FLOORS = {
     ['shapes'],
     ['schema'],
     ['nodes', 'addOns', 'jsonSchema'],
+    ['migrations'],
     ['releases', 'plan'],
     ['machines', 'planner'],
     ['patches', 'automation'],

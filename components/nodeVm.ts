@@ -3,7 +3,7 @@ import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type * as pulumi from '@pulumi/pulumi';
 import { hasSecureBoot } from '../config/nodes/images';
 import { describeMachine, type NodePlan, targetOf } from '../config/plan';
-import { propertyOf, VM_PROPERTIES } from '../config/planner/vmProperties';
+import { VM_PROPERTIES } from '../config/planner/vmProperties';
 import type { StackConfig } from '../config/schema';
 import { cloudInitOf } from '../config/machines/cloudInit';
 import { bootConfiguration } from '../config/nodes/bootConfiguration';
@@ -20,16 +20,23 @@ import { runContext, type RunContext } from '@prox-ops/operations/runtime/runCon
  */
 export const DELETES_ONLY_ITSELF = { deleteUnreferencedDisksOnDestroy: false, purgeOnDestroy: false };
 
-/** The machine configuration selects the first NIC by its MAC. A change on a running machine would disconnect it. */
-const CUTS_OFF = ['networkDevices[0].bridge', 'networkDevices[0].macAddress', 'networkDevices[0].vlanId'];
-
-const HARDWARE = [...Object.keys(OPTION_KINDS), 'tags'].map(propertyWith);
+const HARDWARE = [...Object.keys(OPTION_KINDS), 'tags', 'ipconfig0'].map(propertyWith);
 
 /** A linked clone is always on its template's storage. Proxmox refuses the request if it names a storage. */
 const LINKED = { full: false };
 
-/** A linked clone must not be replaced for being linked. A new storage still replaces it: `disks[0].datastoreId`. */
-const KIND_OF_CLONE = ['clone.full', 'clone.datastoreId'];
+/** These matter only when a VM is created, so an existing one may differ in them. A new VM gets them as they are set here. */
+const AT_CREATION = [
+  // A linked clone must not be replaced for being linked. A new storage still replaces it: `disks[0].datastoreId`.
+  'clone.full',
+  'clone.datastoreId',
+  'cdrom',
+  'serialDevices',
+  // Other tools configure a machine through cloud-init.
+  ...`fileFormat interface metaDataFileId networkDataFileId type upgrade userAccount userDataFileId vendorDataFileId`
+    .split(' ')
+    .map((key) => `initialization.${key}`),
+];
 
 /**
  * Create clones the node's template and starts the clone. Delete removes the VM with its system disk, after the resources of
@@ -69,7 +76,7 @@ export function nodeVmArgs(
     disks: [systemDiskOf(node), ...dataDisks, ...scratchDisks(node)],
     ...(node.pool !== undefined && { poolId: node.pool }),
     vmId: node.vmId,
-    name: node.found?.vmName ?? node.name,
+    name: node.vmName ?? node.name,
     nodeName: node.host,
     // A VM that was migrated by hand is migrated back. Without this it would be replaced.
     migrate: true,
@@ -122,12 +129,9 @@ export function guardedNode(plan: NodePlan): Omit<DoomedVm, 'vmId'> {
 }
 
 /** The inputs of a node's VM that a person can change in Proxmox. `pulumi refresh` overwrites those in the VM's own entry. */
-export function recordedHardware({ found, tags }: NodePlan, args: proxmox.VmLegacyArgs): pulumi.Inputs {
-  // The state does not have all options of an adopted VM.
-  const properties = found ? ['cpu', 'memory'] : HARDWARE;
-  const kept = (found?.keep ?? []).map(propertyOf);
-  const all = Object.entries({ watchdog: { enabled: false }, ...args, tags });
-  return Object.fromEntries(all.filter(([key]) => properties.includes(key) && !kept.includes(key)));
+export function recordedHardware({ tags }: NodePlan, args: proxmox.VmLegacyArgs): pulumi.Inputs {
+  const all = Object.entries({ agent: { enabled: false }, watchdog: { enabled: false }, ...args, tags });
+  return Object.fromEntries(all.filter(([key]) => HARDWARE.includes(key)));
 }
 
 /** When it changes, the VM is replaced. */
@@ -147,14 +151,12 @@ export function nodeDescription(
  * resized in place.
  */
 export function replacingPaths(node: NodePlan): string[] {
-  const { dataDisks, nics, found, upgraded, inPlace } = node;
+  const { dataDisks, nics, upgraded, inPlace } = node;
   // A node has only one of the two kinds.
   const scratch = scratchDisks(node);
   // The run has chosen to keep the VM, and stops it if that is needed.
   if (inPlace) return [];
   const image = upgraded === true ? [] : ['description'];
-  // An adopted VM has other properties. Only a new release replaces it, and what would disconnect it.
-  if (found) return [...image, ...CUTS_OFF];
   const slotsOf = (path: string): unknown[] => (path.startsWith('disks') ? ['system', ...dataDisks, ...scratch] : nics);
   const paths = [...VM_PROPERTIES.replace, ...VM_PROPERTIES.restart];
   return [
@@ -180,19 +182,19 @@ function besideSystemDisk({ bios, vm }: NodePlan): string[] {
   return drives.flat().map((drive) => `${drive}.datastoreId`);
 }
 
-/** Properties for which the provider always reports a difference (pulumi-proxmoxve #664), and those of adopted VMs. */
+/** Properties for which the provider always reports a difference (pulumi-proxmoxve #664), and those that a VM may keep. */
 export function ignoredPaths(node: NodePlan): string[] {
-  const { dataDisks, found, kept, inPlace, keeps = [] } = node;
+  const { dataDisks, kept, inPlace, keeps = [] } = node;
   // DataDiskSize grows the data disk.
   const speeds = [
     'disks[0].speed',
     ...ofFurtherDisks(dataDisks, ['speed', 'size']),
     ...ofFurtherDisks(scratchDisks(node), ['speed']),
   ];
-  const clone = inPlace?.release ? [...KIND_OF_CLONE, 'clone.vmId'] : KIND_OF_CLONE;
+  const template = inPlace?.release ? ['clone.vmId'] : [];
   // If the engine keeps the VM after all, it must neither stop nor tag it.
   const ofNewVm = node.awaitsDisk ? ['started', 'tags'] : [];
-  const seen = [...speeds, ...(found ? found.keep : [...clone, ...besideSystemDisk(node)]), ...ofNewVm, ...keeps];
+  const seen = [...speeds, ...AT_CREATION, ...template, ...besideSystemDisk(node), ...ofNewVm, ...keeps];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.
   return kept ? ['*', ...seen] : seen;
 }

@@ -121,8 +121,8 @@ export class TalosNode extends pulumi.ComponentResource {
   private createDataDisk({ slot, size, storage }: DataDiskPlan): DataDisk {
     const { node, config } = this.args;
     const { name, vmId, host } = targetOf(node);
-    // The VM of such a node gets a new description without a replacement, or keeps the one that it has.
-    const stays = [node.found, node.upgraded, node.inPlace, node.kept].some((mark) => mark !== undefined);
+    // The VM of such a node keeps the description that it has.
+    const stays = node.inPlace !== undefined || node.kept !== undefined;
     const description = stays ? '' : nodeDescription(config, node, schematicOf(this.args));
     const order = { cluster: config.cluster.name, node: name, vmId, host, storage, size, ...(slot > 1 && { slot }) };
     const { owner } = this.args.secrets;

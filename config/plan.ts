@@ -6,7 +6,14 @@ import { installedAutomation } from './addOns/installed';
 import { hasSecureBoot, ownImageOf, whyNoDisk } from './nodes/images';
 import { urlHost } from './values/ip';
 import { etcdAddressesOf, ipv6Of } from './nodes/nodeAddresses';
-import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './nodes/adopted';
+import {
+  foundNode,
+  foundTemplate,
+  foundVmName,
+  keptProperties,
+  type FoundNode,
+  type FoundTemplate,
+} from './migrations/adopted';
 import type { Hardware, Metal, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
 import { dataDiskSlots, dataDisksOf, hardwareOf, isSatellite, placeOf, type DataDiskPlan } from './nodes/placement';
 import type { VmArguments } from './shapes/vm';
@@ -64,6 +71,8 @@ export interface NodePlan {
   /** It has no VM. Then `vmId` is 0, and `host`, `template` and the hardware are empty. */
   metal?: Metal | undefined;
   vmId: number;
+  /** Of its VM, if that is not `name`. */
+  vmName?: string;
   host: string;
   /** See `NodeTarget`. Its template is on that host. */
   home?: string;
@@ -102,7 +111,6 @@ export interface NodePlan {
   taints: Record<string, string>;
   /** The node's own patches of its machine configuration. */
   patches: Record<string, unknown>[];
-  /** For an adopted node, which stays unchanged until it is replaced. */
   found?: FoundNode;
   /** It was upgraded in place, and this update records it. */
   upgraded?: true;
@@ -136,9 +144,8 @@ export interface AddonsPlan {
 
 /** What the lifecycle steps need to know about a node. */
 export function targetOf(node: NodePlan): NodeTarget {
-  const { name, role, vmId, uuid, host, address, satellite, found, kept } = node;
+  const { name, role, vmId, uuid, host, address, satellite, vmName, kept } = node;
   if (kept) return kept;
-  const vmName = found?.vmName;
   const dataSlots = dataDiskSlots(node.dataDisks);
   const optional = {
     ...(node.metal && { metal: true as const, keepsDataDisk: true as const }),
@@ -191,7 +198,8 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
   const slot = node.release ?? config.releases.active;
   const identity = identityOf(config, name);
   const hardware = hardwareOf(config, node);
-  const found = foundNode(config, name);
+  const [found, keeps] = [foundNode(config, name), keptProperties(config, name)];
+  const vmName = vmNameOf(config, name);
   const installer = ownImageOf(config, { slot, variant: node.variant })?.installer;
   const etcdAddresses = etcdAddressesOf(config, node);
   const [vm, pool] = [vmArgumentsOf(config, node), node.pool ?? config.proxmox.pool];
@@ -200,6 +208,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     role: node.role,
     ...(node.metal && { metal: node.metal }),
     vmId: node.vmId,
+    ...(vmName !== name && { vmName }),
     host: node.host,
     address: node.address,
     ...(etcdAddresses.length > 0 && { etcdAddresses }),
@@ -221,14 +230,19 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     hardware,
     satellite: isSatellite(config, node),
     bios: node.bios,
-    startup: planStartup(node, !found && hasGuestAgent(config, node.variant)),
+    startup: planStartup(node, hasGuestAgent(config, node.variant)),
     onBoot: node.onBoot,
     tags: [...new Set([...ownTags(config, node), ...(hasGpu(config, node) ? ['gpu'] : []), ...node.tags])].sort(),
     labels: node.labels,
     taints: node.taints,
     patches: node.patches,
     ...(found && { found }),
+    ...(keeps.length > 0 && { keeps }),
   };
+}
+
+export function vmNameOf(config: StackConfig | undefined, node: string): string {
+  return config?.nodes[node]?.vmName ?? (config && foundVmName(config, node)) ?? node;
 }
 
 /** The tags that prox-ops sets on every node. */
@@ -250,13 +264,10 @@ export function reservedTags(...of: Parameters<typeof ownTags>): string[] {
  */
 const SHUTDOWN_SECONDS = 600;
 
-/**
- * Control planes start first, because workers need their API.
- * @param getsTimeToDrain false for a VM without a guest agent, and for an adopted VM, which stays as it was found.
- */
-function planStartup({ role, startup }: NodeConfig, getsTimeToDrain: boolean): StartupPlan {
+/** Control planes start first, because workers need their API. */
+function planStartup({ role, startup }: NodeConfig, hasAgent: boolean): StartupPlan {
   const { order = role === 'controlplane' ? 1 : 2, upDelay } = startup;
-  const downDelay = startup.downDelay ?? (getsTimeToDrain ? SHUTDOWN_SECONDS : undefined);
+  const downDelay = startup.downDelay ?? (hasAgent ? SHUTDOWN_SECONDS : undefined);
   return { order, ...(upDelay !== undefined && { upDelay }), ...(downDelay !== undefined && { downDelay }) };
 }
 

@@ -5,15 +5,14 @@ import { nodeNameOf, nodeVms, type VmProps } from './support/nodes';
 import { extensionsOf } from './support/schematics';
 import { VM } from './support/types';
 import { vmArgumentsOf } from '../config/nodes/vmArguments';
-import { isAsFound, stackFacts } from './support/facts';
+import { isLeftAlone, stackFacts } from './support/facts';
 
 export const gpuVmHardware = resourcePolicy(
   'gpu-vm-hardware',
   'A PCI device passed through by raw id, or without PCIe on q35, can be missing or another one after a restart.',
   [VM],
   ({ resource, unknowns, report }) => {
-    // It has the devices that it was found with, and only its replacement can change them.
-    if (isAsFound(resource.name)) return;
+    if (isLeftAlone(resource, 'hostpcis') || isLeftAlone(resource, 'machine')) return;
     const props = resource.props as VmProps;
     const name = nodeNameOf(resource);
     const devices = unknowns.attempt(() => Array.from(props.hostpcis ?? [])) ?? [];

@@ -1,7 +1,8 @@
 import { named } from '@prox-ops/operations/runtime/words';
+import { vmNameOf } from '../config/plan';
 import { proxmoxTag } from '../config/shapes/scalars';
 import { OWN_CODE } from './support/advice';
-import { isAsFound, stackFacts } from './support/facts';
+import { isLeftAlone, stackFacts } from './support/facts';
 import { resourcePolicy } from './support/define';
 import { nodeNameOf, type VmProps } from './support/nodes';
 import { VM } from './support/types';
@@ -11,19 +12,20 @@ export const vmNames = resourcePolicy(
   'A VM whose name differs from its node’s is easily deleted by mistake.',
   [VM],
   ({ resource, report }) => {
-    if (isAsFound(resource.name)) return;
+    if (isLeftAlone(resource, 'name')) return;
     const { name, template } = resource.props as VmProps;
     const node = nodeNameOf(resource);
+    const wanted = vmNameOf(stackFacts(), node);
     if (template === true) {
       if (name?.startsWith('talos-') !== true)
         report(
           `${resource.name}: This template is easy to mistake for another VM, because its name is ` +
             `${name ?? 'missing'} instead of talos-RELEASE-VARIANT-HOST. ${OWN_CODE}`,
         );
-    } else if (name !== node)
+    } else if (name !== wanted)
       report(
         `${node}: Its VM is easy to delete by mistake, because its name is ${name ?? 'missing'} instead of ` +
-          `${node}. ${OWN_CODE}`,
+          `${wanted}. ${OWN_CODE}`,
       );
   },
 );
@@ -33,7 +35,7 @@ export const vmTags = resourcePolicy(
   'Backups and firewall rules select VMs by tag, and prox-ops finds its own VMs by them.',
   [VM],
   ({ resource, report }) => {
-    if (isAsFound(resource.name)) return;
+    if (isLeftAlone(resource, 'tags')) return;
     const props = resource.props as VmProps;
     const tags = Array.from(props.tags ?? []);
     const name = nodeNameOf(resource);

@@ -2,7 +2,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { hostAddressProblem, isInSlot, reservedAddresses, templateSlots } from '../config/nodes/conditions';
 import { contains, familyOf, parseNetwork } from '../config/values/ip';
 import { cidr, mac } from '../config/shapes/scalars';
-import { isAsFound, stackFacts } from './support/facts';
+import { isLeftAlone, stackFacts } from './support/facts';
 import { resourcePolicy, stackPolicy } from './support/define';
 import { configuredAddresses } from './support/machineConfig';
 import { allVms, nodeNameOf, nodes, nodeVms, sharedValues, type VmProps } from './support/nodes';
@@ -27,7 +27,8 @@ export const vmIdFixed = resourcePolicy(
         `${name}: The VM id ${vmId} is outside the range ${first} to ${last}, which the policy configuration ` +
           `allows. ${where}`,
       );
-    else if (!isAsFound(resource.name)) slotProblem(name, vmId, template === true, report);
+    // A template of an earlier state keeps its description and its id.
+    else if (!isLeftAlone(resource, 'description')) slotProblem(name, vmId, template === true, report);
   },
   {
     config: {
@@ -123,7 +124,7 @@ export const addressFixed = resourcePolicy(
   ({ resource, report }) => {
     const name = nodeNameOf(resource);
     const props = resource.props as VmProps;
-    if (props.template === true) return;
+    if (props.template === true || isLeftAlone(resource, 'initialization')) return;
     const address = firstAddress(props);
     // The stack file has the MAC address for which the DHCP server reserves the node's address.
     if (address === 'dhcp' && stackFacts()?.cluster.dhcp === true) return;

@@ -56,7 +56,7 @@ export function policiesFor(targeted: boolean, noNode = false): AnyPolicy[] {
           ...policy,
           validateStack: (stack) => stack.notApplicable('a targeted update describes only a part of the stack'),
         }
-      : noNode && policy === versions.nodeVersionsAgree
+      : (noNode && policy === versions.nodeVersionsAgree) || policy === naming.vmTags
         ? skipped(policy)
         : withInputs(policy),
   );
@@ -64,10 +64,11 @@ export function policiesFor(targeted: boolean, noNode = false): AnyPolicy[] {
 
 /**
  * The engine passes a node that is no target as it is in the state. After a failed replacement that can be a new VM with
- * the old node's `NodeReady`. This must not block the templates of a release that may fix the node.
+ * the old node's `NodeReady`. This must not block the templates of a release that may fix the node. And a VM that another tool
+ * has made gets its tags only with its own update.
  */
 function skipped(policy: ResourceValidationPolicy): ResourceValidationPolicy {
-  return { ...policy, validateResource: (resource) => resource.notApplicable('no node is a target of this update') };
+  return { ...policy, validateResource: (resource) => resource.notApplicable('the update may not target this node') };
 }
 
 /** Skips new resources that are no targets: the engine does not create them, and passes them without inputs. */

@@ -1,5 +1,5 @@
 import { OWN_CODE } from './support/advice';
-import { isAsFound, stackFacts } from './support/facts';
+import { isLeftAlone, stackFacts } from './support/facts';
 import { noDiskFor } from '../config/nodes/images';
 import { describeImage, planCluster } from '../config/plan';
 import { stackPolicy } from './support/define';
@@ -12,10 +12,8 @@ export const nodeTemplatePresent = stackPolicy(
     const [templates, config] = [templateVms(stack), stackFacts()];
     unknowns.each(nodeVms(stack), ({ props, name, resource }) => {
       // The program refuses to replace a node without a disk image.
-      if (config && noDiskFor(config, name)) return;
-      // After a migration, the state of an adopted VM still names the template of its former host.
-      const planned = config && isAsFound(resource.name) && planCluster(config).nodes.find((one) => one.name === name);
-      const wanted = planned ? planned.templateVmId : props.clone?.vmId;
+      if ((config && noDiskFor(config, name)) || isLeftAlone(resource, 'clone')) return;
+      const wanted = props.clone?.vmId;
       const template = templates.find((candidate) => candidate.props.vmId === wanted);
       if (!template)
         report(
@@ -23,7 +21,10 @@ export const nodeTemplatePresent = stackPolicy(
             `Check releases and nodes.${name} in the stack file.`,
           resource.urn,
         );
-      else if (imageText(template.props.description) !== imageText(props.description) && !isAsFound(resource.name))
+      else if (
+        imageText(template.props.description) !== imageText(props.description) &&
+        ![template.resource, resource].some((vm) => isLeftAlone(vm, 'description'))
+      )
         report(
           `${name}: Its VM would start with the wrong release, because the template ${template.name} has ` +
             `"${template.props.description ?? ''}" instead of "${imageText(props.description)}". Put the new ` +

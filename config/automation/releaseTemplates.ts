@@ -1,7 +1,7 @@
 import { bootConfiguration } from '../nodes/bootConfiguration';
 import type { ClusterPlan, NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
-import { optionalDevices } from '../nodes/adopted';
+import { optionalDevices } from '../nodes/optionalDevices';
 import { extensionsOf } from '../nodes/variants';
 import { sortedEntries } from '../reading/values';
 import { machineDigest } from './wantedMachine';

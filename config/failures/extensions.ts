@@ -45,15 +45,15 @@ function forHypervisor(name: string, { config, node }: Machine): Wait | undefine
   const device = `a device that only a VM of ${agent.hypervisor} has`;
   if (!node.metal) return agent.hypervisor === 'QEMU' ? undefined : ['always', device, OTHER_VARIANT];
   if (node.nics.some(({ mac }) => agent.macs.test(mac))) return undefined;
-  const mayBeVm = node.name in config.adopted.nodes || config.nodes[node.name]?.metal?.platform !== 'metal';
+  const mayBeVm = config.nodes[node.name]?.metal?.platform !== 'metal';
   return [mayBeVm ? 'never' : 'unless it has booted', device, OTHER_VARIANT];
 }
 
 /** The extensions with NVIDIA's modules keep udev from loading them. */
 function forNvidia(name: string, { config, node, setting }: Machine): Wait | undefined {
   if (!/^nvidia-(container-toolkit|fabric-?manager)/.test(name)) return undefined;
-  // An adopted VM can have a device that the stack file does not describe.
-  const certain = node.name in config.adopted.nodes ? 'on a new disk' : 'always';
+  // A machine with its own UUID existed before the stack file, and can have a device that the file does not describe.
+  const certain = config.nodes[node.name]?.uuid === undefined ? 'always' : 'on a new disk';
   if (!node.metal && node.pci.length === 0) return [certain, 'a GPU, and none is passed through', OTHER_VARIANT];
   const extensions = extensionsOf(config, node.variant);
   if (!hasNvidia(extensions) && !extensions.some(isPrivateExtension))

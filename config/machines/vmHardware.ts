@@ -126,7 +126,7 @@ export function usesFirewall({ vm }: Pick<NodePlan, 'vm'>): boolean {
 
 /** The arguments of a node's next VM that Proxmox shows as its options. */
 export function nextVm(config: StackConfig, node: NodePlan): object {
-  const { name, tags, onBoot, startup, dataDisks } = node;
+  const { vmName: name = node.name, tags, onBoot, startup, dataDisks } = node;
   const hardware = vmHardware(
     config,
     node,

@@ -15,8 +15,6 @@ const GENTLEST = {
   talos: 'upgrade',
   schematic: 'upgrade',
   installer: 'upgrade',
-  /** The stack file no longer describes an adopted VM. An upgrade gives it our description. */
-  adoption: 'upgrade',
   'secure boot': 'replace',
   address: 'replace',
   /** An earlier run has begun to replace the node. */
@@ -62,22 +60,23 @@ export function stepOf({ from, to }: { from: string; to: string }): VersionStep 
   return semver.lt(to, from) ? differenceBetween(to, from) : differenceBetween(from, to);
 }
 
-/** The description of a VM, and the versions of its node. Those count where the description has none. */
-export type Described = { description?: unknown } & Partial<Record<'talos' | 'kubernetes', string | undefined>>;
+/** The description of a VM, and the release of its node. That counts where the description has none. */
+export type Described = { description?: unknown } & Partial<
+  Record<'talos' | 'kubernetes' | 'schematic', string | undefined>
+>;
 
-/** An adopted VM has another description, and a preview does not know the description for a new schematic. */
+/** A preview does not know the description for a new schematic. */
 export function releaseDifferences(before: Described, after: Described): Difference[] {
   const [old, next] = [readDescription(before.description), readDescription(after.description)];
   const version = (kind: 'talos' | 'kubernetes', from?: string, to?: string): Difference | false =>
     from !== undefined && to !== undefined && from !== to && { kind, from, to };
   const [isOurs, isKnown] = [old.talos !== undefined, next.talos !== undefined];
-  const image = isOwnInstaller(old.schematic) || isOwnInstaller(next.schematic) ? 'installer' : 'schematic';
+  const schematic = isOurs ? old.schematic : before.schematic;
+  const image = isOwnInstaller(schematic) || isOwnInstaller(next.schematic) ? 'installer' : 'schematic';
   const hasOtherKeys = describesSecureBoot(before.description) !== describesSecureBoot(after.description);
   const found: (Difference | false)[] = [
     version('talos', old.talos ?? before.talos, next.talos ?? after.talos),
-    isOurs
-      ? old.schematic !== next.schematic && { kind: image }
-      : before.description !== after.description && { kind: 'adoption' },
+    schematic !== next.schematic && { kind: image },
     version('kubernetes', before.kubernetes ?? old.kubernetes, after.kubernetes ?? next.kubernetes),
     isKnown && old.boot !== next.boot && { kind: 'boot patch' },
     isOurs && isKnown && hasOtherKeys && { kind: 'secure boot' },

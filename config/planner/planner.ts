@@ -1,7 +1,7 @@
 import { refusals } from '@prox-ops/operations/methods/settings/permanent';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { foundNode } from '../nodes/adopted';
+import { foundNode } from '../migrations/adopted';
 import { noDiskFor, noNewVm } from '../nodes/images';
 import type { StackConfig } from '../schema';
 import { keepsVm, OF_SETTINGS, settingsAction, type NodeChange } from './change';
@@ -84,12 +84,10 @@ function isMinorOfKubernetes(one: Difference): boolean {
 /** The differences for which no strategy can keep the VM. */
 export function needNewVm({ name, differences }: NodeChange, config: StackConfig): Difference[] {
   const upgrades = needing(differences, 'upgrade').length > 0;
-  // An adopted VM gets our description with an upgrade, and no other change can come before or after that.
-  const isAdopted = ofKind(differences, 'adoption').length > 0;
   return differences.filter((one) => {
-    if (one.kind === 'kubernetes') return isAdopted || (upgrades && isMinorOfKubernetes(one));
-    if (one.kind === 'boot patch') return isAdopted && foundNode(config, name) === undefined;
-    return methodOf(one) === 'replace';
+    if (one.kind !== 'kubernetes') return methodOf(one) === 'replace';
+    // A configuration that is kept names the images of the old Kubernetes.
+    return upgrades && (isMinorOfKubernetes(one) || foundNode(config, name) !== undefined);
   });
 }
 

@@ -6,7 +6,6 @@ const REASONS = {
   'larger disk': 'a larger disk, whose space Talos uses only after a boot',
   schematic: 'another schematic',
   installer: 'another installer',
-  adoption: 'it is no longer as it was adopted',
   'secure boot': 'Secure Boot changed',
   address: 'another address',
   begun: 'its replacement has begun',

@@ -8,7 +8,7 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
     const { restored: kept, kubelet, inPlace } = own;
     const { talos, kubernetes } = inPlace?.release ?? node.release;
     const migrated = own.isReplaced ? undefined : own.migrated;
-    const keeps = (own.undecided ?? []).filter((key) => !own.isReplaced && inPlace?.vm?.[key] === undefined);
+    const undecided = (own.undecided ?? []).filter((key) => !own.isReplaced && inPlace?.vm?.[key] === undefined);
     return {
       ...node,
       ...(migrated?.home === node.host && { host: migrated.host, home: node.host }),
@@ -17,7 +17,7 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
       ...(own.hasCopiedDisk && { linked: true, awaitsDisk: true }),
       ...(kept !== undefined && { kept }),
       ...(inPlace && { inPlace, release: { ...node.release, talos, kubernetes } }),
-      ...(keeps.length > 0 && { keeps }),
+      ...(undecided.length > 0 && { keeps: [...(node.keeps ?? []), ...undecided] }),
       ...(kubelet !== undefined && { kubelet }),
     };
   };

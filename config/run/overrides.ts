@@ -1,4 +1,5 @@
 import { runContext, type RunContext } from '@prox-ops/operations/runtime/runContext';
+import { withNewVms } from '../migrations/adopted';
 import type { StackConfig } from '../schema';
 import { ConfigError, Problem } from '../problem';
 import { validate } from '../validate';
@@ -16,13 +17,6 @@ export function inRun(config: StackConfig, run: RunContext): StackConfig {
   const replaced = Object.keys(nodes).filter((name) => nodes[name]?.isReplaced);
   const changed = withNewVms(withSlots(config, run), replaced);
   return importSecrets === undefined ? changed : { ...changed, talos: { ...changed.talos, importSecrets } };
-}
-
-/** The next VM of an adopted node is that of the stack file, also if it is replaced without a new release. */
-function withNewVms(config: StackConfig, replaced: readonly string[]): StackConfig {
-  if (!replaced.some((name) => name in config.adopted.nodes)) return config;
-  const nodes = Object.entries(config.adopted.nodes).filter(([name]) => !replaced.includes(name));
-  return { ...config, adopted: { ...config.adopted, nodes: Object.fromEntries(nodes) } };
 }
 
 /** With the settings of `--set`, for hooks and policies. Steps get them from the driver. @throws ConfigError */

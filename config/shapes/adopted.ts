@@ -6,13 +6,11 @@ const keep = z
   .default([])
   .describe('Properties of the VM that stay unchanged, by their names in the Proxmox provider.');
 
-const image = text.describe(
-  'Release, schematic and host at its adoption. When the rest of this file differs, it is upgraded or replaced.',
-);
+const image = text.describe('Release, schematic and host at its adoption.');
 
 const node = z.strictObject({
   image,
-  vmName: text.optional().describe('Name of its VM, if it is not that of the node.'),
+  vmName: text.optional().describe('Like nodes.NAME.vmName, which takes precedence.'),
   keep,
   keepConfiguration: z.boolean().default(false).describe('Whether its machine configuration stays unchanged.'),
   undescribed: z
@@ -38,7 +36,7 @@ export const adopted = z
       .default({})
       .describe('Adopted templates, by slot, host and variant: `a-thor-gpu`.'),
   })
-  .describe('Nodes and templates that `prox-ops adopt` found, until they are replaced. Written by prox-ops.');
+  .describe('What `prox-ops adopt` could not say with other keys. Written and removed by prox-ops.');
 
 export type AdoptedNode = z.infer<typeof node>;
 export type AdoptedTemplate = z.infer<typeof template>;

@@ -120,6 +120,12 @@ const metal = z.strictObject({
 export const nodeShape = z.strictObject({
   role: role.describe('Control planes run etcd.'),
   vmId: vmId.describe('VM id in Proxmox. It stays the same when the node is replaced.'),
+  vmName: form(
+    /^[a-zA-Z\d]([a-zA-Z\d-]*[a-zA-Z\d])?(\.[a-zA-Z\d]([a-zA-Z\d-]*[a-zA-Z\d])?)*$/,
+    'a DNS name, like talos-w1',
+  )
+    .optional()
+    .describe('Name of the VM in Proxmox. Default: that of the node.'),
   host: text.describe('Proxmox host, by name. A change replaces the node.'),
   metal: metal.optional().describe('For a machine without a VM, instead of `vmId` and `host`. It needs `uuid`.'),
   address: ip.describe('Address of the first NIC, in cluster.subnet.'),
@@ -174,6 +180,7 @@ const NO_VM = { error: 'expected none, because a node with `metal` has no VM' };
 
 export const metalNodeShape = nodeShape.extend({
   vmId: z.literal(0, NO_VM).default(0),
+  vmName: z.never(NO_VM).optional(),
   host: z.literal('', NO_VM).default(''),
 });
 

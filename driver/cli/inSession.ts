@@ -5,13 +5,14 @@ import { proxOps, runningCommand } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { say, warn } from '../../tools/print';
+import { migrateAdoptedVms } from '../engine/migrations/adoptedVms';
 import type { Project } from '../engine/project';
 import { learnSecrets } from '../engine/stackSecrets';
 import { reconcile } from '../engine/repairs/reconcile';
 import { refuseStaleState } from '../engine/repairs/staleState';
 import { startSilences } from '../rollout/silences/start';
 import { holder, newRunId } from '../run/actor';
-import { Blocked, CommandError, ExitCode } from '../run/exit';
+import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';
 import { keepOutOfGit, keepOwnFolderOutOfGit, keepSnapshotsOutOfGit } from '../run/outOfGit';
 import { type Recorded, RunLog } from '../run/runLog';
@@ -64,6 +65,9 @@ const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up', 'secrets accep
 /** These store files week after week. What the others store, such as the last snapshot of `destroy`, never expires. */
 const RECURRING = ['up', 'roll', 'upgrade'];
 
+/** These plan with the whole stack file, so they first update what an earlier release has recorded. */
+const MIGRATING = ['up', 'roll', 'upgrade'];
+
 /** Milliseconds to wait at the end of a run for notifications and silences that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;
 
@@ -102,6 +106,7 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
         if (gate) await refuseCauses({ stack, log }, gate, invocation.arguments ?? []);
         // The command itself reports a Proxmox that does not answer, and the next run tries again.
         if (!WITHOUT_PROXMOX.includes(command)) await rememberMembers(project).catch(() => undefined);
+        if (MIGRATING.includes(command)) await migrate(stack, session);
         const ending = await act(session);
         if (typeof ending === 'number' || !('continues' in ending)) return ending;
         continues = true;
@@ -119,6 +124,17 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
     view.close();
     if (options.json !== true && !continues) say(closingText(log.events, files));
   }
+}
+
+/** The command works without it, and reports whatever has stopped it in its own words. */
+async function migrate(stack: Stack, { log, signal }: Session): Promise<void> {
+  if ((await stackConfig(stack).catch(() => undefined)) === undefined) return;
+  await migrateAdoptedVms(stack, { report: log.reconciled, signal }).catch((error: unknown) =>
+    log.notice(
+      'cluster',
+      `The next run tries again to update what an earlier release has recorded: ${messageOf(error)}`,
+    ),
+  );
 }
 
 /** Before the view starts, which would draw over a warning. */

@@ -74,11 +74,7 @@ export function savedEtcd(stack: ReadableStack, config: StackConfig): string | u
 }
 
 const notBuilt = (): string =>
-  `The stack has no kubeconfig and talosconfig yet. Build the cluster first: ${proxOps('up')}\nIf it is built, check that index.ts exports both.`;
-// `up` refuses a new release, and would send the user back to `roll`.
-const notTakenOver = (): string =>
-  `The adoption is not finished, so the stack has no kubeconfig and talosconfig yet. Run ${proxOps('up')}\nThat changes no ` +
-  'machine. If you have already set another release, first set releases.active back to the slot that the nodes run.';
+  `The stack has no kubeconfig and talosconfig yet. To build the cluster, or to finish its adoption: ${proxOps('up')}\nIf that is done, check that index.ts exports both.`;
 
 const accessPorts = portsOr({ readAccess });
 export type AccessPorts = ReturnType<typeof accessPorts>;
@@ -90,8 +86,7 @@ export function clusterAccess(stack: ReadableStack, config: StackConfig): Promis
 
 async function readAccess(stack: ReadableStack, config: StackConfig): Promise<ClusterAccess> {
   const [{ kubeconfig, talosconfig }] = await Promise.all([decryptedOutputs(stack), decryptedConfig(stack)]);
-  if (typeof kubeconfig !== 'string' || typeof talosconfig !== 'string')
-    throw new CommandError(Object.keys(config.adopted.nodes).length > 0 ? notTakenOver() : notBuilt());
+  if (typeof kubeconfig !== 'string' || typeof talosconfig !== 'string') throw new CommandError(notBuilt());
   warnOfExpiry({ kubeconfig, talosconfig });
   secrets.addDocument(kubeconfig);
   secrets.addDocument(talosconfig);

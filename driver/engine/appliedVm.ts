@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { OWN_DESCRIPTION, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { mapping, type Mapping } from '../../config/reading/values';
-import { plain } from './deployment';
+import { listOf, mapping, valueAt, type Mapping } from '../../config/reading/values';
+import { plain, type StateEntry } from './deployment';
 import { NODE_READY_TYPE, type StackState, VM_TYPE } from './state';
 
 type State = Pick<StackState, 'ofNode'>;
@@ -32,29 +32,55 @@ export function lostInRefresh(state: State, node: string): Mapping {
   const [vm, ready] = [VM_TYPE, NODE_READY_TYPE].map((type) =>
     state.ofNode(node).find((one) => one.type === type && !one.pendingReplacement),
   );
-  if (!vm || !ready?.inputs['hardware'] || !isRefreshed(vm.inputs)) return {};
+  if (!vm || !ready?.inputs['hardware']) return {};
+  const notes = withoutNotes(vm);
+  if (!isRefreshed(vm.inputs)) return notes;
   const [inputs, hardware] = [mapping(plain(vm.inputs)), mapping(plain(ready.inputs['hardware']))];
   const { host } = mapping(plain(ready.inputs['node']));
-  const [description = inputs['description']] = OWN_DESCRIPTION.exec(String(inputs['description'])) ?? [];
   return {
     ...Object.fromEntries(changedProperties(inputs, { ...inputs, ...hardware }).map((key) => [key, hardware[key]])),
     // `prox-ops start` starts a VM that someone has stopped.
     ...(inputs['started'] === false && { started: true }),
     ...(host !== inputs['nodeName'] && { nodeName: host }),
-    ...(description !== inputs['description'] && { description }),
+    ...notes,
   };
+}
+
+/** Our line of the description, if the provider has read further notes. It may have put them only into the outputs. */
+function withoutNotes({ inputs, outputs }: Pick<StateEntry, 'inputs' | 'outputs'>): Mapping {
+  const [given, read] = [inputs, outputs].map((side) => plain(side?.['description']));
+  const [description] = OWN_DESCRIPTION.exec(String(given)) ?? [];
+  const hasNotes = (text: unknown): boolean =>
+    typeof text === 'string' && text !== description && OWN_DESCRIPTION.exec(text)?.[0] === description;
+  return description !== undefined && [given, read].some(hasNotes) ? { description } : {};
 }
 
 export function isRefreshed(inputs: Mapping): boolean {
   return ![inputs, ...Object.values(inputs)].some((block) => isDeepStrictEqual(mapping(block)['__defaults'], []));
 }
 
+/** Differences that are not reported, because they mean nothing to an existing VM. The provider would restart it for them. */
+const UNREPORTED: Record<string, (vm: Mapping) => unknown> = {
+  initialization: (vm) => [
+    Object.entries(plannedOptions(vm)).filter(([option]) => option.startsWith('ipconfig')),
+    listOf(valueAt(vm, ['initialization', 'dns', 'servers'])),
+    valueAt(vm, ['initialization', 'dns', 'domain']) || '',
+  ],
+  agent: (vm) => plannedOptions(vm)['agent'] ?? {},
+  serialDevices: (vm) => plannedOptions(vm)['serial0'],
+  // The provider reads the default type as none.
+  machine: (vm) => vm['machine'] === 'pc',
+};
+
 /** The properties in which a VM that the provider has read is not what an update has made it. */
 export function changedProperties(read: Mapping, applied: Mapping): string[] {
   if (isDeepStrictEqual(read, applied)) return [];
   const differences = vmDifferences(plannedOptions(read), plannedOptions(applied)).filter(({ isByHand }) => isByHand);
   const properties = differences.flatMap(({ option }) => propertyWith(option) ?? []);
-  return [...new Set([...properties, ...(hasOtherVolume(read, applied) ? ['disks'] : [])])];
+  const unreported = Object.entries(UNREPORTED).flatMap(([key, of]) =>
+    isDeepStrictEqual(of(read), of(applied)) ? [] : key,
+  );
+  return [...new Set([...properties, ...unreported, ...(hasOtherVolume(read, applied) ? ['disks'] : [])])];
 }
 
 /** A data disk was moved or restored. Its options do not show that. */

@@ -33,7 +33,7 @@ export interface Change {
   outputs?: Record<'before' | 'after', Record<string, unknown>>;
 }
 
-/** Whether the inputs of a VM are those of a control plane. @param role wins: an adopted VM has other tags. */
+/** Whether the inputs of a VM are those of a control plane. @param role wins, because a person can edit tags. */
 export function isControlPlane(inputs: Change['after'], role?: string): boolean {
   if (inputs && role !== undefined) return role === 'controlplane';
   return Array.isArray(inputs?.tags) && inputs.tags.includes('controlplane');

@@ -78,7 +78,7 @@ function readByProvider(state: State, node: string): string[] {
   // After a failed update, the difference is work that is left.
   if (!vm?.outputs || vm['pendingReplacement'] || vm['initErrors']) return [];
   const applied = appliedVm(state, node) ?? {};
-  return changedProperties({ ...applied, ...mapping(plain(vm.outputs)) }, applied);
+  return changedProperties({ ...applied, initialization: undefined, ...mapping(plain(vm.outputs)) }, applied);
 }
 
 /** These properties, by whether the stack file has been edited there since the last update. */
@@ -88,6 +88,6 @@ function byDecision(config: StackConfig, state: State, node: string): Record<'un
   if (!wanted) return { undecided: [], edited: [] };
   const edits = vmDifferences(plannedOptions(appliedVm(state, node) ?? {}), plannedOptions(nextVm(config, wanted)));
   const isEdited = (property: string): boolean => edits.some(({ option }) => propertyWith(option) === property);
-  const followed = read.filter((property) => !wanted.found?.keep.map(propertyOf).includes(property));
+  const followed = read.filter((property) => !wanted.keeps?.map(propertyOf).includes(property));
   return { undecided: followed.filter((property) => !isEdited(property)), edited: followed.filter(isEdited) };
 }

@@ -22,6 +22,12 @@ export function currentSchematicId(config: StackConfig, state: State, variant: s
   return built?.text === schematicText(config, variant) ? built.id : undefined;
 }
 
+/** Undefined once an update has replaced the schematic with this id. */
+export function schematicTextOf(state: State, id: unknown): string | undefined {
+  const { text } = [...builtSchematics(state).values()].find((one) => one.id === id) ?? {};
+  return typeof text === 'string' ? text : undefined;
+}
+
 const known = new WeakMap<State, Map<string, Built>>();
 
 function builtSchematics(state: State): Map<string, Built> {

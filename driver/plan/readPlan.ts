@@ -3,7 +3,7 @@ import { takesEffect, type SettingChange } from '@prox-ops/operations/methods/se
 import { changesOn, isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { foundNode } from '../../config/nodes/adopted';
+import { foundNode } from '../../config/migrations/adopted';
 import { replacementOrder } from '../../config/plan';
 import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, needing } from '../../config/planner/differences';

@@ -329,7 +329,7 @@ function neverJoined(resources: Change[]): boolean {
   return turn !== undefined && turn.ops.every((op) => op === 'create');
 }
 
-/** For a preview that does not know the VM's description yet, because its schematic is new, and for an adopted VM. */
+/** For a preview that does not know the VM's description yet, because its schematic is new. */
 export function releaseOf(resources: Change[], when: 'before' | 'after'): ReleaseTarget | undefined {
   return resources.find(({ type }) => type === NODE_READY_TYPE)?.[when]?.release as ReleaseTarget | undefined;
 }
@@ -338,8 +338,8 @@ function differencesOf(vm: Change, resources: Change[]): Difference[] {
   // The description of a VM that stays says nothing about its next image.
   const isReplaced = actionFor(vm) === 'replace';
   const described = (when: 'before' | 'after'): Described => {
-    const { talos, kubernetes } = releaseOf(resources, when) ?? {};
-    return { kubernetes, ...(isReplaced && { talos, description: vm[when]?.description }) };
+    const { talos, kubernetes, schematic } = releaseOf(resources, when) ?? {};
+    return { kubernetes, ...(isReplaced && { talos, schematic, description: vm[when]?.description }) };
   };
   const found = releaseDifferences(described('before'), described('after'));
   if (vm.type === IDENTITY_TYPE || !vm.before || !vm.after) return found;

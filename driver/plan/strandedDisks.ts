@@ -103,13 +103,13 @@ interface Stranded {
 
 /** Proxmox renames a volume only between two VMs, and the node's next VM needs the id of the owner. */
 function stranded(node: NodePlan, { volume, size, owner, lostHost }: Stranded, spareId: number): Finding {
-  const { name, host, dataDisks, found } = node;
+  const { name, host, dataDisks, vmName = name } = node;
   const key = keyOf(dataDisks.find((disk) => disk.size * GIB === size) ?? dataDisks[0]!);
   const keep = inTurn(
     onHost(
       'keep its data',
       host,
-      ['qm', 'create', spareId, '--name', found?.vmName ?? name],
+      ['qm', 'create', spareId, '--name', vmName],
       ['qm', 'create', owner, `--${key}`, volume],
       ['qm', 'disk', 'move', owner, key, '--target-vmid', spareId],
       ['qm', 'destroy', owner],

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { unplugsNic } from '@prox-ops/operations/vmOptions/vmArguments';
-import { readDescription } from '../../config/plan';
 import type { Difference, Size } from '../../config/planner/differences';
 import { isAmong, propertyOf, vmMethodsOf, type VmMethod } from '../../config/planner/vmProperties';
 import { valueAt } from '../../config/reading/values';
@@ -32,7 +31,7 @@ export function propertyDifferences(vm: Change): Difference[] {
 
 function methodFor(path: string, vm: Change): VmMethod {
   const { before, after, ops, paths = [] } = vm;
-  // The template follows the release. An adopted VM gets the default downDelay with its next release.
+  // The template follows the release.
   if (!paths.includes(path) || /^(clone|startup)\b/.test(path)) return 'none';
   const engineReplaces = ops.some((op) => op.includes('replace'));
   if (engineReplaces && becomesOtherMachine(path, vm)) return 'replace';
@@ -44,10 +43,8 @@ function methodFor(path: string, vm: Change): VmMethod {
 }
 
 function becomesOtherMachine(path: string, { before, after }: Change): boolean {
-  // Once its entry in `adopted` is removed, an adopted VM lacks our description, and cannot get our settings in place.
-  const isAdopted = readDescription(before?.description).talos === undefined;
   const identity = IDENTITY[propertyOf(path)];
-  return isAdopted || !isDeepStrictEqual(identity?.(before), identity?.(after));
+  return !isDeepStrictEqual(identity?.(before), identity?.(after));
 }
 
 const SIZES: [Size['of'], path: string, read: (inputs: unknown) => number][] = [

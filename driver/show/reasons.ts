@@ -11,8 +11,7 @@ export function whyOf(node: NodeChange, wordsFor: (one: Difference) => string | 
   if (node.losesVm) return ['has not joined yet', 'its half-built VM is replaced'];
   if (action === 'add' || action === 'remove')
     return [action === 'add' ? 'has not joined yet' : 'not in the stack file'];
-  const all = differences.filter((one) => keepsVm(node) || (action !== 'finish' && isAboutVm(one)));
-  const shown = all.filter(({ kind }) => kind !== 'adoption' || all.length === 1);
+  const shown = differences.filter((one) => keepsVm(node) || (action !== 'finish' && isAboutVm(one)));
   const why = [...new Set(shown.flatMap(wordsFor))].map((text) => (part ? `${text}: ${PARTS[part]}` : text));
   if (node.isVmGone && !keepsVm(node)) return ['its VM no longer exists', ...why];
   const none = keepsVm(node)
@@ -41,9 +40,6 @@ const FOR_PEOPLE: Record<string, string> = {
   'boot patch': 'a patch that needs a reboot',
 };
 
-/** Properties in which an adopted VM differs only after an edit. */
-const EDITED = ['nodeName', 'vmId', 'cpu', 'memory', 'disks', 'hostpcis', 'usbs', 'networkDevices', 'initialization'];
-
 /** The same for people. */
 export function reasonsText(node: NodeChange): string {
   return whyOf(node, wordsAbout(node.differences)).join('; ');
@@ -63,13 +59,8 @@ function wordsAbout(differences: Difference[]): (one: Difference) => string | st
   const implied = differences.some(
     (one) => methodOf(one) === 'upgrade' || ['kubernetes', 'nodeName'].includes(keyOf(one)),
   );
-  // The end of an adoption also resets what the VM had kept, which is no edit. The plan lists those values.
-  const isAdopted = differences.some(({ kind }) => kind === 'adoption');
-  const isKept = (one: Difference): boolean => isAdopted && one.kind === 'vm' && !EDITED.includes(keyOf(one));
-  const hasCause = differences.some((one) => one.kind !== 'adoption' && one.kind !== 'setting' && !isKept(one));
   return (one) => {
     if (one.kind === 'vm' && one.sizes) return one.sizes.map(sizeText);
-    if (isKept(one)) return hasCause ? [] : reasonOf({ kind: 'adoption' });
     return implied && keyOf(one) === 'clone' ? [] : (FOR_PEOPLE[keyOf(one)] ?? reasonOf(one));
   };
 }

@@ -9,10 +9,8 @@ import semver from 'semver';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { root } from '../../tools/locations';
 import { secretAdvice } from '../../config/advice/secrets';
-import { foundNode, nodeImage } from '../../config/nodes/adopted';
 import { newestContract } from '../../config/releases/contract';
 import { isSameRelease, oppositeOf } from '../../config/releases/slots';
-import { noDiskFor } from '../../config/nodes/images';
 import { withSettings, withSlots } from '../../config/run/overrides';
 import { ConfigError } from '../../config/problem';
 import { mapping, valueAt } from '../../config/reading/values';
@@ -216,21 +214,14 @@ export async function setOnlyRelease(
   await writeIfValid(path, [...edits, [['talos', 'contract'], contract]]);
 }
 
-/**
- * Removes the entry of an adopted node, which describes its deleted VM. A node that cannot get a new VM keeps its entry, with
- * its new release. Keeps comments and order.
- */
+/** Removes what `prox-ops:adopted` says about the machine that a node had. Its VM keeps its name. */
 export async function forgetAdopted(path: string, node: string): Promise<void> {
   // Most stacks have none. The configuration is cached, and parsing the document takes up to 50 ms.
   const config = await readStackFile(path);
-  if (config.adopted.nodes[node] === undefined) return;
-  const [typed, found] = [config.nodes[node], foundNode(config, node)];
-  if (typed && found && noDiskFor(config, node))
-    return writeIfValid(path, [
-      [['adopted', 'nodes', node, 'image'], nodeImage(config, typed)],
-      [['adopted', 'nodes', node, 'keep'], found.keep],
-    ]);
-  await writeIfValid(path, [[['adopted', 'nodes', node], undefined]]);
+  const entry = config.adopted.nodes[node];
+  if (entry === undefined) return;
+  const { image, vmName } = entry;
+  await writeIfValid(path, [[['adopted', 'nodes', node], vmName === undefined ? undefined : { image, vmName }]]);
 }
 
 /** An undefined value removes the key. */

@@ -14,13 +14,7 @@ export function stackFacts(): StackConfig | undefined {
   return known.facts;
 }
 
-/**
- * Whether a VM was adopted and not replaced since. Its name, tags and description, and a template's id, were chosen before
- * prox-ops managed it.
- * @param resource name of the VM's resource.
- */
-export function isAsFound(resource: string): boolean {
-  const { nodes = {}, templates = {} } = stackFacts()?.adopted ?? {};
-  const isNode = Object.keys(nodes).some((name) => resource === `${name}-vm`);
-  return isNode || Object.keys(templates).some((key) => resource === `template-${key}`);
+/** Whether the update leaves a property as it is. A policy then sees what the VM has, which no key could correct. */
+export function isLeftAlone({ opts }: { opts: { ignoreChanges?: string[] } }, property: string): boolean {
+  return opts.ignoreChanges?.includes(property) === true;
 }

@@ -5,7 +5,7 @@ import type { PolicyResource, StackValidationArgs } from '@pulumi/policy';
 import { duplicates } from '../../config/nodes/conditions';
 import { readDescription } from '../../config/plan';
 import { NODE, VM } from './types';
-import { stackFacts } from './facts';
+import { isLeftAlone, stackFacts } from './facts';
 
 /** The inputs of a VM that policies read. In a preview any of them may be unknown, and reading it then throws. */
 export type VmProps = Partial<pulumi.Unwrap<VmLegacyArgs>>;
@@ -75,10 +75,8 @@ export function nodeNameOf(resource: { name: string; opts: { parent?: string } }
   return types.split('$').at(-1) === NODE ? name.join('::') : resource.name;
 }
 
-export function isControlPlane({ name, props }: Vm): boolean {
-  const facts = stackFacts();
-  // An adopted VM has the tags that it was found with.
-  if (facts?.adopted?.nodes[name]) return facts.nodes[name]?.role === 'controlplane';
+export function isControlPlane({ name, props, resource }: Vm): boolean {
+  if (isLeftAlone(resource, 'tags')) return stackFacts()?.nodes[name]?.role === 'controlplane';
   return props.tags?.includes('controlplane') === true;
 }
 

@@ -18,6 +18,18 @@ const SAVED_VARIABLES = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 
 
 type Size = Partial<Record<'controlPlanes' | 'workers', number>>;
 
+/** Gives the lab's project the program and the command of a checkout. */
+export function installFrom(engine: EngineLab, checkout: string): void {
+  const { project, environment, lab } = engine;
+  const program = parseDocument(readFileSync(join(checkout, 'Pulumi.yaml'), 'utf8'));
+  program.set('main', join(checkout, (program.get('main') as string | undefined) ?? ''));
+  writeFileSync(join(project, 'Pulumi.yaml'), program.toString());
+  rmSync(join(project, 'node_modules'));
+  symlinkSync(join(checkout, 'node_modules'), join(project, 'node_modules'));
+  const own = checkout === REPOSITORY ? [] : [join(checkout, 'lab/launchers'), join(project, 'plugins')];
+  environment.PATH = [...own, lab.processEnvironment().PATH].join(delimiter);
+}
+
 /** A project in the current lab, in which either an earlier release is installed, or this one. */
 export class EarlierCluster {
   private installed = REPOSITORY;
@@ -48,15 +60,8 @@ export class EarlierCluster {
   }
 
   install(release: 'earlier' | 'current'): void {
-    const { project, environment, lab } = this.engine;
     this.installed = release === 'earlier' ? this.earlier : REPOSITORY;
-    const program = parseDocument(readFileSync(join(this.installed, 'Pulumi.yaml'), 'utf8'));
-    program.set('main', join(this.installed, (program.get('main') as string | undefined) ?? ''));
-    writeFileSync(join(project, 'Pulumi.yaml'), program.toString());
-    rmSync(join(project, 'node_modules'));
-    symlinkSync(join(this.installed, 'node_modules'), join(project, 'node_modules'));
-    const own = release === 'earlier' ? [join(this.earlier, 'lab/launchers'), join(project, 'plugins')] : [];
-    environment.PATH = [...own, lab.processEnvironment().PATH].join(delimiter);
+    installFrom(this.engine, this.installed);
   }
 
   /** Writes the stack file of the control planes and the workers, each with a data disk. Format 1 has no `init`. */

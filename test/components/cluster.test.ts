@@ -244,6 +244,19 @@ describe('the resources of the production cluster', () => {
         'disks[1].size',
         'clone.full',
         'clone.datastoreId',
+        'cdrom',
+        'serialDevices',
+        ...[
+          'fileFormat',
+          'interface',
+          'metaDataFileId',
+          'networkDataFileId',
+          'type',
+          'upgrade',
+          'userAccount',
+          'userDataFileId',
+          'vendorDataFileId',
+        ].map((key) => `initialization.${key}`),
         'initialization.datastoreId',
       ];
       assert.deepEqual(marked.get('k8s-work-1-vm').opts.ignoreChanges, ofTheVm);

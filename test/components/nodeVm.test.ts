@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import * as pulumi from '@pulumi/pulumi';
-import { nodeVmArgs, replacingPaths } from '../../components/nodeVm';
+import { ignoredPaths, nodeVmArgs, replacingPaths } from '../../components/nodeVm';
 import { planCluster } from '../../config/plan';
 import { validate } from '../../config/validate';
 import { vmAddress } from '../../driver/engine/doomed';
@@ -51,10 +51,10 @@ describe('components/nodeVm', () => {
     );
   });
 
-  it('replaces an adopted VM, too, if another bridge or VLAN would disconnect the running machine', () => {
+  it('does not touch an existing VM for its CD-ROM, its serial port or its cloud-init snippets', () => {
     const config = validate(rawStack(join(REPOSITORY, 'test/fixtures/valid/home.yaml')));
-    const found = { keep: [], keepConfiguration: false };
-    const paths = replacingPaths({ ...planCluster(config).first, found });
-    for (const path of ['networkDevices[0].bridge', 'networkDevices[0].vlanId']) assert.ok(paths.includes(path));
+    const ignored = ignoredPaths(planCluster(config).first);
+    for (const path of ['cdrom', 'serialDevices', 'initialization.userDataFileId']) assert.ok(ignored.includes(path));
+    assert.ok(!ignored.some((path) => 'initialization.ipConfigs'.startsWith(path)), 'another address must show');
   });
 });

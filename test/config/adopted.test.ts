@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { nodeImage, templateImage } from '../../config/nodes/adopted';
+import { nodeImage, templateImage } from '../../config/migrations/adopted';
 import { planCluster, type NodePlan } from '../../config/plan';
+import { inRun } from '../../config/run/overrides';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { production } from '../support/stack-files';
@@ -15,7 +16,7 @@ function adopted(): StackConfig {
   config.adopted.nodes[NODE] = {
     image: nodeImage(config, node),
     vmName: 'Talos.GPU',
-    keep: ['bios'],
+    keep: ['bios', 'description'],
     keepConfiguration: true,
   };
   config.adopted.templates['a-thor-gpu'] = { image: templateImage(config, 'a', 'gpu'), vmId: 9907, keep: ['disks'] };
@@ -26,10 +27,10 @@ function planned(config: StackConfig): NodePlan | undefined {
   return planCluster(config).nodes.find(({ name }) => name === NODE);
 }
 
-describe('config: an adopted node', () => {
+describe('config: a node that an earlier release has adopted', () => {
   it('stays unchanged, with its template id, and does not affect other nodes', () => {
     const plan = planCluster(adopted());
-    assert.deepEqual(planned(adopted())?.found?.keep, ['bios']);
+    assert.deepEqual([planned(adopted())?.keeps, planned(adopted())?.vmName], [['bios', 'description'], 'Talos.GPU']);
     assert.equal(planned(adopted())?.templateVmId, 9907);
     assert.equal(plan.templates.find(({ key }) => key === 'a-thor-gpu')?.vmId, 9907);
     assert.deepEqual(
@@ -38,7 +39,7 @@ describe('config: an adopted node', () => {
     );
   });
 
-  const replacing: Record<string, (config: StackConfig) => void> = {
+  const otherImage: Record<string, (config: StackConfig) => void> = {
     'another release': (config) => {
       config.releases.b = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
       config.releases.active = 'b';
@@ -47,21 +48,25 @@ describe('config: an adopted node', () => {
       void config.talos.patches.worker.push({ machine: { env: { GRPC_GO_LOG_SEVERITY_LEVEL: 'warning' } } }),
     'another extension': (config) => void config.talos.extensions.gpu.push('siderolabs/iscsi-tools'),
     'other kernel arguments': (config) => void (config.talos.kernelArgs.gpu = ['console=ttyS0']),
-    'another host': (config) => void Object.assign(config.nodes[NODE] ?? {}, { host: 'odin', pci: [] }),
-    'another VM id': (config) => void Object.assign(config.nodes[NODE] ?? {}, { vmId: 8055 }),
   };
-  for (const [what, change] of Object.entries(replacing))
-    it(`is replaced for ${what}`, () => {
+  for (const [what, change] of Object.entries(otherImage))
+    it(`keeps all but its description with ${what}`, () => {
       const config = adopted();
       change(config);
-      assert.equal(planned(config)?.found, undefined);
+      const { keeps, found, vmName } = planned(config) ?? {};
+      assert.deepEqual([keeps, found?.keepConfiguration, vmName], [['bios'], true, 'Talos.GPU']);
     });
+
+  it('keeps only its name when it gets a new VM', () => {
+    const { keeps, found, vmName } = planned(inRun(adopted(), { nodes: { [NODE]: { isReplaced: true } } })) ?? {};
+    assert.deepEqual([keeps, found, vmName], [undefined, undefined, 'Talos.GPU']);
+  });
 
   it('stays unchanged when a new release is reverted', () => {
     const config = adopted();
-    replacing['another release']?.(config);
+    otherImage['another release']?.(config);
     config.releases.active = 'a';
-    assert.notEqual(planned(config)?.found, undefined);
+    assert.deepEqual(planned(config)?.keeps, ['bios', 'description']);
   });
 
   it('is refused if the node does not exist, or if its template has the id of a node', () => {

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { foundNode, nodeImage } from '../../config/nodes/adopted';
 import { adviceFor } from '../../config/advice/advice';
 import { planCluster } from '../../config/plan';
 import { inspect, validate } from '../../config/validate';
 import { schematicText } from '../../config/nodes/variants';
 import { decide } from '../../driver/cli/ci/decide';
 import { moveProposedRelease } from '../../driver/cli/ci/proposedRelease';
-import { forgetAdopted, readStackFile, setRelease } from '../../driver/stack/stackFile';
+import { readStackFile, setRelease } from '../../driver/stack/stackFile';
 import { ownInstaller, ownRelease, smallStack } from '../support/small-stack';
 import { folders } from '../support/typed-stacks';
 
@@ -93,20 +92,6 @@ describe('images in the stack file', () => {
       const file = written(own(ownRelease('2')));
       await moveProposedRelease(file, before);
       assert.deepEqual((await readStackFile(file)).releases, { active: 'b', a: ownRelease('1'), b: ownRelease('2') });
-    });
-
-    it('keeps an adopted VM as it is through an upgrade, if it cannot get a new one', async () => {
-      const first = validate(own(ownRelease('1')));
-      const c1 = { image: nodeImage(first, first.nodes['c1']!), keep: ['description', 'tags'] };
-      const adopted = { nodes: { c1 } };
-      const [next, withDiskImage] = [ownRelease('2'), ownRelease('2', { hasDisk: true })];
-      assert.equal(foundNode(validate(own(withDiskImage, { adopted })), 'c1'), undefined);
-      assert.equal(foundNode(validate(own(next, { adopted, node: { vmId: 102 } })), 'c1'), undefined);
-      assert.deepEqual(foundNode(validate(own(next, { adopted })), 'c1')?.keep, ['tags']);
-      const file = written(own(next, { adopted }));
-      await forgetAdopted(file, 'c1');
-      const after = (await readStackFile(file)).adopted;
-      assert.deepEqual(foundNode(validate(own(withDiskImage, { adopted: after })), 'c1')?.keep, ['tags']);
     });
   });
 });

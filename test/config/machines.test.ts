@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { nodeImage } from '../../config/nodes/adopted';
+import { nodeImage } from '../../config/migrations/adopted';
 import { machinePatches } from '../../config/machines/machinePatches';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -164,7 +164,7 @@ describe('config: the machines that people have', () => {
     assert.equal(vm(config, 'ctrl-2').scsiHardware, 'virtio-scsi-single');
   });
 
-  it('replaces an adopted node for a change that needs a restart', () => {
+  it('gives each change that needs a restart another digest', () => {
     const changes = [
       {},
       { 'nodes.work-1.usb': ['zigbee'] },

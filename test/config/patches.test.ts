@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { nodeImage } from '../../config/nodes/adopted';
+import { nodeImage } from '../../config/migrations/adopted';
 import { adviceFor } from '../../config/advice/advice';
 import { machinePatches } from '../../config/machines/machinePatches';
 import { planCluster } from '../../config/plan';

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isMark } from '@prox-ops/operations/clients/proxmox/mark';
-import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { parse } from 'yaml';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
@@ -36,10 +34,10 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
   const unmarkedVms = () =>
     lab.spec.nodes.map(({ vmid }) => {
       const { config } = lab.engine.lab.parts.proxmox.site.vms.find(vmid) ?? {};
-      return { ...config, tags: tagsIn(config?.['tags']).filter((tag) => !isMark(tag)) };
+      return { ...config, tags: '', description: '', startup: '' };
     });
 
-  /** Adoption writes to no API, and the first update gives a node only the mark of the cluster. */
+  /** Adoption writes to no API, and the first update gives a node only tags, notes and its place in the order of starts. */
   async function adoptAndUpdate(...args: string[]): Promise<string> {
     const earlier = lab.writes();
     const output = await lab.adopt(0, ...args);
@@ -126,6 +124,7 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
       const secrets = join(lab.folder, 'secrets.sops.yaml');
       writeFileSync(secrets, encrypted(readFileSync(join(lab.folder, 'secrets.yaml'), 'utf8')));
       // Two control planes share a host.
+      assert.match(await lab.adopt(0, '--secrets', secrets, '--dry-run'), /policy control-planes-on-different-hosts/);
       const policies = { 'control-planes-on-different-hosts': { enforcementLevel: 'advisory' } };
       writeFileSync(join(lab.engine.project, 'Pulumi.lab.policies.json'), JSON.stringify(policies));
       await lab.attachNetwork('iot', 'ens19.30');
@@ -284,7 +283,7 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
         [true, true],
       );
       const { vm } = await lab.machine(lab.spec.nodes[1] ?? assert.fail());
-      assert.match(`${vm['name']} ${vm['usb0']} ${vm['net1']}`, /^storage mapping=zigbee,usb3=1 .*mtu=9000/);
+      assert.match(`${vm['name']} ${vm['usb0']} ${vm['net1']}`, /^Talos-Worker\.01 mapping=zigbee,usb3=1 .*mtu=9000/);
     });
   });
 });

@@ -1,7 +1,7 @@
 import { gpuSchematic, gpuVmHardware } from '../../policies/gpu';
 import { UNKNOWN } from '../support/policies';
 import { testPolicy } from '../support/policy-cases';
-import { changed, cluster, configureStack, withProps } from '../support/policy-cluster';
+import { changed, cluster, withProps } from '../support/policy-cluster';
 
 const gpu = (props: Record<string, unknown>) => withProps(cluster(), 'k8s-work-4-vm', props);
 const device = (hostpci: object) =>
@@ -23,10 +23,9 @@ describe('policies/gpu', () => {
       () => device({ id: '0000:41:00.0', mapping: undefined }),
       /k8s-work-4: hostpci0: .* 0000:41:00\.0/,
     );
-    passes('an adopted VM with the raw id that it was found with', () => {
-      configureStack((raw) => Object.assign(raw, { adopted: { nodes: { 'k8s-work-4': { image: 'v1.11.3' } } } }));
-      return device({ id: '0000:41:00.0', mapping: undefined, pcie: false });
-    });
+    passes('a raw id that the update leaves alone', () =>
+      changed(device({ id: '0000:41:00.0', mapping: undefined }), 'k8s-work-4-vm', { ignoreChanges: ['hostpcis'] }),
+    );
     fails('both a raw id and a mapping', () => device({ id: '0000:41:00' }), /because the raw id/);
     fails('neither a raw id nor a mapping', () => device({ mapping: undefined }), /it names no PCI mapping/);
     fails('no PCIe', () => device({ pcie: false }), /hostpci0: .* pcie is false/);

@@ -1,7 +1,8 @@
+import { valueAt } from '../../config/reading/values';
 import { vmNames, vmTags } from '../../policies/naming';
 import { UNKNOWN } from '../support/policies';
 import { testPolicy } from '../support/policy-cases';
-import { cluster, withProps } from '../support/policy-cluster';
+import { changed, cluster, configureStack, withProps } from '../support/policy-cluster';
 
 const node = (props: Record<string, unknown>) => withProps(cluster(), 'k8s-work-1-vm', props);
 const tags = (...list: string[]) => node({ tags: list });
@@ -10,6 +11,10 @@ const template = (props: Record<string, unknown>) => withProps(cluster(), 'templ
 describe('policies/naming', () => {
   testPolicy(vmNames, ({ passes, fails, cannotRun }) => {
     passes('names of the plan', cluster);
+    passes('the vmName of the stack file', () => {
+      configureStack((raw) => Object.assign(valueAt(raw, ['nodes', 'k8s-work-1']) as object, { vmName: 'w1' }));
+      return node({ name: 'w1' });
+    });
     fails('another name', () => node({ name: 'k8s-work-2' }), /k8s-work-1: .* k8s-work-2 instead of k8s-work-1/);
     fails('no name', () => node({ name: undefined }), /its name is missing/);
     fails('a template named like a node', () => template({ name: 'k8s-work-1' }), /talos-RELEASE/);
@@ -17,6 +22,9 @@ describe('policies/naming', () => {
   });
 
   testPolicy(vmTags, ({ passes, fails, cannotRun }) => {
+    passes('tags that the update leaves alone', () =>
+      changed(tags('k8s'), 'k8s-work-1-vm', { ignoreChanges: ['tags'] }),
+    );
     passes('tags of the plan', cluster);
     passes('further tags', () => tags('prox-ops', 'worker', 'rack_1', 'room.2'));
     fails('no tag prox-ops', () => tags('worker'), /k8s-work-1: .* tag prox-ops .* has worker/);

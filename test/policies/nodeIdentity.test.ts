@@ -9,7 +9,7 @@ import {
 } from '../../policies/nodeIdentity';
 import { secret, UNKNOWN } from '../support/policies';
 import { testPolicy } from '../support/policy-cases';
-import { cluster, configureStack, withProps } from '../support/policy-cluster';
+import { changed, cluster, configureStack, withProps } from '../support/policy-cluster';
 
 const node = (props: Record<string, unknown>) => withProps(cluster(), 'k8s-work-1-vm', props);
 const address = (cidr: string | undefined) => ({ initialization: { ipConfigs: [{ ipv4: { address: cidr } }] } });
@@ -103,6 +103,9 @@ describe('policies/nodeIdentity', () => {
   testPolicy(addressFixed, ({ passes, fails, cannotRun }) => {
     passes('addresses of the stack file', cluster);
     passes('from DHCP, if the stack file says so', withDhcp);
+    passes('none on a VM whose cloud-init the update leaves alone', () =>
+      changed(node({ initialization: undefined }), 'k8s-work-1-vm', { ignoreChanges: ['initialization'] }),
+    );
     fails('none', () => node(address(undefined)), /k8s-work-1: .* \(none\)/);
     fails('from DHCP', () => node(address('dhcp')), /\(dhcp\) is no fixed address/);
     fails('of another network', () => node(address('10.20.68.1/23')), /10\.20\.66\.0\/23 .* 10\.20\.68\.1/);

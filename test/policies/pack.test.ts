@@ -64,6 +64,13 @@ describe('policies/pack', () => {
     assert.deepEqual((await runPolicies(policiesFor(true, true), halfReplaced)).violations, []);
   });
 
+  it('lets a targeted update pass a VM that has yet to get its tags', async () => {
+    configureStack();
+    const untagged = withProps(cluster(), 'k8s-work-1-vm', { tags: [] });
+    assert.deepEqual((await runPolicies(policiesFor(true), untagged)).violations, []);
+    assert.notDeepEqual((await runPolicies(policiesFor(false), untagged)).violations, []);
+  });
+
   it('has every policy that config.json configures', () => {
     const config = JSON.parse(readFileSync(join(REPOSITORY, 'policies/config.json'), 'utf8')) as object;
     const known = [...POLICIES.map(({ name }) => name), 'no-downgrade'];

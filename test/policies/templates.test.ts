@@ -1,6 +1,6 @@
 import { nodeTemplatePresent, previousReleaseBootable } from '../../policies/templates';
 import { UNKNOWN } from '../support/policies';
-import { configureStack, cluster, withProps } from '../support/policy-cluster';
+import { changed, configureStack, cluster, withProps } from '../support/policy-cluster';
 import { testPolicy } from '../support/policy-cases';
 import { production } from '../support/stack-files';
 
@@ -18,10 +18,11 @@ describe('policies/templates', () => {
   testPolicy(nodeTemplatePresent, ({ passes, fails, cannotRun }) => {
     passes('every template', cluster);
     fails('a missing template', () => without('template-a-thor-gpu'), /k8s-work-4: .* VM id 9007/);
-    passes('an adopted VM that was migrated away from the template that it names', () => {
-      configureStack((raw) => Object.assign(raw, { adopted: { nodes: { 'k8s-work-1': { image: 'v1.11.3' } } } }));
-      return withProps(cluster(), 'k8s-work-1-vm', { clone: { vmId: 9999 } });
-    });
+    passes('a VM that keeps the template that it names', () =>
+      changed(withProps(cluster(), 'k8s-work-1-vm', { clone: { vmId: 9999 } }), 'k8s-work-1-vm', {
+        ignoreChanges: ['clone'],
+      }),
+    );
     fails(
       'a VM that is no clone',
       () => withProps(cluster(), 'k8s-work-1-vm', { clone: undefined }),

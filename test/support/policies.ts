@@ -13,6 +13,7 @@ export interface Described {
   parent?: string;
   protect?: boolean;
   deleteBeforeReplace?: boolean;
+  ignoreChanges?: string[];
   dependencies?: string[];
   propertyDependencies?: Record<string, string[]>;
 }
@@ -127,9 +128,10 @@ function struct({ props }: Described): Struct {
   return Struct.fromJavaScript(JSON.parse(JSON.stringify(props)) as Parameters<typeof Struct.fromJavaScript>[0]);
 }
 
-function options({ protect, deleteBeforeReplace, parent }: Described) {
+function options({ protect, deleteBeforeReplace, ignoreChanges = [], parent }: Described) {
   const message = new proto.AnalyzerResourceOptions();
   message.setProtect(protect === true);
+  message.setIgnorechangesList(ignoreChanges);
   message.setDeletebeforereplacedefined(deleteBeforeReplace !== undefined);
   message.setDeletebeforereplace(deleteBeforeReplace === true);
   if (parent !== undefined) message.setParent(parent);

@@ -1,6 +1,6 @@
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { named } from '@prox-ops/operations/runtime/words';
-import { foundNode } from '../../../config/nodes/adopted';
+import { foundNode } from '../../../config/migrations/adopted';
 import { warn } from '../../../tools/print';
 import { namedBackend } from '../../engine/backend';
 import { readableStack } from '../../engine/project';

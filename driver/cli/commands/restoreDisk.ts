@@ -69,7 +69,7 @@ export async function disksOf(
       nodes.length > 0 ? `These nodes have one: ${nodes.map((one) => one.name).join(', ')}.` : 'No node has one.';
     throw new CommandError(`The stack file has no node ${name} with a data disk. ${others}`);
   }
-  const { vmId, host, dataDisks, found } = node;
+  const { vmId, host, dataDisks, vmName } = node;
   const chosen = dataDisks.filter((disk) => only === undefined || keyOf(disk) === only);
   if (chosen.length === 0)
     throw new CommandError(`--disk: expected ${dataDisks.map(keyOf).join(' or ')}, found ${only}.`);
@@ -91,7 +91,7 @@ export async function disksOf(
     return {
       ...order,
       from,
-      vmName: found?.vmName ?? name,
+      vmName: vmName ?? name,
       known: known?.volume,
       backup,
       ...(keyOf(disk) in plannedOptions(applied) && {

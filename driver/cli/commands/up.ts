@@ -80,8 +80,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await markVms(stack, { report: session.log.reconciled, signal: session.signal });
     if (isNew) await importEncryptedSecrets(stack, config, session.log.reconciled);
     const state = await readState(stack);
-    if (!isNew && !state.hasCredentials() && Object.keys(config.adopted.nodes).length === 0)
-      await recordCredentials(stack, state, { report: session.log.reconciled });
+    if (!isNew && !state.hasCredentials()) await recordCredentials(stack, state, { report: session.log.reconciled });
     const planned = await planBuild(run, config).catch(async (error: unknown) => {
       if (!canAsk || !(error instanceof NeedsRollout)) throw error;
       previewed = { plan: error.previewed, digest: await digestOf(run) };

@@ -8,6 +8,7 @@ import { ATTACHED, diskOfHolder, fileIn, ownerOf } from '@prox-ops/operations/da
 import { checkDeletion, type LiveVm, type Witnesses } from '@prox-ops/operations/deletion/check';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { counted } from '@prox-ops/operations/runtime/words';
+import { OWN_DESCRIPTION } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -99,6 +100,7 @@ class Marker {
     const nodes = vms.filter((vm) => !templates.includes(vm));
     await fewAtOnce(nodes, (vm) => this.markIf(vm, 'proven'));
     const proven = nodes.filter((vm) => this.marked.has(idOf(vm)));
+    await fewAtOnce(proven, (vm) => this.describe(vm));
     // A template that has lost its mark may be that of another stack, which has the same name.
     for (const vm of proven.length > 0 ? templates.filter((one) => !hasMark(one)) : [])
       await this.markIf(vm, 'unproven');
@@ -123,6 +125,23 @@ class Marker {
     const { description = '' } = plain(entry.inputs) as { description?: string };
     const isAlike = vm.kind === 'node' || (live?.config.description ?? '').trim() === description.trim();
     if (live && whose.is === proof && isAlike) await this.mark(live);
+  }
+
+  /** A VM that another tool has made gets our line above its notes. An update then gives it our tags, so this is done once. */
+  private async describe(entry: StateResource): Promise<void> {
+    const row = this.rows.find(({ vmid }) => vmid === idOf(entry));
+    const [line] = OWN_DESCRIPTION.exec(String(plain(entry.inputs['description']))) ?? [];
+    if (!row || row.status === 'unknown' || tagsIn(row.tags).includes('prox-ops') || line === undefined) return;
+    const { api } = this.witnesses;
+    try {
+      const { description: notes = '', digest } = await readConfig(api, row);
+      if (OWN_DESCRIPTION.test(notes)) return;
+      const change = new URLSearchParams({ description: `${line}\n\n${notes}`.trim(), digest: String(digest) });
+      await api.call('PUT', `${guestPath(row)}/config?${change.toString()}`);
+    } catch (error) {
+      if (!(error instanceof ProxmoxError)) throw error;
+      this.refusals.push(`the notes of VM ${row.vmid} name its release only after its next upgrade (${error.message})`);
+    }
   }
 
   /** The proof of a holder is that its disk is attached to a node of ours. */

@@ -7,7 +7,7 @@ import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { failuresOf, problemOf } from '../../../config/failures/index';
-import { nodeImage, templateImage } from '../../../config/nodes/adopted';
+import { templateImage } from '../../../config/migrations/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';
 import { Blocked } from '../../run/exit';
@@ -22,6 +22,7 @@ import { obstaclesOf } from './obstacles';
 import { pairNodes, type Pair } from './pairing';
 import { findPciMappings } from './pciAddresses';
 import { policyWarnings } from './policyWarnings';
+import { filled } from './properties';
 import { Scratch } from './scratch';
 import { readSecrets } from './secretsYaml';
 import { stackDocument } from './stackDocument';
@@ -89,7 +90,7 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
   const findings = new Findings();
   const live = await readLive(options, findings);
   const keep = keptAlways(live);
-  const stackFile = (): string => stackDocument({ ...live.raw, adopted: adopted(live, keep) });
+  const stackFile = (): string => stackDocument({ ...live.raw, ...adopted(live, keep) });
   options.report('checking that the first update would change no machine');
   const environment = { ...process.env, PROXMOX_VE_API_TOKEN: options.proxmoxToken };
   const scratch = await Scratch.open(options.project, stackFile(), live.plaintexts, environment);
@@ -99,7 +100,7 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
       tryOut({ scratch, findings, keep, kubeconfig, secrets, stackFile }),
     );
     refuse(findings, live.composed);
-    findings.differences.push(...policyWarnings(live.config, options.project.stackName));
+    findings.differences.push(...policyWarnings(await scratch.violations(options.project), options.project.stackName));
     return {
       ...trial,
       plaintexts,
@@ -159,28 +160,15 @@ function refuse({ problems }: Findings, { raw }: Composed): void {
   if (problems.length > 0) throw new Refusal(problems, raw);
 }
 
-/** The description is always kept. prox-ops stores the name of the image in it, which these VMs do not have. */
-function keptAlways({ pairs, composed }: Live): KeptProperties {
-  const vms = pairs.map(({ node }) => `${node.name}-vm`);
-  const templates = [...composed.templates.keys()].map((key) => `template-${key}`);
-  return new Map([...vms, ...templates].map((resource) => [resource, ['description']]));
+/** The description of a template is always kept, because its image no longer exists. */
+function keptAlways({ composed }: Live): KeptProperties {
+  return new Map([...composed.templates.keys()].map((key) => [`template-${key}`, ['description']]));
 }
 
-function adopted({ pairs, composed, config, differences }: Live, keep: KeptProperties): object {
-  const nodes = pairs.map(({ node: { name }, vm }): [string, object] => {
-    const node = config.nodes[name];
-    return [
-      name,
-      {
-        image: node ? nodeImage(config, node) : '',
-        ...(vm.name !== name && { vmName: vm.name }),
-        keep: keep.get(`${name}-vm`),
-        undescribed: differences.filter((one) => one.node === name && one.vanishes).map(({ setting }) => setting),
-      },
-    ];
-  });
+/** The section `adopted`. Only the templates of a cluster that prox-ops had built need it. */
+function adopted({ composed, config }: Live, keep: KeptProperties): Mapping {
   const templates = [...composed.templates].map(([key, { vmId, variant }]): [string, object] => {
     return [key, { image: templateImage(config, 'a', variant), vmId, keep: keep.get(`template-${key}`) }];
   });
-  return { nodes: Object.fromEntries(nodes), templates: Object.fromEntries(templates) };
+  return filled({ adopted: filled({ templates: Object.fromEntries(templates) }) });
 }

@@ -1,5 +1,5 @@
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
-import type { Mapping } from '../../../config/reading/values';
+import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { validate } from '../../../config/validate';
 import { differenceOf } from '../../plan/machines/configuration';
@@ -35,7 +35,7 @@ export async function describeMachines(
 ): Promise<Described> {
   check(composed);
   const vms = pairs.filter(({ metal }) => !metal);
-  const withVms = withVmArguments(withNicOrder(composed, vms), vms);
+  const withVms = withVmArguments(withNicOrder(withVmNames(composed, vms), vms), vms);
   const { raw, plaintexts } = await withPatches(withVms, pairs, secrets);
   check(raw);
   const config = withPlaintexts(validate(raw), plaintexts);
@@ -44,11 +44,16 @@ export async function describeMachines(
     const node = plan.name;
     for (const one of pair.metal ? [] : compareVm(config, plan, pair.options)) {
       // The pair already has the mapping of a PCI address, so the device would seem to be lost.
-      const mapping = one.part === 'host' ? pair.options[one.option]?.['mapping'] : undefined;
-      differences.push({ ...one, ...(mapping !== undefined && { next: `the mapping ${mapping}` }), node, of: 'vm' });
+      const mapped = one.part === 'host' ? pair.options[one.option]?.['mapping'] : undefined;
+      differences.push({ ...one, ...(mapped !== undefined && { next: `the mapping ${mapped}` }), node, of: 'vm' });
     }
     for (const change of settingChanges(pair.node.documents, await nextDocuments(config, pair.node, secrets)))
       differences.push({ ...differenceOf(node, change, [...plaintexts.values()]), node, of: 'configuration' });
   }
   return { raw, plaintexts, config, differences };
+}
+
+function withVmNames(raw: Mapping, vms: Pair[]): Mapping {
+  const others = vms.filter(({ node, vm }) => vm.name !== node.name);
+  return others.reduce((all, { node, vm }) => mapping(withValueAt(all, ['nodes', node.name, 'vmName'], vm.name)), raw);
 }

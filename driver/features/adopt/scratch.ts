@@ -1,14 +1,18 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
+import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { parseDocument } from 'yaml';
 import { modulesWith, root as packageRoot } from '../../../tools/locations';
 import { enclosingProject, type Project } from '../../engine/project';
+import { ChangeSet } from '../../engine/changes';
 import type { Deployment } from '../../engine/deployment';
 import { parsePlan, type PlannedResource } from '../../engine/enginePlan';
 import { withNeededPlugins } from '../../engine/pluginDownloads';
+import { FindingCollector, type PolicyMessage } from '../../engine/policyFindings';
+import { OWN_PACK, packConfigs } from '../../engine/policyPacks';
 import { installPlugins } from '../../engine/programs';
 import { runPulumi } from '../../engine/pulumiCli';
 import { trustStackCertificate } from '../../engine/savedAccess';
@@ -99,6 +103,21 @@ export class Scratch {
     return parsePlan(digest, readFileSync(file, 'utf8'));
   }
 
+  /** What the mandatory policies have against the first update. @param project has their configuration. */
+  async violations({ directory, stackName }: Project): Promise<PolicyMessage[]> {
+    const file = join(this.root, 'events.jsonl');
+    const packs = ['--policy-pack', OWN_PACK, '--policy-pack-config', ...packConfigs([OWN_PACK], directory, stackName)];
+    const policies = new FindingCollector();
+    try {
+      await this.pulumi(['preview', '--event-log', file, ...packs], '', { PULUMI_DEBUG_COMMANDS: 'true' });
+    } catch (error) {
+      const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n').filter(Boolean) : [];
+      for (const line of lines) policies.add(JSON.parse(line) as EngineEvent);
+      if (!policies.blocks) throw error;
+    }
+    return policies.findings(new ChangeSet()).filter(({ level }) => level === 'mandatory');
+  }
+
   async update(targets: string[]): Promise<void> {
     await this.pulumi(['up', '--yes', '--skip-preview', ...targets.flatMap((urn) => ['--target', urn])]);
   }
@@ -137,7 +156,9 @@ export class Scratch {
     return join(this.directory, `Pulumi.${this.stackName}.yaml`);
   }
 
-  private pulumi(args: string[], input?: string): Promise<string> {
-    return withNeededPlugins((more) => runPulumi(args, this.directory, { ...this.environment, ...more }, input));
+  private pulumi(args: string[], input?: string, variables: NodeJS.ProcessEnv = {}): Promise<string> {
+    return withNeededPlugins((more) =>
+      runPulumi(args, this.directory, { ...this.environment, ...variables, ...more }, input),
+    );
   }
 }

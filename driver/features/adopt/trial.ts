@@ -1,7 +1,7 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { named } from '@prox-ops/operations/runtime/words';
 import { isFromGuest, propertyOf } from '../../../config/planner/vmProperties';
-import { CONFIGURATION_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
+import { CONFIGURATION_TYPE, DATA_DISK_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
 import {
   editedOutputs,
   entryFor,
@@ -12,12 +12,14 @@ import {
   type Deployment,
   type StateEntry,
 } from '../../engine/deployment';
+import { asDescribed, SET_BY_UPDATE, withHeldVolume } from '../../engine/describedVm';
+import { nodeOf } from '../../run/urn';
 import { inputsAfter, type PlannedResource } from '../../engine/enginePlan';
 import type { Findings } from './findings';
 import type { ImportOrder, Scratch } from './scratch';
 import { isRead, SECRETS_TYPE, writtenEntry } from '../../engine/stateEntries';
 
-/** The lists `keep` of `adopted` in the stack file, by the name of the VM's resource: `k8s-work-1-vm`, `template-a-thor-gpu`. */
+/** The lists `keep` of `adopted` in the stack file, by the name of a template's resource: `template-a-thor-gpu`. */
 export type KeptProperties = Map<string, string[]>;
 
 export interface TrialOptions {
@@ -46,8 +48,8 @@ export interface Trial {
 const ROUNDS = 3;
 
 /**
- * Creates a state with which the first preview of the real stack changes no existing machine. Differences that the
- * engine and the providers find are listed in the stack file as properties to keep.
+ * Creates a state with which the first preview of the real stack changes no existing machine. It has each VM as the stack
+ * file describes it. Only for templates, the differences are listed in the stack file as properties to keep.
  */
 export async function tryOut(options: TrialOptions): Promise<Trial> {
   const { scratch } = options;
@@ -57,8 +59,13 @@ export async function tryOut(options: TrialOptions): Promise<Trial> {
   const schematics = base.filter(({ type }) => type === SCHEMATIC_TYPE).map(({ urn }) => urn);
   // Own images have none, and an update without targets would create everything.
   if (schematics.length > 0) await scratch.update(schematics);
-  await readLive(options, await scratch.plan());
-  keepWhatDiffers(options, await scratch.plan());
+  const vms = await readLive(options, await scratch.plan());
+  const plan = await planWithDataDisks(options, vms);
+  keepWhatDiffers(options, plan);
+  await addEntries(
+    scratch,
+    vms.flatMap((vm) => describedIn(plan, vm) ?? []),
+  );
   // From here on, no VM would be replaced, so the values that depend on their ids are known.
   scratch.describe(options.stackFile());
   await writeEntries(options, await scratch.plan());
@@ -76,26 +83,64 @@ async function replaceState(scratch: Scratch, resources: StateEntry[]): Promise<
   await scratch.import(state);
 }
 
-/** Properties of a VM that the provider cannot read. They are copied from the program's plan. */
+async function addEntries(scratch: Scratch, entries: StateEntry[]): Promise<void> {
+  if (entries.length === 0) return;
+  const { resources = [] } = (await scratch.export(false)).deployment;
+  await replaceState(scratch, [...resources, ...entries]);
+}
+
+function isVmOfNode({ type, urn, parent }: Pick<PlannedResource, 'type' | 'urn' | 'parent'>): boolean {
+  return type === VM_TYPE && nodeOf(urn, parent) !== undefined;
+}
+
+/** The disks of a VM are known only when its data disks are in the state. */
+async function planWithDataDisks({ scratch, kubeconfig }: TrialOptions, vms: StateEntry[]): Promise<PlannedResource[]> {
+  const plan = await scratch.plan();
+  const disks = plan
+    .filter(({ type }) => type === DATA_DISK_TYPE)
+    .flatMap((one) => writtenEntry(one, kubeconfig) ?? []);
+  await addEntries(
+    scratch,
+    disks.map((disk) => withHeldVolume(disk, vms)),
+  );
+  return disks.length === 0 ? plan : scratch.plan();
+}
+
+function describedIn(plan: PlannedResource[], vm: StateEntry): StateEntry | undefined {
+  const planned = plan.find(({ urn }) => urn === vm.urn);
+  return planned && asDescribed(vm, { inputs: inputsAfter({}, planned.inputDiff), outputs: planned.outputs });
+}
+
+/** Properties of a template that the provider cannot read. They are copied from the program's plan. */
 const NOT_READ = ['clone', 'deleteUnreferencedDisksOnDestroy', 'purgeOnDestroy'];
 
-/** Imports VMs, templates and secrets through their providers. */
-async function readLive({ scratch, keep, secrets }: TrialOptions, plan: PlannedResource[]): Promise<void> {
-  const imported = plan.filter((one) => isRead(one) && (one.type === SECRETS_TYPE || keep.has(one.name)));
+/**
+ * Imports VMs, templates and secrets through their providers.
+ * @returns the VMs of the nodes. They are left out of the state, so that the next preview shows how they would be created.
+ */
+async function readLive({ scratch, keep, secrets }: TrialOptions, plan: PlannedResource[]): Promise<StateEntry[]> {
+  const imported = plan.filter(
+    (one) => isRead(one) && (one.type === SECRETS_TYPE || isVmOfNode(one) || keep.has(one.name)),
+  );
   await scratch.read(imported.map((one) => importOrder(one, secrets)));
   const { deployment } = await scratch.export(false);
-  const resources = (deployment.resources ?? []).map((entry) => {
-    const planned = imported.find(({ urn }) => urn === entry.urn);
-    if (planned?.type !== VM_TYPE) return entry;
-    const wanted = Object.entries(inputsAfter({}, planned.inputDiff)).filter(([key]) => NOT_READ.includes(key));
-    const unreadable = Object.fromEntries(wanted);
-    return {
-      ...entry,
-      inputs: { ...entry.inputs, ...unreadable },
-      outputs: { ...editedOutputs(entry.outputs ?? {}), ...unreadable },
-    };
-  });
+  const { resources: all = [] } = deployment;
+  const vms = all.filter((entry) => imported.some((one) => one.urn === entry.urn && isVmOfNode(one)));
+  const resources = all
+    .filter((entry) => !vms.includes(entry))
+    .map((entry) => {
+      const planned = imported.find(({ urn }) => urn === entry.urn);
+      if (planned?.type !== VM_TYPE) return entry;
+      const wanted = Object.entries(inputsAfter({}, planned.inputDiff)).filter(([key]) => NOT_READ.includes(key));
+      const unreadable = Object.fromEntries(wanted);
+      return {
+        ...entry,
+        inputs: { ...entry.inputs, ...unreadable },
+        outputs: { ...editedOutputs(entry.outputs ?? {}), ...unreadable },
+      };
+    });
   await replaceState(scratch, resources);
+  return vms;
 }
 
 function importOrder(planned: PlannedResource, secrets: string): ImportOrder {
@@ -120,8 +165,10 @@ async function writeEntries({ scratch, kubeconfig }: TrialOptions, plan: Planned
   const resources = plan.flatMap((planned): StateEntry[] => {
     const known = before.get(planned.urn);
     if (!known) return [writtenEntry(planned, kubeconfig) ?? []].flat();
-    const { id, outputs } = known;
-    return [entryFor(planned, { ...(id !== undefined && { id }), ...(outputs && { outputs }) }, known.inputs)];
+    const { id, inputs = {}, outputs } = known;
+    const entry = entryFor(planned, { ...(id !== undefined && { id }), ...(outputs && { outputs }) }, inputs);
+    // What the first update sets must not count as applied.
+    return [isVmOfNode(planned) ? { ...entry, inputs } : entry];
   });
   await replaceState(scratch, resources);
 }
@@ -145,13 +192,16 @@ const HARMLESS = new Set(['same', 'create', 'read']);
 
 /**
  * Any remaining change of an existing resource prevents the adoption. Providers are ignored, because their own update
- * changes nothing in the cluster.
+ * changes nothing in the cluster. A VM only gets its tags and its place in the order of starts.
  */
 function refuseChanges(findings: Findings, plan: PlannedResource[]): void {
   for (const { name, type, steps, differences } of plan) {
     const changes = steps.filter((step) => !HARMLESS.has(step));
     if (changes.length === 0 || type.startsWith('pulumi:providers:')) continue;
-    const why = Object.keys(differences).join(', ') || 'no reason given';
+    const paths = Object.keys(differences).filter((path) => !isFromGuest(path));
+    const isExpected = paths.length > 0 && paths.every((path) => SET_BY_UPDATE.includes(propertyOf(path)));
+    if (type === VM_TYPE && isExpected && changes.join() === 'update') continue;
+    const why = paths.join(', ') || 'no reason given';
     findings.problem(`The first update would ${named(changes)} ${name} (${why}), but an adoption must change nothing.`);
   }
 }

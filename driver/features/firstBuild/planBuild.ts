@@ -54,7 +54,7 @@ async function planFirst(run: ChangeOptions, config: StackConfig, halfMade: Half
     ({ etcd, isConfigured }) => etcd === 'no' || (etcd === 'unknown' && !isConfigured),
   );
   const plan = await withNewVms(run, previewed, first.renewed, state);
-  const findings = await firstBuildFindings(stack, withoutBegun(plan, config), config, isVipFree, halfMade);
+  const findings = await firstBuildFindings(stack, withoutBegun(plan), config, isVipFree, halfMade);
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   const warnings = findings.filter((one) => !blockers.includes(one));
   if (blockers.length > 0 || (warnings.length > 0 && halfMade.length === 0))
@@ -73,9 +73,7 @@ async function correctedWorkers(
   const names = plan.nodes
     .filter(({ name, action, role }) => action === 'add' && role === 'worker' && plannedFor(name, plan) === 'configure')
     .map(({ name }) => name)
-    .filter(
-      (name) => !(name in config.adopted.nodes) && !state.ofNode(name).some(({ type }) => type === NODE_READY_TYPE),
-    );
+    .filter((name) => !state.ofNode(name).some(({ type }) => type === NODE_READY_TYPE));
   const isUnknown = async (name: string): Promise<boolean> =>
     (await (await connectKubernetes(stack, config)).get(nodePath(name))) === undefined;
   const answers = await Promise.all(names.map((name) => isUnknown(name).catch(() => false)));

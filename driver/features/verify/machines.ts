@@ -43,7 +43,7 @@ export function comparedChecks(
   return {
     versions: check(versions(nodes)),
     images: check(images(config, nodes)),
-    vlans: check(vlans(config, nodes)),
+    vlans: check(vlans(nodes)),
     stackFile: check(everything(nodes)),
   };
 }
@@ -101,13 +101,13 @@ function images(config: StackConfig, nodes: NodePlan[]): Part {
     describe: 'every node runs the schematic and the extensions of its variant',
     how: 'talosctl get extensionstatuses on every node, compared with the schematic in the state',
     expected: 'the schematic and extensions of the stack file',
-    good: `${contents} on ${counted(nodes.length, 'node')}${exceptAdopted(config, nodes)}`,
+    good: `${contents} on ${counted(nodes.length, 'node')}`,
     has: ({ of }) => of === 'image',
     unknown: unknownAmong(nodes, hasAnswered),
   };
 }
 
-function vlans(config: StackConfig, nodes: NodePlan[]): Part {
+function vlans(nodes: NodePlan[]): Part {
   const vms = nodes.filter(({ metal }) => !metal);
   const tags = [...new Set(vms.flatMap(({ nics }) => nics.flatMap(({ vlan }) => vlan ?? [])))];
   const list = tags.sort((left, right) => left - right).join(', ') || 'none';
@@ -116,16 +116,10 @@ function vlans(config: StackConfig, nodes: NodePlan[]): Part {
     describe: "every VM's NICs are on the bridges and VLANs of the stack file",
     how: 'Proxmox: netN of every VM',
     expected: 'bridges and VLANs of the stack file',
-    good: `VLANs ${list} on ${counted(vms.length, 'VM')}${exceptAdopted(config, vms)}`,
+    good: `VLANs ${list} on ${counted(vms.length, 'VM')}`,
     has: ({ of, setting }) => of === 'hardware' && /^net\d/.test(setting),
     unknown: unknownAmong(vms, ({ live }) => live.options !== undefined),
   };
-}
-
-/** An adopted machine keeps the image and the NICs that it was found with, until it is replaced. */
-function exceptAdopted({ adopted }: StackConfig, nodes: NodePlan[]): string {
-  const names = nodes.map(({ name }) => name).filter((name) => name in adopted.nodes);
-  return names.length > 0 ? `; adopted, and not compared: ${named(names)}` : '';
 }
 
 function everything(nodes: NodePlan[]): Part {

@@ -18,7 +18,7 @@ import { detaching, disksByHand } from './disks';
 import { type Drift, driftOf } from './drift';
 import { type Live, liveSchematic, type Sides } from './sides';
 import { vmByHand } from './vmState';
-import { command, withText } from '@prox-ops/operations/runtime/ways';
+import { command } from '@prox-ops/operations/runtime/ways';
 import { keeping } from './ways';
 
 /*
@@ -45,9 +45,8 @@ export function hasOtherSettings({ live, recorded }: Sides): boolean {
   return changedSettings(live, recorded.configuration).length > 0;
 }
 
-export function hasOtherImage({ wanted, live, recorded }: Sides): boolean {
-  // The state has the schematic of the stack file for an adopted machine, too.
-  return !wanted.found && (liveSchematic(live) ?? recorded.release.schematic) !== recorded.release.schematic;
+export function hasOtherImage({ live, recorded }: Sides): boolean {
+  return (liveSchematic(live) ?? recorded.release.schematic) !== recorded.release.schematic;
 }
 
 export function changesByHand(sources: HandSources, sides: Sides): Drift[] {
@@ -89,12 +88,7 @@ function releaseByHand(sources: HandSources, sides: Sides, part: keyof Release, 
     kubernetes: sides.live.kubelet ?? release.kubernetes,
     [part]: has,
   };
-  const keep = keepingRelease(sources, node, runs);
-  const ending = `Another release ends the adoption of ${node}, so read the plan before you roll: it may get a new VM.`;
-  const ways = {
-    keep: sides.wanted.found && !metal ? withText(keep, ending) : keep,
-    undo: undoing(node, [part], needsNewVm),
-  };
+  const ways = { keep: keepingRelease(sources, node, runs), undo: undoing(node, [part], needsNewVm) };
   return [{ ...driftOf({ node, of: 'release', setting: part }, has, want), ways }];
 }
 
@@ -167,10 +161,7 @@ function hostByHand({ config }: HandSources, { wanted, recorded, live: { row } }
   if (!row || row.node === host || (recorded.node.home ?? recorded.node.host) !== host) return [];
   const isListed = config.proxmox.hosts.some(({ name }) => name === row.node);
   const edits = [{ key: `nodes.${node}.host`, value: row.node }];
-  // The entry of an adopted node names its host. If the two differ, the node gets a new VM.
-  const image = wanted.found && config.adopted.nodes[node]?.image.replace(`@${host}/`, `@${row.node}/`);
-  if (image) edits.push({ key: `adopted.nodes.${node}.image`, value: image });
-  const set = `set ${edits.map(({ key, value }) => `${key}: ${value}`).join(' and ')}`;
+  const set = `set nodes.${node}.host: ${row.node}`;
   const keep = isListed ? keeping(set, edits) : keeping(`add ${row.node} to proxmox.hosts, and ${set}`);
   const migrate = ['qm', 'migrate', String(row.vmid), host, '--online', '--with-local-disks'];
   const undo = {
@@ -187,10 +178,9 @@ function hardwareByHand({ config }: HandSources, sides: Sides): Drift[] {
   const { wanted, recorded, live } = sides;
   const [{ vm, isVmUnsure }, { options }] = [recorded, live];
   if (!options || !vm) return [];
-  const differences = compareVm(config, wanted, options, vm)
-    .filter(({ isByHand, setting }) => isByHand || (isVmUnsure && !wanted.found && SIZES.includes(setting)))
-    // The state does not have all options of an adopted VM.
-    .filter(({ setting }) => !(wanted.name in config.adopted.nodes) || SIZES.includes(setting));
+  const differences = compareVm(config, wanted, options, vm).filter(
+    ({ isByHand, setting }) => isByHand || (isVmUnsure && SIZES.includes(setting)),
+  );
   // A new VM undoes all of them, and each one that is not accepted would block it.
   const lost = differences.map(({ setting }) => setting).filter((setting) => !SIZES.includes(setting));
   // But it is refused while the VM has a disk that would be deleted with it.

@@ -1,6 +1,7 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { TalosError } from '@prox-ops/operations/clients/talos';
+import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { type TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 import { type Facts, guestOf, isPaused, type NodeFacts, nodeOf } from '@prox-ops/operations/diagnosis/facts';
@@ -16,10 +17,11 @@ import { clusterPorts } from '../../engine/ports';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { HEALTH_GATE_TYPE } from '../../engine/state';
 import { compareImage, readImage } from '../machines/image';
+import { hasContentsOf } from '../machines/imageContents';
 import { configurationsOf } from '../machines/render';
 import { removedNodes } from '../renamedNodes';
 import type { MachineDifference } from '../rollPlan';
-import { builtSchematic } from '../../engine/schematics';
+import { builtSchematic, schematicTextOf } from '../../engine/schematics';
 import { changesByHand, hasOtherImage, hasOtherSettings } from './byHand';
 import type { Drift } from './drift';
 import { type Known, readClusterFacts } from './facts';
@@ -79,17 +81,11 @@ export async function compareCluster(
     what === 'all' && fewAtOnce(joined, render),
   ]);
   const found = await fewAtOnce(all, async (sides): Promise<Drift[]> => {
-    const { wanted, recorded, live } = sides;
+    const { wanted } = sides;
     if (what === 'by hand' && hasOtherSettings(sides)) await render(sides);
     const next = rendered.get(wanted.name);
-    // A machine that has the image of the stack file only waits for the state.
-    const isOther = hasOtherImage(sides) && liveSchematic(live) !== builtSchematic(state, wanted.variant)?.id;
-    const image = isOther
-      ? await readImage(talos, recorded.node.address).catch(onError([TalosError, UnexpectedOutput], () => undefined))
-      : undefined;
+    const ofImage = await otherImage(known, talos, sides);
     const others = all.map((one) => ({ talos: one.live.talos ?? '', kubernetes: one.live.kubelet ?? '' }));
-    // Its schematic shows that it has another image, also if the contents could not be read.
-    const ofImage = image ? compareImage(config, wanted, image, false) : isOther ? [] : undefined;
     const byHand = changesByHand({ config, encrypted: [...plaintexts.values()], others, ofImage, next }, sides);
     const edits = what === 'all' ? editsOf(known, sides, next) : [];
     return [...edits.filter((edit) => !byHand.some((one) => isAbout(one, edit))), ...byHand];
@@ -108,6 +104,29 @@ export async function compareCluster(
     );
   const sides = new Map(all.map((one) => [one.wanted.name, one]));
   return { facts, causes, sides, drifts, unread, proxmoxTrouble, values };
+}
+
+/**
+ * What the machine's image has, and that of the stack file lacks. Undefined if it has no other image than the state. If only the
+ * id is another, `sides` gets the recorded one.
+ */
+async function otherImage(
+  { config, state }: Known,
+  talos: Pick<TalosCli, 'specs'>,
+  sides: Sides,
+): Promise<OptionDifference[] | undefined> {
+  const { wanted, recorded, live } = sides;
+  // A machine that has the image of the stack file only waits for the state.
+  if (!hasOtherImage(sides) || liveSchematic(live) === builtSchematic(state, wanted.variant)?.id) return undefined;
+  const { node, release } = recorded;
+  const image = await readImage(talos, node.address).catch(onError([TalosError, UnexpectedOutput], () => undefined));
+  // Its schematic shows that it has another image, also if the contents could not be read.
+  if (!image) return [];
+  const [lost, text] = [compareImage(config, wanted, image, false), schematicTextOf(state, release.schematic)];
+  // Without the text, the node is about to get another image, and only what it would lose still matters.
+  if (text === undefined ? lost.length > 0 : !hasContentsOf(image, text)) return lost;
+  live.image = { id: release.schematic };
+  return undefined;
 }
 
 function joinedNodes({ config, state }: Known): Joined[] {

@@ -35,7 +35,7 @@ export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
     ...system,
     ...(sides.live.disks ?? []).flatMap((disk) => ofDataDisk(sides, disk) ?? []),
     ...grownDisks(config, sides),
-    ...(system.length > 0 || sides.wanted.found ? [] : unusedDisks(sides)),
+    ...(system.length > 0 ? [] : unusedDisks(sides)),
   ];
 }
 

@@ -40,7 +40,7 @@ export function editsOf(known: Known, sides: Sides, next: string | undefined): D
   ];
   const template = valueAt(recorded.vm, ['clone', 'vmId']);
   // Both slots may have the same release.
-  const isOtherTemplate = template !== undefined && template !== wanted.templateVmId && !wanted.found;
+  const isOtherTemplate = template !== undefined && template !== wanted.templateVmId;
   if (found.length > 0 || !isOtherTemplate || noDiskFor(known.config, node)) return found;
   return [driftOf({ node, of: 'release', setting: 'slot' }, wanted.slot, wanted.slot)];
 }
@@ -57,8 +57,6 @@ function imageEdits({ config, state }: Known, { wanted, recorded, live }: Sides)
     return has === installer
       ? []
       : [driftOf({ node, of: 'image', setting: 'image' }, has, installer ?? 'that of the factory')];
-  // An adopted machine keeps its image, although the next one may need other kernel arguments.
-  if (wanted.found) return [];
   const id = currentSchematicId(config, state, variant);
   if (id === undefined) return [other(node, 'image', 'extensions or kernel arguments')];
   if (has === id && recorded.release.schematic === id) return [];
@@ -68,7 +66,7 @@ function imageEdits({ config, state }: Known, { wanted, recorded, live }: Sides)
 function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, live }: Sides): Drift[] {
   if (!vm) return [];
   const about = { node: wanted.name, of: 'hardware' } as const;
-  const kept = (wanted.found?.keep ?? []).map(propertyOf).map((key) => [key, vm[key]] as const);
+  const kept = (wanted.keeps ?? []).map(propertyOf).map((key) => [key, vm[key]] as const);
   const next: Record<string, unknown> = { ...nextVm(config, wanted), poolId: wanted.pool, ...Object.fromEntries(kept) };
   const options = plannedOptions(next);
   const left = live.options && vmDifferences(live.options, options).map(({ setting }) => setting);

@@ -82,9 +82,8 @@ function onLiveStorage(node: PlannedNode, { sides: { live } }: Machine): Planned
 function withoutInstalled(node: PlannedNode, { sides, resources }: Machine): PlannedNode {
   const { wanted, live } = sides;
   const schematic = liveSchematic(live);
-  // A machine cannot report an own installer, and an adopted VM needs its upgrade for our description.
-  const hasImage =
-    schematic === releaseOf(resources, 'after')?.schematic && !isOwnInstaller(schematic) && !wanted.found;
+  // A machine cannot report an own installer.
+  const hasImage = schematic === releaseOf(resources, 'after')?.schematic && !isOwnInstaller(schematic);
   const without = (one: PlannedNode, ...kinds: Difference['kind'][]): Difference[] =>
     one.differences.filter(({ kind }) => !kinds.includes(kind));
   const left =

@@ -13,7 +13,7 @@ const LAST_SCSI = 30;
 
 /** What was done to a VM as a whole, and no key of the stack file can describe. */
 export function vmByHand(sides: Sides): Drift[] {
-  const { wanted, recorded, live } = sides;
+  const { recorded, live } = sides;
   const { row, config, snapshots = [], otherUuid } = live;
   if (!row) return [];
   const { vmid, node: host } = row;
@@ -47,8 +47,7 @@ export function vmByHand(sides: Sides): Drift[] {
     const what = `was renamed to ${name ?? 'no name'}, so it is not changed or replaced`;
     found.push(...drift('rename', 'name', what, set('give it its name back', '--name', vmName)));
   }
-  // An adopted VM stays as it was found.
-  if (Number(config.protection) === 1 && !wanted.found) {
+  if (Number(config.protection) === 1) {
     const what = 'is protected, so it cannot be replaced';
     found.push(...drift('protect', 'protection', what, set('turn that off', '--protection', 0)));
   }

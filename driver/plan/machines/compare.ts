@@ -7,6 +7,7 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { isUndescribed } from '../../../config/migrations/adopted';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -14,6 +15,7 @@ import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, type StackSta
 import { differenceOf } from './configuration';
 import { byHardwareAddress } from './documents';
 import { compareImage, readImage } from './image';
+import { hasContentsOf } from './imageContents';
 import { nodeEditOf } from './nodeEdits';
 import { changesWithStaged } from './settings';
 import { compareVm } from './vm';
@@ -23,6 +25,8 @@ import { appliedVm, inputsOf } from '../../engine/appliedVm';
 export interface Sources {
   config: StackConfig;
   state: Pick<StackState, 'ofNode'>;
+  /** The text of a schematic of the state, by its id. */
+  schematicText?: (id: unknown) => string | undefined;
   proxmox: Pick<ProxmoxClient, 'vm'>;
   talos: Pick<TalosCli, 'machineConfiguration' | 'specs'>;
   nextConfiguration: (node: NodePlan) => Promise<string>;
@@ -62,13 +66,9 @@ export async function compareMachine(
   const macs = options ? macsOf(options) : node.nics.map(({ mac }) => mac.toLowerCase());
   const { configuration, image, unread, nodeEdit } = await compareTalos(sources, node, gets, macs, answers);
   const vm = options ? compareVm(config, node, options, applied) : [];
-  // The state has an adopted machine as it was found, not as the stack file described it.
-  const adopted = config.adopted.nodes[node.name];
   const corrected = (differences: OptionDifference[]): OptionDifference[] =>
-    differences.map((one) =>
-      adopted && (adopted.undescribed?.includes(one.setting) ?? true) ? { ...one, isIntended: false } : one,
-    );
-  // An adopted machine that cannot get a new VM boots the new Talos with the configuration that it has.
+    differences.map((one) => (isUndescribed(config, node.name, one.setting) ? { ...one, isIntended: false } : one));
+  // Such a machine boots the new Talos with the configuration that it has.
   const keepsConfiguration = gets === 'image' && node.found?.keepConfiguration === true;
   return {
     vm: corrected(vm),
@@ -114,7 +114,7 @@ async function readVm({ proxmox }: Sources, { vmId, name }: Record<string, unkno
 }
 
 async function compareTalos(
-  { config, state, talos, nextConfiguration, encrypted }: Sources,
+  { config, state, talos, nextConfiguration, encrypted, schematicText }: Sources,
   node: NodePlan,
   gets: Renewal,
   macs: string[],
@@ -136,7 +136,7 @@ async function compareTalos(
   const read = (text: string) => byHardwareAddress(documentsOf(text), macs);
   const changes = changesWithStaged([read(live), read(stored)], read(next), read(applied));
   const schematic = valueAt(inputsOf(state, node.name, NODE_READY_TYPE), ['release', 'schematic']);
-  const wasDescribed = image?.schematic === schematic || node.name in config.adopted.nodes;
+  const wasDescribed = image?.schematic === schematic || hasContentsOf(image, schematicText?.(schematic));
   return {
     configuration: changes.map((change) => differenceOf(node.name, change, encrypted)),
     image: image ? compareImage(config, node, image, wasDescribed) : [],

@@ -8,6 +8,7 @@ import { ofKind } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { connectKubernetes } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
+import { schematicTextOf } from '../../engine/schematics';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
 import { clusterPorts } from '../../engine/ports';
@@ -149,5 +150,7 @@ async function sourcesOf(
   };
   const proxmox = await proxmoxOf(stack, config);
   const kubernetes: NicSources['kubernetes'] = () => connectKubernetes(stack, config);
-  return { config, state, causes, proxmox, talos, kubernetes, nextConfiguration, encrypted: [...plaintexts.values()] };
+  const schematicText: Sources['schematicText'] = (id) => schematicTextOf(state, id);
+  const encrypted = [...plaintexts.values()];
+  return { config, state, causes, proxmox, talos, kubernetes, nextConfiguration, schematicText, encrypted };
 }

@@ -16,7 +16,7 @@ export function compareVm(config: StackConfig, node: NodePlan, live: VmOptions, 
   const next = plannedOptions(nextVm(config, node));
   const differences = vmDifferences(live, next, applied && plannedOptions(applied)).filter(
     // Protection has its own finding, because no new VM can undo it.
-    ({ setting }) => ACTIONS[actionFor(setting)].outcome !== 'no matter' && (setting !== 'protection' || node.found),
+    ({ setting }) => ACTIONS[actionFor(setting)].outcome !== 'no matter' && setting !== 'protection',
   );
   return differences.map((difference) => {
     const { setting, live: storage } = difference;

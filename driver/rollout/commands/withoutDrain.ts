@@ -80,9 +80,7 @@ export async function planUp(
   refuse(plan.byHand?.filter(({ severity }) => severity === 'blocker') ?? []);
   const { differences, ofPods } = await refuseLostSettings(stack, { ...plan, nodes });
   plan.differences = differences;
-  refuse(
-    await actionBlockers(stack, withoutBegun({ ...plan, nodes }, config), config, namesInProgress(lease), halfMade),
-  );
+  refuse(await actionBlockers(stack, withoutBegun({ ...plan, nodes }), config, namesInProgress(lease), halfMade));
   const causes = causeFindings(
     machines?.causes ?? [],
     { command: 'up', nodes: nodes.map(({ name }) => name) },
@@ -115,10 +113,9 @@ export function permissionsOfUp(plan: RollPlan): Permissions {
   return permissionsOf({ ...plan, nodes });
 }
 
-/** A new node has its VM already if it is adopted, or if its first join was interrupted. */
-export function withoutBegun(plan: RollPlan, { adopted }: StackConfig): RollPlan {
-  const hasVm = ({ name, vmName, losesVm }: PlannedNode): boolean =>
-    (vmName !== undefined && !losesVm) || name in adopted.nodes;
+/** A new node has its VM already if its first join was interrupted. */
+export function withoutBegun(plan: RollPlan): RollPlan {
+  const hasVm = ({ vmName, losesVm }: PlannedNode): boolean => vmName !== undefined && !losesVm;
   return { ...plan, nodes: plan.nodes.filter((node) => node.action !== 'add' || !hasVm(node)) };
 }
 

@@ -46,7 +46,6 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
     what: `Talos ${node.to}`,
     again: proxOps(`roll --strategy in-place --nodes ${name}`),
     inRun: keepsRelease ? keeping(release, kept) : { isUpgraded: true },
-    endsAdoption: true,
   };
   const method = withRecord(upgrade, options, { planned, node, recorded }, async () => {
     const applied = appliedConfiguration(state, name);

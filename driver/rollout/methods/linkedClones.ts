@@ -24,9 +24,7 @@ export function copyableNodes(config: StackConfig, snapshot: RolloutContext['sna
 function nodesOn(kinds: string[], config: StackConfig, snapshot: RolloutContext['snapshot']): NodePlan[] {
   const storages = siteIn({ snapshot })?.storages ?? [];
   return planCluster(config).nodes.filter(
-    ({ host, storage, found }) =>
-      // An adopted node does not ignore the kind of clone, so the next plan could replace it again.
-      found === undefined &&
+    ({ host, storage }) =>
       storage === placeOf(config, { host }, 'storage') &&
       storages.some((one) => one.host === host && one.name === storage && kinds.includes(one.kind)),
   );

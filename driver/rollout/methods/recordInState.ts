@@ -14,8 +14,6 @@ export interface Recorded {
   inRun: NodeInRun;
   /** The update itself makes the change, so the node may not have it after a failure. */
   isChange?: boolean;
-  /** An adopted VM gets our description with this update. */
-  endsAdoption?: boolean;
 }
 
 /** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
@@ -23,7 +21,7 @@ export async function recordInState(
   options: ChangeOptions,
   planned: NodePlan,
   node: PlannedNode,
-  { what, again, inRun, isChange, endsAdoption }: Recorded,
+  { what, again, inRun, isChange }: Recorded,
 ): Promise<void> {
   const { name, urns, keepsRelease, newTemplate } = node;
   const report = (message: string): void => options.log.progress(message, name);
@@ -40,8 +38,7 @@ export async function recordInState(
       isBetweenChanges: keepsRelease,
     });
     options.awaitingUpdate?.delete(name);
-    if (endsAdoption || (planned.metal && !planned.found))
-      await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
+    if (planned.metal && !planned.found) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   } catch (error) {
     if (isChange) throw error;
     const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then run ${again}`;

@@ -52,7 +52,7 @@ async function readRunning(stack: Stack, name: string): Promise<RunningNode> {
   return { ...known, inputs: { ...inputs, release, vm: '' } };
 }
 
-/** Undefined if it is down, or has an image without a schematic. @throws Blocked if another machine does not answer. */
+/** Undefined if it is down. @throws Blocked if another machine does not answer. */
 export async function runningUnlessDown(stack: Stack, name: string): Promise<RunningNode | undefined> {
   const machine = askedMachine(stack, await stackConfig(stack), await readState(stack), name);
   const read = (): Promise<RunningNode | undefined> =>

@@ -27,7 +27,7 @@ export function announceReplacement(node: string, env: Environment = process.env
 
 /** Call for each node that is replaced. @throws Error if the run has planned to keep its VM. */
 export function refuseUnplanned(node: string, env: Environment = process.env): void {
-  if (nodeInRun(node, env).inPlace === undefined) return;
+  if (nodeInRun(node, env).inPlace === undefined || runContext(env).planOnly) return;
   throw new Error(
     `${node} keeps its VM, as planned, although the stack file now asks for a new one. To see why, run ${proxOps('plan')}`,
   );

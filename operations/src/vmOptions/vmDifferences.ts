@@ -59,7 +59,9 @@ function ofOption(option: string, nextOption: string, live?: Parts, next?: Parts
   const about = { option, nextOption };
   if (isDevice(option) && !(live && next)) {
     const texts = { live: live && shown(live), next: next && shown(next) };
-    const causes = { isIntended: !applied !== !next, isByHand: !applied !== !live };
+    // Only a new VM is given a serial console.
+    const isByHand = !applied !== !live && !(option === 'serial0' && !live);
+    const causes = { isIntended: !applied !== !next, isByHand };
     return [{ ...about, part: undefined, setting: option, ...texts, vanishes: !next, ...causes }];
   }
   // The next VM gets the same volume, wherever it is and however large.

@@ -12,11 +12,6 @@ describe('a stack without credentials in its outputs', () => {
   } as unknown as ReadableStack;
   before(() => void lastOutputs.set(stack, {}));
 
-  it('must be built first', () => assert.rejects(clusterAccess(stack, production()), /prox-ops up\n.*index\.ts/));
-
-  it('must finish its adoption with the release that the nodes run', () => {
-    const config = production();
-    Object.assign(config.adopted.nodes, { 'k8s-work-1': {} });
-    return assert.rejects(clusterAccess(stack, config), /adoption.*\n.*releases\.active/);
-  });
+  it('must be built or adopted first', () =>
+    assert.rejects(clusterAccess(stack, production()), /adoption: npx prox-ops up\n.*index\.ts/));
 });

@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 import { parse } from 'yaml';
-import { nodeImage } from '../../../config/nodes/adopted';
 import { planCluster } from '../../../config/plan';
 import { findTalosconfig, findToken, inTimeAfter, powerAccess } from '../../../driver/features/power/access';
 import { refuseDrainedHost } from '../../../driver/rollout/common/lease';
@@ -121,11 +120,5 @@ describe('the time that Proxmox gives a node to shut down', () => {
 
   it('is not set without a guest agent, because then Talos does not drain', () => {
     assert.deepEqual(delays(configWith('siderolabs/iscsi-tools')), [undefined, 60, undefined, undefined, undefined]);
-  });
-
-  it('is not set on an adopted VM', () => {
-    const adopted = configWith('siderolabs/qemu-guest-agent');
-    Object.assign(adopted.adopted.nodes, { w2: { image: nodeImage(adopted, adopted.nodes['w2']!), keep: [] } });
-    assert.deepEqual(delays(adopted), [600, 60, undefined, 600, 600]);
   });
 });

@@ -10,7 +10,7 @@ import { readLive } from '../../../driver/plan/drift/readLive';
 import type { Live, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { nextVm, vmHardware } from '../../../config/machines/vmHardware';
 import { keptConfigurationFindings } from '../../../driver/plan/keptConfiguration';
-import { foundNode, nodeImage } from '../../../config/nodes/adopted';
+import { keptProperties, nodeImage } from '../../../config/migrations/adopted';
 import { withValueAt } from '../../../config/reading/values';
 import { production } from '../../support/stack-files';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
@@ -79,20 +79,19 @@ describe('how a node differs from the stack file', () => {
 
   it('keeps a VM adopted if its owner keeps a migration', () => {
     const { name } = wanted;
-    const entry = { image: nodeImage(config, config.nodes[name]!), keep: [], keepConfiguration: true };
+    const entry = { image: nodeImage(config, config.nodes[name]!), keep: ['description'], keepConfiguration: true };
     const adopted = { ...config, adopted: { nodes: { [name]: entry }, templates: {} } };
     const other = config.proxmox.hosts.find((host) => host.name !== wanted.host)!.name;
-    const moved = { ...sides({ row: { ...ROW, node: other } }), wanted: { ...wanted, found: entry } };
+    const moved = sides({ row: { ...ROW, node: other } });
     const sources = { config: adopted, encrypted: [], others: [], ofImage: undefined, next: undefined };
     const { edits = [] } = changesByHand(sources, moved).find(({ of }) => of === 'host')!.ways!.keep!;
     const kept = edits.reduce((all, { key, value }) => withValueAt(all, key.split('.'), value) as never, adopted);
     assert.equal(kept.nodes[name]?.host, other);
-    assert.ok(foundNode(kept, name));
+    assert.deepEqual(keptProperties(kept, name), ['description']);
   });
 
   it('says that edits do not reach the nodes that keep their adopted configuration', () => {
-    const found = (keepConfiguration: boolean) => ({ image: '', keep: [], keepConfiguration });
-    const nodes = [{ name: 'a', found: found(true) }, { name: 'b', found: found(false) }, { name: 'c' }];
+    const nodes = [{ name: 'a', found: { keep: [], keepConfiguration: true } }, { name: 'b' }];
     assert.match(keptConfigurationFindings(nodes)[0]?.message ?? '', /do not reach a, because/);
     assert.deepEqual(keptConfigurationFindings(nodes.slice(1)), []);
   });

@@ -50,10 +50,10 @@ describe('what it takes to change a VM', () => {
       assert.deepEqual(needs(path), ['replace']);
   });
 
-  it('is a new VM for an adopted one that the engine would replace, and else a restart', () => {
-    const adopted = { before: { ...before, description: 'made by hand' } };
-    assert.deepEqual(needs('memory.dedicated', {}, adopted), ['replace']);
-    assert.deepEqual(needs('memory.dedicated', {}, { ...adopted, ops: ['update'] }), ['restart']);
+  it('does not depend on the notes of the VM', () => {
+    assert.deepEqual(needs('memory.dedicated', {}, { before: { ...before, description: 'made by hand' } }), [
+      'restart',
+    ]);
   });
 
   it('is nothing for the time to shut down, also on an adopted VM that gets another release', () => {

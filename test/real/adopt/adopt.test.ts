@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { V1ConfigMap, V1NodeList } from '@kubernetes/client-node';
-import { isMark } from '@prox-ops/operations/clients/proxmox/mark';
-import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { clientOf } from '../../../lab/cli/context';
 import { installTalos } from '../../../lab/handmade/cluster';
 import type { HandmadeNode, HandmadeSpec } from '../../../lab/handmade/spec';
@@ -123,10 +121,10 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     assert.ok(JSON.stringify(await Promise.all(SPEC.nodes.map(machine))) === JSON.stringify(machines));
   });
 
-  it('is adopted without a change of a VM or a machine configuration, except for the mark', async () => {
+  it('is adopted without a change of a VM or a machine configuration, except for tags, notes and the order of starts', async () => {
     const unmarked = async (one: HandmadeNode) => {
       const { vm, configuration } = await machine(one);
-      return { vm: { ...vm, tags: tagsIn(vm['tags']).filter((tag) => !isMark(tag)) }, configuration };
+      return { vm: { ...vm, tags: '', description: '', startup: '' }, configuration };
     };
     const before = await Promise.all(SPEC.nodes.map(unmarked));
     const factory = new LabNetwork(20).imageFactoryUrl;

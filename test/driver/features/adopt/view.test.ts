@@ -1,13 +1,7 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { Findings } from '../../../../driver/features/adopt/findings';
 import { policyWarnings } from '../../../../driver/features/adopt/policyWarnings';
 import { adoptionText } from '../../../../driver/features/adopt/view';
-import { REPOSITORY } from '../../../support/stack-files';
-import { configIn } from '../../../support/typed-stacks';
-
-const production = () => configIn(readFileSync(join(REPOSITORY, 'Pulumi.prod.yaml'), 'utf8'));
 
 describe('what adopt prints', () => {
   const textFor = (hasVms: boolean): string => {
@@ -23,20 +17,11 @@ describe('what adopt prints', () => {
     assert.doesNotMatch(textFor(false), /template|replace|VM/);
   });
 
-  it('warns that a policy will refuse two control planes on one host, and says how to accept them', () => {
-    const config = production();
-    assert.deepEqual(policyWarnings(config, 'home'), []);
-    config.nodes['k8s-ctrl-2']!.host = 'baldar';
-    const [warning, ...others] = policyWarnings(config, 'home');
-    assert.deepEqual([warning?.what, others], ['policy control-planes-on-different-hosts', []]);
-    assert.match(warning!.message, /k8s-ctrl-1 and k8s-ctrl-2 .*baldar.*Pulumi\.home\.policies\.json/);
-    assert.ok(warning!.message.endsWith('`{ "control-planes-on-different-hosts": "advisory" }`'));
-  });
-
-  it('warns of a host with more memory or cores in VMs than the policies allow', () => {
-    const config = production();
-    Object.assign(config.proxmox.hosts[0]!, { memory: 8192, cores: 2 });
-    const policies = policyWarnings(config, 'home').map(({ what }) => what);
-    assert.deepEqual(policies, ['policy host-memory', 'policy host-cpu']);
+  it('warns once for each policy that will refuse the cluster, and says how to accept it', () => {
+    const violations = ['baldar', 'odin'].map((host) => ({ policy: 'host-memory', message: `${host} is full.` }));
+    const [warning, ...others] = policyWarnings(violations, 'home');
+    assert.deepEqual([warning?.what, others], ['policy host-memory', []]);
+    assert.match(warning!.message, /baldar is full\. odin is full\..*Pulumi\.home\.policies\.json/);
+    assert.ok(warning!.message.endsWith('`{ "host-memory": "advisory" }`'));
   });
 });

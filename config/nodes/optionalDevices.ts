@@ -1,0 +1,23 @@
+import { createHash } from 'node:crypto';
+import type { NodeConfig, StackConfig } from '../schema';
+import { dataDiskSlots, dataDisksOf, placeOf } from './placement';
+import { vmArgumentsOf } from './vmArguments';
+
+export function digestOf(content: unknown): string {
+  return createHash('sha256').update(JSON.stringify(content)).digest('hex').slice(0, 12);
+}
+
+/** Digest of the node's optional devices and settings that need a new VM; undefined if it has none. */
+export function optionalDevices(config: StackConfig, node: NodeConfig): string | undefined {
+  const networks = Object.keys(node.networks)
+    .sort()
+    .map((name) => config.networks[name]);
+  const parts = [
+    node.usb,
+    Object.entries(vmArgumentsOf(config, node)),
+    dataDiskSlots(dataDisksOf(config, node)) ?? [],
+    [config.cluster, ...networks, node.trunk].flatMap((link) => link?.mtu ?? []),
+    [placeOf(config, node, 'storage')].filter((storage) => storage !== config.proxmox.storage),
+  ];
+  return parts.flat().length === 0 ? undefined : digestOf(parts);
+}

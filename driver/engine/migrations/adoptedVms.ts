@@ -1,0 +1,141 @@
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
+import { named } from '@prox-ops/operations/runtime/words';
+import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
+import { propertyOf } from '../../../config/planner/vmProperties';
+import { mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
+import { isSameRelease } from '../../../config/releases/slots';
+import type { AdoptedNode } from '../../../config/schema';
+import { nodeOf } from '../../run/urn';
+import { type Edit, stackConfig, stackFileOf, writeIfValid } from '../../stack/stackFile';
+import { inputsOf } from '../appliedVm';
+import { ChangeSet } from '../changes';
+import type { StateEntry } from '../deployment';
+import { asDescribed, type CreatedVm, SET_BY_UPDATE, withHeldVolume } from '../describedVm';
+import { preview } from '../engine';
+import { changeEntries } from '../repairs/repairs';
+import { DATA_DISK_TYPE, NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../state';
+import type { ChangeOptions } from '../stateChange';
+
+/**
+ * Makes ordinary VMs of those that a release up to 0.8 has adopted. It changes only the state, and then `prox-ops:adopted`, whose
+ * lists `keep` protect the VMs until the state is written. A node that a run has begun to replace is left to that run.
+ */
+export async function migrateAdoptedVms(stack: Stack, options: ChangeOptions): Promise<void> {
+  const { adopted } = await stackConfig(stack);
+  const listed = Object.entries(adopted.nodes).filter(([, { keep }]) => keep.length > 0);
+  if (listed.length === 0) return;
+  const state = await readState(stack);
+  // A write would drop the operations of a killed engine.
+  if (state.pendingOperations().length > 0) return;
+  const entries = listed.filter(([name]) => releaseOf(state, name) && !state.halfReplacedNodes().includes(name));
+  if (entries.length === 0) return;
+  const names = entries.map(([name]) => name);
+  // An import cannot read this flag, and every update has kept it.
+  const imported = names.filter((name) => {
+    const vm = inputsOf(state, name, VM_TYPE);
+    return vm !== undefined && vm['stopOnDestroy'] !== true;
+  });
+  if (imported.length > 0) await recordAsDescribed(stack, state, imported, options);
+  const edits = entries.map(([name, entry]): Edit => [['adopted', 'nodes', name], remainder(state, name, entry)]);
+  const isLeft = edits.some(([, entry]) => entry !== undefined) || entries.length < Object.keys(adopted.nodes).length;
+  const hasTemplates = Object.keys(adopted.templates).length > 0;
+  await writeIfValid(stackFileOf(stack), isLeft || hasTemplates ? edits : [[['adopted'], undefined]]);
+  options.report(`the stack file no longer needs to list what the VMs of ${named(names)} keep. Commit that change`);
+}
+
+function releaseOf(state: StackState, name: string): ReleaseTarget | undefined {
+  return inputsOf(state, name, NODE_READY_TYPE)?.['release'] as ReleaseTarget | undefined;
+}
+
+/** @throws Error if the provider would change a VM afterwards. The state is then as before. */
+async function recordAsDescribed(
+  stack: Stack,
+  state: StackState,
+  names: string[],
+  options: ChangeOptions,
+): Promise<void> {
+  const config = await stackConfig(stack);
+  const { adopted } = config;
+  const propertiesOf = (name: string): string[] => [...(adopted.nodes[name]?.keep ?? []), 'description'];
+  // With the releases that they run, whichever the stack file has.
+  const nodes = Object.fromEntries(names.map((name) => [name, { inPlace: { release: releaseOf(state, name)! } }]));
+  const run = { planOnly: true, nodes };
+  const own = names.flatMap((name) => state.ofNode(name)) as StateEntry[];
+  const vms = own.filter(({ type }) => type === VM_TYPE);
+  if (own.some((entry) => withHeldVolume(entry, vms) !== entry))
+    await changeEntries(stack, options, (resources) => resources.map((entry) => withHeldVolume(entry, vms)));
+  const created = await previewCreation(stack, state, names, run);
+  for (const { name, release } of planCluster(config).nodes) {
+    const vm = created.get(name);
+    if (!vm || isSameRelease(release, releaseOf(state, name)!)) continue;
+    // The program names the template of the next release.
+    const vmId = valueAt(inputsOf(state, name, VM_TYPE), ['clone', 'vmId']);
+    for (const side of [vm.inputs, vm.outputs]) side['clone'] = { ...mapping(side['clone']), vmId };
+  }
+  const previous = new Map<string, StateEntry>();
+  await changeEntries(stack, options, (resources) =>
+    resources.map((entry) => {
+      const name = nodeOf(entry.urn, entry.parent) ?? '';
+      const vm = created.get(name);
+      const next = vm ? migrated(entry, vm, propertiesOf(name)) : entry;
+      if (next !== entry) previous.set(entry.urn, entry);
+      return next;
+    }),
+  );
+  try {
+    const changes = new ChangeSet();
+    await preview(stack, { run, onEvent: (event) => changes.add(event) });
+    for (const { node = '', paths = [] } of changes.all().filter(({ urn }) => previous.get(urn)?.type === VM_TYPE)) {
+      const wrong = paths
+        .map(propertyOf)
+        .filter((one) => propertiesOf(node).includes(one) && !SET_BY_UPDATE.includes(one));
+      if (wrong.length > 0)
+        throw new Error(`the Proxmox provider would change ${named([...new Set(wrong)])} of ${node}`);
+    }
+  } catch (error) {
+    await changeEntries(stack, options, (resources) => resources.map((entry) => previous.get(entry.urn) ?? entry));
+    throw error;
+  }
+}
+
+/** How the program would create the VMs of these nodes. */
+async function previewCreation(
+  stack: Stack,
+  state: StackState,
+  names: string[],
+  run: RunContext,
+): Promise<Map<string, CreatedVm>> {
+  const urns = names.flatMap((name) => state.ofNode(name).find(({ type }) => type === VM_TYPE)?.urn ?? []);
+  const created = new Map<string, CreatedVm>();
+  const onEvent = ({ resOutputsEvent }: EngineEvent): void => {
+    const { op, urn = '', new: vm } = resOutputsEvent?.metadata ?? {};
+    if (op === 'create-replacement' && vm && urns.includes(urn))
+      created.set(nodeOf(urn, vm.parent) ?? '', { inputs: vm.inputs, outputs: vm.outputs });
+  };
+  await preview(stack, { replace: urns, run, onEvent });
+  const missing = names.filter((name) => !created.has(name));
+  if (missing.length > 0) throw new Error(`the Pulumi program describes no VM for ${named(missing)}`);
+  return created;
+}
+
+function migrated(entry: StateEntry, vm: CreatedVm, properties: string[]): StateEntry {
+  if (entry.type === VM_TYPE) return asDescribed(entry, vm, properties);
+  if (entry.type !== DATA_DISK_TYPE) return entry;
+  const described = (side: unknown): Mapping =>
+    mapping(withValueAt(side, ['order', 'description'], vm.inputs['description']));
+  return { ...entry, inputs: described(entry.inputs), outputs: described(entry.outputs) };
+}
+
+/** What its entry still has to say. The VM may have been replaced without a change of this copy of the stack file. */
+function remainder(state: StackState, name: string, entry: AdoptedNode): Mapping | undefined {
+  const { image, keepConfiguration, undescribed } = entry;
+  const vmName = inputsOf(state, name, VM_TYPE)?.['name'] ?? name;
+  if (vmName === name && !keepConfiguration) return undefined;
+  return {
+    image,
+    ...(vmName !== name && { vmName }),
+    ...(keepConfiguration && { keepConfiguration, ...(undescribed && { undescribed }) }),
+  };
+}

@@ -18,7 +18,7 @@ const COMMENTS: Record<string, string> = {
   roles: ' What the nodes of a role share. A new node gets it, too.',
   'prox-ops:linstor': ' Found by the label of the controller. The timeouts are the defaults.',
   addons: ` Objects that \`npx prox-ops up\` can create in Kubernetes: ${packagePath('docs/gitops.md#add-ons')}.`,
-  'prox-ops:adopted': ` The machines as they were found. prox-ops removes an entry when it no longer needs it: ${packagePath('docs/adopt.md')}.`,
+  'prox-ops:adopted': ` The templates as they were found. prox-ops removes an entry when it no longer needs it: ${packagePath('docs/adopt.md')}.`,
 };
 
 /** Maps and lists up to this length are written on one line. */

@@ -1,9 +1,9 @@
+import type { V1Taint } from '@kubernetes/client-node';
 import type { Baseline } from '../cluster/baseline.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Lease } from '../clients/kubernetesObjects.js';
 import type { Memberships } from '../clients/proxmox/memberships.js';
 import { LEASE_NAME } from '../clients/permissions.js';
-import type { ManualMetadata } from '../node/manualMetadata.js';
 import type { Holder } from '../runtime/processes.js';
 import type { HeldSetting } from '../storage/backend.js';
 import type { SeenDisk } from '../storage/dataDisk.js';
@@ -61,6 +61,14 @@ export interface NodeInProgress {
   undo?: Undo;
   /** Failures of the node itself after its join. Only then may it be rolled back automatically. */
   fault?: string;
+}
+
+/** What a person has set on a Node. No kubelet and no controller would set it again on a new one. */
+export interface ManualMetadata {
+  labels: Record<string, string>;
+  annotations: Record<string, string>;
+  taints: V1Taint[];
+  cordoned?: true;
 }
 
 export interface TalosBuild {

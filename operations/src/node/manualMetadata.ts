@@ -1,14 +1,7 @@
 import type { V1Taint } from '@kubernetes/client-node';
 import type { Node } from '../clients/kubernetesObjects.js';
 import { cordonedByUs } from '../cluster/nodes.js';
-
-/** What a person has set on a Node. No kubelet and no controller would set it again on a new one. */
-export interface ManualMetadata {
-  labels: Record<string, string>;
-  annotations: Record<string, string>;
-  taints: V1Taint[];
-  cordoned?: true;
-}
+import type { ManualMetadata } from '../lease/leaseRecord.js';
 
 type Section = 'labels' | 'annotations';
 
@@ -21,12 +14,12 @@ const KUBECTL = /^kubectl/;
 const CONTROLLER =
   /controller|operator|manager|agent|daemon|plugin|csi|^(kubelet|kube-|machined|talos|nfd|flannel|calico|cilium|longhorn|kured|node-(feature|problem))/i;
 
-/** Labels and annotations of the kubelet, Talos and prox-ops, whoever wrote them last. */
+/** Labels and annotations of the kubelet, Talos and prox-ops, also if another program wrote them last. */
 const RESERVED_KEY =
   /^([^/]+\.)?(prox-ops\.io|talos\.dev|alpha\.kubernetes\.io|volumes\.kubernetes\.io)\/|^(beta\.)?kubernetes\.io\/(hostname|os|arch)$|^node-role\.kubernetes\.io\/control-plane$/;
 
 /**
- * `spec.taints` is one field, and belongs to whoever changed any taint last: after a cordon, to kube-controller-manager.
+ * `spec.taints` is one field, and belongs to the program that changed any taint last: after a cordon, to kube-controller-manager.
  * So only its key shows that a taint is a controller's. These describe a state of the old machine, or hold back a new one.
  */
 const CONTROLLER_TAINT =

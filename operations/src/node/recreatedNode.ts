@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Node, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
 import { CORDONED_BY } from '../cluster/nodes.js';
-import type { NodeInProgress } from '../lease/leaseRecord.js';
+import type { ManualMetadata, NodeInProgress } from '../lease/leaseRecord.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { LEFT_TO_DO } from '../runtime/leftToDo.js';
 import { named } from '../runtime/words.js';
@@ -10,7 +10,7 @@ import { tolerates } from '../scheduler/nodeFilters.js';
 import type { Step } from '../step/step.js';
 import { ownerOf } from '../workloads/objects.js';
 import { cordon, nodePath, readNode } from './cordon.js';
-import { fitIntoLease, type ManualMetadata, manualMetadataOf, partsOf, taintText } from './manualMetadata.js';
+import { fitIntoLease, manualMetadataOf, partsOf, taintText } from './manualMetadata.js';
 import { retryOnConflict, type TaintedInputs } from './taints.js';
 
 /*
@@ -36,7 +36,7 @@ export async function recordManualMetadata(step: Step): Promise<void> {
 }
 
 /**
- * Closes a Node that the kubelet has registered anew, and gives it what the old one had. Call as soon as it exists:
+ * Closes a Node that the kubelet has registered again, and gives it what the old one had. Call as soon as it exists:
  * Kubernetes keeps pods away from it only until it is Ready.
  */
 export async function secureRecreatedNode(step: Step): Promise<void> {

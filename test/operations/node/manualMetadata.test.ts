@@ -43,7 +43,7 @@ describe('what a person has set on a Node', () => {
       assert.ok(!byKubectl(key), key);
   });
 
-  it('leaves out what the stack file has set, whoever wrote it first', () => {
+  it('leaves out what the stack file has set, also if a person wrote it first', () => {
     const annotations = {
       'talos.dev/owned-labels': '["other","zone"]',
       'talos.dev/owned-annotations': '["note"]',
@@ -53,7 +53,7 @@ describe('what a person has set on a Node', () => {
     assert.deepEqual(manualMetadataOf({ metadata }), { labels: {}, annotations: {}, taints: [] });
   });
 
-  it('tells taints by their keys, because the whole list has one manager', () => {
+  it('judges taints by their keys, because the whole list has one manager', () => {
     const others = [
       'node.kubernetes.io/out-of-service',
       'node.cloudprovider.kubernetes.io/shutdown',

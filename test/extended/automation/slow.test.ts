@@ -41,7 +41,7 @@ describe('npm run test:slow', () => {
       .flatMap((file) => /^(compat\/(?:format|release).+)\.test\.ts$/.exec(file)?.[1] ?? [])
       .sort()
       .slice(0, -1);
-    const all = [...suites, ...releases, 'lab', 'image', 'vm', 'mutations', 'proxmox', 'renovate'];
+    const all = [...suites, ...releases, 'compat/adopted0.8', 'lab', 'image', 'vm', 'mutations', 'proxmox', 'renovate'];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);

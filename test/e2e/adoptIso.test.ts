@@ -48,7 +48,7 @@ describe('a cluster that was installed from the ISO', function () {
     const { tags, description, startup } = vm(102);
     assert.deepEqual({ ...vm(102) }, { ...found, tags, description, startup });
     assert.match(`${tags} ${description}`, /worker.* Talos v1\.13\.7, .*\n+Has the Zigbee stick\.$/);
-    assert.doesNotMatch(readFileSync(lab.engine.stackFile, 'utf8'), /\bkeep:/);
+    assert.doesNotMatch(readFileSync(lab.engine.stackFile, 'utf8'), /prox-ops:adopted/);
   });
 
   it('has an empty plan, also after pulumi refresh', async () => {
@@ -67,6 +67,16 @@ describe('a cluster that was installed from the ISO', function () {
     assert.deepEqual(generations(lab.engine), before);
     assert.deepEqual(await whatItIs(), AS_INSTALLED);
     assert.match(`${vm(102)['ide2']} ${vm(102)['ipconfig0']}`, /iso.* undefined$/);
+  });
+
+  it('gets a setting and a patch release of Kubernetes without a restart', async () => {
+    const before = boots();
+    const patches = [{ machine: { sysctls: { 'vm.max_map_count': '262144' } } }];
+    editStack(lab.engine, (file) => file.setIn(['config', 'prox-ops:talos', 'patches', 'worker'], patches));
+    await lab.proxOps(0, 'release', 'v1.13.8', '--kubernetes', 'v1.35.3');
+    await lab.proxOps(0, 'roll', '--yes', ...QUICK);
+    assert.match((await lab.machine(worker())).configuration, /kubelet:v1\.35\.3[^]*max_map_count/);
+    assert.deepEqual(boots(), before);
   });
 
   it('gets a new worker', async () => {

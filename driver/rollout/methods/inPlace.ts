@@ -14,6 +14,7 @@ import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { wantedSchematics } from '../../engine/schematics';
+import { clusterPorts } from '../../engine/ports';
 import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
@@ -51,7 +52,10 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
     const applied = appliedConfiguration(state, name);
     if (applied === undefined || configuration !== undefined) return undefined;
     // The last update names the new installer in the configuration. Anything more must reach one node first.
-    return riskyChanges(applied, await render()).length === 0 ? { release } : undefined;
+    // The state does not show all of that: a machine that another tool has installed may still generate its host name.
+    const talos = clusterPorts(stack).talos(inputs.access.talosconfig);
+    const [live, wanted] = await Promise.all([talos.machineConfiguration(inputs.node.address), render()]);
+    return [applied, live].every((before) => riskyChanges(before, wanted).length === 0) ? { release } : undefined;
   });
   return withRollback(method, options, node, (run, back) =>
     talosRollback(run, { ...running, joined: back.release }, release, back.withoutApi),

@@ -69,7 +69,7 @@ async function recordAsDescribed(
   const created = await previewCreation(stack, state, names, run);
   for (const { name, release } of planCluster(config).nodes) {
     const vm = created.get(name);
-    if (!vm || isSameRelease(release, releaseOf(state, name)!)) continue;
+    if (!vm || isSameRelease(release, releaseOf(state, name))) continue;
     // The program names the template of the next release.
     const vmId = valueAt(inputsOf(state, name, VM_TYPE), ['clone', 'vmId']);
     for (const side of [vm.inputs, vm.outputs]) side['clone'] = { ...mapping(side['clone']), vmId };

@@ -1,6 +1,7 @@
 import { watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { EventLog, Recorded } from '../world/events.js';
+import { AdoptionRule } from './adoption.js';
 import { ApiServerRule } from './api-servers.js';
 import { parseAuditLine } from './audit-log.js';
 import { AvailabilityRule } from './availability.js';
@@ -51,7 +52,7 @@ export interface MonitorOptions {
 }
 
 /**
- * Checks I1 to I7 and I9 to I12, whatever program changes the cluster, and I15 to I17. It uses the lab's events, Kubernetes'
+ * Checks I1 to I7 and I9 to I12, whatever program changes the cluster, I15 to I17 and I19. It uses the lab's events, Kubernetes'
  * watches and audit log, registered files and the process list, but none of the code that it checks.
  */
 export class SafetyMonitor {
@@ -72,6 +73,7 @@ export class SafetyMonitor {
   private readonly runs: RunRule;
   private readonly successors: SuccessorRule;
   private readonly deletions: DeletionRule;
+  private readonly adoption: AdoptionRule;
   private readonly joined = new JoinedMachines();
   private readonly audit: LineReader | undefined;
   private kubernetes: KubernetesSource | undefined;
@@ -98,6 +100,7 @@ export class SafetyMonitor {
     this.lastCopies = new LastCopyRule(this.fleet, report);
     this.evictions = new EvictionRule(report, options.labUsers ?? []);
     this.plannedVm = new PlannedVmRule(this.fleet, report);
+    this.adoption = new AdoptionRule(report);
     this.identity = new IdentityRule(report);
     this.leaks = new LeakRule(report, options.processes);
     this.runs = new RunRule(report, options.runLogs ?? [], options.now(), options.processes ?? listProcesses);
@@ -177,7 +180,7 @@ export class SafetyMonitor {
     this.lastCopies.allowLoss(volume);
   }
 
-  /** Exempts changes of machines during `work` from I11, I12 and I15. An operator's talosctl looks like that of the driver. */
+  /** Exempts changes of machines during `work` from I11, I12, I15 and I19. An operator's talosctl looks like that of the driver. */
   async byHand<T>(work: () => Promise<T>): Promise<T> {
     this.handsAtWork += 1;
     try {
@@ -185,6 +188,11 @@ export class SafetyMonitor {
     } finally {
       this.handsAtWork -= 1;
     }
+  }
+
+  /** Checks I19 during `work`: `adopt`, or the first `up` after it. The operator announces this, never the driver. */
+  adopting<T>(work: () => Promise<T>): Promise<T> {
+    return this.adoption.during(work);
   }
 
   /** Starts Kubernetes' watches and stops earlier ones. */
@@ -267,6 +275,7 @@ export class SafetyMonitor {
     this.machineChanges.onEvent(event, this.armed && this.handsAtWork === 0);
     this.nextBoot.onEvent(event, this.armed && this.handsAtWork === 0);
     this.runs.onEvent(event, !byHand && this.handsAtWork === 0);
+    this.adoption.onEvent(event, !byHand && this.handsAtWork === 0);
     this.successors.onEvent(event, this.armed && !byHand && this.handsAtWork === 0 && 'proxmoxParts' in this.options);
     this.identity.onEvent(event);
     if (this.armed && event.type === 'machine.running') this.order.machineRunning(event.node);
@@ -294,7 +303,10 @@ export class SafetyMonitor {
     const reasons = this.fleet.reasons(name);
     const wasCordoned = reasons.includes('cordoned');
     const isDrained = status?.cordoned === true && !wasCordoned && !reasons.includes('no Kubernetes node');
-    if (isDrained && this.handsAtWork === 0) this.runs.onAct(name, 'drained');
+    if (isDrained && this.handsAtWork === 0) {
+      this.runs.onAct(name, 'drained');
+      this.adoption.onHarm(name, 'was cordoned');
+    }
     if (status?.cordoned !== true) this.apiServers.returns(name);
     else if (this.armed && !wasCordoned) this.apiServers.leaves(name);
     this.fleet.applyNode(name, status);

@@ -16,6 +16,7 @@ export const INVARIANTS = {
   I15: 'a run does to a node only what its plan showed, and reports it',
   I16: 'no VM is deleted for a replacement while something that its successor needs is missing',
   I17: 'nothing is deleted that another owner has made, or that holds data or a vote in etcd which the plan did not name',
+  I19: "an adoption changes no machine's configuration, and restarts nothing",
 } as const;
 
 export type Invariant = keyof typeof INVARIANTS;

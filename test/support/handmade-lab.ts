@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KubeConfig, KubernetesObjectApi } from '@kubernetes/client-node';
@@ -44,6 +44,8 @@ interface Surroundings {
 export class HandmadeLab {
   /** Variables of the lab that the commands do not get. */
   unset: string[] = [];
+  /** The stack file as `adopt` has written it, until an `up` has ended the adoption. */
+  private adopted: string | undefined;
 
   private constructor(
     readonly engine: EngineLab,
@@ -133,7 +135,7 @@ export class HandmadeLab {
     return stdout;
   }
 
-  /** Runs `prox-ops ARGS`, and expects this exit code. @returns its JSON, or else all that it printed. */
+  /** Runs `prox-ops ARGS`, and expects this exit code, and I19 of an adoption. @returns its JSON, or else all that it printed. */
   async proxOps(expected: number, ...args: string[]): Promise<string> {
     const command = [
       ...this.unset.flatMap((name) => ['-u', name]),
@@ -141,9 +143,20 @@ export class HandmadeLab {
       'node_modules/.bin/prox-ops',
       ...args,
     ];
-    const { code, stdout, output } = await this.engine.runWith({}, 'env', ...command);
+    const { monitor } = this.engine.lab;
+    const run = () => this.engine.runWith({}, 'env', ...command);
+    const isFirstUp = args[0] === 'up' && this.adopted === this.stackText();
+    const { code, stdout, output } = await (args[0] === 'adopt' || isFirstUp ? monitor.adopting(run) : run());
     assert.equal(code, expected, output);
+    assert.deepEqual(monitor.current().invariants.find(({ invariant }) => invariant === 'I19')?.violations, []);
+    if (code === 0 && args[0] === 'adopt' && !args.includes('--dry-run')) this.adopted = this.stackText();
+    if (code === 0 && args[0] === 'up') this.adopted = undefined;
     return args.includes('--json') ? stdout : output;
+  }
+
+  private stackText(): string {
+    const { stackFile } = this.engine;
+    return existsSync(stackFile) ? readFileSync(stackFile, 'utf8') : '';
   }
 
   adopt(expected: number, ...args: string[]): Promise<string> {

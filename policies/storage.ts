@@ -15,9 +15,7 @@ export const linstorNodeDataDisk = stackPolicy(
     unknowns.each(nodes(stack), (node) => {
       if (node.metal) return;
       const disks = node.vm?.props.disks ?? [];
-      const hasDataDisk = Array.from(disks).some(
-        (disk) => disk.interface !== 'scsi0' && disk.interface !== 'virtio0' && !disk.serial?.startsWith(SCRATCH),
-      );
+      const hasDataDisk = Array.from(disks).some((disk, index) => index > 0 && !disk.serial?.startsWith(SCRATCH));
       const satellite = isSatellite(node);
       if (satellite && !hasDataDisk)
         report(

@@ -1,3 +1,4 @@
+import { busOf } from '@prox-ops/operations/clients/diskSlots';
 import { withoutDecrypted } from '../reading/sops';
 import { listOf, valueAt } from '../reading/values';
 import { systemDiskSlot } from '../nodes/vmArguments';
@@ -18,7 +19,7 @@ export function disksByName({ node, documents, setting, placeOf }: Machine): Fai
     const letters = systemDiskSlot(node.vm) === 'scsi0' ? 'bcdefgh' : 'abcdefg';
     const slot = node.dataDisks[letters.indexOf(/sd(.)$/.exec(name)?.[1] ?? '?')]?.slot;
     const remedy =
-      node.metal || devices.includes(text) || slot === undefined
+      node.metal || devices.includes(text) || slot === undefined || busOf(slot) !== 'scsi'
         ? 'Use its link in /dev/disk/by-id, which talosctl get disks -o yaml shows.'
         : `Select the data disk by its link: disk.symlinks.exists(link, link.endsWith('_data${slot > 1 ? slot : ''}') || link.endsWith('-scsi${slot}'))`;
     const message = (nodes: string): string =>

@@ -1,7 +1,7 @@
 import type { NextVm } from '@prox-ops/operations/vm/diskCopy';
 import type { VmNeeds } from '@prox-ops/operations/runtime/contract';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
-import { serialOf } from '@prox-ops/operations/clients/diskSlots';
+import { keyOf, serialOf, usualOptions } from '@prox-ops/operations/clients/diskSlots';
 import type { Unwrap } from '@pulumi/pulumi';
 import { cloudInitOf } from './cloudInit';
 import type { DataDiskPlan } from '../nodes/placement';
@@ -84,7 +84,7 @@ export function nextVmOf(node: NodePlan): NextVm {
 export function needsOf(config: StackConfig, node: NodePlan, volumes?: string[]): VmNeeds {
   const { templateVmId, nics, pool, dataDisks } = node;
   const { disks = [], efiDisk, tpmState } = vmHardware(config, volumes ? node : { ...node, dataDisks: [] }, volumes);
-  const existing = dataDisks.flatMap(({ slot }, index) => (volumes?.[index] ? [[`scsi${slot}`, volumes[index]]] : []));
+  const existing = dataDisks.flatMap((disk, index) => (volumes?.[index] ? [[keyOf(disk), volumes[index]]] : []));
   return {
     templateVmId,
     storages: [...new Set([...disks, efiDisk, tpmState].flatMap((disk) => disk?.datastoreId ?? []))],
@@ -101,22 +101,25 @@ export function dataDiskOf(
   { slot, size, storage }: DataDiskPlan,
   volume = '',
 ): Disk {
-  const disk = { ...diskAt(`scsi${slot}`, node), ...node.vm.disks?.[`scsi${slot}`], size };
+  const disk = { ...optionsAt(slot, node), size };
   if (volume === '') return { ...disk, datastoreId: storage };
   const [datastoreId = '', pathInDatastore = ''] = volume.split(/:(.*)/);
-  return { ...disk, datastoreId, pathInDatastore, serial: serialOf(slot), backup: proxmox.backupDataDisks === true };
+  return { serial: serialOf(slot), backup: proxmox.backupDataDisks === true, ...disk, datastoreId, pathInDatastore };
 }
 
 export function scratchDisks(node: NodePlan): Disk[] {
   return scratchDisksOf(node).map(({ slot, size, storage }) => {
-    const options = { ...diskAt(`scsi${slot}`, node), ...node.vm.disks?.[`scsi${slot}`] };
-    return { ...options, size, datastoreId: storage, serial: `${SCRATCH}${slot}` };
+    return { ...optionsAt(slot, node), size, datastoreId: storage, serial: `${SCRATCH}${slot}` };
   });
 }
 
-function diskAt(slot: string, { vm }: NodePlan): Disk {
-  const isScsi = slot.startsWith('scsi');
-  return { interface: slot, iothread: !isScsi || vm.scsiHardware !== 'virtio-scsi-pci', discard: 'on', ssd: isScsi };
+function optionsAt(slot: number, node: NodePlan): Disk {
+  return { ...diskAt(keyOf({ slot }), node), ...node.vm.disks?.[keyOf({ slot })] };
+}
+
+function diskAt(key: string, { vm }: NodePlan): Disk {
+  const hasNoThread = key.startsWith('scsi') && vm.scsiHardware === 'virtio-scsi-pci';
+  return { interface: key, ...usualOptions(key), ...(hasNoThread && { iothread: false }) };
 }
 
 /** Whether the rules of its VM in Proxmox have an effect. */

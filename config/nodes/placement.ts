@@ -1,3 +1,4 @@
+import { slotAt } from '@prox-ops/operations/clients/diskSlots';
 import type { Hardware, NodeConfig, StackConfig } from '../schema';
 
 /** Bridges and storages that a host or a node can set for itself. */
@@ -7,7 +8,7 @@ export type Place = 'bridge' | 'trunkBridge' | 'storage' | 'dataStorage' | 'imag
 type Placed = { host: string } & { [K in Place]?: string | undefined };
 
 export interface DataDiskPlan {
-  /** 1 for scsi1. */
+  /** 1 for scsi1, see `keyOf`. */
   slot: number;
   /** GiB. */
   size: number;
@@ -50,8 +51,13 @@ export function dataDisksOf(config: Pick<StackConfig, 'proxmox' | 'roles'>, node
   const usual = placeOf(config, node, 'dataStorage');
   return [hardwareOf(config, node).dataDisk ?? []].flat().flatMap((disk, index) => {
     const { size, storage = usual } = typeof disk === 'number' ? { size: disk } : disk;
-    return size === 0 ? [] : [{ slot: index + 1, size, storage }];
+    return size === 0 ? [] : [{ slot: slotOfEntry(disk, index), size, storage }];
   });
+}
+
+/** The slot of an entry of `dataDisk`. */
+export function slotOfEntry(disk: number | { interface?: string | undefined }, index: number): number {
+  return (typeof disk === 'number' ? undefined : slotAt(disk.interface ?? '')) ?? index + 1;
 }
 
 /** Undefined for no data disk or only `scsi1`: the inputs of such nodes have no slots. */

@@ -1,3 +1,4 @@
+import { slotAt } from '@prox-ops/operations/clients/diskSlots';
 import type { DataDiskPlan } from './placement';
 import type { VmArguments } from '../shapes/vm';
 
@@ -8,9 +9,8 @@ export const SCRATCH = 'scratch';
 export function scratchDisksOf({ vm, storage }: { vm: VmArguments; storage: string }): DataDiskPlan[] {
   const disks = Object.entries(vm.disks ?? {}).flatMap(([key, disk]) => {
     const { size = 0, datastoreId = storage } = disk as { size?: number; datastoreId?: string };
-    return size > 0 && key.startsWith('scsi')
-      ? [{ slot: Number(key.slice('scsi'.length)), size, storage: datastoreId }]
-      : [];
+    const slot = slotAt(key);
+    return size > 0 && slot !== undefined ? [{ slot, size, storage: datastoreId }] : [];
   });
   return disks.sort((left, right) => left.slot - right.slot);
 }

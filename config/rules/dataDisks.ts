@@ -1,4 +1,4 @@
-import { keyOf, serialOf } from '@prox-ops/operations/clients/diskSlots';
+import { busOf, keyOf, serialOf } from '@prox-ops/operations/clients/diskSlots';
 import { bytesOf } from '@prox-ops/operations/runtime/values';
 import { named } from '@prox-ops/operations/runtime/words';
 import { hasSecureBoot } from '../nodes/images';
@@ -55,7 +55,7 @@ export function* volumesWithoutDisk(config: Part): Generator<Problem> {
   }
 }
 
-/** Only a warning: an adopted VM has its earlier serial numbers until it is replaced. */
+/** Only a warning: a VM that owns its data disk may have an earlier serial number. */
 export function* selectorsWithoutMatch(config: Part): Generator<Problem> {
   for (const { at, patch, nodes } of receivedPatches(config)) {
     const selector = selectorOf(patch) ?? '';
@@ -76,8 +76,10 @@ export function* selectorsWithoutMatch(config: Part): Generator<Problem> {
 /** Talos reports no `serial` for the SCSI disks of Proxmox. A device that is passed through may bring other disks. */
 function cannotMatch(config: Part, node: NodeConfig, selector: string): boolean {
   const disks = dataDisksOf(config, node);
-  if (disks.length === 0 || node.pci.length + node.usb.length > 0) return false;
-  const ids = ['drive-scsi0', ...disks.flatMap((disk) => [serialOf(disk.slot), `drive-${keyOf(disk)}`])];
+  const isOnScsi = disks.length > 0 && disks.every(({ slot }) => busOf(slot) === 'scsi');
+  if (!isOnScsi || node.pci.length + node.usb.length > 0) return false;
+  const serials = disks.map((disk) => vmArgumentsOf(config, node).disks?.[keyOf(disk)]?.serial ?? serialOf(disk.slot));
+  const ids = ['drive-scsi0', ...serials, ...disks.map((disk) => `drive-${keyOf(disk)}`)];
   const id = BY_LINK.exec(selector)?.[1];
   return BY_SERIAL.test(selector) || (id !== undefined && !ids.includes(id));
 }

@@ -1,3 +1,4 @@
+import { busOf } from '@prox-ops/operations/clients/diskSlots';
 import { dataDisksOf, isSatellite } from '../nodes/placement';
 import { Problem } from '../problem';
 import type { NodeConfig, StackConfig } from '../schema';
@@ -40,6 +41,8 @@ function kindOf(config: Part, node: NodeConfig, device: string): Kind {
   if (device === system || partition) return 'system';
   if (metal) return 'absent';
   const slots = dataDisksOf(config, node).map(({ slot }) => slot);
+  const serials = Object.values(vm.disks ?? {}).flatMap((disk) => ('serial' in disk && disk.serial) || []);
+  if (serials.some((serial) => device.endsWith(serial))) return 'data';
   // A link in /dev/disk/by-id ends with the slot or the serial number of its disk.
   const link = /(?:-scsi(\d+)|_data(\d*))$/.exec(device);
   const slot = link ? Number(link[1] ?? (link[2] || 1)) : undefined;
@@ -47,6 +50,8 @@ function kindOf(config: Part, node: NodeConfig, device: string): Kind {
   if (slot !== undefined) return slots.includes(slot) ? 'data' : 'absent';
   // A controller that is passed through brings disks that the stack file does not list. Other links cannot be checked.
   if (node.pci.length + node.usb.length > 0 || !/^\/dev\/([sv]d[a-z]|nvme\d+n\d+)$/.test(device)) return 'data';
-  const first = 'a'.charCodeAt(0) + (system === '/dev/sda' ? 1 : 0);
-  return slots.some((_, index) => device === `/dev/sd${String.fromCharCode(first + index)}`) ? 'data' : 'absent';
+  const prefix = device.startsWith('/dev/vd') ? '/dev/vd' : '/dev/sd';
+  const first = 'a'.charCodeAt(0) + (system.startsWith(prefix) ? 1 : 0);
+  const alike = slots.filter((one) => (busOf(one) === 'virtio') === (prefix === '/dev/vd'));
+  return alike.some((_, index) => device === prefix + String.fromCharCode(first + index)) ? 'data' : 'absent';
 }

@@ -1,3 +1,4 @@
+import { DATA_DISK_KEY, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
 import { dataDisksOf, hardwareOf, placeOf } from '../nodes/placement';
 import { planNics, type NicPlan } from '../plan';
@@ -13,8 +14,6 @@ import { nodesOf, rule, type Rule } from './rule';
 type Wrong = [path: string, expected: string, found: string | number, sentence?: string];
 type Part = Pick<StackConfig, 'cluster' | 'proxmox' | 'networks' | 'roles' | 'nodes'>;
 
-const LAST_SLOT = 30;
-
 /** Proxmox accepts most wrong combinations, and then does not start the VM. The old one is deleted by then. */
 export const VM_ARGUMENT_RULES: Rule[] = [
   rule(['cluster', 'proxmox', 'networks', 'roles', 'nodes'], (config) => {
@@ -28,7 +27,7 @@ export const VM_ARGUMENT_RULES: Rule[] = [
     };
     const problems = nodesOf(config).flatMap(([name, node]) => {
       const [vm, nics] = [vmArgumentsOf(config, node), planNics(config, name, node)];
-      return [
+      const wrong = [
         ...absentDevices(config, node, nics),
         ...sharedTemplate(node, systemDiskSlot(vm), sharedSlot(node)),
         ...machine(vm, node),
@@ -41,6 +40,7 @@ export const VM_ARGUMENT_RULES: Rule[] = [
         ([path, expected, found, sentence]) =>
           new Problem(origin(config, name, node, path), expected, String(found), sentence),
       );
+      return [...wrong, ...takenSlots(config, name, node, vm)];
     });
     // Several nodes have the arguments of their role.
     return [...new Map(problems.map((problem) => [`${problem.path} ${problem.message}`, problem])).values()];
@@ -62,7 +62,7 @@ function* absentDevices(config: Part, node: NodeConfig, nics: NicPlan[]): Genera
     'size' in disk ? slot : [],
   );
   const present = [
-    ['disks', ['system', ...dataDisksOf(config, node).map(({ slot }) => `scsi${slot}`), ...sized]],
+    ['disks', ['system', ...dataDisksOf(config, node).map(keyOf), ...sized]],
     ['networkDevices', numbered('net', nics)],
     ['hostpcis', numbered('hostpci', node.pci)],
     ['usbs', numbered('usb', node.usb)],
@@ -74,7 +74,7 @@ function* absentDevices(config: Part, node: NodeConfig, nics: NicPlan[]): Genera
 }
 
 function isDisk(slot: string): boolean {
-  return /^(system|scsi[1-9]\d?)$/.test(slot);
+  return slot === 'system' || DATA_DISK_KEY.test(slot);
 }
 
 function* sharedTemplate(node: NodeConfig, own: string, shared: string): Generator<Wrong> {
@@ -124,8 +124,20 @@ function* memory(vm: VmArguments, { memory: total, cores, sockets }: Hardware): 
 }
 
 function* disks(vm: VmArguments): Generator<Wrong> {
-  for (const [slot, { aio, cache = 'none' }] of Object.entries(vm.disks ?? {})) {
-    if (!isDisk(slot)) yield [`disks.${slot}`, 'system, or the slot of a data disk like scsi1', slot];
+  for (const [slot, { aio, cache = 'none', ssd, iothread }] of Object.entries(vm.disks ?? {})) {
+    if (!isDisk(slot))
+      yield [`disks.${slot}`, 'system, or a slot from scsi1 to scsi30, virtio0 to virtio15 or sata0 to sata5', slot];
+    // The provider does not send these, and would report a difference each time.
+    const key = slot === 'system' ? systemDiskSlot(vm) : slot;
+    if (key.startsWith('virtio') && ssd === true)
+      yield [
+        `disks.${slot}.ssd`,
+        `false on ${key}`,
+        'true',
+        `A disk on ${key} cannot be marked as an SSD. Remove ssd.`,
+      ];
+    if (key.startsWith('sata') && iothread === true)
+      yield [`disks.${slot}.iothread`, `false on ${key}`, 'true', `A disk on ${key} has no thread. Remove iothread.`];
     if (aio === 'native' && cache.startsWith('write'))
       yield [
         `disks.${slot}.cache`,
@@ -134,9 +146,22 @@ function* disks(vm: VmArguments): Generator<Wrong> {
         `The VM would not start, because aio: native does not work with the cache mode ${cache}. Use none or directsync.`,
       ];
   }
-  // The provider does not send it, and would report a difference each time.
-  if (systemDiskSlot(vm) === 'virtio0' && vm.disks?.system?.ssd === true)
-    yield ['disks.system.ssd', 'false on virtio0', 'true', 'A disk on virtio0 cannot be marked as an SSD. Remove ssd.'];
+}
+
+function takenSlots(config: Part, name: string, node: NodeConfig, vm: VmArguments): Problem[] {
+  const further = [...dataDisksOf(config, node), ...scratchDisksOf({ vm, storage: '' })];
+  const keys = [systemDiskSlot(vm), ...further.map(keyOf)];
+  // On SCSI, only a scratch disk can be in the way, which has its own rule.
+  const taken = keys.filter((key, index) => !key.startsWith('scsi') && keys.indexOf(key) < index);
+  return taken.map(
+    (key) =>
+      new Problem(
+        ['nodes', name],
+        'a slot for each disk',
+        `two disks on ${key}`,
+        `${name} cannot have two disks on ${key}. Give one of them another interface.`,
+      ),
+  );
 }
 
 /** The storage checks count everything outside of the system disk as kept if a node has a data disk. */
@@ -152,8 +177,9 @@ function* scratchDisks(config: Part, name: string, node: NodeConfig, vm: VmArgum
         'datastoreId is only for a scratch disk, and a scratch disk needs a size. Add size, or remove datastoreId.',
       ];
   for (const { slot, size, storage } of scratchDisksOf({ vm, storage: usual })) {
-    const at = `disks.scsi${slot}`;
-    if (slot > LAST_SLOT) yield [at, `a slot up to scsi${LAST_SLOT}`, `scsi${slot}`];
+    const [at, { serial } = {}] = [`disks.${keyOf({ slot })}`, vm.disks?.[keyOf({ slot })]];
+    if (serial !== undefined)
+      yield [`${at}.serial`, 'none', serial, 'A scratch disk cannot have its own serial number. Remove serial.'];
     if (dataDisksOf(config, node).length > 0)
       yield [
         `${at}.size`,

@@ -33,13 +33,16 @@ const disk = whole(10);
 const placedDisk = z.strictObject({
   size: whole(1).describe('Size in GiB.'),
   storage: storage.optional().describe('Instead of dataStorage.'),
+  interface: form(/^(virtio(\d|1[0-5])|sata[0-5])$/, 'virtio0 to virtio15, or sata0 to sata5')
+    .optional()
+    .describe('A slot on another bus, like virtio1 or sata1. Default: the SCSI slot of its place in the list.'),
 });
 
 function dataDisks(least: number) {
   const error = ({ input }: { input?: unknown }): string =>
     JSON.stringify(input ?? '').includes('/dev/')
       ? 'expected a size: Proxmox lets no API token attach a physical disk. Pass its controller through (pci), or make it a storage'
-      : 'expected a size in GiB, or a list of sizes or of { size, storage }';
+      : 'expected a size in GiB, or a list of sizes or of { size, storage, interface }';
   const one = z.union([whole(0).describe('Size in GiB.'), placedDisk], { error });
   const several = z.array(one).max(30, { error: 'expected at most 30 data disks' });
   return z.union([whole(least).describe('Size in GiB.'), several], { error }).optional();

@@ -34,18 +34,21 @@ const diskOptions = {
   cache: oneOf('none', 'directsync', 'writethrough', 'writeback').describe('Cache mode.'),
   discard: oneOf('on', 'ignore').describe('Whether freed blocks return to the storage. Default: on.'),
   iothread: flag.describe('A thread for this disk. Default: true, if the controller supports it.'),
-  ssd: flag.describe('Show it as an SSD. Default: true on SCSI.'),
+  ssd: flag.describe('Show it as an SSD. Default: true, except on VirtIO.'),
+  backup: flag.describe('Whether Proxmox backups include it. Default for a data disk: proxmox.backupDataDisks.'),
+  replicate: flag.describe('Whether Proxmox replication includes it.'),
 };
 
 const systemDisk = some({
   ...diskOptions,
   interface: oneOf('scsi0', 'virtio0').describe('Bus. Nodes with the same host and variant must have the same.'),
-  backup: flag.describe('Whether Proxmox backups include it.'),
-  replicate: flag.describe('Whether Proxmox replication includes it.'),
 });
 
 const furtherDisk = some({
   ...diskOptions,
+  serial: form(/^[\w.:-]{0,20}$/, 'up to 20 letters, digits and the characters _ . : -').describe(
+    "Serial number of a data disk. `''`: none. Default: `data`, `data2` and so on.",
+  ),
   size: whole(0).describe('GiB. Makes it a scratch disk, which is deleted with the VM. 0: none.'),
   datastoreId: storage.describe('Storage of a scratch disk. Default: that of the system disk.'),
 });

@@ -1,5 +1,5 @@
 import { keyOf, serialOf } from '@prox-ops/operations/clients/diskSlots';
-import { type DataDiskOrder, ownerOf } from '@prox-ops/operations/dataDisk/holder';
+import { type DataDiskOrder, holderId, ownerOf } from '@prox-ops/operations/dataDisk/holder';
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { isMapping, listOf, mapping, type Mapping } from '../../config/reading/values';
 import { NOT_REFRESHED } from './appliedVm';
@@ -39,9 +39,11 @@ export function withHeldVolume(entry: StateEntry, vms: StateEntry[]): StateEntry
   if (entry.type !== DATA_DISK_TYPE || known !== '') return entry;
   const { vmId, slot = 1 } = order as DataDiskOrder;
   const disks = listOf(vms.find(({ outputs }) => outputs?.['vmId'] === vmId)?.outputs?.['disks']).map(mapping);
-  const disk = disks.find((one) => one['interface'] === keyOf({ slot }) && one['serial'] === serialOf(slot));
+  const disk = disks.find((one) => one['interface'] === keyOf({ slot }));
   const volume = `${String(disk?.['datastoreId'])}:${String(disk?.['pathInDatastore'])}`;
-  return (ownerOf(volume) ?? vmId) === vmId ? entry : { ...entry, outputs: { ...entry.outputs, volume } };
+  const owner = ownerOf(volume) ?? vmId;
+  const isHeld = owner !== vmId && (owner === holderId(vmId, slot) || disk?.['serial'] === serialOf(slot));
+  return isHeld ? { ...entry, outputs: { ...entry.outputs, volume } } : entry;
 }
 
 /**

@@ -1,3 +1,4 @@
+import { SERIAL } from '@prox-ops/operations/clients/diskSlots';
 import { LIFECYCLE } from '@prox-ops/operations/runtime/table';
 import { currentEntries } from '@prox-ops/operations/clients/kubeconfig';
 import { parse } from 'yaml';
@@ -50,9 +51,10 @@ function lifecycleEntry(planned: PlannedResource, inputs: Record<string, unknown
   const { name, uuid } = (inputs['node'] ?? {}) as { name?: string; uuid?: string };
   if (kind === 'NodeIdentity') return entryFor(planned, { id: uuid ?? '', outputs: inputs });
   // The machine owns its data disk until it is replaced.
-  if (kind === 'DataDisk') return entryFor(planned, { id: planned.name.replace(/-data\d*$/, ''), outputs: inputs });
+  if (kind === 'DataDisk')
+    return entryFor(planned, { id: planned.name.replace(new RegExp(`-${SERIAL}$`), ''), outputs: inputs });
   if (kind === 'DataDiskSize')
-    return entryFor(planned, { id: planned.name.replace(/-data\d*-size$/, ''), outputs: inputs });
+    return entryFor(planned, { id: planned.name.replace(new RegExp(`-${SERIAL}-size$`), ''), outputs: inputs });
   const step = LIFECYCLE.find(({ resource }) => resource === kind)?.step;
   if (step === undefined) return undefined;
   return entryFor(planned, { id: `${name}/${step}`, outputs: { ...inputs, found: { node: 'adopted' } } });

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { NodeInRun, RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
@@ -298,7 +299,7 @@ function keepsDataDisk(resources: Change[]): boolean {
   const vm = resources.find(({ type }) => type === VM_TYPE);
   const disks = vm?.before?.disks as { interface?: string }[] | undefined;
   // Only its next VM gets a data disk.
-  const slots = (after.dataSlots ?? [1]).map((slot) => `scsi${slot}`);
+  const slots = (after.dataSlots ?? [1]).map((slot) => keyOf({ slot }));
   if (disks && !disks.some((one) => slots.includes(one.interface ?? ''))) return false;
   const disk = resources.find((change) => change.type === DATA_DISK_TYPE && change.after)?.after?.order as
     { description?: string } | undefined;

@@ -42,6 +42,8 @@ export interface DiskContent {
 export interface VirtualDisk {
   /** scsi0, scsi1 ... */
   slot: string;
+  /** It is virtio0, and the VM boots from scsi0. */
+  isSecond?: true;
   volid: string;
   bytes: number;
   content: DiskContent;
@@ -191,6 +193,6 @@ export interface Storage {
 }
 
 /** Whether the disk is in a slot that a machine boots from. */
-export function isSystemDisk({ slot }: Pick<VirtualDisk, 'slot'>): boolean {
-  return slot === 'scsi0' || slot === 'virtio0';
+export function isSystemDisk({ slot, isSecond }: Pick<VirtualDisk, 'slot' | 'isSecond'>): boolean {
+  return slot === 'scsi0' || (slot === 'virtio0' && !isSecond);
 }

@@ -204,6 +204,12 @@ describe('config: the machines that people have', () => {
       /of thor .*found tank/,
     ],
     ['a physical disk', { 'roles.worker.dataDisk': [9, '/dev/sdb'] }, /physical disk/],
+    [
+      'two data disks in one slot',
+      { 'nodes.work-1.hardware.dataDisk': [9, 8].map((size) => ({ size, interface: 'sata1' })) },
+      /two disks on sata1/,
+    ],
+    ['an option that the bus lacks', { 'proxmox.vm.disks.sata1.iothread': true }, /Remove iothread/],
     ['a misspelt option of a data disk', { 'proxmox.vm.disks.scsi1.cach': 'none' }, /Did you mean 'cache'/],
     ['a USB device that the host does not list', { 'nodes.work-1.usb': ['sdr'] }, /a USB mapping of thor/],
     ['a USB device twice', { 'nodes.ctrl-1.usb': ['sdr', 'sdr'] }, /already used by ctrl-1/],

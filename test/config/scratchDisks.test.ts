@@ -59,7 +59,7 @@ describe('a scratch disk', () => {
     assert.equal(problems({ scsi1: { size: 10, datastoreId: 'local' } }), '');
     assert.match(problems({ scsi1: { size: 10, datastoreId: 'tank' } }), /storages of pve.*found tank/);
     assert.match(problems({ scsi1: { datastoreId: 'local' } }), /scsi1\.datastoreId: .*Add size/);
-    assert.match(problems({ scsi31: { size: 10 } }), /up to scsi30/);
+    assert.match(problems({ scsi31: { size: 10 } }), /from scsi1 to scsi30/);
     assert.match(problems({ scsi1: { size: 8 } }), /\(8 GiB\).* minSize/);
   });
 });

@@ -1,3 +1,4 @@
+import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { canStore } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { LinstorAccess } from '@prox-ops/operations/runtime/contract';
 import semver from 'semver';
@@ -8,7 +9,7 @@ import type { Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
 import { composeImages } from './composeImages';
 import { apiAddress, clusterNetwork, noteLeases, patchedNetworks } from './composeNetwork';
-import { composeNode, mappingsOf, overrides, placesOf, roleHardware, type Places } from './composeNodes';
+import { composeNode, dataDisksOf, mappingsOf, overrides, placesOf, roleHardware, type Places } from './composeNodes';
 import { withSharedKeys } from './composeRoles';
 import { sharedServers } from './composeServers';
 import { findTemplates, templateIds, type FoundTemplate } from './composeTemplates';
@@ -16,8 +17,7 @@ import { composeVariants, type Variants } from './composeVariants';
 import type { Findings } from './findings';
 import { at, text } from './liveCluster';
 import type { Pair } from './pairing';
-import { filled, mostCommon, numbered } from './properties';
-import { scratchSlotOf } from './scratchDisk';
+import { filled, mostCommon } from './properties';
 
 export interface LiveLinstor extends Omit<LinstorAccess, 'selector'> {
   pools: string[];
@@ -155,9 +155,7 @@ function composeProxmox(pairs: Pair[], live: Details, findings: Findings): Mappi
     });
   });
   const backupDataDisks =
-    pairs
-      .filter((pair) => scratchSlotOf(pair) === undefined)
-      .some(({ options }) => numbered(options, 'scsi').some(({ value }) => value['backup'] !== '0')) || undefined;
+    pairs.some((pair) => dataDisksOf(pair).some((disk) => pair.options[keyOf(disk)]?.['backup'] !== '0')) || undefined;
   return {
     hosts,
     ...usual,

@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { busOf, keyOf, slotAt } from '@prox-ops/operations/clients/diskSlots';
 import { argumentsFor } from '@prox-ops/operations/vmOptions/vmOptions';
+import type { DataDiskPlan } from '../../../config/nodes/placement';
 import { reservedTags } from '../../../config/plan';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
@@ -18,33 +20,40 @@ const OWN_LABEL = 'node.kubernetes.io/exclude-from-external-load-balancers';
 export type Places = Record<'bridge' | 'storage' | 'dataStorage', string | undefined>;
 
 export function placesOf(pair: Pair): Places {
-  const [system, data] = [pair.options['system'], dataDisksOf(pair).find(Boolean)];
+  const [system, data] = [pair.options['system'], dataDisksOf(pair)[0]];
   return { bridge: nicsOf(pair)[0]?.bridge, storage: system?.['storage'], dataStorage: data?.storage };
 }
 
-/** By slot, from scsi1. A physical disk has no storage. */
-function dataDisksOf(pair: Pair): ({ size: number; storage: string } | undefined)[] {
+/** In the order of their slots. A physical disk has no storage, and is not among them. */
+export function dataDisksOf(pair: Pair): DataDiskPlan[] {
   if (scratchSlotOf(pair) !== undefined) return [];
-  const { options } = pair;
-  const disks: ReturnType<typeof dataDisksOf> = [];
-  for (const { key, value } of numbered(options, 'scsi')) {
-    const [slot, { size, storage }] = [Number(key.slice('scsi'.length)), value];
-    if (slot > 0 && storage !== undefined) disks[slot - 1] = { size: Number(size), storage };
+  const disks = Object.entries(pair.options).flatMap(([key, { size, storage }]) => {
+    const slot = slotAt(key);
+    return slot === undefined || storage === undefined ? [] : [{ slot, size: Number(size), storage }];
+  });
+  return disks.sort((one, other) => one.slot - other.slot);
+}
+
+/** The value of `dataDisk`. The place in the list is the SCSI slot, so disks on other buses come last. */
+function dataDiskEntries(pair: Pair): unknown {
+  const entries: (number | Mapping | undefined)[] = [];
+  for (const { slot, size, storage } of dataDisksOf(pair)) {
+    const place = storage !== placesOf(pair).dataStorage && { storage };
+    if (busOf(slot) === 'scsi') entries[slot - 1] = place ? { size, ...place } : size;
+    else entries.push({ size, ...place, interface: keyOf({ slot }) });
   }
-  return [...disks];
+  const list = Array.from(entries, (entry) => entry ?? 0);
+  return list.length > 1 || typeof list[0] === 'object' ? list : (list[0] ?? 0);
 }
 
 function hardwareOf(pair: Pair): Mapping {
   const { cores, sockets, memory, system } = pair.options;
-  const disks = dataDisksOf(pair).map(
-    (disk) => (disk?.storage === placesOf(pair).dataStorage ? disk?.size : disk) ?? 0,
-  );
   return {
     cores: Number(cores?.[''] ?? 1),
     sockets: Number(sockets?.[''] ?? 1),
     memory: Number(memory?.[''] ?? 512),
     disk: Number(system?.['size'] ?? 0),
-    dataDisk: disks.length > 1 ? disks : (disks[0] ?? 0),
+    dataDisk: dataDiskEntries(pair),
   };
 }
 

@@ -1,3 +1,5 @@
+import { kindOf } from '@prox-ops/operations/vmOptions/optionTable';
+import type { VmDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import { inspect, validate } from '../../../config/validate';
 import { argumentsToKeep, compareVm } from '../../plan/machines/vm';
@@ -13,10 +15,19 @@ export function withVmArguments(raw: Mapping, pairs: Pair[]): Mapping {
   return withMoreArguments(withMoreArguments(raw, pairs), pairs);
 }
 
+/** A data disk without a serial number keeps none, because its links in /dev/disk/by-id would change. */
+function asArgument(difference: VmDifference): VmDifference {
+  const { option, part, live = '' } = difference;
+  return part === 'serial' && kindOf(option) === 'diskN' ? { ...difference, live } : difference;
+}
+
 function withMoreArguments(raw: Mapping, pairs: Pair[]): Mapping {
   const config = validate(raw);
   const wanted = planned(config, pairs).map(([{ node, options }, plan]) => {
-    return [node, compareVm(config, plan, options).flatMap((one) => argumentsToKeep(one, options))] as const;
+    return [
+      node,
+      compareVm(config, plan, options).flatMap((one) => argumentsToKeep(asArgument(one), options)),
+    ] as const;
   });
   const settings = [...byOwner(new Map(wanted), ([[block = '']]) => OF_ONE_VM.includes(block))].flatMap(
     ([owner, own]) => {

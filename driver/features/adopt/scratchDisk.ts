@@ -1,3 +1,4 @@
+import { DATA_DISK_KEY } from '@prox-ops/operations/clients/diskSlots';
 import { kindOf, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
 import type { Mapping } from '@prox-ops/operations/runtime/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
@@ -11,7 +12,7 @@ import type { Pair } from './pairing';
 export function scratchSlotOf({ options, documents }: Pick<Pair, 'options' | 'documents'>): string | undefined {
   const [slot = '', ...more] = Object.keys(options).filter((key) => kindOf(key) === 'diskN' && key !== SYSTEM_DISK);
   const size = Number(options[slot]?.['size']);
-  if (more.length > 0 || !/^scsi[1-9]/.test(slot) || !(size > 0)) return undefined;
+  if (more.length > 0 || !DATA_DISK_KEY.test(slot) || !(size > 0)) return undefined;
   if (objects(at(mainDocument(documents), 'machine', 'disks')).length > 0) return undefined;
   const volumes = documents.filter((one) => /VolumeConfig$/.test(String(one['kind'])) && mayBeOnIt(one));
   return volumes.every(holdsNoData) && volumes.some(isOnIt) ? slot : undefined;

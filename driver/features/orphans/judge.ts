@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { nodeOfSpareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { diskOfHolder } from '@prox-ops/operations/dataDisk/holder';
-import { holderName } from '@prox-ops/operations/clients/diskSlots';
+import { holderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { releaseInDescription } from '../../../config/plan';
 import type { Evidence, Guest } from './evidence';
 import { judgeBootImages, judgeImages, judgeSnippets } from './judgeVolumes';
@@ -100,7 +100,10 @@ function whyUnused(
   if (!own.nodes.has(node) && !own.nodesInState.has(node))
     return { why: 'is no longer in the stack file', nextUser: `a new node named ${node}` };
   if (own.nodes.has(node) && !own.dataDisks.has(holderName(disk)))
-    return { why: `has no data disk scsi${slot} any more`, nextUser: `if its dataDisk lists the disk again, ${node}` };
+    return {
+      why: `has no data disk ${keyOf({ slot })} any more`,
+      nextUser: `if its dataDisk lists the disk again, ${node}`,
+    };
   // A disk on local storage cannot follow its node to another host.
   const current = machines.find(({ name }) => name === node)?.host;
   const hasOther = machines.some(

@@ -17,7 +17,7 @@ import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { named } from '@prox-ops/operations/runtime/words';
 import { SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
 import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { hardwareOf } from '../../../config/nodes/placement';
+import { hardwareOf, slotOfEntry } from '../../../config/nodes/placement';
 import type { StackConfig } from '../../../config/schema';
 import { oneLine } from '../machines/shown';
 import { type Drift, driftBy } from './drift';
@@ -277,8 +277,9 @@ function grownDisks(config: StackConfig, { wanted: { name: node, dataDisks }, li
   if (!own) return [];
   const { dataDisk = 0 } = hardwareOf(config, own);
   const entries = [dataDisk].flat().map((entry, index) => {
-    if (!grown.some(({ slot }) => slot === index + 1)) return entry;
-    return typeof entry === 'number' ? sizeOf(index + 1) : { ...entry, size: sizeOf(index + 1) };
+    const slot = slotOfEntry(entry, index);
+    if (!grown.some((disk) => disk.slot === slot)) return entry;
+    return typeof entry === 'number' ? sizeOf(slot) : { ...entry, size: sizeOf(slot) };
   });
   const value = Array.isArray(dataDisk) ? entries : entries[0];
   const ways = {

@@ -77,9 +77,9 @@ function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, liv
   const edited = vmDifferences(plannedOptions(vm), options)
     .filter(({ setting }) => !waiting.some((one) => one.setting === setting))
     // The name follows the node, and the notes and the backup flag follow other keys.
-    .filter(({ setting }) => !/^(name|description|scsi\d+\.backup)$/.test(setting))
+    .filter(({ setting }) => !/^(name|description|\w+\d\.backup)$/.test(setting))
     // A data disk that its VM still owns, as after `adopt`, gets its serial number only with the next VM.
-    .filter(({ setting, live: was }) => was !== undefined || !/^scsi\d+\.serial$/.test(setting))
+    .filter(({ setting, live: was }) => was !== undefined || !/^(scsi|virtio|sata)\d+\.serial$/.test(setting))
     .map(({ setting, live: was, next: want }) =>
       driftOf({ ...about, setting }, left?.includes(setting) === false ? want : was, want),
     );

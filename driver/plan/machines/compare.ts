@@ -1,3 +1,4 @@
+import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
@@ -88,7 +89,7 @@ export function resizedDataDisks(
   const sizes = state.ofNode(node.name).filter(({ type }) => type === DATA_DISK_SIZE_TYPE);
   return node.dataDisks.flatMap(({ slot, size }) => {
     const was = sizes.find(({ inputs }) => (inputs['slot'] ?? 1) === slot)?.inputs['size'] ?? size;
-    return was === size ? [] : { setting: `scsi${slot}.size`, live: JSON.stringify(was), next: String(size) };
+    return was === size ? [] : { setting: `${keyOf({ slot })}.size`, live: JSON.stringify(was), next: String(size) };
   });
 }
 

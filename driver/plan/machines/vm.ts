@@ -1,3 +1,4 @@
+import { busOf, keyOf, slotAt } from '@prox-ops/operations/clients/diskSlots';
 import { kindOf, OPTION_KINDS } from '@prox-ops/operations/vmOptions/optionTable';
 import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { argumentsFor, plannedOptions, usualValue, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
@@ -40,7 +41,7 @@ function editsForStorage({ proxmox: { hosts } }: StackConfig, node: NodePlan, st
   return [
     ...(storages.includes(storage) ? [] : [ofHost]),
     ...following.map(({ slot }) => ({
-      key: `nodes.${node.name}.vm.disks.scsi${slot}.datastoreId`,
+      key: `nodes.${node.name}.vm.disks.${keyOf({ slot })}.datastoreId`,
       value: node.storage,
     })),
   ];
@@ -100,7 +101,9 @@ function toKeepDevice({ name, host }: NodePlan, option: string, options: VmOptio
   if (macaddr !== undefined)
     return `describe the NIC in ${own}.networks or ${own}.trunk, with ${macaddr} in ${own}.macs`;
   if (size === undefined) return undefined;
-  const slot = /^scsi([1-9]\d*)$/.exec(option)?.[1];
+  const slot = slotAt(option);
+  if (slot !== undefined && busOf(slot) !== 'scsi')
+    return `add { size: ${size}, storage: ${storage}, interface: ${option} } to the list ${own}.hardware.dataDisk`;
   const first = slot === undefined ? 'attach the disk as scsiN (N from 1) in Proxmox, then ' : '';
   return `${first}make { size: ${size}, storage: ${storage} } entry ${slot ?? 'N'} of ${own}.hardware.dataDisk`;
 }

@@ -88,7 +88,8 @@ function disksOf(vm: Vm, config: Config, volumes: Volumes): VirtualDisk[] {
     .filter(({ key, drive }) => !isCloudInitDrive(drive) && key !== 'efidisk0' && key !== 'tpmstate0')
     .flatMap(({ key, drive }) => {
       const volume = volumes.find(drive.file, vm.host);
-      return volume ? [{ slot: key, volid: volume.volid, bytes: volume.bytes, content: volume.content }] : [];
+      const place = { slot: key, ...(key === 'virtio0' && 'scsi0' in config && { isSecond: true as const }) };
+      return volume ? [{ ...place, volid: volume.volid, bytes: volume.bytes, content: volume.content }] : [];
     })
     .sort((one, other) => Number(isSystemDisk(other)) - Number(isSystemDisk(one)));
 }

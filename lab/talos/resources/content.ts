@@ -80,8 +80,10 @@ function plain(specs: Record<string, object>): Contents {
 }
 
 /** sda, sdb ... in the order of the disks' slots. */
-export function deviceName(index: number): string {
-  return `sd${String.fromCharCode('a'.charCodeAt(0) + index)}`;
+export function deviceName(all: Hardware['disks'], index: number): string {
+  const prefixes = all.map(({ slot }) => (slot.startsWith('virtio') ? 'vd' : 'sd'));
+  const earlier = prefixes.slice(0, index).filter((prefix) => prefix === prefixes[index]);
+  return `${prefixes[index]}${String.fromCharCode('a'.charCodeAt(0) + earlier.length)}`;
 }
 
 const DEFINITIONS: Contents = new Map(
@@ -262,11 +264,12 @@ const XFS = 1;
 function volumes({ hardware, opened }: Facts): Contents {
   const [system] = hardware.disks;
   if (!system) return new Map();
+  const device = `/dev/${deviceName(hardware.disks, 0)}`;
   const fixed = Object.values(PARTITIONS).reduce((sum, size) => sum + size, 0);
   const partitions = [...Object.entries(PARTITIONS), ['EPHEMERAL', system.bytes - fixed] as const];
   return new Map(
     partitions.map(([label, size], index): [string, Content] => {
-      const location = `/dev/sda${index + 1}`;
+      const location = `${device}${index + 1}`;
       const filesystem = label === 'STATE' || label === 'EPHEMERAL' ? 'xfs' : 'none';
       return [
         label,
@@ -275,7 +278,7 @@ function volumes({ hardware, opened }: Facts): Contents {
             phase: 'ready',
             type: 'partition',
             location,
-            parentLocation: '/dev/sda',
+            parentLocation: device,
             size,
             prettySize: pretty(size),
             filesystem,
@@ -285,7 +288,7 @@ function volumes({ hardware, opened }: Facts): Contents {
             phase: phaseOf(opened.get(label)),
             type: 0,
             location,
-            parent_location: '/dev/sda',
+            parent_location: device,
             size,
             pretty_size: pretty(size),
             filesystem: filesystem === 'xfs' ? XFS : 0,
@@ -298,12 +301,12 @@ function volumes({ hardware, opened }: Facts): Contents {
 
 /** Talos finds a user volume by its label, or creates it on the data disk. Without that disk, it fails. */
 function userVolumes({ configuration = '', hardware, opened }: Facts): Contents {
-  const data = hardware.disks[1];
+  const data = hardware.disks[1] && `/dev/${deviceName(hardware.disks, 1)}`;
   const documents = parseAllDocuments(configuration).map((document) => document.toJS() as Record<string, unknown>);
   const found = documents.filter((document) => document?.['kind'] === 'UserVolumeConfig');
   return new Map(
     found.map(({ name, volumeType }, index): [string, Content] => {
-      const place = data && volumeType !== 'directory' ? ['/dev/sdb', `/dev/sdb${index + 1}`] : ['', ''];
+      const place = data && volumeType !== 'directory' ? [data, `${data}${index + 1}`] : ['', ''];
       const [parentLocation, location] = place;
       const fails = !data && volumeType !== 'directory';
       const type = volumeType === 'directory' ? 'directory' : 'partition';
@@ -347,13 +350,23 @@ function mounts(facts: Facts): Contents {
 
 /** Every disk has a partition table. That of a data disk keeps its UUID, whatever VM it is attached to. */
 function discovered({ disks: all }: Hardware): Contents {
-  return new Map(
-    all.map(({ bytes: size, content }, index): [string, Content] => {
-      const uuid = (content.state['partitionTable'] ??= randomUUID()) as string;
-      const devPath = `/dev/${deviceName(index)}`;
-      return [deviceName(index), { yaml: { devPath, type: 'disk', size, name: 'gpt', uuid } }];
-    }),
-  );
+  const tables = all.map(({ bytes: size, content }, index): [string, Content] => {
+    const uuid = (content.state['partitionTable'] ??= randomUUID()) as string;
+    const name = deviceName(all, index);
+    return [name, { yaml: { devPath: `/dev/${name}`, type: 'disk', size, name: 'gpt', uuid } }];
+  });
+  const parent = deviceName(all, 0);
+  const state = `${parent}${Object.keys(PARTITIONS).indexOf('STATE') + 1}`;
+  const partition = { devPath: `/dev/${state}`, type: 'partition', name: 'xfs', parent, partition_label: 'STATE' };
+  return new Map([...tables, [state, { yaml: partition }]]);
+}
+
+/** A VirtIO disk has a link by its id only if it has a serial number. */
+function linksOf(slot: string): string[] {
+  if (slot.startsWith('virtio')) return [];
+  const port = String(5 + 2 * Number(slot.at(-1))).padStart(5, '0');
+  const id = slot.startsWith('sata') ? `ata-QEMU_HARDDISK_QM${port}` : `scsi-0QEMU_QEMU_HARDDISK_drive-${slot}`;
+  return [`/dev/disk/by-id/${id}`];
 }
 
 function disks({ disks: all }: Hardware): Contents {
@@ -365,11 +378,11 @@ function disks({ disks: all }: Hardware): Contents {
         model: 'QEMU HARDDISK',
         transport: 'virtio',
         // The real one reports neither serial nor wwid for disks of virtio-scsi.
-        symlinks: [`/dev/disk/by-id/scsi-0QEMU_QEMU_HARDDISK_drive-${slot}`],
+        symlinks: linksOf(slot),
       };
-      const dev_path = `/dev/${deviceName(index)}`;
+      const dev_path = `/dev/${deviceName(all, index)}`;
       return [
-        deviceName(index),
+        deviceName(all, index),
         {
           yaml: { dev_path, pretty_size: pretty(bytes), io_size: 512, sector_size: 512, ...common },
           proto: { dev_path, pretty_size: pretty(bytes), io_size: 512, sector_size: 512, ...common },

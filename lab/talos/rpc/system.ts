@@ -4,7 +4,6 @@ import type { Service } from '../services.js';
 import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { SendQueue } from './send-queue.js';
 import { notFound, unimplemented, unknown } from './status.js';
-import { isSystemDisk } from '../../world/world.js';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 const NO_KUBELET = 'Get "http://127.0.0.1:10248/healthz": dial tcp 127.0.0.1:10248: connect: connection refused';
@@ -64,12 +63,12 @@ function disks({ hardware }: Guest): object {
   const list = hardware.disks.map(({ slot, bytes }, index) => ({
     size: String(bytes),
     model: 'QEMU HARDDISK',
-    device_name: `/dev/${deviceName(index)}`,
-    name: deviceName(index),
+    device_name: `/dev/${deviceName(hardware.disks, index)}`,
+    name: deviceName(hardware.disks, index),
     serial: `drive-${slot}`,
     type: 'SSD',
     bus_path: `/pci0000:00/virtio/scsi/${slot}`,
-    system_disk: isSystemDisk({ slot }),
+    system_disk: index === 0,
     subsystem: '/sys/class/block',
   }));
   return { messages: [{ disks: list }] };

@@ -1,4 +1,4 @@
-import { serialOf } from './diskSlots.js';
+import { busOf, serialOf } from './diskSlots.js';
 import { named } from '../runtime/words.js';
 
 /** Parsers for the output of talosctl. For etcd, it has no JSON output, only tables. */
@@ -166,11 +166,16 @@ export function parseMounts(text: string): string[] {
 }
 
 /**
- * The link of the data disk has its serial number or, in newer Proxmox releases, its slot. For these disks, Talos reports
- * neither `serial` nor `wwid` (talos#12073). Volumes of pods are disks, too.
+ * On SCSI, volumes of pods are disks, too, and Talos reports neither `serial` nor `wwid` (talos#12073). The link of the data
+ * disk has its serial number or, in newer Proxmox releases, its slot. With another serial number, its LUN is its slot. The
+ * other buses have only data disks and the system disk.
  */
-function isDataDisk(link: string, slot: number): boolean {
-  return [serialOf(slot), `drive-scsi${slot}`].some((id) => link.endsWith(`/scsi-0QEMU_QEMU_HARDDISK_${id}`));
+function isDataDisk({ metadata, spec }: Disk, slot: number): boolean {
+  const has = (link: string): boolean => spec?.symlinks?.some((one) => new RegExp(link).test(one)) === true;
+  if (busOf(slot) === 'virtio') return metadata?.id?.startsWith('vd') === true;
+  if (busOf(slot) === 'sata') return has('/ata-QEMU_HARDDISK_');
+  const byId = '/scsi-0QEMU_QEMU_HARDDISK_';
+  return has(`${byId}(${serialOf(slot)}|drive-scsi${slot})$`) || (has(byId) && has(`-scsi-0:0:0:${slot}$`));
 }
 
 /**
@@ -178,18 +183,24 @@ function isDataDisk(link: string, slot: number): boolean {
  * reports the UUID of the latter as their label. Swap is left out, because it gets a new UUID at each boot.
  */
 export function parseDataDisk(disks: string, discovered: string, slots: readonly number[] = [1]): string[] {
-  type Disk = { metadata?: { id?: string }; spec?: { symlinks?: string[] } };
+  const volumes = parseObjects<Discovered>(discovered);
+  const system = volumes.find(({ spec }) => spec?.partition_label === 'STATE')?.spec?.parent;
   const own = parseObjects<Disk>(disks)
-    .filter(({ spec }) => spec?.symlinks?.some((link) => slots.some((slot) => isDataDisk(link, slot))))
+    .filter((disk) => disk.metadata?.id !== system && slots.some((slot) => isDataDisk(disk, slot)))
     .map(({ metadata }) => metadata?.id);
-  return parseObjects<Discovered>(discovered)
+  return volumes
     .filter(({ metadata, spec }) => own.includes(spec?.parent || metadata?.id) && spec?.name !== 'swap')
     .flatMap(({ spec }) => spec?.uuid || spec?.label || []);
 }
 
+interface Disk {
+  metadata?: { id?: string };
+  spec?: { symlinks?: string[] };
+}
+
 interface Discovered {
   metadata?: { id?: string };
-  spec?: { name?: string; uuid?: string; label?: string; parent?: string };
+  spec?: { name?: string; uuid?: string; label?: string; parent?: string; partition_label?: string };
 }
 
 /** Loop devices that hold an LVM volume group or a ZFS pool. Their data is in a file, and Talos does not say where. */

@@ -21,7 +21,7 @@ import {
   type DiskUser,
 } from './holder.js';
 import { tagsIn } from '../clients/proxmox/options.js';
-import { DEFAULT_AIO, eachDisk, holderName, keyOf, serialOf } from '../clients/diskSlots.js';
+import { DEFAULT_AIO, eachDisk, holderName, keyOf, serialOf, usualOptions } from '../clients/diskSlots.js';
 import {
   type GuestConfig,
   guestPath,
@@ -249,7 +249,7 @@ function refuseOtherDisks(config: GuestConfig, user: DiskUser): void {
     .sort((one, other) => slotOf(one.key) - slotOf(other.key));
   if (others.length === 0) return;
   const fix =
-    `list those on scsi1, scsi2 ... in nodes.${node}.hardware.dataDisk. Or move their data away and detach them in Proxmox. ` +
+    `list them in nodes.${node}.hardware.dataDisk. Or move their data away and detach them in Proxmox. ` +
     'Then remove the unused disks there, or give them to another VM (Disk Action, Reassign Owner)';
   const disks = others.map(({ key, volume }) => `${key} (${volume})`);
   throw new PreconditionFailed({
@@ -406,7 +406,9 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
 
 /** A data disk in the configuration of a VM, as the VM's provider sets it. */
 export function driveOf(volume: string, slot: number | undefined, backup: boolean): string {
-  return `${volume},aio=${DEFAULT_AIO},backup=${Number(backup)},discard=on,iothread=1,ssd=1,serial=${serialOf(slot)}`;
+  const { iothread, ssd } = usualOptions(keyOf({ slot: slot ?? 1 }));
+  const flags = `${iothread ? ',iothread=1' : ''}${ssd ? ',ssd=1' : ''}`;
+  return `${volume},aio=${DEFAULT_AIO},backup=${Number(backup)},discard=on${flags},serial=${serialOf(slot)}`;
 }
 
 function notHeld({ vmid }: ProxmoxRow, found = 'no disk'): string {

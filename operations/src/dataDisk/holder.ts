@@ -3,7 +3,7 @@ import { tagsIn } from '../clients/proxmox/options.js';
 import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
-import { eachDisk, holderName, keyOf, serialOf, type Slots } from '../clients/diskSlots.js';
+import { eachDisk, holderName, keyOf, SERIAL, serialOf, slotAt, type Slots } from '../clients/diskSlots.js';
 import {
   type GuestConfig,
   type GuestPlace,
@@ -51,7 +51,7 @@ export interface DataDiskOrder extends DiskUser {
 /** Holders have ids far from those that people choose, so that no planned VM id is taken. */
 const FIRST_ID = 1_000_000;
 const LAST_ID = 999_999_999;
-const OF_NODE = /^data(\d*)-of-(.+)$/;
+const OF_NODE = new RegExp(`^${SERIAL}-of-(.+)$`);
 const OF_CLUSTER = /^Owns the data disk of \S+ in the cluster (\S+)\. /;
 /** Proxmox CSI gives its volumes this owner by default. No such VM exists. */
 const CSI_OWNER = 9999;
@@ -231,8 +231,8 @@ export function nodeOfHolder(tags: readonly string[], cluster: string): string |
 
 export function diskOfHolder(tags: readonly string[], cluster: string): { node: string; slot: number } | undefined {
   if (!tags.includes('prox-ops') || !tags.includes(cluster)) return undefined;
-  const [, slot, node] = OF_NODE.exec(tags.find((tag) => OF_NODE.test(tag)) ?? '') ?? [];
-  return node === undefined ? undefined : { node, slot: Number(slot || 1) };
+  const [, slot = '', node] = OF_NODE.exec(tags.find((tag) => OF_NODE.test(tag)) ?? '') ?? [];
+  return node === undefined ? undefined : { node, slot: slotAt(slot.slice(1)) ?? Number(slot || 1) };
 }
 
 /** Commands for the disk's host. Proxmox finds the disk again by the id in its name. */

@@ -36,7 +36,7 @@ export interface NodeTarget {
    * nothing on it must be moved away. Absent: everything on the node's disks is deleted with its VM.
    */
   keepsDataDisk?: true;
-  /** SCSI slots of its data disks. Absent: only scsi1, or none. */
+  /** The slots of its data disks, see `keyOf`. Absent: only scsi1, or none. */
   dataSlots?: number[];
 }
 

@@ -32,11 +32,11 @@ export interface VmDifference extends OptionDifference {
 
 /**
  * What every replacement changes: how Talos is installed and gets its first address, the name and notes, and snapshots of the
- * old system disk (`parent`). The agent follows the extensions, all data disks have one backup
- * setting, and a mapping takes the place of a device's address.
+ * old system disk (`parent`). The agent follows the extensions, data disks follow the backup
+ * setting of the stack file, and a mapping takes the place of a device's address.
  */
 const REPLACED =
-  /^(name|description|parent|boot|cdrom|ci[a-z]+|sshkeys|nameserver|searchdomain|(ipconfig\d+|agent)\..*|system\.interface|scsi\d+\.backup|\w+\d\.host)$/;
+  /^(name|description|parent|boot|cdrom|ci[a-z]+|sshkeys|nameserver|searchdomain|(ipconfig\d+|agent)\..*|system\.interface|(scsi|virtio|sata)\d+\.backup|\w+\d\.host)$/;
 
 /** @param applied what the stack file described at the last update. */
 export function vmDifferences(live: VmOptions, next: VmOptions, applied: VmOptions = next): VmDifference[] {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { parseDataDisk } from '../../../operations/src/clients/talosOutput';
 import { handOver, handOverProblem, takeBack } from '../../../operations/src/dataDisk/handOver';
-import { provideDataDisk, withDataDisk, type Api } from '../../../operations/src/dataDisk/holder';
+import { diskOfHolder, provideDataDisk, withDataDisk, type Api } from '../../../operations/src/dataDisk/holder';
 import { refuseOwnedDisk } from '../../../operations/src/dataDisk/ownedDisk';
 import { Lab } from '../../lab/proxmox/harness';
 import { labApi } from '../support/labApi';
@@ -44,6 +44,52 @@ describe('several data disks of a node', () => {
         [volumes[0], 'scsi1'],
         [volumes[1], 'scsi2'],
       ],
+    );
+  });
+
+  it('return to other buses with their serial numbers and options, if the VM stays', async () => {
+    create({ virtio1: 'local-lvm:20,serial=photos,iothread=1', sata1: 'vms-ceph:20,cache=writeback' });
+    const [user, config] = [{ ...NODE, slots: [101, 201] }, () => lab.cluster.site.vms.find(8004)!.config];
+    const [virtio, sata] = (await handOver(api, user)).split(', ');
+    await takeBack(api, user);
+    assert.equal(config().virtio1, `${virtio},iothread=1,serial=photos,size=20G`);
+    assert.equal(config().sata1, `${sata},cache=writeback,size=20G`);
+    const { name, tags = '' } = lab.cluster.site.vms.find(101_008_004)!.config;
+    assert.deepEqual(
+      [name, diskOfHolder(tags.split(';'), 'home')],
+      ['work-1-data-virtio1', { node: 'work-1', slot: 101 }],
+    );
+  });
+
+  it('are attached with options that their bus has, if nothing says which they had', async () => {
+    create({});
+    const volumes = [await provide(100), await provide(200)];
+    await api.task('odin', 'POST', '/nodes/odin/qemu/8004/status/stop');
+    await takeBack(api, { ...NODE, slots: [100, 200] });
+    const { virtio0, sata0 } = lab.cluster.site.vms.find(8004)!.config;
+    assert.deepEqual([virtio0?.split(',')[0], sata0?.split(',')[0]], volumes);
+  });
+
+  it('are recognised on every bus and with any serial number, unlike the system disk', () => {
+    const scsi = (serial: string, lun: number) => [
+      `/by-id/scsi-0QEMU_QEMU_HARDDISK_${serial}`,
+      `/by-path/pci-0000:01:02.0-scsi-0:0:0:${lun}`,
+    ];
+    const links = {
+      vda: [],
+      vdb: [],
+      sda: scsi('photos', 1),
+      sdb: scsi('pvc', 2),
+      sdc: ['/by-id/ata-QEMU_HARDDISK_QM00007'],
+    };
+    const listed = (specs: [string, object][]) =>
+      specs.map(([id, spec]) => JSON.stringify({ metadata: { id }, spec }, null, 4)).join('\n');
+    const disks = listed(Object.entries(links).map(([id, symlinks]) => [id, { symlinks }]));
+    const state: [string, object] = ['vda5', { parent: 'vda', partition_label: 'STATE', uuid: 'state' }];
+    const volumes = listed([state, ...Object.keys(links).map((uuid): [string, object] => [uuid, { uuid }])]);
+    assert.deepEqual(
+      [101, 1, 201].map((slot) => parseDataDisk(disks, volumes, [slot])),
+      [['vdb'], ['sda'], ['sdc']],
     );
   });
 

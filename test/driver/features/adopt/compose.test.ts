@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import type { Details, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
+import { liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { nextVm } from '../../../../config/machines/vmHardware';
 import { validate } from '../../../../config/validate';
 import { compose, type Composed } from '../../../../driver/features/adopt/compose';
 import { draftFile, draftProblems, editedDraft, writeDraft } from '../../../../driver/features/adopt/draft';
@@ -157,6 +159,23 @@ describe('adopt: the stack file for an existing cluster', () => {
     );
     assert.deepEqual([config.nodes['node-5']?.pci, config.nodes['node-5']?.vm?.disks?.['scsi1']?.size], [['igpu'], 10]);
   });
+
+  for (const disks of [
+    { virtio1: 'serial=photos,cache=writeback' },
+    { sata1: 'ssd=1,replicate=0', virtio0: 'iothread=1,discard=on' },
+    { scsi2: 'serial=WD-1234,backup=0', sata0: 'aio=native' },
+  ])
+    it(`gives the next VM the data disks on ${Object.keys(disks).join(' and ')} as they are`, () => {
+      const { nodes, proxmox } = live();
+      const { config: found = {} } = proxmox.vms[3] ?? {};
+      for (const [index, [key, options]] of Object.entries(disks).entries())
+        found[key] = `ceph:vm-103-disk-${index + 1},size=60G,${options}`;
+      const pairs = pairNodes(nodes, proxmox, new Findings());
+      const config = validate(withVmArguments(compose(pairs, proxmox, OPTIONS, new Findings()).raw, pairs));
+      const [, plan] = planned(config, pairs)[3] ?? assert.fail();
+      const [was, next] = [liveOptions(found, 103), plannedOptions(nextVm(config, plan))];
+      for (const key of Object.keys(disks)) assert.deepEqual(next[key], was[key], key);
+    });
 
   describe('a further disk', () => {
     const volume = (kind: string, match: string, maxSize = '8GiB') => ({

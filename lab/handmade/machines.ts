@@ -31,6 +31,7 @@ export function makeMachines(
     byHand.putImage(host, 'local', image, {
       ...(installer === undefined ? { schematic, version: spec.talos } : images.resolveInstaller(installer)),
       ...(platform && { platform }),
+      ...(system.fromImager && { fromImager: true }),
       ...(system.secureBoot && { signed: true, secureBoot: true }),
     });
     const [slot, disk] = Object.entries(options).find(([, value]) => /^[\w-]+:0(,|$)/.test(value)) ?? [];
@@ -40,7 +41,7 @@ export function makeMachines(
       : { boot: `order=${slot}`, ...options, [slot]: `${disk},import-from=local:${image}` };
     byHand.create({ name: options['name'] ?? name, host, vmid, options: all });
     const { content } = proxmox.hardware(vmid)?.disks[0] ?? {};
-    if (content) content.state['generatedName'] = name;
+    if (content) Object.assign(content.state, { generatedName: name, dashboard: system.dashboard });
     byHand.grow(vmid, slot, 20);
     if (pool !== undefined) site.pools.add(pool, vmid);
     byHand.start(vmid);

@@ -19,6 +19,10 @@ export interface HandmadeNode {
   fromIso?: true;
   /** `metal` calls its NICs ens18, ens19 and so on. Default: nocloud. */
   platform?: 'metal';
+  /** Sidero's imager has built its image, so it reports no schematic. */
+  fromImager?: true;
+  /** Its address was typed into Talos' dashboard, together with these. */
+  dashboard?: { gateway: string; nameserver: string };
   /** Needs `bios: ovmf`. */
   secureBoot?: true;
   /** It runs this installer and not the factory's image, like `registry.example.org/own/frr:v1.12.4`. */

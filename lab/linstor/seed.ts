@@ -14,7 +14,7 @@ export interface ResourceSpec {
   /** pvc-<uuid>, like the names of Piraeus' CSI driver. */
   name: string;
   sizeGib: number;
-  placeCount: 2 | 3;
+  placeCount: 1 | 2 | 3;
   /** Nodes with a disk. If there are fewer than `placeCount`, the others are chosen by free space. */
   nodes?: string[];
 }
@@ -22,7 +22,7 @@ export interface ResourceSpec {
 const KIB_PER_GIB = 1024 * 1024;
 
 /**
- * Creates resources that look long provisioned: already UpToDate, with tie breakers, in the groups sc-r2 and sc-r3 on
+ * Creates resources that look long provisioned: already UpToDate, with tie breakers, in the groups sc-r1 to sc-r3 on
  * the pool lvm-thick. Skips resources that exist.
  * @throws RangeError for the first resource that does not fit. Those before it remain.
  */

@@ -157,6 +157,14 @@ export class MachineConfiguration {
     ].map((cidr) => cidr.split('/')[0]!);
   }
 
+  /** Those of its default routes. */
+  get gateways(): string[] {
+    type Route = { network?: string; destination?: string; gateway?: string };
+    const routes = [...this.interfaces, ...this.documents].flatMap(({ routes: own = [] }) => own as Route[]);
+    const defaults = routes.filter(({ network, destination }) => (network || destination || '/0').endsWith('/0'));
+    return defaults.flatMap(({ gateway }) => gateway ?? []);
+  }
+
   get forwardsDnsToHost(): boolean {
     const own = this.documentOf('ResolverConfig')?.['hostDNS'] as HostDns | undefined;
     return (own ?? this.v1alpha1.machine?.features?.hostDNS)?.forwardKubeDNSToHost === true;

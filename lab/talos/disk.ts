@@ -13,6 +13,8 @@ interface DiskState {
   configuration?: string;
   /** STATE: the host name that Talos derives from the machine's random identity. */
   generatedName?: string;
+  /** META: what was typed into the dashboard, besides the address. */
+  dashboard?: { gateway: string; nameserver: string };
   /** Not on a real disk: the digest of the settings that the machine ran last. */
   settings?: string;
   /** BOOT: the system that boots next. */
@@ -58,6 +60,10 @@ export class SystemDisk {
   get generatedName(): string {
     const random = (): string => randomBytes(2).toString('hex').slice(1);
     return (this.state.generatedName ??= `talos-${random()}-${random()}`);
+  }
+
+  get dashboard(): DiskState['dashboard'] {
+    return this.state.dashboard;
   }
 
   get configuration(): string | undefined {

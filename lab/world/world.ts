@@ -25,6 +25,8 @@ export interface TalosImage {
   version: string;
   /** Absent: nocloud. */
   platform?: 'metal' | undefined;
+  /** It has the extensions of that schematic, but does not report one. */
+  fromImager?: true;
   /** It is signed for Secure Boot. */
   signed?: true;
   /** The firmware has the keys, and boots only what is signed. */

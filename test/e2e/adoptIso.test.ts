@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { editStack, generations, registered, talosVersions } from '../support/engine-cluster';
+import { join } from 'node:path';
+import { editStack, generations, objectIds, registered, setKey, talosVersions } from '../support/engine-cluster';
 import { isoLab, macFor } from '../support/handmade';
 import { HandmadeLab, QUICK } from '../support/handmade-lab';
 import { assertInvariants } from '../support/invariants';
+import { assertNothingToDo } from '../support/public-lab';
+import { atTerminal, type Reply } from '../support/terminal';
+import { Transcript } from '../support/transcript';
 
 const [CONTROL_PLANE, WORKER] = ['talos-k3f-9xq', 'talos-7hd-w2m'];
 
@@ -27,10 +31,13 @@ describe('a cluster that was installed from the ISO', function () {
   ];
   const AS_INSTALLED = ['metal', WORKER, ['ens18'], ['siderolabs/qemu-guest-agent']];
 
-  async function assertNothingToDo() {
-    const output = await lab.proxOps(0, 'plan');
-    assert.match(output, /Nothing to do/);
-    assert.doesNotMatch(output, /by hand|outside of prox-ops/);
+  const transcript = new Transcript('adoption');
+  async function type(words: string, variables: object = {}, replies: Reply[] = []): Promise<void> {
+    const { lab: site, environment, project } = lab.engine;
+    const env = { ...site.processEnvironment(), ...environment, ...variables, npm_config_progress: 'false' };
+    const finished = await atTerminal(`npx prox-ops ${words}`, { cwd: project, env }, replies);
+    transcript.add(`$ npx prox-ops ${words}`, finished, project);
+    assert.equal(finished.code, 0, finished.output);
   }
 
   before(async () => {
@@ -42,8 +49,13 @@ describe('a cluster that was installed from the ISO', function () {
   it('is taken over without a restart', async () => {
     assert.deepEqual(await whatItIs(), AS_INSTALLED);
     const [before, found] = [boots(), { ...vm(102) }];
-    await lab.adopt(0);
-    await lab.proxOps(0, 'up', '--yes');
+    const KUBECONFIG = join(lab.folder, 'kubeconfig');
+    await lab.talosctl('kubeconfig', KUBECONFIG, '-n', lab.spec.nodes[0].address);
+    await lab.engine.lab.monitor.adopting(async () => {
+      const adopt = `adopt --image-factory ${lab.engine.lab.world.network.imageFactoryUrl}`;
+      await type('inspect', { KUBECONFIG });
+      for (const words of [`${adopt} --dry-run`, adopt, 'up']) await type(words);
+    });
     assert.deepEqual(boots(), before);
     const { tags, description, startup } = vm(102);
     assert.deepEqual({ ...vm(102) }, { ...found, tags, description, startup });
@@ -52,17 +64,18 @@ describe('a cluster that was installed from the ISO', function () {
   });
 
   it('has an empty plan, also after pulumi refresh', async () => {
-    await assertNothingToDo();
+    await assertNothingToDo(lab);
     const refreshed = await lab.engine.pulumi(['refresh', '--yes']);
     assert.equal(refreshed.code, 0, refreshed.output);
-    await assertNothingToDo();
+    await assertNothingToDo(lab);
     assert.doesNotMatch(await lab.proxOps(0, 'status'), /serial0|ipconfig/);
   });
 
   it('gets a patch release in place, and its machines stay what they are', async () => {
     const before = generations(lab.engine);
-    await lab.proxOps(0, 'release', 'v1.13.8', '--kubernetes', lab.spec.kubernetes);
-    await lab.proxOps(0, 'roll', '--yes', ...QUICK);
+    setKey(lab.engine, 'rollout', { healthPasses: 1, watchTime: 0, firstWatchTime: 0 });
+    await type(`release v1.13.8 --kubernetes ${lab.spec.kubernetes}`);
+    await type('roll', {}, [[/Type 'yes': $/, 'yes']]);
     assert.deepEqual(talosVersions(lab.engine), { [CONTROL_PLANE]: 'v1.13.8', [WORKER]: 'v1.13.8' });
     assert.deepEqual(generations(lab.engine), before);
     assert.deepEqual(await whatItIs(), AS_INSTALLED);
@@ -87,6 +100,14 @@ describe('a cluster that was installed from the ISO', function () {
     assert.deepEqual(await registered(lab.engine), ['added', WORKER, CONTROL_PLANE]);
   });
 
+  it('gets a new VM for the control plane that is the endpoint', async () => {
+    const [before, objects] = [generations(lab.engine), await objectIds(lab.engine)];
+    await lab.proxOps(0, 'roll', '--yes', '--replace', CONTROL_PLANE, ...QUICK);
+    assert.notEqual(generations(lab.engine)['talos-cp'], before['talos-cp']);
+    assert.deepEqual(await objectIds(lab.engine), objects);
+    assert.deepEqual(await registered(lab.engine), ['added', WORKER, CONTROL_PLANE]);
+  });
+
   it('gives a replaced worker a VM with the same name, and the same NIC', async () => {
     const before = generations(lab.engine);
     lab.watch();
@@ -94,7 +115,9 @@ describe('a cluster that was installed from the ISO', function () {
     assert.notEqual(generations(lab.engine)['talos-w1'], before['talos-w1']);
     assert.deepEqual([vm(102)['name'], vm(102)['bios']], ['talos-w1', 'ovmf']);
     assert.deepEqual(await whatItIs(), ['nocloud', ...AS_INSTALLED.slice(1)]);
-    await assertNothingToDo();
+    await assertNothingToDo(lab);
     await assertInvariants(lab.engine);
   });
+
+  it('has printed what docs/adopt.md shows', () => transcript.assertUnchanged());
 });

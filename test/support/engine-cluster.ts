@@ -15,7 +15,7 @@ import { production } from './stack-files';
 
 /** All VMs without the owners of data disks, which outlive nodes and clusters. */
 export function clusterVms({ lab }: EngineLab) {
-  return lab.status().vms.filter(({ name }) => !/-data\d*$/.test(name));
+  return lab.status().vms.filter(({ name }) => !/-data(\d*|-[a-z]+\d+)$/.test(name));
 }
 
 /** Generation of each node's VM. A replaced VM has a new one. */

@@ -84,7 +84,14 @@ export const PUBLIC_CLUSTERS = {
   module: {
     ...{ talos: 'v1.12.4', isMetal: true, layer: 'operator' },
     nodes: { 'talos-c1': 'controlplane', 'talos-c2': 'controlplane', 'talos-c3': 'controlplane', 'talos-w1': 'worker' },
-    vm: () => ({ ...SIZE, onboot: '1', scsihw: 'virtio-scsi-pci', virtio0: 'local-lvm:disk-0,size=32G' }),
+    vm: ({ role }) => ({
+      ...{ ...SIZE, onboot: '1', scsihw: 'virtio-scsi-pci', virtio0: 'local-lvm:disk-0,size=32G' },
+      // The first is the module's optional disk.
+      ...(role === 'worker' && {
+        virtio1: 'local-lvm:disk-1,size=100G,discard=on,iothread=1',
+        sata1: 'local-lvm:disk-2,size=50G,cache=writeback,serial=photos,ssd=1',
+      }),
+    }),
     patches: () => [{ machine: { install: { disk: '/dev/vda' } } }],
   },
 

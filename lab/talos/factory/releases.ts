@@ -38,6 +38,7 @@ const EXTENSIONS: Record<string, string> = {
   'siderolabs/nvme-cli': 'v2.14',
   'siderolabs/qemu-guest-agent': '11.1.0',
   'siderolabs/realtek-firmware': '20251125',
+  'siderolabs/spin': 'v0.22.0',
   'siderolabs/stargz-snapshotter': 'v0.18.1',
   'siderolabs/tailscale': '1.90.8',
   'siderolabs/thunderbolt': 'TALOS',

@@ -21,6 +21,10 @@ export interface Facts {
   configured: Record<string, string[]>;
   /** The VIP in CIDR notation, while the machine has it. */
   vip: string[];
+  /** The first address and where it is from, unless that is DHCP. */
+  fixed: Record<string, object>;
+  gateways: string[];
+  nameservers: string[];
   /** Specs by id. */
   staticPods: Record<string, object>;
   manifests: Record<string, object>;
@@ -65,6 +69,9 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.staticPod, plain(facts.staticPods)],
     [TYPES.manifest, plain(facts.manifests)],
     [TYPES.address, addresses(facts)],
+    [TYPES.addressSpec, plain(facts.fixed)],
+    [TYPES.route, new Map(facts.gateways.map((gateway) => [gateway, { yaml: { dst: '', gateway, table: 'main' } }]))],
+    [TYPES.resolver, plain({ resolvers: { dnsServers: facts.nameservers } })],
     [TYPES.link, links(facts)],
     [TYPES.member, new Map(facts.members.map((member) => [member.node, memberContent(member)]))],
     [TYPES.system, new Map([['systeminformation', systemInformation(facts.hardware)]])],

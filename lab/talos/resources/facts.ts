@@ -23,11 +23,12 @@ export function resourceFacts(boot: Boot, status: MachineStatus): Facts {
     kernelParams: kernelParamStatuses(configuration),
     configured: configuration?.addresses ?? {},
     vip: vip.map((address) => `${address}/${address.includes(':') ? 128 : 32}`),
+    ...networkInUse(boot),
     staticPods: defined ? staticPodsOf(defined.revision) : {},
     manifests: configuration?.role === 'controlplane' ? talosManifests(configuration.clusterPki) : {},
     talosVersion: system.version,
     schematic: system.schematic,
-    schematicText: fleet.images.textOf(system.schematic),
+    schematicText: system.fromImager ? undefined : fleet.images.textOf(system.schematic),
     platform: system.platform ?? 'nocloud',
     secureBoot: system.secureBoot === true && hardware.uefi === true,
     nicNames: nicNames(boot),
@@ -36,6 +37,19 @@ export function resourceFacts(boot: Boot, status: MachineStatus): Facts {
     opened: boot.volumes.statuses,
     services: services.list(),
     members: configuration ? members(boot, configuration.clusterId) : [],
+  };
+}
+
+/** The lab's DHCP server names no gateway and no name server, and cloud-init is left to the VM's options. */
+function networkInUse({ configuration, disk, guest }: Boot): Pick<Facts, 'fixed' | 'gateways' | 'nameservers'> {
+  const { dashboard } = disk;
+  const { address = '', gateway } = guest.hardware.ipConfigs[0] ?? {};
+  const isConfigured = configuration?.linkAddresses.includes(guest.address) === true;
+  const layer = isConfigured ? 'configuration' : (dashboard ?? gateway) ? 'platform' : undefined;
+  return {
+    fixed: layer ? { [address]: { address, layer } } : {},
+    gateways: [...(configuration?.gateways ?? []), dashboard?.gateway ?? gateway ?? []].flat(),
+    nameservers: configuration?.nameservers.length ? configuration.nameservers : [dashboard?.nameserver ?? []].flat(),
   };
 }
 

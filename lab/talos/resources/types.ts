@@ -122,6 +122,21 @@ export const TYPES = {
       ['Link', '{.linkName}'],
     ],
   ),
+  addressSpec: type('AddressSpecs.net.talos.dev', 'network', 'AddressSpec', [], []),
+  route: type(
+    'RouteStatuses.net.talos.dev',
+    'network',
+    'RouteStatus',
+    ['route', 'routes'],
+    [['Gateway', '{.gateway}']],
+  ),
+  resolver: type(
+    'ResolverStatuses.net.talos.dev',
+    'network',
+    'ResolverStatus',
+    ['resolvers'],
+    [['Resolvers', '{.dnsServers}']],
+  ),
   link: type(
     'LinkStatuses.net.talos.dev',
     'network',

@@ -8,6 +8,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ended, named } from '@prox-ops/operations/runtime/words';
 import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { nextVm } from '../../../config/machines/vmHardware';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { proxmoxToken } from '../../engine/access';
@@ -87,16 +88,13 @@ export async function disksOf(
         `This command cannot exchange the data disk of ${name}, because its VM still owns it. Restore the backup over VM ${vmId} in Proxmox instead.`,
       );
     const order = { ...disk, cluster: config.cluster.name, owner, node: name, vmId, host, description: '' };
-    const backup = config.proxmox.backupDataDisks === true;
+    const described = keyOf(disk) in plannedOptions(applied) ? applied : nextVm(config, node);
     return {
       ...order,
       from,
       vmName: vmName ?? name,
       known: known?.volume,
-      backup,
-      ...(keyOf(disk) in plannedOptions(applied) && {
-        drive: (volume: string) => plannedDrive(applied, keyOf(disk), volume),
-      }),
+      drive: (volume: string) => plannedDrive(described, keyOf(disk), volume),
       ...(!known && before?.known && { before }),
     };
   });

@@ -399,16 +399,15 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
     });
   if (attached !== undefined) return;
   const former = holder && (await formerDrive(api, user, holder, held));
-  // Proxmox backed it up while the VM owned it.
-  const drive = new URLSearchParams({ [key]: former ?? driveOf(held, slot, true) });
+  const drive = new URLSearchParams({ [key]: former ?? driveOf(held, slot) });
   await api.call('PUT', `${guestPath(user)}/config?${drive.toString()}`);
 }
 
-/** A data disk in the configuration of a VM, as the VM's provider sets it. */
-export function driveOf(volume: string, slot: number | undefined, backup: boolean): string {
-  const { iothread, ssd } = usualOptions(keyOf({ slot: slot ?? 1 }));
+/** A data disk in the configuration of a VM, as the VM's provider sets it. Proxmox backed it up while the VM owned it. */
+function driveOf(volume: string, slot: number): string {
+  const { iothread, ssd } = usualOptions(keyOf({ slot }));
   const flags = `${iothread ? ',iothread=1' : ''}${ssd ? ',ssd=1' : ''}`;
-  return `${volume},aio=${DEFAULT_AIO},backup=${Number(backup)},discard=on${flags},serial=${serialOf(slot)}`;
+  return `${volume},aio=${DEFAULT_AIO},backup=1,discard=on${flags},serial=${serialOf(slot)}`;
 }
 
 function notHeld({ vmid }: ProxmoxRow, found = 'no disk'): string {

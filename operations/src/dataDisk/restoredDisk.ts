@@ -1,7 +1,7 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { tagsIn } from '../clients/proxmox/options.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { driveOf, refuseSharedDisk, refuseSnapshots } from './handOver.js';
+import { refuseSharedDisk, refuseSnapshots } from './handOver.js';
 import {
   type Api,
   createHolder,
@@ -34,9 +34,8 @@ export interface RestoredDisk extends DataDiskOrder {
   vmName: string;
   /** The volume that the state has, if any. */
   known: string | undefined;
-  backup: boolean;
-  /** The volume with the options that the last update gave this disk. Absent: the state has none. */
-  drive?: (volume: string) => string;
+  /** The volume with the serial number and the options of this disk. */
+  drive: (volume: string) => string;
   /** Its place in the state, if the stack file has another host. That counts while the node's VM is still there. */
   before?: { host: string; known: string };
 }
@@ -144,7 +143,7 @@ export async function giveDiskBack(api: Api, given: RestoredDisk): Promise<strin
       remedy: `do not start VM ${disk.vmId}. Look for other volumes of VM ${holder.vmid} on ${holder.node}`,
     });
   if (vm && fileIn((await readConfig(api, vm))[keyOf(disk)]) !== volume)
-    await set(vm, { [keyOf(disk)]: disk.drive?.(volume) ?? driveOf(volume, disk.slot, disk.backup) });
+    await set(vm, { [keyOf(disk)]: disk.drive(volume) });
   return volume;
 }
 

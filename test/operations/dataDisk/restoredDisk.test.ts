@@ -11,7 +11,7 @@ const HOLDER = 1_008_004;
 const VOLUME = `local-lvm:vm-${HOLDER}-disk-0`;
 const DISK: RestoredDisk = {
   ...{ cluster: 'home', node: 'w1', vmId: 8004, host: 'odin', storage: 'local-lvm', size: 20, description: '' },
-  ...{ from: 900, vmName: 'w1', known: VOLUME, backup: true },
+  ...{ from: 900, vmName: 'w1', known: VOLUME, drive: (volume) => `${volume},backup=1,serial=data` },
 };
 
 describe("a data disk in Proxmox's backups", () => {

@@ -1,7 +1,6 @@
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import { changesOn, isPermanent, refusals } from '@prox-ops/operations/methods/settings/permanent';
-import { adviceOf } from '@prox-ops/operations/runtime/finding';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import type { NodePlan } from '../config/plan';
@@ -33,7 +32,7 @@ export function permanentSettingsGuard(
     const controlPlanes = Object.values(nodes).flatMap((node) => (node.role === 'controlplane' ? node.address : []));
     const changes = await changesOn({ name, talos, address, controlPlanes }, before, next);
     const found = refusals(name, changes, metal ? 'never' : isPreview && stored === '' ? 'now' : 'possible');
-    if (found.length > 0) throw new Error(found.map((one) => `${one.message} ${adviceOf(one)}`).join('\n'));
+    if (found.length > 0) throw new Error(found.map((one) => `${one.message} ${one.next?.text ?? ''}`).join('\n'));
   };
   return new pulumi.ResourceHook(`${name}-keeps-permanent-settings`, check, { onDryRun: true });
 }

@@ -10,7 +10,9 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { ended } from '@prox-ops/operations/runtime/words';
+import { ended, capitalized } from '@prox-ops/operations/runtime/words';
+import { person } from '@prox-ops/operations/runtime/ways';
+import { aboutVm, concerns } from '@prox-ops/operations/runtime/subject';
 import { proxmoxToken, savedEtcd } from './access';
 import { nodeOf } from '../run/urn';
 import { Blocked } from '../run/exit';
@@ -77,7 +79,7 @@ export async function removeHalfMade(stack: Stack, state: StackState, { vm, cons
 export function refuseInUse(halfMade: HalfMade[]): void {
   const finding = halfMadeFindings(halfMade).find(({ severity }) => severity === 'blocker');
   if (!finding) return;
-  throw new Blocked(`${finding.message} Nothing was changed. Next: ${finding.remedy}`);
+  throw new Blocked(`${finding.message} Nothing was changed. ${finding.next?.text}`);
 }
 
 /** Half-made VMs as findings of a plan. */
@@ -88,16 +90,16 @@ export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
     const refusal = refusalOf(vm, verdict, consent);
     const removed = {
       message: `An earlier run has left ${vmText(vm)} half made.${doubtText(one)}`,
-      remedy: 'a rollout removes it after you confirm',
+      next: person('A rollout removes it after you confirm.'),
     };
     const inUse = verdict.holds && {
       message: `The state has ${vmText(vm)} as half made, but it is not removed, because it may be in use: ${ended(verdict.holds.because)}`,
-      remedy: wayToFree(one),
+      next: person(wayToFree(one)),
     };
     return (refusal ? blocker : warning)('half-made-vm', {
       ...(vm.node && { node: vm.node.name }),
       object: vmText(vm),
-      ...(refusal ? (inUse ?? refusal) : removed),
+      ...(refusal ? (inUse ?? { message: refusal.message, next: person(capitalized(refusal.remedy)) }) : removed),
     });
   });
 }
@@ -113,18 +115,18 @@ export function doubtText({ vm, verdict: { whose, holds } }: Pick<HalfMade, 'vm'
 }
 
 function wayToFree({ vm, verdict: { holds, live } }: HalfMade): string {
-  if (holds?.is === 'unasked') return 'try again when Kubernetes answers';
+  if (holds?.is === 'unasked') return 'Try again when Kubernetes answers.';
   if (holds?.is !== 'data' || holds.hasJoined)
-    return `the state may be older than the cluster: restore its newest version, see ${LOST_STATE}`;
+    return `The state may be older than the cluster: restore its newest version, see ${LOST_STATE}`;
   return (
-    `the next VM of ${vm.name} needs the id ${vm.vmId}. On ${live?.row.node}, give the disks that you want to keep to another VM ` +
-    '(Disk Action, Reassign Owner). Once this one has nothing that you need, remove it in Proxmox'
+    `The next VM of ${vm.name} needs the id ${vm.vmId}. On ${live?.row.node}, give the disks that you want to keep to another VM ` +
+    '(Disk Action, Reassign Owner). Once this one has nothing that you need, remove it in Proxmox.'
   );
 }
 
 /** A half-made VM has its own finding. Another one, that its id is in use, would only confuse. */
 export function besideHalfMade(findings: Finding[], halfMade: HalfMade[]): Finding[] {
-  return findings.filter(({ object }) => !halfMade.some(({ vm }) => object === `VM ${vm.vmId}`));
+  return findings.filter((one) => !halfMade.some(({ vm }) => concerns(one, aboutVm(vm.vmId))));
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { concerns } from '@prox-ops/operations/runtime/subject';
 
 /* Several rules may find the effects of one cause. The user gets the advice of the rule that knows it. */
 
@@ -15,11 +16,7 @@ export function withWaysOut(byHand: Finding[], all: Finding[]): Finding[] {
     ways ? undefined : byHand.find((one) => one.node === node && EXPLAINED_BY[code]?.test(one.code ?? ''));
   const merged = all.flatMap((one) => causeOf(one) ?? []);
   return all.flatMap((one): Finding | [] => {
-    if (
-      merged.some(
-        ({ code, node, object }) => one.ways && one.code === code && one.node === node && one.object === object,
-      )
-    )
+    if (merged.some((other) => one.ways && one.code === other.code && one.node === other.node && concerns(one, other)))
       return [];
     const cause = causeOf(one);
     return cause ? { ...cause, code: one.code ?? '', severity: one.severity } : one;

@@ -9,7 +9,7 @@ import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { type Consent, type Contents, type GivenUp, isMore } from '@prox-ops/operations/runtime/consent';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { ended } from '@prox-ops/operations/runtime/words';
+import { ended, capitalized } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import {
   type Deletion,
@@ -27,6 +27,7 @@ import { permissionsOf } from './permissions';
 import type { RollPlan } from './rollPlan';
 import { doubtText, type HalfMade } from '../engine/halfMade';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/proxmox';
 
 type Plan = Pick<RollPlan, 'nodes' | 'changes'>;
@@ -129,7 +130,7 @@ export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = [
       return warning('node-joined-late', {
         ...about,
         message: `${vm.node?.name} has joined the cluster after its run had ended: ${ended(holds?.because ?? '')}`,
-        advice: 'Its VM is not deleted as half built. The next run records the join, and then plans again.',
+        next: person('Its VM is not deleted as half built. The next run records the join, and then plans again.'),
       });
     // A host that is offline has its own finding, and the guard refuses what is still unanswered by then.
     if (whose.is === 'unanswered' && atMost !== 'unknown' && atMost !== 'member') return [];
@@ -137,7 +138,11 @@ export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = [
     if (whose.is === 'foreign' && (!vm.node || atMost === 'data')) return [];
     const refusal = refusalOf(vm, verdict, consentTo(deletion));
     if (refusal)
-      return blocker('vm-not-deletable', { ...about, ...refusal, remedy: wayOut(deletion) ?? refusal.remedy });
+      return blocker('vm-not-deletable', {
+        ...about,
+        message: refusal.message,
+        next: person(capitalized(wayOut(deletion) ?? refusal.remedy)),
+      });
     const doubt = doubtText(deletion);
     return doubt === '' ? [] : warning('vm-unproven', { ...about, message: `This run deletes ${vmText(vm)}.${doubt}` });
   });

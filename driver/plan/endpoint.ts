@@ -1,6 +1,7 @@
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { hostOf } from '../../config/values/ip';
 import { ipv6Of } from '../../config/nodes/nodeAddresses';
 import type { StackConfig } from '../../config/schema';
@@ -29,7 +30,9 @@ export function endpointFindings(
       blocker('endpoint-lost', {
         ...about,
         message: `The other nodes would lose the Kubernetes API, because they reach it at ${vmAddress}, and ${node} ${address === undefined ? 'leaves' : `moves to ${address}`}.`,
-        advice: `Undo this change, set cluster.vip or another cluster.endpoint, and run: ${proxOps('up')}\nThen repeat the change.`,
+        next: person(
+          `Undo this change, set cluster.vip or another cluster.endpoint, and run: ${proxOps('up')}\nThen repeat the change.`,
+        ),
       }),
     ];
   // The only control plane has its own warning.
@@ -38,7 +41,7 @@ export function endpointFindings(
     warning('endpoint-down', {
       ...about,
       message: `kubectl and other clients will get no answer while ${node} is away, because cluster.endpoint is its address.`,
-      remedy: 'to avoid it, set cluster.vip instead of cluster.endpoint',
+      next: person('To avoid it, set cluster.vip instead of cluster.endpoint.'),
     }),
   ];
 }

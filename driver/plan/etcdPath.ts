@@ -2,6 +2,7 @@ import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { EtcdVersions, isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { etcdOf } from '../../config/releases/etcd';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './rollPlan';
@@ -31,14 +32,14 @@ export function etcdPathFindings(
         expected: `etcd ${versions.cluster} or newer, because an older one cannot start in this cluster`,
         found: `etcd ${own} with Talos ${to}`,
         message: `etcd would not start on ${name}, because Talos ${to} has etcd ${own}, and the cluster already runs ${versions.cluster}.`,
-        remedy: `give ${name} a release with etcd ${versions.cluster}: ${RUNBOOK}`,
+        next: person(`Give ${name} a release with etcd ${versions.cluster}: ${RUNBOOK}`),
       });
     if (!isOlderEtcd(before, versions.cluster)) return [];
     return warning('etcd-no-way-back', {
       ...about,
       found: `etcd ${before} -> ${versions.cluster}`,
       message: `Once ${name} is ${action === 'remove' ? 'removed' : 'upgraded'}, the control planes cannot be rolled back, because etcd then goes from ${before} to ${versions.cluster}.`,
-      remedy: `try the release on the other nodes first (--nodes): ${RUNBOOK}`,
+      next: person(`Try the release on the other nodes first (--nodes): ${RUNBOOK}`),
     });
   });
 }

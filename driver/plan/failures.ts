@@ -1,5 +1,6 @@
 import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { failuresOf, problemOf } from '../../config/failures/index';
 import type { Failure } from '../../config/failures/machine';
 import { repeatedInterfaces } from '../../config/patches/interfaces';
@@ -38,7 +39,7 @@ export async function failureFindings(
   const running = Object.fromEntries(versions.filter(([, version]) => version !== undefined)) as Record<string, string>;
   // The node may still become Ready, so nothing else in a plan would show it.
   const ofNics = repeatedInterfaces(readable).map(({ path, expected, found, message }) =>
-    warning('patched-nic', { object: path, expected, found, message, advice: '' }),
+    warning('patched-nic', { object: path, expected, found, message }),
   );
   const findings = failuresOf(readable, stack.workspace.workDir, live?.cilium, running).flatMap((failure) => {
     const failing = failure.nodes.filter(fails[failure.certain]);
@@ -48,7 +49,7 @@ export async function failureFindings(
     if (nodes.length === 0) return [];
     const { path, expected, found } = problemOf(failure);
     const message = failure.message(named(nodes));
-    return make('failing-configuration', { object: path, expected, found, message, advice: failure.remedy });
+    return make('failing-configuration', { object: path, expected, found, message, next: person(failure.remedy) });
   });
   return [...findings, ...(planned.length > 0 ? ofNics : [])];
 }

@@ -1,9 +1,10 @@
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { storageOf } from '@prox-ops/operations/clients/proxmox/volumes';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
-import { adviceOf, type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import type { StackState } from '../engine/state';
@@ -27,8 +28,10 @@ export function leftDiskFindings(
   const planned = planCluster(config).nodes;
   return owners.flatMap(({ name, host }): Finding[] => {
     const left = (message: string, instead = ''): Finding[] => {
-      const advice = `${instead}When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`;
-      return [warning('data-disk-left', { node: name, object: 'data disk', message, advice })];
+      const next = person(
+        `${instead}When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`,
+      );
+      return [warning('data-disk-left', { node: name, object: 'data disk', message, next })];
     };
     const own = nodes.find((node) => node.name === name);
     if (own?.isVmGone && !storages.some((storage) => storage.host === host))
@@ -64,11 +67,11 @@ export function withWayToOtherHost(
     const from = site?.hosts.find(({ name }) => name === vmHost)?.name;
     const owner = owners.find(({ name }) => name === one.node);
     if (one.code !== 'last-copy' || !owner || from === undefined || (host ?? from) === from) return one;
-    if (!isVmGone) return { ...one, advice: takingAlong() + adviceOf(one) };
+    if (!isVmGone) return { ...one, next: person(takingAlong() + (one.next?.text ?? '')) };
     const undo = firstOn(owner.name, from, 'give the node a VM with that disk', '--replace', owner.name);
     const message = `${owner.name} cannot get its new VM on ${host}, because its data disk on ${from} has the last copy of a volume.`;
-    const advice = `${undo.text}\nThe rest applies only if that disk is lost.\n${adviceOf(one)}`;
-    return { ...one, message, advice, remedy: advice, ways: { undo } };
+    const next = person(`${undo.text}\nThe rest applies only if that disk is lost.\n${one.next?.text ?? ''}`);
+    return { ...one, message, next, ways: { undo } };
   });
 }
 
@@ -78,5 +81,5 @@ function takingAlong(): string {
 
 function emptyDisk(node: string, host: string): Finding {
   const message = `${node} gets an empty data disk, because its own was lost with the host ${host}.`;
-  return warning('data-disk-gone', { node, object: 'data disk', message, advice: howToRestoreDisk(node) });
+  return warning('data-disk-gone', { node, object: 'data disk', message, next: person(howToRestoreDisk(node)) });
 }

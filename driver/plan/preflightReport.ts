@@ -185,7 +185,7 @@ async function staleState(
     return isReady && isChanged ? unanswered(context, node, 'whether the state is older than the VM', why) : [];
   };
   return (await staleFindings(state, planCluster(config).nodes, await proxmoxOf(stack, config), ifUnread)).filter(
-    ({ severity, node, object }) =>
-      severity === 'blocker' || !compared.some((other) => other.node === node && other.object === object),
+    (one) =>
+      one.severity === 'blocker' || !compared.some((other) => other.node === one.node && other.code === one.code),
   );
 }

@@ -1,4 +1,5 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { oppositeOf, slotFor, slotOf } from '../../config/releases/slots';
 import { whyNoDisk } from '../../config/nodes/images';
 import type { StackConfig } from '../../config/schema';
@@ -21,7 +22,7 @@ export function previousDiskFindings(
       node: name,
       object: `releases.${slot}`,
       message: `If the new VM of ${name} fails, it cannot be rolled back, because ${noDisk.because}.`,
-      remedy: 'upgrade it in place with --strategy in-place, or give that slot a disk image',
+      next: person('Upgrade it in place with --strategy in-place, or give that slot a disk image.'),
     });
   });
 }
@@ -39,7 +40,7 @@ export function previousReleaseFindings(
       node: name,
       object: `Talos ${ran.talos}`,
       message: `If the new VM of ${name} fails, it cannot be rolled back, because ${found}.`,
-      remedy: `write that release into releases.${inactive}, and keep no other node on that slot`,
+      next: person(`Write that release into releases.${inactive}, and keep no other node on that slot.`),
     });
   });
 }

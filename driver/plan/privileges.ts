@@ -4,6 +4,7 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { holderId } from '@prox-ops/operations/dataDisk/holder';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { planCluster, type NodePlan, type TemplatePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { placeOf } from '../../config/nodes/placement';
@@ -103,9 +104,10 @@ export function lostAccess(
       node: name,
       object: `role ${roleid} of ${ugid} on VM ${vmId}`,
       message: `${ugid} may lose the role ${roleid} on the VM of ${name}, because the API token ${id} needs Permissions.Modify to grant most roles again.`,
-      remedy:
-        `on a Proxmox host: pveum role add ${ROLE}Access --privs Permissions.Modify && ` +
-        `pveum acl modify /vms --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE},${ROLE}Access`,
+      next: person(
+        `On a Proxmox host: pveum role add ${ROLE}Access --privs Permissions.Modify && ` +
+          `pveum acl modify /vms --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE},${ROLE}Access`,
+      ),
     }),
   );
 }
@@ -147,10 +149,10 @@ export function missingPrivileges({ id, granted }: Pick<TokenAccess, 'id' | 'gra
       object: `privileges of the API token ${id} on ${place}`,
       expected: [...names].sort().join(', '),
       message: `Proxmox would refuse requests of prox-ops, because the API token ${id} lacks ${named([...names].sort(), Infinity)} on the path ${place}.`,
-      remedy:
-        // A token that was created in another way may not have the role yet.
-        `on a Proxmox host: pveum role add ${ROLE} 2> /dev/null; pveum role modify ${ROLE} --append 1 --privs "${[...names].sort().join(' ')}" && ` +
-        `pveum acl modify ${place} --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE}`,
+      next: person(
+        `On a Proxmox host: pveum role add ${ROLE} 2> /dev/null; pveum role modify ${ROLE} --append 1 --privs "${[...names].sort().join(' ')}" && ` +
+          `pveum acl modify ${place} --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE}`,
+      ),
     }),
   );
 }

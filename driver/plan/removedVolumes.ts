@@ -1,6 +1,7 @@
 import { TABLE } from '@prox-ops/operations/methods/settings/table';
 import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
+import { person } from '@prox-ops/operations/runtime/ways';
 import type { StorageSystem } from '@prox-ops/operations/storage/backend';
 import { isOnDataDisk } from '@prox-ops/operations/storage/dataDisk';
 import { ofKind } from '../../config/planner/differences';
@@ -25,7 +26,7 @@ export function removedVolumes(
           node,
           object,
           message: `Pods on ${node} would lack the data of ${named(inside.map(({ volume }) => volume))}, because the stack file removes the ${object}, and Talos then unmounts ${path}.`,
-          remedy: 'put that document back into the stack file, or move or delete these volumes first',
+          next: person('Put that document back into the stack file, or move or delete these volumes first.'),
         });
       }),
   );

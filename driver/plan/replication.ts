@@ -1,6 +1,7 @@
 import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { withoutTarget } from '@prox-ops/operations/vm/memberships';
 
 const { blocker } = findingsAbout('proxmox');
@@ -19,7 +20,7 @@ export function offlineTargets(
         node,
         object: `replication job ${id}`,
         message: `The VM of ${node} cannot be deleted while ${target} is offline, because Proxmox must first delete the disks of the replication job ${id} there.`,
-        remedy: `start ${target}. ${withoutTarget(vmId)}`,
+        next: person(`Start ${target}. ${withoutTarget(vmId)}`),
       }),
     );
 }

@@ -8,6 +8,7 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access';
@@ -141,9 +142,11 @@ async function stackLocks(stack: Stack): Promise<Finding[]> {
     return (ends ? warning : blocker)('state-locked', {
       object: "the stack's lock",
       message: `${ends ? 'A run that was killed has left its lock on the state' : 'Another run has locked the state'}: ${describeLock(lock)}.`,
-      advice: ends
-        ? 'The next rollout waits until its processes have ended, and clears the lock.'
-        : `Wait until that run has ended. When you are sure that it is gone: ${proxOps('unlock')}`,
+      next: person(
+        ends
+          ? 'The next rollout waits until its processes have ended, and clears the lock.'
+          : `Wait until that run has ended. When you are sure that it is gone: ${proxOps('unlock')}`,
+      ),
     });
   });
 }

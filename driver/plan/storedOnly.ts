@@ -1,5 +1,6 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { ofKind } from '../../config/planner/differences';
 import type { PlannedNode } from './rollPlan';
 
@@ -52,6 +53,6 @@ export function storedOnly(nodes: Pick<PlannedNode, 'role' | 'differences'>[]): 
     const names = [...new Set(changed.filter((name) => settings.test(name)))];
     if (names.length === 0) return [];
     const message = `${stays}, because Talos only creates missing objects after a change of ${named(names)}.`;
-    return findingsAbout('node').warning('setting-only-stored', { object, message, advice });
+    return findingsAbout('node').warning('setting-only-stored', { object, message, next: person(advice) });
   });
 }

@@ -8,7 +8,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { type NodePlan, planCluster } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import { lastVm } from '../engine/appliedVm';
-import { command, inTurn, onHost } from '@prox-ops/operations/runtime/ways';
+import { command, inTurn, onHost, person } from '@prox-ops/operations/runtime/ways';
 import type { PlannedNode } from './rollPlan';
 import type { RolloutContext } from './rolloutContext';
 
@@ -81,7 +81,9 @@ function unknownDisks({ name, host }: NodePlan, unread: SharedVolumes['unread'],
     node: name,
     object,
     message: `It is not known whether a data disk of ${name} has outlived its host, because ${host} cannot list ${storages}.`,
-    advice: `Look at ${vmFile}, in the folder that you have moved. If it has a disk there, make that storage available on ${host} and plan again.`,
+    next: person(
+      `Look at ${vmFile}, in the folder that you have moved. If it has a disk there, make that storage available on ${host} and plan again.`,
+    ),
   });
 }
 
@@ -120,7 +122,9 @@ function stranded(node: NodePlan, { volume, size, owner, lostHost }: Stranded, s
     node: name,
     object: volume,
     message: `${volume} has outlived the host ${lostHost}, and may have the newest data of ${name}. Its next VM does not get that disk.`,
-    advice: `This matters if it is ${key} in /root/${lostHost}/qemu-server/${owner}.conf, in the folder that you have moved.\n${keep.text}`,
+    next: person(
+      `This matters if it is ${key} in /root/${lostHost}/qemu-server/${owner}.conf, in the folder that you have moved.\n${keep.text}`,
+    ),
     ways: { keep, undo: { text: 'If you do not need its data, leave it there.' } },
   });
 }

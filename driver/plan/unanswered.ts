@@ -1,6 +1,7 @@
 import { silenceOf } from '@prox-ops/operations/node/unlessDown';
 import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
 import { howToAccept } from '@prox-ops/operations/runtime/remedy';
+import { person } from '@prox-ops/operations/runtime/ways';
 import type { StackConfig } from '../../config/schema';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 import { blocks } from '@prox-ops/operations/diagnosis/gates';
@@ -24,13 +25,15 @@ export function unanswered(
     blocks(cause, { command: 'roll', nodes: [node] }) &&
     (cause.node === node || (cause.node === undefined && !isBlocker));
   if (causes.some(explains)) return [];
-  const remedy = isAccepted
-    ? 'nothing to do: rollout.acceptMissing accepts that'
-    : isChanged
-      ? `try again. To continue without the answer: ${howToAccept([silenceOf(node)])}`
-      : `plan again later to compare ${node}. This run does not change it`;
+  const next = person(
+    isAccepted
+      ? 'Nothing to do: rollout.acceptMissing accepts that.'
+      : isChanged
+        ? `Try again. To continue without the answer: ${howToAccept([silenceOf(node)])}`
+        : `Plan again later to compare ${node}. This run does not change it.`,
+  );
   const message = `The plan cannot show ${question}, because a request about ${node} has failed (${found}).`;
-  return [(isBlocker ? blocker : warning)('check-unanswered', { node, object: 'machine', found, message, remedy })];
+  return [(isBlocker ? blocker : warning)('check-unanswered', { node, object: 'machine', found, message, next })];
 }
 
 /** Such a finding says neither that its node differs, nor that it matches. */

@@ -1,4 +1,6 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { person } from '@prox-ops/operations/runtime/ways';
+import { sentence } from '@prox-ops/operations/runtime/words';
 import { correctRelease } from '@prox-ops/operations/vm/staleImage';
 import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../../config/nodes/images';
 import { mapping } from '../../config/reading/values';
@@ -79,7 +81,7 @@ function unknownRelease(factory: string, slot: Slot, release: string): Finding {
   return blocker('release-unknown', {
     object: `releases.${slot}`,
     message: `The images of releases.${slot} cannot be downloaded, because ${factory} has no Talos ${release}.`,
-    remedy: correctRelease(slot),
+    next: person(sentence(correctRelease(slot))),
   });
 }
 
@@ -89,6 +91,6 @@ function unknownExtension({ talos, releases }: StackConfig, { slot, variant }: I
   return blocker('extension-unknown', {
     object: `talos.extensions.${variant}`,
     message: `The image of the variant ${variant} cannot be built, because ${found}.`,
-    remedy: `correct its name in the stack file${orDelete}`,
+    next: person(`Correct its name in the stack file${orDelete}.`),
   });
 }

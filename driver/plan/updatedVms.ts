@@ -1,6 +1,7 @@
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { person } from '@prox-ops/operations/runtime/ways';
 import type { Change } from '../engine/changes';
 import { VM_TYPE } from '../engine/state';
 import { objects } from './machines/documents';
@@ -22,7 +23,9 @@ export function updatedVmFindings(changes: Change[], { hosts, storages }: Proxmo
           node,
           object: `storage ${storage} on ${host}`,
           message: `The VM of ${node} cannot be changed, because its storage ${storage} is not available on ${host}.`,
-          advice: `Correct that storage in Proxmox. If it was disabled or removed, this shows how: ${proxOps('status')}`,
+          next: person(
+            `Correct that storage in Proxmox. If it was disabled or removed, this shows how: ${proxOps('status')}`,
+          ),
         }),
       );
   });

@@ -4,6 +4,7 @@ import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { person } from '@prox-ops/operations/runtime/ways';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -51,11 +52,12 @@ export async function usedAddresses(
       node: name,
       object: `address ${address}`,
       message: `${name} ${isCertain ? 'cannot' : 'may not'} get the address ${address}, because another device ${signText(sign)}.`,
-      advice:
+      next: person(
         `Set another address for ${name} in the stack file, or give that device another one.` +
-        (mayBeNode
-          ? ` If it is a node that leaves or gets another address, change that node first: ${proxOps('roll --nodes NAME')}`
-          : ''),
+          (mayBeNode
+            ? ` If it is a node that leaves or gets another address, change that node first: ${proxOps('roll --nodes NAME')}`
+            : ''),
+      ),
     });
   });
 }

@@ -1,7 +1,6 @@
 import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
 import { sentencesOf } from '@prox-ops/operations/cluster/check';
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
-import { adviceOf } from '@prox-ops/operations/runtime/finding';
 import { printable } from '../run/format';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 import { causeLines } from './findings';
@@ -30,5 +29,5 @@ function resultLines(result: CheckReport['result']): string[] {
   const { problems = [] } = result;
   if (problems.length === 0) return [mismatchText(result, 'check')];
   const remedies = new Set(problems.flatMap(({ remedy }) => remedy ?? []));
-  return [...sentencesOf(problems), ...[...remedies].flatMap((remedy) => adviceOf({ remedy }).split('\n'))];
+  return [...sentencesOf(problems), ...[...remedies].flatMap((remedy) => remedy.split('\n'))];
 }

@@ -1,11 +1,18 @@
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
-import { adviceOf, type Finding, hasTextToPaste } from '@prox-ops/operations/runtime/finding';
-import { counted, named } from '@prox-ops/operations/runtime/words';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { counted, named, capitalized } from '@prox-ops/operations/runtime/words';
+import { person } from '@prox-ops/operations/runtime/ways';
+import type { PreflightEvent } from '../run/publishedFindings';
 import { groupedBy, printable } from '../run/format';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 
 /** A finding of a plan or of an event log. */
-export type ShownFinding = Omit<Finding, 'node' | 'topic'> & { node?: string | undefined };
+export type ShownFinding = Omit<Finding, 'node' | 'topic' | 'remedy'> & { node?: string | undefined };
+
+/** The warnings of an event. The log of an earlier release may have only `remedy`, which was a clause. */
+export function loggedWarnings({ warnings }: PreflightEvent): ShownFinding[] {
+  return warnings.map(({ remedy, advice = capitalized(remedy), ...rest }) => ({ ...rest, next: person(advice) }));
+}
 
 /** Each cause once. Findings that differ only in their node become one, whose message names the other nodes. */
 export function byCause(findings: readonly ShownFinding[]): ShownFinding[] {
@@ -14,15 +21,17 @@ export function byCause(findings: readonly ShownFinding[]): ShownFinding[] {
     const first = same[0]!;
     const others = same.filter((one) => problemText(one) !== problemText(first)).flatMap(({ node }) => node ?? []);
     const also = others.length > 0 ? ` The same applies to ${named([...new Set(others)], Infinity)}.` : '';
-    // Each node keeps its own command, so that it can be pasted.
+    // A line without a full stop ends with something to paste, so each node keeps its own.
     const lines = same.flatMap((one) =>
-      adviceOf(one)
-        .split('\n')
-        .map((line) => ({ line, key: hasTextToPaste(line) ? line : forAnyNode(line, one) })),
+      wayLines(one).map((line) => ({ line, key: line.endsWith('.') ? forAnyNode(line, one) : line })),
     );
-    const advice = [...groupedBy(lines, ({ key }) => key).values()].map((alike) => alike[0]!.line).join('\n');
-    return { ...first, message: `${problemText(first)}${also}`, advice };
+    const text = [...groupedBy(lines, ({ key }) => key).values()].map((alike) => alike[0]!.line).join('\n');
+    return { ...first, message: `${problemText(first)}${also}`, next: person(text) };
   });
+}
+
+function wayLines({ next }: ShownFinding): string[] {
+  return next?.text.split('\n').filter(Boolean) ?? [];
 }
 
 function forAnyNode(text: string, { node }: ShownFinding): string {
@@ -37,11 +46,8 @@ function problemText(finding: ShownFinding): string {
 
 /** The consequence and its cause, and below it what to do. */
 export function findingLines(finding: ShownFinding): string[] {
-  const advice = adviceOf(finding)
-    .split('\n')
-    .filter((line) => line !== '');
   const mark = finding.severity === 'blocker' ? '✗' : '!';
-  return [`  ${mark} ${problemText(finding)}`, ...advice.map((line) => `    ${line}`)].map(printable);
+  return [`  ${mark} ${problemText(finding)}`, ...wayLines(finding).map((line) => `    ${line}`)].map(printable);
 }
 
 /** `2 warnings:` and their lines. Empty without warnings. */

@@ -5,7 +5,7 @@ import { currentActivity } from '../run/activity';
 import type { RunLog } from '../run/runLog';
 import { showActivityInPicture } from './activity';
 import { PACE, Picture } from './picture';
-import { onlyOnce, warningLines } from './findings';
+import { loggedWarnings, onlyOnce, warningLines } from './findings';
 import { StepLog } from './stepLog';
 import { say } from '../../tools/print';
 import { printable } from '../run/format';
@@ -26,7 +26,7 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
     // The picture would cut it, and the user needs it before the run ends.
     const isHint = event.type === 'notice' && event.hint === true;
     if (!isHint) picture.add(event);
-    const lines = event.type === 'preflight' ? warningLines(event.warnings.filter(isNew)) : [];
+    const lines = event.type === 'preflight' ? warningLines(loggedWarnings(event).filter(isNew)) : [];
     if (isHint) lines.push(printable(`${event.subject}: ${event.message}`));
     if (lines.length === 0) return;
     // They stay above the picture, and above the question whether to begin.

@@ -1,6 +1,7 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
+import { published } from '@prox-ops/operations/runtime/finding';
 import { wrapped } from '../../tools/print';
 import type { PlannedNode, RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
@@ -50,8 +51,8 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     ...(plan.components?.length && { components: plan.components }),
     effects: vmEffects(plan.remaining),
     differences: report.differences,
-    blockers: report.blockers,
-    warnings: report.warnings,
+    blockers: report.blockers.map(published),
+    warnings: report.warnings.map(published),
     ...(report.window && { window: report.window }),
     ...(report.parallelPlan && {
       parallel: report.parallelPlan.parallel,
@@ -345,6 +346,6 @@ function others(plan: RollPlan): string[] {
 }
 
 function findings(list: Finding[]): string {
-  const rows = byCause(list).map(({ message = '', advice = '' }) => [message, advice]);
+  const rows = byCause(list).map(({ message = '', next }) => [message, next?.text ?? '']);
   return markdownTable(['Problem', 'What to do'], rows);
 }

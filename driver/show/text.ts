@@ -1,7 +1,7 @@
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { Recorded, RunNode } from '../run/events';
 import { type NodeVersions, shownOutcome } from './direction';
-import { byCause, findingLines, preflightLine, type ShownFinding } from './findings';
+import { byCause, findingLines, loggedWarnings, preflightLine, type ShownFinding } from './findings';
 import { fluxLine } from './flux';
 import { duration, fromTo } from '../run/format';
 import { ExitCode } from '../run/exit';
@@ -36,7 +36,7 @@ export function eventText(
       return event.message;
     case 'preflight':
       // Leaves out blockers: the error that follows lists them.
-      return [preflightLine(event), ...byCause(event.warnings.filter(isNew)).flatMap(findingLines)].join('\n');
+      return [preflightLine(event), ...byCause(loggedWarnings(event).filter(isNew)).flatMap(findingLines)].join('\n');
     case 'prepare.started':
       return 'prepare: creating the templates and images that the nodes need';
     case 'prepare.finished':

@@ -106,10 +106,10 @@ export {
   type ProxmoxAccess,
 } from './vm/vmGuard.js';
 export { clusterState, type ClusterState, type NodeState } from './node/status.js';
-export { readCluster, type Preflight } from './preflight/findProblems.js';
+export { readCluster } from './preflight/findProblems.js';
 export * from './migrations/preflight.js';
 export type { Batch } from './preflight/batches.js';
-export { TOPICS, type Finding } from './runtime/finding.js';
+export { TOPICS, type PublishedFinding as Finding } from './runtime/finding.js';
 export { isHeld } from './preflight/lease.js';
 export type { PreparedTemplate } from './preflight/request.js';
 export type { Snapshot } from './preflight/snapshot.js';

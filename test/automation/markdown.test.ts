@@ -33,7 +33,8 @@ describe('the plan as a comment', () => {
       expected: 'one disruption allowed',
       found: 'none',
       message: 'The drain of k8s-work-1 waits for web/api | budget.',
-      remedy: 'raise its replicas',
+      remedy: '',
+      next: { text: 'Raise its replicas.' },
     };
     const blocked = { ...OUTLOOK, blockers: [finding], warnings: [{ ...finding, severity: 'warning' as const }] };
     const text = planMarkdown('prod', planOf(node), blocked);
@@ -71,7 +72,15 @@ describe('text from the cluster in Markdown', () => {
   });
 
   it('stays text in the plan, in the summary of a run and in an issue', () => {
-    const finding = { topic: 'pod' as const, node: 'w1', object: HOSTILE, expected: 'x', found: HOSTILE, remedy: 'y' };
+    const finding = {
+      topic: 'pod' as const,
+      node: 'w1',
+      object: HOSTILE,
+      expected: 'x',
+      found: HOSTILE,
+      remedy: '',
+      next: { text: 'Y.' },
+    };
     const blockers = [{ ...finding, severity: 'blocker' as const }];
     const plan = planMarkdown('prod', planOf(), { ...OUTLOOK, blockers });
     assert.doesNotMatch(plan.split('\n').find((line) => line.startsWith('| w1')) ?? '', LIVE);

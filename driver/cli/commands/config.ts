@@ -108,7 +108,7 @@ export function configSchemaCommand(of: keyof typeof SCHEMAS): void {
   process.stdout.write(`${JSON.stringify(SCHEMAS[of](), null, 2)}\n`);
 }
 
-function adviceOf({ config, problems, warnings, locate }: CheckedStack): FileProblem[] {
+function warningsAndAdvice({ config, problems, warnings, locate }: CheckedStack): FileProblem[] {
   if (!config || problems.length > 0) return [];
   return [...warnings, ...adviceFor(config).map(locate)];
 }
@@ -116,7 +116,7 @@ function adviceOf({ config, problems, warnings, locate }: CheckedStack): FilePro
 function checkText(file: string, checked: CheckedStack): string {
   const { config, problems } = checked;
   if (!config || problems.length > 0) return `${file}: ${problemText(problems)}`;
-  const advice = adviceOf(checked);
+  const advice = warningsAndAdvice(checked);
   if (advice.length === 0) return `${stackText(config)}\n${file}: no problem found.`;
   const lines = advice.map((one) => `  ${problemLine(one)}`);
   return [stackText(config), `${file}: no problem, ${counted(advice.length, 'piece')} of advice:`, ...lines].join('\n');
@@ -125,7 +125,7 @@ function checkText(file: string, checked: CheckedStack): string {
 function checkJson(file: string, checked: CheckedStack): object {
   const { config, problems } = checked;
   const ok = problems.length === 0;
-  const advice = adviceOf(checked).map((one) => ({ ...one, path: one.path.replace(/^prox-ops:/, '') }));
+  const advice = warningsAndAdvice(checked).map((one) => ({ ...one, path: one.path.replace(/^prox-ops:/, '') }));
   const hosts = config && ok ? hostLoads(config, planCluster(config)) : [];
   const window = config && ok ? nextWindow(config.rollout.windows, Date.now()) : undefined;
   return { file, ok, problems, advice, hosts, window };

@@ -5,6 +5,7 @@ import { openStack, type Project } from '../../engine/project';
 import { bySeverity, drainHost, hostPlanText, readHostPlan, resumeHost } from '../../features/power/host';
 import { ownNode } from '../../rollout/guards/ownNode';
 import { Blocked, ExitCode } from '../../run/exit';
+import { preflightEvent, publishedFindings } from '../../run/publishedFindings';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import { confirmed } from '../ask';
 import { inSession } from '../inSession';
@@ -24,7 +25,7 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
   const names = plan.nodes.map(({ name }) => name);
   const isBlocked = findings.blockers.length > 0;
   if (options.dryRun === true) {
-    sayResult(options, { host, nodes: names, ...findings }, hostPlanText(host, plan));
+    sayResult(options, { host, nodes: names, ...publishedFindings(plan.findings) }, hostPlanText(host, plan));
     return isBlocked ? ExitCode.blocked : ExitCode.ok;
   }
   if (names.includes(ownNode() ?? ''))
@@ -35,7 +36,7 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
   if (!isBlocked && names.length > 0 && !(await confirmed(`Drain and shut down ${named(names)}?`, 'yes', options.yes)))
     return ExitCode.interrupted;
   return inSession({ project, stack, command: 'host drain', arguments: [host], options }, (session) => {
-    if (options.json === true) session.log.emit({ type: 'preflight', ...findings, replicas: {} });
+    if (options.json === true) session.log.emit(preflightEvent(plan.findings));
     return drainHost({ stack, ...session }, host, plan);
   });
 }

@@ -6,10 +6,11 @@ import semver from 'semver';
 import { sayResult, warn } from '../../../tools/print';
 import { provideTalosctl } from '../../engine/talosctl';
 import { findKubeconfig, findTalosconfig, type CredentialOptions } from '../../features/inspect/credentials';
-import { inspectCluster, type Target } from '../../features/inspect/inspect';
+import { inspectCluster, type Outlook, type Target } from '../../features/inspect/inspect';
 import { inspectionText } from '../../features/inspect/view';
 import { CommandError, ExitCode } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
+import { publishedFindings } from '../../run/publishedFindings';
 
 export interface InspectOptions extends CredentialOptions, Target {
   json?: boolean;
@@ -32,9 +33,19 @@ export async function inspectCommand(options: InspectOptions): Promise<ExitCode>
   const talos = new TalosCli(talosconfig.text);
   const apiServers = apiServersOf(kubernetes, talos, () => Promise.resolve(kubeconfig.text));
   const found = secrets.clean(await inspectCluster({ kubernetes, talos, apiServers }, target, realClock));
-  const json = { version: JSON_VERSION, context, ...found };
+  const json = {
+    version: JSON_VERSION,
+    context,
+    ...found,
+    inPlace: outlookJson(found.inPlace),
+    replacement: outlookJson(found.replacement),
+  };
   sayResult(options, json, inspectionText(context, found));
   return found.inPlace.ready ? ExitCode.ok : ExitCode.blocked;
+}
+
+function outlookJson(outlook: Outlook): object {
+  return { ...outlook, ...publishedFindings([...outlook.blockers, ...outlook.warnings]) };
 }
 
 function targetOf(options: Target): Target {

@@ -33,6 +33,7 @@ import { showValues } from '../showValues';
 import { whyNotDone } from '../../rollout/guards/inEffect';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { Session } from '../../run/session';
+import { preflightEvent } from '../../run/publishedFindings';
 import { readState } from '../../engine/state';
 import { readSituation, type Situation, situationText } from '../situation/read';
 import { projectFrom, type RunOptions } from './options';
@@ -125,7 +126,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     if (installsGitOps && config.gitops) session.log.notice('applications', NEXT_APPLICATIONS[config.gitops.tool]);
     const { byHand = [] } = plan;
     const warnings = [...byHand, ...keptConfigurationFindings(planCluster(config).nodes)];
-    if (warnings.length > 0) session.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+    if (warnings.length > 0) session.log.emit(preflightEvent(warnings));
     const differing = [...new Set(byHand.flatMap(({ node }) => node ?? []))];
     return { done: upText(config.cluster.name, { isNew, hasChanged, differing }, situation) };
   });

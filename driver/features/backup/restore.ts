@@ -102,8 +102,8 @@ export async function restore(
       return withoutCluster(current);
     }
     result.open = openPoints(survey);
-    for (const { message, remedy } of await staleFindings(new StackState(current), planCluster(config).nodes, proxmox))
-      report(`${message} Next: ${remedy}`);
+    for (const { message, next } of await staleFindings(new StackState(current), planCluster(config).nodes, proxmox))
+      report(`${message} ${next?.text ?? ''}`);
     // A write would drop them, and the next run needs them to find half-made VMs.
     return new StackState(state).pendingOperations().length > 0 ? undefined : current;
   });

@@ -8,6 +8,7 @@ import { planUp, withoutBegun } from '../../rollout/commands/withoutDrain';
 import { type ChangeOptions, contextOf } from '../../rollout/common/update';
 import { refuse } from '../../rollout/guards/blockers';
 import { doing } from '../../run/activity';
+import { preflightEvent } from '../../run/publishedFindings';
 import { type Continuation, continuation } from './halfBuilt';
 import { plannedFor, surveyBuild } from './survey';
 import type { HalfMade } from '../../engine/halfMade';
@@ -58,7 +59,7 @@ async function planFirst(run: ChangeOptions, config: StackConfig, halfMade: Half
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   const warnings = findings.filter((one) => !blockers.includes(one));
   if (blockers.length > 0 || (warnings.length > 0 && halfMade.length === 0))
-    log.emit({ type: 'preflight', blockers, warnings, replicas: {} });
+    log.emit(preflightEvent([...blockers, ...warnings]));
   refuse(blockers);
   return { plan, changes: [], first };
 }

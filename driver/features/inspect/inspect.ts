@@ -5,6 +5,7 @@ import { systemsOf, type NodeStorage } from '@prox-ops/operations/preflight/node
 import type { NodeChange, PreflightRequest } from '@prox-ops/operations/preflight/request';
 import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { distinct, findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
+import { person } from '@prox-ops/operations/runtime/ways';
 import semver from 'semver';
 import { isSupportedKubernetes } from '../../../config/releases/versions';
 import { obstaclesOf } from '../adopt/obstacles';
@@ -106,12 +107,12 @@ function unsupported(nodes: InspectedNode[], target: Target): Finding[] {
         ? blocker('talos-unsupported', {
             ...{ object: 'Talos', expected, found },
             message: `prox-ops does not support Talos ${talos}. It needs ${expected}.`,
-            remedy: 'upgrade an older cluster with talosctl first; for a newer release, update prox-ops',
+            next: person('Upgrade an older cluster with talosctl first; for a newer release, update prox-ops.'),
           })
         : blocker('kubernetes-unsupported', {
             ...{ object: 'Kubernetes', expected, found },
             message: `Talos ${talos} does not support Kubernetes ${kubernetes}.`,
-            remedy: `use ${expected}`,
+            next: person(`Use ${expected}.`),
           });
     }),
   );

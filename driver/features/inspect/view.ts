@@ -1,6 +1,6 @@
 import type { Outage } from '@prox-ops/operations/preflight/costs';
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
-import { type Finding, adviceOf } from '@prox-ops/operations/runtime/finding';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { groupedBy, printable } from '../../run/format';
 import { wrapped } from '../../../tools/print';
@@ -151,7 +151,7 @@ function lossLines({ lost }: Outlook): string[] {
       ...same.map(({ title }) => title),
       ...indented([reason]),
     ]);
-    return [...lines, adviceOf({ remedy })];
+    return [...lines, sentence(remedy)];
   });
 }
 

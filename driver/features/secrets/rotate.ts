@@ -104,7 +104,7 @@ export async function refuseLostConfiguration(stack: Stack): Promise<void> {
   if (silent.length > 0) throw new Blocked(`The rotation stopped. ${unreadText(silent)} Try again when it answers.`);
   const lost = handFindings(drifts.filter(({ of, setting }) => of === 'configuration' || setting === 'kubernetes'));
   if (lost.length === 0) return;
-  const lines = lost.map(({ message, advice }) => `${message}\n${advice}`);
+  const lines = lost.map(({ message, next }) => `${message}\n${next?.text ?? ''}`);
   throw new Blocked(
     ['The rotation stopped, because it would undo what was changed with talosctl.', ...lines].join('\n'),
   );

@@ -51,8 +51,8 @@ export function comparedChecks(
 function problemsOf(drifts: Drift[]): Symptom[] {
   return [
     ...editLines(drifts).map((line) => symptom(line, `${line}. To apply that: ${proxOps('roll')}`)),
-    ...handFindings(drifts).map(({ node, object, message, advice }) =>
-      symptom(`${node}: ${object}`, `${message}\n${advice}`),
+    ...handFindings(drifts).map(({ node, object, message, next }) =>
+      symptom(`${node}: ${object}`, `${message}\n${next?.text}`),
     ),
   ];
 }

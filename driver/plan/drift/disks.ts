@@ -11,10 +11,10 @@ import {
   isCsiVolume,
   ownerOf,
 } from '@prox-ops/operations/dataDisk/holder';
-import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
+import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import { named } from '@prox-ops/operations/runtime/words';
+import { named, capitalized } from '@prox-ops/operations/runtime/words';
 import { SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
 import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { hardwareOf, slotOfEntry } from '../../../config/nodes/placement';
@@ -107,7 +107,7 @@ function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: 
     return driftBy('restore-data-disk', about, message, { keep, undo });
   }
   const keep: WayOut = obstacle
-    ? { text: `It cannot be protected yet. ${obstacle.reason} ${adviceOf({ remedy: fixIn(obstacle) })}` }
+    ? { text: `It cannot be protected yet. ${obstacle.reason} ${fixIn(obstacle)}` }
     : command('protect it again, which restarts the node and deletes no disk', 'roll');
   const text = isRestored
     ? `To choose between the two with restore-disk instead, shut the VM down and run: ${proxOps('status')}`
@@ -117,7 +117,7 @@ function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: 
 
 /** Without the advice to run the same command again. */
 function fixIn({ next = '' }: NonNullable<LiveDisk['obstacle']>): string {
-  return next.split('\n')[0] ?? '';
+  return capitalized(next.split('\n')[0] ?? '');
 }
 
 function missing(sides: Sides, disk: LiveDisk): Drift {
@@ -171,7 +171,7 @@ function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): 
   if (!holder && owner?.node === host && owner.name === name)
     return drift('holder-retag', 'has lost its tags', onHost('give them back', host, set('--tags', tags)));
   if (!holder) {
-    const text = adviceOf({ remedy: obstacle ? fixIn(obstacle) : `migrate it back to ${host} in Proxmox` });
+    const text = obstacle ? fixIn(obstacle) : `Migrate it back to ${host} in Proxmox.`;
     return drift('holder-migrate', `is now ${owner?.name} on ${owner?.node}`, { text });
   }
   const { config } = holder;

@@ -1,6 +1,8 @@
 import { type Finding, findingsAbout, type Ways } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
+import { person } from '@prox-ops/operations/runtime/ways';
+import { aboutSetting } from '@prox-ops/operations/runtime/subject';
 import { groupedBy } from '../../run/format';
 import { ACTIONS } from './actions';
 import { type Drift, isByHand } from './drift';
@@ -12,14 +14,25 @@ const SETTING_LOST = 'setting-lost';
 
 /** A change by hand with its ways out. @param isInTheWay the rollout would undo it, or cannot drain a node meanwhile. */
 export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): Finding {
-  const { node, of, setting: object, found = 'none', wanted: expected = 'none', ways, cause } = drift;
-  const advice = [ways.keep?.text, ways.undo.text].filter(Boolean).join('\n');
+  const { node, of, setting, found = 'none', wanted: expected = 'none', ways, cause } = drift;
+  // With two ways, the owner must choose.
+  const next = ways.keep ? person(`${ways.keep.text}\n${ways.undo.text}`) : ways.undo;
   const message =
     isInTheWay && drift.message === undefined
       ? `The rollout would undo a change that was made outside of prox-ops: ${hasText(drift)}.`
       : messageOf(drift);
   const topic = of === 'release' ? 'version' : drift.action ? 'proxmox' : 'node';
-  const details = { topic, node, object, expected, found, message, advice, ways, ...(cause && { cause }) } as const;
+  const details = {
+    topic,
+    node,
+    ...aboutSetting(setting),
+    expected,
+    found,
+    message,
+    next,
+    ways,
+    ...(cause && { cause }),
+  } as const;
   const code = drift.action && ACTIONS[drift.action].code;
   if (code) return (isInTheWay ? blocker : warning)(code, details);
   if (of === 'configuration') return warning(SETTING_LOST, details);

@@ -7,13 +7,14 @@ import { ATTACHED, fileIn } from '@prox-ops/operations/dataDisk/holder';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/proxmox';
 import { lacksDisk, removal } from '@prox-ops/operations/preflight/template';
-import { adviceOf, type WayOut } from '@prox-ops/operations/runtime/finding';
+import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import { kindOf } from '@prox-ops/operations/vmOptions/optionTable';
 import { type StackState, VM_TYPE } from '../../engine/state';
 import type { ActionId } from './actions';
 import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
 import { command, onHost, person } from '@prox-ops/operations/runtime/ways';
+import { sentence } from '@prox-ops/operations/runtime/words';
 
 type Proxmox = Pick<ProxmoxClient, 'writer'>;
 
@@ -80,10 +81,10 @@ function ofDevices({ wanted: { name: node }, live: { row, options = {} } }: Side
     directories: named('virtiofsN', 'dirid'),
   });
   return problems.flatMap((finding) => {
-    const { code = '', object: setting } = finding;
+    const { code = '', object: setting, next: undo } = finding;
     const message = `The VM of ${node} cannot start again, because ${row.node} lacks the ${setting.replace(/ on \S+$/, '')}.`;
     const action = OF_DEVICES[code];
-    return action ? driftBy(action, { node, of: 'site', setting }, message, { undo: { text: adviceOf(finding) } }) : [];
+    return action && undo ? driftBy(action, { node, of: 'site', setting }, message, { undo }) : [];
   });
 }
 
@@ -108,7 +109,7 @@ async function ofTemplate(
       guest.template && tagsIn((await readConfig(proxmox.writer, { ...guest, vmId })).tags).includes('prox-ops');
     if (!isOurs)
       return drift('template-delete', 'was deleted, and another guest has its id', {
-        text: adviceOf({ remedy: OTHER_TEMPLATE_IDS }),
+        text: sentence(OTHER_TEMPLATE_IDS),
       });
     const rename = onHost('give it its name back', guest.host, ['qm', 'set', vmId, '--name', name]);
     return drift('template-rename', `was renamed to ${guest.name}`, rename);

@@ -9,6 +9,7 @@ import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { listed, onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { howToAccept } from '@prox-ops/operations/runtime/remedy';
+import { person } from '@prox-ops/operations/runtime/ways';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import semver from 'semver';
@@ -76,9 +77,11 @@ export async function renamedNics(sources: NicSources, planned: NodePlan, change
         node: node.name,
         object: `NIC ${name}`,
         message: `The NIC ${name} of ${node.name} will lose its name, because ${because}. That breaks ${users}.`,
-        remedy: isAccepted
-          ? 'nothing to do: rollout.acceptMissing lets it go'
-          : `to keep the name, ${toKeep}. To let it go: ${howToAccept([subject])}`,
+        next: person(
+          isAccepted
+            ? 'Nothing to do: rollout.acceptMissing lets it go.'
+            : `To keep the name, ${toKeep}. To let it go: ${howToAccept([subject])}`,
+        ),
       }),
     ];
   });

@@ -1,6 +1,8 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
+import { person } from '@prox-ops/operations/runtime/ways';
+import { concerns } from '@prox-ops/operations/runtime/subject';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
 import { type NodeEdit, placementFindings } from '@prox-ops/operations/preflight/placement';
 import { planCluster } from '../../../config/plan';
@@ -57,11 +59,11 @@ export function machineReport(
 /** One finding for each change by hand. If the rollout would lose the setting, that is the one. */
 function withWays(lost: Finding[], byHand: Finding[]): Finding[] {
   const twinOf = (one: Finding, others: Finding[]): Finding | undefined =>
-    others.find(({ node, object }) => node === one.node && object === one.object);
+    others.find((other) => other.node === one.node && concerns(other, one));
   const withTwins = lost.map((one): Finding => {
-    const { ways, advice } = twinOf(one, byHand) ?? {};
+    const { ways, next } = twinOf(one, byHand) ?? {};
     if (!ways || one.ways) return one;
-    return { ...one, ways, ...(one.severity === 'blocker' && advice !== undefined && { advice }) };
+    return { ...one, ways, ...(one.severity === 'blocker' && next && { next }) };
   });
   return [...withTwins, ...byHand.filter((one) => !twinOf(one, lost))];
 }
@@ -127,12 +129,12 @@ function nicChange(entries: PlannedNode[], gets: Renewal): NicChange {
 
 /** No blocker: a replacement is the cure for a machine that is down. */
 function unread(node: string, found: string): Finding {
-  const remedy = 'if you changed it with talosctl, add these changes to the stack file first';
+  const next = person('If you changed it with talosctl, add these changes to the stack file first.');
   return findingsAbout('node').warning('configuration-unread', {
     node,
     object: 'machine configuration',
     message: `${node} would lose settings that were made outside of prox-ops, because its machine configuration could not be read (${found}).`,
-    remedy,
+    next,
   });
 }
 

@@ -21,6 +21,7 @@ import { kubeletRestarts, restartingKubelets } from '../../plan/kubeletRestarts'
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { groupedBy } from '../../run/format';
+import { preflightEvent } from '../../run/publishedFindings';
 import { refuse, refuseLostSettings } from '../guards/blockers';
 import { changeBatch } from '../methods/changeBatch';
 import { tryReadLease } from '../common/lease';
@@ -94,8 +95,7 @@ export async function planUp(
     ...storedOnly(nodes),
     ...(await pauses(stack, config, plan)),
   ];
-  if (warnings.length > 0 && halfMade.length === 0)
-    options.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+  if (warnings.length > 0 && halfMade.length === 0) options.log.emit(preflightEvent(warnings));
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
 }
 

@@ -10,6 +10,7 @@ import { readRolloutContext, type RolloutContext } from '../../plan/rolloutConte
 import type { MachineDifference, RollPlan } from '../../plan/rollPlan';
 import { failureFindings } from '../../plan/failures';
 import { Blocked, type CommandError } from '../../run/exit';
+import { preflightEvent } from '../../run/publishedFindings';
 import type { ChangeOptions } from '../common/update';
 import { refusalText } from '../../show/findings';
 import { hasProxmox } from '../../../config/nodes/metal';
@@ -27,7 +28,7 @@ export async function findBlockers(
   context: RolloutContext,
 ): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas' | 'differences'>> {
   const { blockers, warnings, replicas, expected, differences = [] } = await preflightReport(stack, plan, context);
-  log.emit({ type: 'preflight', blockers, warnings, replicas });
+  log.emit(preflightEvent([...blockers, ...warnings], replicas));
   const blocking = blockers.filter(({ topic }) => topic !== 'lock');
   if (blocking.length === 0) return { expected, replicas, differences };
   const blocked = `${refusalText(blocking)}\nTo see the whole plan, run ${forSameNodes('plan')}`;

@@ -9,6 +9,7 @@ import type { Comparison } from '../../plan/drift/compare';
 import { diagnose } from '../../plan/drift/compareNow';
 import { CommandError } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
+import { preflightEvent } from '../../run/publishedFindings';
 import { stackConfig } from '../../stack/stackFile';
 import { refuse } from './blockers';
 
@@ -51,6 +52,5 @@ export function warnOfCauses(log: RunLog, causes: Cause[] = [], named: Finding[]
 
 function report(log: RunLog, findings: Finding[]): void {
   const having = (severity: Finding['severity']): Finding[] => findings.filter((one) => one.severity === severity);
-  if (findings.length > 0)
-    log.emit({ type: 'preflight', blockers: having('blocker'), warnings: having('warning'), replicas: {} });
+  if (findings.length > 0) log.emit(preflightEvent([...having('blocker'), ...having('warning')]));
 }

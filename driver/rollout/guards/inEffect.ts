@@ -1,4 +1,5 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { aboutSetting, concerns } from '@prox-ops/operations/runtime/subject';
 import { type Difference, ofKind } from '../../../config/planner/differences';
 import { compareNow } from '../../plan/drift/compareNow';
 import type { Drift } from '../../plan/drift/drift';
@@ -45,7 +46,7 @@ function wasPlanned(drift: Drift, { name, action, differences }: PlannedNode, pl
 }
 
 function wasShown({ node, setting }: Drift, { differences = [], byHand = [] }: RollPlan): boolean {
-  if (byHand.some((one) => one.node === node && one.object === setting)) return false;
+  if (byHand.some((one) => one.node === node && concerns(one, aboutSetting(setting)))) return false;
   return differences.some((one) => one.node === node && one.setting === setting);
 }
 

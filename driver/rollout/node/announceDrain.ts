@@ -9,6 +9,7 @@ import { Scene } from '@prox-ops/operations/scheduler/scene';
 import { clusterPorts } from '../../engine/ports';
 import type { ChangeOptions } from '../common/update';
 import { nodeInputs } from './runningNode';
+import { preflightEvent } from '../../run/publishedFindings';
 
 /**
  * Says what is down or lost while a node is away, for a command that shows no plan. Call it before the question. It refuses
@@ -30,5 +31,5 @@ export async function announceDrain(
     ...drainWarnings(drains, state),
     ...(etcd ? quorumFindings(etcd, [{ ...node, action }], { isDirect: false, temporaryHost: undefined }) : []),
   ].filter(({ severity }) => severity === 'warning');
-  if (warnings.length > 0) log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+  if (warnings.length > 0) log.emit(preflightEvent(warnings));
 }

@@ -3,10 +3,8 @@ import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { runningRelease } from '@prox-ops/operations/node/runningRelease';
 import type { LifecycleInputs, NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { onError, PreconditionFailed } from '@prox-ops/operations/runtime/errors';
-import { hasTextToPaste } from '@prox-ops/operations/runtime/finding';
 import { type StepInputs, withControlPlanes } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster, targetOf, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { clusterAccess, settingsOfSteps } from '../../engine/access';
@@ -37,7 +35,7 @@ export interface RunningNode extends KnownNode {
 
 /** @throws CommandError for an unknown node, or when the machine does not report its release. */
 export function runningNode(stack: Stack, name: string): Promise<RunningNode> {
-  const text = (why: string): string => `${name} cannot be changed in place. ${hasTextToPaste(why) ? why : ended(why)}`;
+  const text = (why: string): string => `${name} cannot be changed in place. ${why}`;
   return readRunning(stack, name).catch(failAs([PreconditionFailed, TalosError], ExitCode.blocked, text));
 }
 

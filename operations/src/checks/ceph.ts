@@ -53,7 +53,7 @@ function problemOf(
   if (isExternal(ceph) && !isUnavailable(ceph)) return undefined;
   const old = outdated(ceph, cluster.pods);
   if (old !== undefined)
-    return { text: old, recovering: true, remedy: "wait a minute for the next status; Rook's operator must run" };
+    return { text: old, recovering: true, remedy: "Wait a minute for the next status; Rook's operator must run." };
   const all = reportedCodes(ceph);
   const warns = health === 'HEALTH_WARN' && all.length > 0;
   const codes = warns
@@ -71,12 +71,12 @@ function problemOf(
 }
 
 function remedyOf(warnings: readonly string[], node: string | undefined): string {
-  if (node !== undefined) return `repair ${node}, or replace it first: ${proxOps(`roll --replace ${node}`)}`;
-  const repair = 'wait until Ceph has recovered, or repair it (ceph health detail)';
+  if (node !== undefined) return `Repair ${node}, or replace it first: ${proxOps(`roll --replace ${node}`)}`;
+  const repair = 'Wait until Ceph has recovered, or repair it (ceph health detail)';
   const acceptable = warnings.filter(
     (code) => isAcceptable(code) && (!isRecovery(code) || warnings.every(isAcceptable)),
   );
-  if (acceptable.length === 0) return repair;
+  if (acceptable.length === 0) return `${repair}.`;
   return `${repair}; to accept a warning, add to prox-ops:rollout in the stack file: acceptedCephWarnings: [${acceptable.join(', ')}]`;
 }
 

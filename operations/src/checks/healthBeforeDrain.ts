@@ -46,7 +46,7 @@ export function ignoredFailures({ checks }: HealthReport): Failure[] {
 function failureOf({ id, result }: CheckReport): Failure[] {
   if (result.outcome !== 'fail') return [];
   const { expected, found, problems } = result;
-  const remedy = [...new Set(problems?.flatMap((problem) => problem.remedy ?? []))].join('; ');
+  const remedy = [...new Set(problems?.flatMap((problem) => problem.remedy ?? []))].join('\n');
   return [{ object: id, expected, found, message: mismatchText(result, 'check'), remedy }];
 }
 

@@ -70,7 +70,7 @@ async function symptomsOf(
   });
   const later = nextBootFindings(name, atBoot, 'none', settings).map((finding) => ({
     ...symptom(mismatchText(finding).replace(/\.$/, ''), mismatchText(finding)),
-    remedy: finding.remedy,
+    ...(finding.next && { remedy: finding.next.text }),
   }));
   return [...missing, ...later];
 }

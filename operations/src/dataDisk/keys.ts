@@ -1,7 +1,9 @@
 import type { TalosVolume } from '../clients/talosOutput.js';
-import { type Finding, findingsAbout, adviceOf } from '../runtime/finding.js';
+import { type Finding, findingsAbout } from '../runtime/finding.js';
 import { outsideSystemDisk } from '../storage/dataDisk.js';
 import { proxOps } from '../runtime/remedy.js';
+import { person } from '../runtime/ways.js';
+import { sentence } from '../runtime/words.js';
 
 const { blocker } = findingsAbout('storage');
 
@@ -17,9 +19,11 @@ export function unopenableVolumes(node: string, volumes: readonly TalosVolume[],
       const about = { node, object: `volume ${id.slice(2)}` };
       if (!trouble) return [];
       const { why, fix, afterwards } = trouble;
-      const advice = `${adviceOf({ remedy: fix })} Apply only that change, which reboots the node: ${proxOps(`roll --nodes ${node}`)}${afterwards ? `\n${afterwards}.` : ''}`;
+      const next = person(
+        `${sentence(fix)} Apply only that change, which reboots the node: ${proxOps(`roll --nodes ${node}`)}${afterwards ? `\n${afterwards}.` : ''}`,
+      );
       const message = `The next VM of ${node} could not open the encrypted ${about.object}, because ${why}.`;
-      return [blocker('volume-key-lost', { ...about, message, advice })];
+      return [blocker('volume-key-lost', { ...about, message, next })];
     });
 }
 

@@ -6,7 +6,7 @@ import * as dataDisks from '../preflight/dataDisks.js';
 import * as problems from '../preflight/findProblems.js';
 import type * as current from '../preflight/request.js';
 import type { KubernetesState, Snapshot } from '../preflight/snapshot.js';
-import type { Finding } from '../runtime/finding.js';
+import { published, type PublishedFinding as Finding } from '../runtime/finding.js';
 import type { Processes } from '../runtime/processes.js';
 
 /** A change as the package exports it: each one that drains the node in place is `replace` with `keepsVm`. */
@@ -20,13 +20,19 @@ export interface PreflightRequest extends current.PreflightRequest {
   changes: NodeChange[];
 }
 
+export interface Preflight extends problems.Preflight {
+  findings: Finding[];
+}
+
 export function findProblems(
   snapshot: Snapshot,
   request: PreflightRequest,
   controlPlanes: string[],
   gone?: Processes['gone'],
-): problems.Preflight {
-  return problems.findProblems(snapshot, { ...request, changes: request.changes.map(withAction) }, controlPlanes, gone);
+): Preflight {
+  const changes = request.changes.map(withAction);
+  const found = problems.findProblems(snapshot, { ...request, changes }, controlPlanes, gone);
+  return { ...found, findings: found.findings.map(published) };
 }
 
 function withAction(change: NodeChange): current.NodeChange {
@@ -41,5 +47,7 @@ type DataDisks = (api: Api, cluster: string, changes: NodeChange[], backedUp?: b
 
 export const formBatches: Batching<batches.Batch[]> = batches.formBatches;
 export const nextBatch: Batching<batches.Batch> = batches.nextBatch;
-export const admissionFindings: Admission = admission.admissionFindings;
-export const dataDiskFindings: DataDisks = dataDisks.dataDiskFindings;
+export const admissionFindings: Admission = async (...args) =>
+  (await admission.admissionFindings(...args)).map(published);
+export const dataDiskFindings: DataDisks = async (...args) =>
+  (await dataDisks.dataDiskFindings(...args)).map(published);

@@ -2,6 +2,7 @@ import type { Settings } from '../runtime/contract.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.js';
 import { howToAccept, proxOps } from '../runtime/remedy.js';
+import { person } from '../runtime/ways.js';
 import type { Step } from '../step/step.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { bootProblems, type BootProblem } from './nextBoot.js';
@@ -35,7 +36,7 @@ export function nextBootFindings(
       node,
       object: 'its next boot',
       message: `${node} ${outcome}: ${found}.`,
-      remedy: lines.join('\n'),
+      next: person(lines.join('\n')),
     }),
   ];
 }

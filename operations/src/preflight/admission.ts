@@ -14,6 +14,7 @@ import type { KubernetesState } from './snapshot.js';
 import { readWebhooks, webhookFindings } from './webhooks.js';
 import { withSetting } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('pod');
 
@@ -47,8 +48,8 @@ export async function admissionFindings(
     if (!(error instanceof KubernetesUnreachable || error instanceof KubernetesError)) throw error;
     const about = { topic: 'reachability', object: 'admission', found: error.message } as const;
     const message = `The plan cannot show whether a webhook refuses evictions, because a dry run got no answer: ${ended(error.message)}`;
-    const advice = 'Check your admission webhooks: one that hangs also stops the drain.';
-    found.push(warning('admission-unanswered', { ...about, message, advice }));
+    const next = person('Check your admission webhooks: one that hangs also stops the drain.');
+    found.push(warning('admission-unanswered', { ...about, message, next }));
   }
   const isInterrupted = Boolean(state.lease?.inProgress.length) || changes.some(({ action }) => action === 'finish');
   const isRepair = state.nodes.some((node) => node.metadata.name === changes[0]?.name && isBroken(node));
@@ -71,18 +72,20 @@ async function refusedEvictions(kubernetes: Kubernetes, { node, evict }: Drain):
         ...about,
         object: 'evictions',
         message: `The drain of ${node} cannot evict pods, because an admission webhook does not answer: ${ended(error.explanation)}`,
-        remedy: 'repair that webhook, or delete its configuration if it is a leftover',
+        next: person('Repair that webhook, or delete its configuration if it is a leftover.'),
       });
     if (mayPass(error))
       return warning('eviction-delayed', {
         ...about,
         message: `The drain of ${node} will take longer, because the eviction of ${about.object} is refused for now: ${ended(error.explanation)}`,
-        remedy: 'the drain waits until its operator has moved the pod (rollout.drainTimeout)',
+        next: person('The drain waits until its operator has moved the pod (rollout.drainTimeout).'),
       });
     return blocker('eviction-denied', {
       ...about,
       message: `The drain of ${node} would stop at ${about.object}, because an admission rule refuses its eviction: ${ended(error.explanation)}`,
-      remedy: `exempt it from that rule; or move it yourself: kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}`,
+      next: person(
+        `Exempt it from that rule; or move it yourself: kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}`,
+      ),
     });
   });
   const all = (await Promise.all(asked)).flat();
@@ -100,7 +103,9 @@ async function refusedProbe(kubernetes: Kubernetes, { changes, settings }: Prefl
     topic: 'health',
     object: 'the network probe',
     message: `The health checks cannot test the network, because admission refuses their Job in ${namespace}: ${ended(error.explanation)}`,
-    remedy: `allow Jobs with the label prox-ops.io/probe, or set rollout.probeImage; or skip it: ${withSetting('rollout.networkProbe=false')}`,
+    next: person(
+      `Allow Jobs with the label prox-ops.io/probe, or set rollout.probeImage; or skip it: ${withSetting('rollout.networkProbe=false')}`,
+    ),
   });
 }
 

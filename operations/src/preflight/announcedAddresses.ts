@@ -4,6 +4,7 @@ import { podsBehind } from '../clients/services.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import type { Drain } from './pods.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { addressOf, ciliumAnnouncers, metalLbAnnouncers } from './announcers.js';
 import type { KubernetesState } from './snapshot.js';
 
@@ -33,8 +34,9 @@ function withoutAnnouncer(drains: Drain[], state: KubernetesState): Finding[] {
       node,
       object: 'addresses of Services',
       message: `${named(silent.map(({ text }) => text))} will not answer until ${node} is back, because no remaining node announces ${silent.length > 1 ? 'these addresses' : 'this address'}.`,
-      remedy:
-        "to avoid this, allow a second node in Cilium's announcement policy, or for MetalLB's speakers and advertisement",
+      next: person(
+        "To avoid this, allow a second node in Cilium's announcement policy, or for MetalLB's speakers and advertisement.",
+      ),
     });
   });
 }
@@ -57,7 +59,9 @@ function announcedWithoutPod(drains: Drain[], state: KubernetesState): Finding[]
     return warning('address-without-pod', {
       object: `Service ${fullName(service)}`,
       message: `The Service ${fullName(service)} may stop answering at ${address} after a drain. It has externalTrafficPolicy: Local, and Cilium may announce the address from a node without its pod.`,
-      remedy: `set externalTrafficPolicy: Cluster, or update Cilium to ${FOLLOWS_PODS} or later. One report says that ${FOLLOWS_PODS} does not announce a Gateway with the policy Local`,
+      next: person(
+        `Set externalTrafficPolicy: Cluster, or update Cilium to ${FOLLOWS_PODS} or later. One report says that ${FOLLOWS_PODS} does not announce a Gateway with the policy Local`,
+      ),
     });
   });
 }

@@ -7,6 +7,8 @@ import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { movingPods, type Drain } from './pods.js';
 import { howToAccept } from '../runtime/remedy.js';
+import { person } from '../runtime/ways.js';
+import { capitalized } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -66,7 +68,7 @@ export function bootFindings(node: string, needs: BootNeed[], drains: Drain[], c
     if (!servers || answers(servers, away, stays)) return [];
     const words = NEED_WORDS[need.what];
     const names = listed(servers.map(({ name }) => name));
-    const about = { node, object: need.setting, remedy: bootRemedy(node, need) };
+    const about = { node, object: need.setting, next: person(capitalized(bootRemedy(node, need))) };
     if (answers(servers, away, (pod) => stays(pod) || moving.includes(pod))) {
       const message = `${node} may not boot, because the drain moves its only ${words}, ${names}. That server may need itself to pull its image on another node.`;
       return need.what === 'time' || need.hasFallback ? [] : warning('boot-server-moves', { ...about, message });

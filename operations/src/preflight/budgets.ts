@@ -9,7 +9,9 @@ import { isPrimary } from '../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { covers } from '../scheduler/scene.js';
-import { counted, ended, named } from '../runtime/words.js';
+import { counted, ended, named, sentence } from '../runtime/words.js';
+import type { NamedSubject } from '../runtime/subject.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('budget');
 
@@ -79,9 +81,11 @@ function switchover(budget: Budget, primary: Pod, leaving: Leaving, pods: Pod[],
   if (wrong.length === 0) return [];
   return blocker('switchover-impossible', {
     node: leaving.node,
-    object: `PodDisruptionBudget ${fullName(budget)}`,
+    ...aboutBudget(budget),
     message: `The drain of ${leaving.node} would never end, because CloudNativePG cannot switch over from its primary ${fullName(primary)}: ${ended(wrong.join('; '))}`,
-    remedy: `${others.length === 0 ? 'add an instance' : 'fix these instances'}; or accept the downtime: set enablePDB: false in ${workloadOf(primary)}`,
+    next: person(
+      `${others.length === 0 ? 'Add an instance' : 'Fix these instances'}; or accept the downtime: set enablePDB: false in ${workloadOf(primary)}`,
+    ),
   });
 }
 
@@ -105,21 +109,22 @@ function twoBudgets(pod: Pod, node: string, budgets: Budget[]): Found {
   return blocker('budgets-overlap', {
     node,
     object: `pod ${fullName(pod)}`,
+    subject: { kind: 'pod', name: fullName(pod) },
     message: `The drain of ${node} would never end, because Kubernetes evicts no pod that has several PodDisruptionBudgets. The pod ${fullName(pod)} has ${named(names)}.`,
-    remedy: 'change the selector of one of them',
+    next: person('Change the selector of one of them.'),
   });
 }
 
 function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[], now: number): Found {
   const { node, unplaceable } = leaving;
-  const object = `PodDisruptionBudget ${fullName(budget)}`;
-  const about = { node, object };
+  const about = { node, ...aboutBudget(budget) };
+  const { object } = about;
   const { disruptionsAllowed: allowed = 0, desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {};
   if (allowed === 0 && expectedPods <= desiredHealthy)
     return blocker('budget-never-allows', {
       ...about,
       message: `The drain of ${node} would never end, because the ${object} never allows an eviction. It has ${ruleOf(budget)}, and covers ${counted(expectedPods, 'pod')}.`,
-      remedy: wayOut(budget, covered),
+      next: person(wayOut(budget, covered)),
     });
   const all = pods.filter((pod) => covers(budget, pod));
   if (allowed === 0) return notNow(about, budget, covered, brokenPods(all, leaving, now));
@@ -128,17 +133,21 @@ function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[]
   return blocker('budget-without-room', {
     ...about,
     message: `The drain of ${node} would never end, because the ${object} allows ${allowed} of ${covered.length} evictions at a time, and ${counted(stuck.length, 'new pod')} cannot start on other nodes.`,
-    remedy: 'make room on other nodes, or move some of these pods to another node first',
+    next: person('Make room on other nodes, or move some of these pods to another node first.'),
   });
 }
 
 const EVICT_UNHEALTHY = 'set unhealthyPodEvictionPolicy: AlwaysAllow in the budget, which still protects Ready pods';
 
+function aboutBudget(budget: Budget): NamedSubject {
+  return { subject: { kind: 'budget', name: fullName(budget) }, object: `PodDisruptionBudget ${fullName(budget)}` };
+}
+
 function wayOut(budget: Budget, covered: Pod[]): string {
-  if (!covered.some(isServing)) return EVICT_UNHEALTHY;
+  if (!covered.some(isServing)) return sentence(EVICT_UNHEALTHY);
   // More pods do not help against maxUnavailable 0 or 100 %.
-  const grow = typeof budget.spec?.minAvailable === 'number' ? 'add a replica, or ' : '';
-  return `${grow}relax the budget during the rollout. If an operator moves these pods off a cordoned node, add ${fullName(budget)} to rollout.operatorBudgets`;
+  const grow = typeof budget.spec?.minAvailable === 'number' ? 'Add a replica, or relax' : 'Relax';
+  return `${grow} the budget during the rollout. If an operator moves these pods off a cordoned node, add ${fullName(budget)} to rollout.operatorBudgets.`;
 }
 
 function ruleOf({ spec }: Budget): string {
@@ -164,11 +173,13 @@ function notNow(about: { node: string; object: string }, budget: Budget, covered
     return warning('budget-waits', {
       ...about,
       message: `The drain of ${about.node} will have to wait, because the ${about.object} allows no eviction now. It has ${counted(currentHealthy, 'healthy pod')}, and must keep ${desiredHealthy}.`,
-      remedy: 'the drain waits until a pod is ready again (rollout.drainTimeout)',
+      next: person('The drain waits until a pod is ready again (rollout.drainTimeout).'),
     });
   return blocker('budget-pods-broken', {
     ...about,
     message: `The drain of ${about.node} would never end, because the ${about.object} allows no eviction while its pods are broken (${broken.join('; ')}).`,
-    remedy: `fix these pods first, or ${covered.some(isServing) ? 'relax the budget during the rollout' : EVICT_UNHEALTHY}`,
+    next: person(
+      `Fix these pods first, or ${covered.some(isServing) ? 'relax the budget during the rollout' : EVICT_UNHEALTHY}.`,
+    ),
   });
 }

@@ -3,6 +3,8 @@ import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { cpuTypeProblem } from '../vmOptions/cpuTypes.js';
 import { holderId } from '../dataDisk/holder.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
+import { person } from '../runtime/ways.js';
+import { capitalized } from '../runtime/words.js';
 import type { NodeChange } from './request.js';
 import { holderName } from '../clients/diskSlots.js';
 
@@ -15,10 +17,10 @@ export function creationProblems(
 ): Finding[] {
   const cpu = cpuTypeProblem(cpuType ?? '');
   const message = `${node} would not boot on a new VM, because Talos does not run on the CPU type ${cpuType}.`;
-  const advice = 'Set proxmox.cpuType in the stack file, for example to host or x86-64-v2-AES.';
+  const next = person('Set proxmox.cpuType in the stack file, for example to host or x86-64-v2-AES.');
   return [
     ...refusedId(site, vmId, node),
-    ...(cpu ? [blocker('cpu-type-unsupported', { node, object: 'CPU type', ...cpu, message, advice })] : []),
+    ...(cpu ? [blocker('cpu-type-unsupported', { node, object: 'CPU type', ...cpu, message, next })] : []),
   ];
 }
 
@@ -37,6 +39,11 @@ export function refusedId({ idRules }: ProxmoxSite, vmId: number, node?: string)
     : `allows only ids from ${idRules?.lower} to ${(idRules?.upper ?? 0) - 1}`;
   const message = `Proxmox would refuse to create ${node === undefined ? 'the templates' : `a VM for ${node}`}, because the datacenter option next-id ${why}.`;
   return [
-    blocker('vm-id-refused', { ...(node !== undefined && { node }), object: `VM id ${vmId}`, ...problem, message }),
+    blocker('vm-id-refused', {
+      ...(node !== undefined && { node }),
+      object: `VM id ${vmId}`,
+      message,
+      next: person(capitalized(problem.remedy)),
+    }),
   ];
 }

@@ -2,6 +2,8 @@ import { ProxmoxError } from '../clients/proxmox/request.js';
 import { handOverProblem, losesBackups } from '../dataDisk/handOver.js';
 import type { Api } from '../dataDisk/holder.js';
 import { type Finding, findingsAbout } from '../runtime/finding.js';
+import { person } from '../runtime/ways.js';
+import { capitalized } from '../runtime/words.js';
 import { replacesVm } from './action.js';
 import type { NodeChange } from './request.js';
 
@@ -20,8 +22,10 @@ export async function dataDiskFindings(
     const problem = await handOverProblem(api, user).catch(unreadable);
     if (!problem)
       return !backedUp && (await losesBackups(api, user).catch(unreadable)) === true ? [withoutBackups(node)] : [];
-    const { message, next: remedy = '' } = problem;
-    return [blocker('data-disk-not-transferable', { node, object: 'data disk', message, remedy })];
+    const { message, next = '' } = problem;
+    return [
+      blocker('data-disk-not-transferable', { node, object: 'data disk', message, next: person(capitalized(next)) }),
+    ];
   });
   return (await Promise.all(found)).flat();
 }
@@ -31,8 +35,9 @@ function withoutBackups(node: string): Finding {
     node,
     object: 'data disk',
     message: `After the replacement of ${node}, a Proxmox backup of its VM no longer includes its data disk.`,
-    remedy:
-      'set proxmox.backupDataDisks, or back up its volumes from inside the cluster, for example with Velero or VolSync',
+    next: person(
+      'Set proxmox.backupDataDisks, or back up its volumes from inside the cluster, for example with Velero or VolSync.',
+    ),
   });
 }
 

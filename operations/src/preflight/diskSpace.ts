@@ -1,5 +1,6 @@
 import { canStore, type ProxmoxSite, reservesDisks, type SiteStorage } from '../clients/proxmox/inventory.js';
 import { type Finding, findingsAbout } from '../runtime/finding.js';
+import { person } from '../runtime/ways.js';
 import { gib } from '../storage/linstor/placement.js';
 import { isUnbuilt, keepsVm } from './action.js';
 import { newDisks } from './newVms.js';
@@ -38,8 +39,8 @@ export function diskSpaceFindings(site: ProxmoxSite, changes: NodeChange[], prep
       message: `The new disk of ${change.name} ${isCertain ? 'does' : 'may'} not fit on the storage ${storage.name} of ${change.host}. It needs ${gib(needed)} more, and ${gib(free)} ${left}.`,
     } as const;
     return isCertain
-      ? blocker('disk-does-not-fit', { ...details, remedy: 'free some space, or give the node a smaller disk' })
-      : warning('disk-may-not-fit', { ...details, remedy: 'free some space; thin storage may need less' });
+      ? blocker('disk-does-not-fit', { ...details, next: person('Free some space, or give the node a smaller disk.') })
+      : warning('disk-may-not-fit', { ...details, next: person('Free some space; thin storage may need less.') });
   });
 }
 

@@ -13,7 +13,9 @@ import { deleteCommand, type Drain } from './pods.js';
 import { namespaceOf } from '../scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
 import { howToAccept, remedyText } from '../runtime/remedy.js';
-import { ended, named } from '../runtime/words.js';
+import { ended, named, capitalized } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
+import { aboutNode } from '../runtime/subject.js';
 
 const { blocker, warning } = findingsAbout('pod');
 
@@ -52,9 +54,9 @@ function silentKubelet(node: string, metal = false): Finding {
   return blocker('kubelet-silent', {
     topic: 'node',
     node,
-    object: `node ${node}`,
+    ...aboutNode(node),
     message: `${node} cannot be drained, because its kubelet does not report, and its ${metal ? 'machine may still be' : 'VM is still'} running. Its pods may still write to their volumes.`,
-    remedy: remedyText(metal ? stopItsMachine(node) : STOP_ITS_VM),
+    next: person(capitalized(remedyText(metal ? stopItsMachine(node) : STOP_ITS_VM))),
   });
 }
 
@@ -67,19 +69,21 @@ function stuckPod(node: string, pod: Pod, { drainTimeout, drainAttempts }: Setti
     return blocker('pod-held-by-finalizer', {
       ...about,
       message: `The drain of ${node} would never end, because the deleted pod ${fullName(pod)} is held by ${finalizers.length === 1 ? 'the finalizer' : 'the finalizers'} ${named(finalizers)}.`,
-      remedy: `fix their operator. If it is gone: kubectl patch pod -n ${namespaceOf(pod)} ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
+      next: person(
+        `Fix their operator. If it is gone: kubectl patch pod -n ${namespaceOf(pod)} ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
+      ),
     });
   if (overdue > STOPPED_WITHIN)
     return blocker('pod-stuck-terminating', {
       ...about,
       message: `The drain of ${node} would never end, because the pod ${fullName(pod)} is still terminating. Its grace period ended at ${deletionTimestamp}.`,
-      remedy: `if it no longer writes to a volume: ${deleteCommand(pod)} --force`,
+      next: person(`If it no longer writes to a volume: ${deleteCommand(pod)} --force`),
     });
   if (-overdue <= drainTimeout * drainAttempts * 1000) return [];
   return warning('pod-ends-late', {
     ...about,
     message: `The drain of ${node} may time out, because the deleted pod ${fullName(pod)} may run until ${deletionTimestamp}.`,
-    remedy: 'wait for it, or raise rollout.drainTimeout',
+    next: person('Wait for it, or raise rollout.drainTimeout.'),
   });
 }
 
@@ -92,8 +96,9 @@ function returningWithVolume({ node, recreated, fits }: Drain, { claims }: Kuber
       node,
       object,
       message: `${object} would write to its volume while ${node} stops, because nodeName or a toleration lets its pods return despite the cordon.`,
-      remedy:
-        'use a nodeSelector instead of nodeName, and do not tolerate node.kubernetes.io/unschedulable; or scale it to 0 during the rollout',
+      next: person(
+        'Use a nodeSelector instead of nodeName, and do not tolerate node.kubernetes.io/unschedulable; or scale it to 0 during the rollout.',
+      ),
     }),
   );
 }
@@ -107,7 +112,7 @@ function lastReplicas(node: string, state: KubernetesState, settings: Settings, 
       node,
       object: workload,
       message: `The drain of ${node} would not evict the last Ready pod of ${workload}, because no other one becomes Ready (${listed(awaited.map(whyNotReady))}).`,
-      remedy: `fix that pod; or accept the downtime: ${howToAccept([subjectOf(workload)])}`,
+      next: person(`Fix that pod; or accept the downtime: ${howToAccept([subjectOf(workload)])}`),
     });
   });
 }
@@ -129,7 +134,7 @@ function lostMajorities({ node, recreated, unplaceable, emptied }: Drain, { pods
       node,
       object,
       message: `${object} may lose its quorum until ${node} is back. Only ${left} of its ${size} pods may stay Ready, because no other node can run ${named(bound.map(fullName))}.`,
-      advice: 'If it needs a quorum, spread its pods over more nodes.',
+      next: person('If it needs a quorum, spread its pods over more nodes.'),
     });
   });
 }
@@ -152,7 +157,7 @@ function leftoverAttachments(node: string, state: KubernetesState, now: number):
       node,
       object: `VolumeAttachment ${name}`,
       message: `The drain of ${node} would wait forever for the volume ${volume} to be detached. Its VolumeAttachment is a leftover: ${found ? `no pod on ${node} uses the volume` : 'the volume no longer exists'}.`,
-      remedy: `delete the leftover: kubectl delete volumeattachment ${name}`,
+      next: person(`Delete the leftover: kubectl delete volumeattachment ${name}`),
     });
   });
 }
@@ -168,7 +173,9 @@ function stuckVolumes(node: string, { attachments }: KubernetesState, now: numbe
       node,
       object: `VolumeAttachment ${name}`,
       message: `The drain of ${node} would never end, because Kubernetes cannot detach the volume ${spec.source?.persistentVolumeName ?? name}${error === undefined ? `. It has tried since ${deletionTimestamp}.` : `: ${ended(error)}`}`,
-      remedy: `fix its CSI driver. If the volume or the driver is gone: kubectl patch volumeattachment ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
+      next: person(
+        `Fix its CSI driver. If the volume or the driver is gone: kubectl patch volumeattachment ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
+      ),
     });
   });
 }

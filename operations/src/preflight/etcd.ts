@@ -15,7 +15,8 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './request.js';
 import { proxOps } from '../runtime/remedy.js';
-import { counted, ended } from '../runtime/words.js';
+import { counted, ended, capitalized, sentence } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { causeAmong, type CauseOf } from './symptoms.js';
 
 const { blocker, warning } = findingsAbout('etcd');
@@ -46,7 +47,7 @@ export function toleranceFindings(view: EtcdView, changes: Change[]): Finding[] 
     warning('fewer-control-planes', {
       object: 'etcd',
       message: `With ${left}, the Kubernetes API will stop as soon as ${has === 0 ? 'one fails' : `${has + 1} fail`}${loss}. Now it survives the failure of ${counted(had, 'control plane')}.`,
-      advice: `To avoid that, keep ${2 * had + 1} control planes in the stack file.`,
+      next: person(`To avoid that, keep ${2 * had + 1} control planes in the stack file.`),
     }),
   ];
 }
@@ -60,7 +61,7 @@ export function noSnapshotFindings(changes: Change[]): Finding[] {
       node: first.name,
       object: 'etcd',
       message: `No etcd snapshot can be saved before ${first.name} changes, because etcd does not answer.`,
-      advice: 'Keep your latest snapshot or backup: it may be the only way back.',
+      next: person('Keep your latest snapshot or backup: it may be the only way back.'),
     }),
   ];
 }
@@ -83,7 +84,10 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner, causeOf: 
     const { expected, found, reason, next: remedy } = error;
     const message = reason.includes(name) ? reason : `${name} cannot leave now. ${reason}`;
     const other = voters(view).find((one) => one.hostname !== name && !isHealthy(view, one));
-    const way = other && !remedy ? causeOf(other.hostname, message) : { message, remedy: remedy ?? usual };
+    const way =
+      other && !remedy
+        ? causeOf(other.hostname, message)
+        : { message, next: person(remedy ? capitalized(remedy) : sentence(usual)) };
     return blocker('etcd-member-needed', { node: name, object: 'etcd', expected, found, ...way });
   }
 }
@@ -93,7 +97,9 @@ function otherAddress(node: string, present: string): Finding {
     node,
     object: 'etcd',
     message: `${node} cannot get another address, because its etcd member is known by its name and by ${present}.`,
-    advice: `Set nodes.${node}.address: ${present} again. Or make it a new node: also give it another name and a free vmId, and run ${proxOps('roll --nodes NEW')} && ${proxOps('roll')}`,
+    next: person(
+      `Set nodes.${node}.address: ${present} again. Or make it a new node: also give it another name and a free vmId, and run ${proxOps('roll --nodes NEW')} && ${proxOps('roll')}`,
+    ),
   });
 }
 
@@ -120,10 +126,11 @@ export function majorityFindings(view: EtcdView, host: string, nodes: readonly s
       expected: `${needed} of its ${all.length} member(s) healthy on other hosts than ${host}`,
       found: `${healthy.length}, so Kubernetes would stop`,
       message: `Kubernetes would stop while ${host} is down. etcd needs ${needed} of its ${counted(all.length, 'member')}, and the other hosts have ${counted(healthy.length, 'healthy one')}.`,
-      advice:
+      next: person(
         staying.length >= needed
           ? 'Fix the other control planes first.'
           : `Stop the whole cluster instead: ${proxOps('shutdown')}\nAfterwards, start it again: ${proxOps('start')}`,
+      ),
     }),
   ];
 }

@@ -8,7 +8,7 @@ import { keepsVm, leaves } from './action.js';
 import { drainWarnings } from './drainWarnings.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
 import { drainWaitFindings } from './drainWaits.js';
-import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 import { isHeld, leaseFindings } from './lease.js';
 import { manualMetadataFindings } from './manualMetadata.js';
 import { drainOf, podFindings } from './pods.js';
@@ -38,6 +38,8 @@ import { type Cause, findingOf, following } from '../diagnosis/cause.js';
 import { CORRECT_CREDENTIALS, MAKE_REACHABLE } from '../diagnosis/clusterRows.js';
 import { causesIn } from './symptoms.js';
 import { ended, named } from '../runtime/words.js';
+import { person, withText } from '../runtime/ways.js';
+import { aboutNode, concerns } from '../runtime/subject.js';
 import { noSnapshotFindings, toleranceFindings } from './etcd.js';
 
 /** The blockers of a node whose VM Proxmox still lists on a host that does not answer. */
@@ -187,8 +189,9 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
  */
 export function asWarning(finding: Finding): Finding {
   if (finding.severity === 'warning') return finding;
-  const advice = `${adviceOf(finding)}\nThe node in progress may be the cause, so this does not block yet. It is checked again before the next node.`;
-  return { ...finding, severity: 'warning', remedy: advice.trimStart(), advice: advice.trimStart() };
+  const note =
+    'The node in progress may be the cause, so this does not block yet. It is checked again before the next node.';
+  return { ...finding, severity: 'warning', next: finding.next ? withText(finding.next, note) : person(note) };
 }
 
 /**
@@ -196,8 +199,10 @@ export function asWarning(finding: Finding): Finding {
  * not ignored later, as they would be before a new change.
  */
 function isNotImpliedByLease(inProgress: string[]): (finding: Finding) => boolean {
-  return ({ topic, object, severity }) =>
-    !inProgress.some((node) => object === `node ${node}` || (topic === 'health' && severity === 'warning'));
+  return (one) =>
+    !inProgress.some(
+      (node) => concerns(one, aboutNode(node)) || (one.topic === 'health' && one.severity === 'warning'),
+    );
 }
 
 /** Kubernetes shows a node as Ready for a while after its VM has stopped. */
@@ -246,7 +251,7 @@ function withoutAnswer(systems: Silent[], cause?: Cause): Finding[] {
   const also = others.length > 0 ? ` There is also no answer from ${named(others.map(({ object }) => object))}.` : '';
   const why = cause && cause.code !== 'unreachable' ? ` ${cause.message}` : '';
   const message = `${name} ${first.isRefused ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}${why}`;
-  const way = cause ? following(cause) : { advice: first.isRefused ? CORRECT_CREDENTIALS : MAKE_REACHABLE };
+  const way = cause ? following(cause) : { next: person(first.isRefused ? CORRECT_CREDENTIALS : MAKE_REACHABLE) };
   return systems.map(({ object, trouble: found }) => blocker('unreachable', { object, found, message, ...way }));
 }
 

@@ -1,5 +1,6 @@
 import type { Proxmox } from '../clients/proxmox/client.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
+import { person } from '../runtime/ways.js';
 
 /** Only the HA manager stops or releases one of its VMs. @param nodes whose VMs are stopped or deleted. */
 export async function haManagerFindings(
@@ -15,7 +16,7 @@ export async function haManagerFindings(
         node: name,
         object: 'HA manager',
         message: `The VM of ${name} could not be stopped after its drain, because Proxmox's HA manager on ${dead?.host} has stopped working.`,
-        advice: `To see why, run on ${dead?.host}: systemctl status pve-ha-crm`,
+        next: person(`To see why, run on ${dead?.host}: systemctl status pve-ha-crm`),
       }),
     );
 }

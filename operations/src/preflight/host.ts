@@ -23,6 +23,8 @@ import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState, Snapshot } from './snapshot.js';
 import type { Change, PreflightRequest } from './request.js';
 import type { Processes } from '../runtime/processes.js';
+import { after } from '../runtime/ways.js';
+import { concerns } from '../runtime/subject.js';
 import { causeFindings } from '../diagnosis/gates.js';
 import { isAccepted, nodeSubject } from '../workloads/accepted.js';
 
@@ -160,14 +162,14 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
   const together = [
     ...budgetFindings({ ...all, node: host, repaired: undefined }, state, settings, now),
     ...drains.slice(0, 1).flatMap(({ emptied }) => crowding(host, drains.flatMap(movingPods), emptied)),
-  ].filter(({ object, severity }) => !each.some((one) => one.object === object && one.severity === severity));
+  ].filter((found) => !each.some((one) => concerns(one, found) && one.severity === found.severity));
   const ceph = cephConflict(drains, scene);
-  const remedy = 'Rook drains one node at a time. Stop the whole cluster instead: npx prox-ops shutdown';
+  const next = after('Rook drains one node at a time. Stop the whole cluster instead', 'shutdown');
   const message = `${host} cannot be drained, because ${ceph}.`;
   return [
     ...each,
     ...together,
-    ...(ceph === undefined ? [] : [blocker('rook-nodes-share-host', { object: 'Ceph', message, remedy })]),
+    ...(ceph === undefined ? [] : [blocker('rook-nodes-share-host', { object: 'Ceph', message, next })]),
     ...drainWarnings(drains, state),
   ];
 }

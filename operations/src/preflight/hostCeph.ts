@@ -7,7 +7,8 @@ import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.
 import { proxOps } from '../runtime/remedy.js';
 import type { Step } from '../step/step.js';
 import { INCOMPLETE, isAcceptable, isHarmless, isRecovery } from '../storage/rookCeph/health.js';
-import { ended } from '../runtime/words.js';
+import { ended, capitalized } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -76,8 +77,8 @@ export async function cephBeforeHostDrain(proxmox: Source, host: string, setting
     return [refuse('ceph-needs-host', refusal, needed, `add copies or monitors elsewhere. ${orStop}`)];
   const osds = own.filter(({ kind, isUp }) => kind === 'osd' && isUp).map(({ id }) => id);
   if (ceph.crowdedPools?.length && !settings.acceptedCephWarnings?.includes(COPIES_ON_ONE_HOST)) {
-    const remedy = `give these pools a CRUSH rule with the failure domain host. If ceph osd ok-to-stop ${osds.join(' ')} agrees, you can add ${COPIES_ON_ONE_HOST} to rollout.acceptedCephWarnings instead. ${orStop}`;
-    return [refuse('ceph-copies-share-host', refusal, ceph.crowdedPools, remedy)];
+    const wayOut = `give these pools a CRUSH rule with the failure domain host. If ceph osd ok-to-stop ${osds.join(' ')} agrees, you can add ${COPIES_ON_ONE_HOST} to rollout.acceptedCephWarnings instead. ${orStop}`;
+    return [refuse('ceph-copies-share-host', refusal, ceph.crowdedPools, wayOut)];
   }
   const rebuilds = osds.length > 0 && !hasNoout(ceph, host);
   return [...onlyWarn(checks), ...(rebuilds ? [withoutNoout(host)] : [])];
@@ -124,13 +125,13 @@ function unread({ reason, isDenied }: NonNullable<HostCeph['unread']>, refusal: 
   const about = { object: OBJECT, found: reason };
   if (isDenied) {
     const message = 'Ceph is not checked, because the API token may not read its status.';
-    const remedy = 'check it with ceph status, or give the token Sys.Audit on /';
-    return [warning('ceph-status-denied', { ...about, message, remedy })];
+    const next = person('Check it with ceph status, or give the token Sys.Audit on /.');
+    return [warning('ceph-status-denied', { ...about, message, next })];
   }
   if (settings.acceptedCephWarnings?.includes(NO_STATUS)) return [];
   const message = `${refusal}, because Ceph does not report its status: ${ended(reason)}`;
-  const remedy = `repair Ceph (ceph status)${toAccept([{ code: NO_STATUS }])}`;
-  return [blocker('ceph-status-missing', { ...about, message, remedy })];
+  const next = person(`Repair Ceph (ceph status)${toAccept([{ code: NO_STATUS }])}.`);
+  return [blocker('ceph-status-missing', { ...about, message, next })];
 }
 
 const CAUSES = {
@@ -140,24 +141,24 @@ const CAUSES = {
   'ceph-copies-share-host': 'the disks in pools that allow several copies on one host may hang without it',
 };
 
-function refuse(code: keyof typeof CAUSES, refusal: string, facts: string[], remedy: string): Finding {
+function refuse(code: keyof typeof CAUSES, refusal: string, facts: string[], wayOut: string): Finding {
   const message = `${refusal}, because ${CAUSES[code]}: ${listed(facts)}.`;
-  return blocker(code, { object: OBJECT, message, remedy });
+  return blocker(code, { object: OBJECT, message, next: person(capitalized(wayOut)) });
 }
 
 function onlyWarn(checks: CephCheck[]): Finding[] {
   if (checks.length === 0) return [];
   const found = listed(checks.map(inWords));
   const message = `Ceph has warnings, but its disks stay usable: ${found}.`;
-  const advice = 'To see why, run on a Proxmox host: ceph health detail';
-  return [warning('ceph-warns', { object: OBJECT, expected: 'HEALTH_OK', found, message, advice })];
+  const next = person('To see why, run on a Proxmox host: ceph health detail');
+  return [warning('ceph-warns', { object: OBJECT, expected: 'HEALTH_OK', found, message, next })];
 }
 
 function withoutNoout(host: string): Finding {
   return warning('ceph-noout-unset', {
     object: OBJECT,
     message: `If ${host} is down for more than ten minutes, Ceph copies its data to the other hosts.`,
-    advice: 'To prevent that, run before the reboot: ceph osd set noout\nAfterwards, run: ceph osd unset noout',
+    next: person('To prevent that, run before the reboot: ceph osd set noout\nAfterwards, run: ceph osd unset noout'),
   });
 }
 

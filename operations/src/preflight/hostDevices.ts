@@ -7,6 +7,7 @@ import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.
 import { keepsVm, type WithAction } from './action.js';
 import type { NodeChange } from './request.js';
 import { ended } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -60,7 +61,7 @@ function missingMappings(
       return blocker('mapping-missing', {
         ...about,
         message: `The VM of ${node} could not start, because ${mappings.has(name) ? `the ${about.object} has no device on ${host}` : `Proxmox has no ${about.object}`}.`,
-        advice: `Create the mapping for ${host} in Proxmox (Datacenter, Resource Mappings).`,
+        next: person(`Create the mapping for ${host} in Proxmox (Datacenter, Resource Mappings).`),
       });
     const found = hosts.find((one) => one.name === host)?.brokenMappings?.[`${kind}/${name}`];
     if (found === undefined) return [];
@@ -68,7 +69,9 @@ function missingMappings(
     return (keepsVm(vm) && vm.action !== 'restart' ? warning : blocker)('mapped-device-unusable', {
       ...about,
       message: `Once the VM of ${node} is off, Proxmox cannot start it again, because the device of the ${about.object} is not usable on ${host}: ${ended(found)}`,
-      remedy: `connect the device, correct the mapping (Datacenter, Resource Mappings), or remove ${name} from ${node} in the stack file`,
+      next: person(
+        `Connect the device, correct the mapping (Datacenter, Resource Mappings), or remove ${name} from ${node} in the stack file.`,
+      ),
     });
   });
 }
@@ -80,7 +83,7 @@ function missingPool({ pools }: ProxmoxSite, { name: node, pool }: VmDevices): F
       node,
       object: `pool ${pool}`,
       message: `The VM of ${node} could not be created, because the pool ${pool} does not exist, or the API token may not see it.`,
-      advice: `Create it on a Proxmox host: pveum pool add ${pool}`,
+      next: person(`Create it on a Proxmox host: pveum pool add ${pool}`),
     }),
   ];
 }
@@ -96,7 +99,7 @@ function smallBridges({ hosts }: ProxmoxSite, { name: node, host, mtus = [] }: V
         expected: `an MTU of at least ${mtu}, or the new VM cannot start`,
         found: String(known[bridge]),
         message: `The new VM of ${node} could not start, because it needs an MTU of ${mtu}, and the bridge ${bridge} on ${host} has ${known[bridge]}.`,
-        remedy: 'set the MTU of the bridge in Proxmox (System, Network), or a smaller one in the stack file',
+        next: person('Set the MTU of the bridge in Proxmox (System, Network), or a smaller one in the stack file.'),
       }),
     );
 }

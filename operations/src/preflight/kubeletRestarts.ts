@@ -2,6 +2,7 @@ import { isServing } from '../clients/podLife.js';
 import type { Pod } from '../clients/kubernetesObjects.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { byWorkload, isDns } from '../workloads/replicas.js';
 import { deleteCommand } from './pods.js';
@@ -27,7 +28,9 @@ export function kubeletRestartFindings(groups: string[][], pods: Pod[]): Finding
       message:
         `${names} may not answer for some seconds, because the kubelet of ${named(nodes)} restarts, and no other node has a replica.` +
         (dns ? ' No pod can look up a name meanwhile.' : ''),
-      advice: secondDns ? `To let a pod of the cluster's DNS start on another node: ${deleteCommand(secondDns)}` : '',
+      next: person(
+        secondDns ? `To let a pod of the cluster's DNS start on another node: ${deleteCommand(secondDns)}` : '',
+      ),
     });
   });
 }

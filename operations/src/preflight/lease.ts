@@ -3,6 +3,8 @@ import type { Processes } from '../runtime/processes.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { proxOps } from '../runtime/remedy.js';
 import { named } from '../runtime/words.js';
+import { person, after } from '../runtime/ways.js';
+import { aboutNode, aboutHost } from '../runtime/subject.js';
 
 const { blocker, warning } = findingsAbout('lock');
 
@@ -18,9 +20,9 @@ export function leaseFindings(record: RolloutLease | undefined, now: number, gon
 function drainedHost({ inProgress }: RolloutLease, host: string): Finding {
   return blocker('host-drained', {
     topic: 'node',
-    object: `host ${host}`,
+    ...aboutHost(host),
     message: `No node can be changed while the host ${host} is drained. ${named(inProgress.map(({ node }) => node))} must return to service first.`,
-    remedy: `when the work on it is done: ${proxOps(`host resume ${host}`)}`,
+    next: after('When the work on it is done', 'host', 'resume', host),
   });
 }
 
@@ -39,12 +41,12 @@ function holderFindings(record: RolloutLease, now: number, gone: Processes['gone
     return blocker('lease-held', {
       object: OBJECT,
       message: `Another run is changing the cluster: ${holder} holds the rollout lease.`,
-      remedy: 'wait until that run ends, or stop it',
+      next: person('Wait until that run ends, or stop it.'),
     });
   return warning('lease-abandoned', {
     object: OBJECT,
     message: `The rollout lease is still held by ${holder}, but that run has probably ended.`,
-    advice: 'The next rollout takes the lease over when this is certain.',
+    next: person('The next rollout takes the lease over when this is certain.'),
   });
 }
 
@@ -52,10 +54,10 @@ function unfinishedNodes(record: RolloutLease): Finding[] {
   const next = 'The next rollout first finishes it, or returns it to service.';
   return record.inProgress.map(({ node, step }) =>
     warning('node-unfinished', {
-      object: `node ${node}`,
+      ...aboutNode(node),
       message: `${node} is out of service, because ${record.run ? `the run ${record.run}` : 'an earlier run'} did not finish it. Its last step was '${step}'.`,
       // The deletion of the VM follows that step.
-      advice: step === 'last check' ? next : `${next} To only return it to service: ${proxOps('abort')}`,
+      next: person(step === 'last check' ? next : `${next} To only return it to service: ${proxOps('abort')}`),
     }),
   );
 }

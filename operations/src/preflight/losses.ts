@@ -10,9 +10,10 @@ import {
 import type { LastCopy } from '../storage/backend.js';
 import { mayBeOnDataDisk } from '../storage/dataDisk.js';
 import { describeCopy, copyName } from '../storage/guard.js';
-import { findingsAbout, type Finding } from '../runtime/finding.js';
-import { ended, named } from '../runtime/words.js';
+import { findingsAbout, type Finding, type WayOut } from '../runtime/finding.js';
+import { ended, named, capitalized, sentence } from '../runtime/words.js';
 import { withSetting } from '../runtime/remedy.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -43,7 +44,7 @@ export function lossFindings(
       const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, node, unconfirmed);
       return blocker('last-copy', { node, ...words, effect, object: describeCopy(copy) });
     }),
-    ...[...accepted].map(([remedy, copies]) => {
+    ...[...accepted].map(([reason, copies]) => {
       const names = `The ${copies.length} volumes ${named(
         copies.map(({ name }) => name),
         Infinity,
@@ -53,26 +54,26 @@ export function lossFindings(
       const fate = isGone ? `${copies.length === 1 ? 'was' : 'were'} lost` : `${isSure ? 'will' : 'may'} be deleted`;
       const message = `${what} ${fate} with the VM of ${node}, and no other copy is known.`;
       const object = copies.length === 1 ? describeCopy(copies[0]) : `${copies.length} volumes`;
-      return warning('last-copy-accepted', { node, object, message, remedy, effect });
+      return warning('last-copy-accepted', { node, object, message, next: person(sentence(reason)), effect });
     }),
   ];
 }
 
-function ofCopy(copy: LastCopy, node: string, unconfirmed: LastCopy[]): { message: string; remedy: string } {
-  const remedy = unconfirmed.includes(copy) ? wayOutOfSilence(unconfirmed) : waysOut([copy]);
+function ofCopy(copy: LastCopy, node: string, unconfirmed: LastCopy[]): { message: string; next: WayOut } {
+  const next = person(capitalized(unconfirmed.includes(copy) ? wayOutOfSilence(unconfirmed) : waysOut([copy])));
   const loss = copy.place === 'unknown' || unconfirmed.includes(copy) ? 'may' : 'would';
-  return { message: `${copyName(copy)} ${loss} be lost with the VM of ${node}, because ${ended(copy.why)}`, remedy };
+  return { message: `${copyName(copy)} ${loss} be lost with the VM of ${node}, because ${ended(copy.why)}`, next };
 }
 
 /** Nothing is deleted any more, but its application would start on an empty disk, and a backup may still have the data. */
-function ofGoneCopy(copy: LastCopy, node: string): { message: string; advice: string } {
+function ofGoneCopy(copy: LastCopy, node: string): { message: string; next: WayOut } {
   const restore =
     mayBeOnDataDisk(copy) || copy.place === 'device'
       ? howToRestoreDisk(node)
       : `If Proxmox has a backup of the VM of ${node}, restore it with its own id.`;
   return {
     message: `${copyName(copy)} would be missing on the new VM of ${node}, because its only copy was on a disk that is gone.`,
-    advice: `${restore}\nOnly if you give up that data: ${withSetting(expendable([copy]))}`,
+    next: person(`${restore}\nOnly if you give up that data: ${withSetting(expendable([copy]))}`),
   };
 }
 

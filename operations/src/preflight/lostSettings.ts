@@ -7,8 +7,10 @@ import { deviceId, devicesIn, type OptionDifference, vmDifferences } from '../vm
 import { liveOptions } from '../vmOptions/vmOptions.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
-import { type Finding, type Found, adviceOf, findingsAbout } from '../runtime/finding.js';
+import { type Finding, type Found, findingsAbout } from '../runtime/finding.js';
 import { howToAccept } from '../runtime/remedy.js';
+import { person } from '../runtime/ways.js';
+import { aboutSetting } from '../runtime/subject.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -32,7 +34,7 @@ export function lostSettingFindings(
     if (!vanishes || (isIntended && resources.length === 0)) return [];
     const details = {
       ...about,
-      object: setting,
+      ...aboutSetting(setting),
       found: `${live} on the machine, and ${next ?? 'none'} in the stack file`,
       message: `${node} would lose its setting ${setting}, because the machine has ${live}, and the stack file ${next === undefined ? 'does not have it' : `has ${next}`}.`,
     };
@@ -40,16 +42,16 @@ export function lostSettingFindings(
     if (isAccepted(subjects[0], settings))
       return warning('setting-loss-accepted', {
         ...details,
-        remedy: 'nothing to do: rollout.acceptMissing lets it go',
+        next: person('Nothing to do: rollout.acceptMissing lets it go.'),
       });
-    const keep = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
+    const keep = toKeep === undefined ? 'The stack file has no key for it.' : `To keep it, ${toKeep}`;
     const only = resources.length > 1 ? ' (leave out the resources of other devices)' : '';
     const accept = howToAccept(subjects);
-    const ways = { keep: { text: adviceOf({ remedy: keep }) }, undo: { text: `To let it go${only}: ${accept}` } };
+    const ways = { keep: { text: keep }, undo: { text: `To let it go${only}: ${accept}` } };
     return blocker('setting-lost', {
       ...details,
-      remedy: `${keep}. To let it go: ${accept}${only}`,
-      advice: `${ways.keep.text}\n${ways.undo.text}`,
+      next: person(`${ways.keep.text}\n${ways.undo.text}`),
+      remedy: `${keep.replace(/^T/, 't')}. To let it go: ${accept}${only}`,
       // The comparison of the machines has the ways out for other settings. It does not know a card's resources.
       ...(resources.length > 0 && { ways }),
     });
@@ -73,8 +75,8 @@ export async function refuseLostDevices({ session, node, settings, ctx, report }
     }));
   for (const lost of lostSettingFindings({ node: node.name, topic: 'proxmox' }, differences, nodes, settings)) {
     const found = `${lost.object}: ${lost.found}`;
-    const { message = found, remedy } = lost;
-    if (lost.severity === 'blocker') throw new PreconditionFailed({ message, remedy });
+    const { message = found, next: way } = lost;
+    if (lost.severity === 'blocker') throw new PreconditionFailed({ message, remedy: way?.text });
     report(`the next VM lacks ${found}`);
   }
 }

@@ -2,6 +2,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import { fitIntoLease, manualMetadataOf, partsOf, taintText } from '../node/manualMetadata.js';
 import { type Finding, findingsAbout } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { replacesVm } from './action.js';
 import type { NodeChange } from './request.js';
 import type { KubernetesState } from './snapshot.js';
@@ -19,8 +20,8 @@ export function manualMetadataFindings(changes: NodeChange[], { nodes, lease }: 
   });
 }
 
-function lost(node: string, message: string, advice: string): Finding[] {
-  return [warning('manual-metadata-lost', { node, object: `labels of ${node}`, message, advice })];
+function lost(node: string, message: string, wayOut: string): Finding[] {
+  return [warning('manual-metadata-lost', { node, object: `labels of ${node}`, message, next: person(wayOut) })];
 }
 
 /** A node that is renamed, or gets another role, is removed and added. */
@@ -50,7 +51,7 @@ function ofCloudController(node: Node): Finding[] {
     node: name,
     object: `taints of ${name}`,
     message: `${cause} If the run is interrupted while the new VM boots, pods can start there before it has ${named(closing, Infinity)} again.`,
-    advice: `To rule that out, add the same to nodes.${name}.taints in the stack file.`,
+    next: person(`To rule that out, add the same to nodes.${name}.taints in the stack file.`),
   });
   return [
     ...(tooLarge.length > 0 ? lost(name, unsaved, `Save a copy first: kubectl get node ${name} -o yaml`) : []),

@@ -2,6 +2,7 @@ import { type ProxmoxSite, reservesDisks, type SiteStorage } from '../clients/pr
 import { holderName } from '../clients/diskSlots.js';
 import { type Finding, findingsAbout } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { gib } from '../storage/linstor/placement.js';
 import { isUnbuilt } from './action.js';
 import type { NodeChange } from './request.js';
@@ -34,7 +35,7 @@ function memoryOfAll({ name: host, memory, memoryUsed }: ProxmoxSite['hosts'][nu
     warning('memory-scarce-for-all', {
       object: `memory of host ${host}`,
       message: `${host} may run out of memory and stop a VM, because ${namesOf(nodes)} need ${gib(sum(sizes))} together, and it has ${gib(free)} free of ${gib(memory)}.`,
-      remedy: 'stop or move another VM, or give the nodes less memory in the stack file',
+      next: person('Stop or move another VM, or give the nodes less memory in the stack file.'),
     }),
   ];
 }
@@ -54,7 +55,7 @@ function disksOfAll(site: ProxmoxSite, storage: SiteStorage, added: NodeChange[]
       node: first.name,
       object: `storage ${name} on ${first.host}`,
       message: `The disks of ${namesOf(nodes)} ${isCertain ? 'do' : 'may'} not fit on the storage ${name} of ${first.host}. They need up to ${gib(needed)}, and ${gib(Math.max(0, free))} are free.`,
-      remedy: 'free some space, or set smaller disks, proxmox.storage or proxmox.dataStorage in the stack file',
+      next: person('Free some space, or set smaller disks, proxmox.storage or proxmox.dataStorage in the stack file.'),
     }),
   ];
 }

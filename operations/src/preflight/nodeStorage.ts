@@ -1,12 +1,12 @@
 import { hasEnded } from '../clients/podLife.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
-import { isAccepted } from '../storage/acceptance.js';
+import { isAccepted, missingConsent } from '../storage/acceptance.js';
 import type { Departure, Earlier, LastCopy, Obstacle, Replicas, StorageSystem } from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy, copyName } from '../storage/guard.js';
 import { uses } from '../workloads/objects.js';
-import { adviceOf, distinct, findingsAbout, type Details, type Finding } from '../runtime/finding.js';
+import { distinct, findingsAbout, type Details, type Finding } from '../runtime/finding.js';
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { keepsVm, leaves } from './action.js';
 import { lossFindings } from './losses.js';
@@ -17,6 +17,7 @@ import { type Snapshot } from './snapshot.js';
 import { valueOf } from '../runtime/read.js';
 import type { Settings } from '../runtime/contract.js';
 import { ended, named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { firstCause, following } from '../diagnosis/cause.js';
 import { causesIn } from './symptoms.js';
 
@@ -122,8 +123,9 @@ export function nodeStorageFindings(
     ...lossFindings(lost, node, settings, keepsDataDisk === true && snapshot.dataDisks[node] === undefined),
     ...systems
       .flatMap((system) => system.notices?.(node, departure) ?? [])
-      .filter((notice) => !obstacles.some(({ code, object }) => code === notice.code && object === notice.object))
-      .map(({ code, object, message, ...todo }) => warning(code, { node, object, message, advice: adviceOf(todo) })),
+      // Without its consent, a notice is one of the obstacles.
+      .filter(({ consent = [] }) => missingConsent(consent, settings) === undefined)
+      .map(({ code, object, message, next }) => warning(code, { node, object, message, ...(next && { next }) })),
     ...obstacles.map((one) => obstacleFinding(one, node, 'rollout')),
     ...separated,
     ...waiting
@@ -153,7 +155,7 @@ export function obstacleFinding({ code, ...obstacle }: Obstacle, node: string, w
   if (!obstacle.temporary) return blocker(code, { node, ...obstacle });
   const details: Details & { temporary?: true } = { ...obstacle };
   delete details.temporary;
-  return warning(code, { node, ...details, remedy: `nothing to do: the ${waiter} waits for it` });
+  return warning(code, { node, ...details, next: person(`Nothing to do: the ${waiter} waits for it.`) });
 }
 
 /** That a volume is unavailable is no news if all of its workloads are known to be down. */
@@ -221,8 +223,8 @@ function afterBrokenNode(finding: Finding, first: NodeChange | undefined, snapsh
   const broken = nodes.find((node) => node.metadata.name === first?.name && !holds(node, 'Ready'))?.metadata.name;
   const cause = broken !== undefined && finding.severity === 'blocker' && firstCause(causesIn(snapshot), broken);
   if (!cause) return finding;
-  const remedy = `${broken} is not Ready, which may be the cause. ${cause.way.text}`;
-  return { ...finding, ...following(cause), remedy, advice: remedy };
+  const next = { ...cause.way, text: `${broken} is not Ready, which may be the cause. ${cause.way.text}` };
+  return { ...finding, ...following(cause), next };
 }
 
 function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {
@@ -242,7 +244,9 @@ export function separatedFrom(copy: LastCopy, node: string, away: readonly Pod[]
       node,
       object: describeCopy(copy),
       message: `${named(pods)} would run without the volume ${copy.name}, because the drain moves the workload to another node, and only ${node} has the data.`,
-      remedy: `give it a copy on another node; or stop its workload during the rollout, or bind it to ${node} (nodeSelector)`,
+      next: person(
+        `Give it a copy on another node; or stop its workload during the rollout, or bind it to ${node} (nodeSelector).`,
+      ),
     }),
   ];
 }

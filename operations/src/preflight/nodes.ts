@@ -8,6 +8,8 @@ import type { Change } from './request.js';
 import type { Settings } from '../runtime/contract.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
+import { aboutNode } from '../runtime/subject.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -44,7 +46,7 @@ function notReady(node: Node, changes: Change[], accepted: string[], causeOf: Ca
   const finding = blocksRollout(name, changes) && !accepted.includes(name) ? blocker : warning;
   const found = `${type === 'Ready' ? 'not Ready' : pressures.join(', ')}${message ? `: ${message}` : ''}`;
   return finding('node-unhealthy', {
-    object: `node ${name}`,
+    ...aboutNode(name),
     ...causeOf(name, `No healthy node is drained while ${name} ${type === 'Ready' ? 'is' : 'has'} ${ended(found)}`, [
       'not ready',
       'pressure',
@@ -55,17 +57,18 @@ function notReady(node: Node, changes: Change[], accepted: string[], causeOf: Ca
 function cordons(node: Node, changes: Change[]): Found {
   const isCordoned = node.spec?.unschedulable === true;
   const { name } = node.metadata;
-  const about = { object: `node ${name}` };
+  const about = aboutNode(name);
   if (cordonedByUs(node))
     return (blocksRollout(name, changes) ? blocker : warning)('cordon-left-over', {
       ...about,
       message: `No other node is drained while ${name} is still ${isCordoned ? 'cordoned' : 'marked as cordoned'} by an earlier run of prox-ops.`,
-      remedy:
+      next: person(
         changes[0]?.name === name && isCordoned
-          ? 'this rollout continues with that node'
+          ? 'This rollout continues with that node.'
           : isCordoned
-            ? `return it to service first: ${proxOps(`abort ${name}`)}`
-            : `it was uncordoned by hand. If ${proxOps(`abort ${name}`)} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
+            ? `Return it to service first: ${proxOps(`abort ${name}`)}`
+            : `It was uncordoned by hand. If ${proxOps(`abort ${name}`)} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
+      ),
     });
   if (!isCordoned) return [];
   // A node that a person cordoned may be unreliable. It stays cordoned after its replacement, and blocks the others.
@@ -74,7 +77,7 @@ function cordons(node: Node, changes: Change[]): Found {
     {
       ...about,
       message: `No other node is drained while ${name} is cordoned. prox-ops did not cordon it, and does not uncordon it.`,
-      advice: `When it may run pods again: kubectl uncordon ${name}`,
+      next: person(`When it may run pods again: kubectl uncordon ${name}`),
     },
   );
 }
@@ -82,7 +85,7 @@ function cordons(node: Node, changes: Change[]): Found {
 export function apiServerFindings(problems: Symptom[], changes: Change[], causeOf: CauseOf): Finding[] {
   return problems.map(({ node = '', text, message = ended(text) }) =>
     (blocksRollout(node, changes) ? blocker : warning)('api-server-down', {
-      object: `node ${node}`,
+      ...aboutNode(node),
       ...causeOf(node, `No other node is drained until ${node} serves the Kubernetes API. ${message}`, [
         'api server down',
       ]),

@@ -3,7 +3,8 @@ import { isBroken } from '../cluster/nodes.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
 import type { Change } from './request.js';
 import type { Snapshot } from './snapshot.js';
-import { ended } from '../runtime/words.js';
+import { ended, sentence } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('health');
 
@@ -19,12 +20,13 @@ export function ownCheckFindings({ ownChecks, kubernetes }: Snapshot, changes: r
       return warning('own-check-skipped', {
         ...about,
         message: `Your check ${about.object} (${expected}) did not run, because ${result.why}.`,
-        remedy: 'the rollout runs it',
+        next: person('The rollout runs it.'),
       });
     const { found } = result;
     const message = `Your check ${about.object} (${expected}) fails. ${result.message ?? ended(found)}`;
-    if (!isRepair) return blocker('own-check-fails', { ...about, found, message, remedy: FIX_OWN_CHECK });
-    const advice = `${first} is not healthy, which may be the cause. It must pass when ${first} is back.`;
-    return warning('own-check-deferred', { ...about, found, message, advice });
+    if (!isRepair)
+      return blocker('own-check-fails', { ...about, found, message, next: person(sentence(FIX_OWN_CHECK)) });
+    const next = person(`${first} is not healthy, which may be the cause. It must pass when ${first} is back.`);
+    return warning('own-check-deferred', { ...about, found, message, next });
   });
 }

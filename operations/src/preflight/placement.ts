@@ -3,6 +3,7 @@ import { isLiving } from '../clients/podLife.js';
 import type { Taint } from '../node/taints.js';
 import { type Finding, findingsAbout } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { whyNotOn } from '../scheduler/causes.js';
 import { fitOf } from '../scheduler/fit.js';
 import { isSelected, tolerates, untolerated } from '../scheduler/nodeFilters.js';
@@ -77,11 +78,11 @@ function withoutNode(node: string, pod: Pod, isStopped: boolean, scene: Scene): 
     ? `will be stopped on ${node}, and cannot start again`
     : `cannot start again once its pod on ${node} ends`;
   const message = `With the new taints and labels, ${object} ${what}, because ${whyNotOn(pod, scene.nodes, scene, 'all nodes')}.`;
-  return warning('workload-loses-node', { node, object, message, advice: ADVICE });
+  return warning('workload-loses-node', { node, object, message, next: person(ADVICE) });
 }
 
 function stoppedAtOnce(node: string, pods: Pod[]): Finding {
   const names = named([...byWorkload(pods).keys()], Infinity);
   const message = `The new taints and labels of ${node} stop its pods of ${names}, without regard to disruption budgets.`;
-  return warning('pods-lose-node', { node, object: `pods of ${node}`, message, advice: ADVICE });
+  return warning('pods-lose-node', { node, object: `pods of ${node}`, message, next: person(ADVICE) });
 }

@@ -2,9 +2,10 @@ import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { byWorkload } from '../workloads/replicas.js';
-import { findingsAbout, type Details, type Finding, adviceOf } from '../runtime/finding.js';
+import { findingsAbout, type Details, type Finding } from '../runtime/finding.js';
 import { type Drain, whyPending } from './pods.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 
 const { warning } = findingsAbout('scheduling');
 
@@ -52,16 +53,15 @@ function merged(warnings: Finding[]): Finding[] {
 }
 
 /** It has the code of the first one. */
-function joined({ effect, ...first }: Finding, next: Finding): Finding {
-  const message = `${first.message} ${next.message}`;
-  const advice = `${adviceOf(first)} ${adviceOf(next)}`.trim();
+function joined({ effect, ...first }: Finding, second: Finding): Finding {
+  const message = `${first.message} ${second.message}`;
+  const ways = [first, second].flatMap(({ next }) => next?.text ?? []);
   return {
     ...first,
     found: message,
     message,
-    remedy: advice || first.remedy,
-    advice,
-    ...(effect && next.effect && { effect }),
+    ...(ways.length > 0 && { next: person(ways.join(' ')) }),
+    ...(effect && second.effect && { effect }),
   };
 }
 
@@ -111,7 +111,7 @@ function lostData(pods: Pod[]): Finding {
     topic: 'pod',
     effect: 'data loss',
     message: `The drain deletes the emptyDir volumes of ${nameOf(pods)}, and they seem to hold data.`,
-    remedy: 'if you need the data, copy it or give the workload a volume first',
+    next: person('If you need the data, copy it or give the workload a volume first.'),
   });
 }
 
@@ -122,7 +122,7 @@ function lostFiles(groups: Pod[][]): Finding {
     object: 'emptyDir volumes',
     effect: 'data loss',
     message: `The drain deletes the files in the emptyDir volumes of ${named(groups.map(nameOf), Infinity)}.`,
-    advice: 'That is harmless if the files are temporary.',
+    next: person('That is harmless if the files are temporary.'),
   });
 }
 
@@ -135,7 +135,7 @@ function notRecreated(pods: Pod[]): Finding {
     message: isOne
       ? `The pod ${names} has no controller, so it will not come back after the drain.`
       : `The pods ${names} have no controller, so they will not come back after the drain.`,
-    advice: `Recreate ${isOne ? 'it' : 'them'} afterwards.`,
+    next: person(`Recreate ${isOne ? 'it' : 'them'} afterwards.`),
   });
 }
 
@@ -151,14 +151,16 @@ function pending(pods: Pod[], drain: Drain): Finding {
 function returning(pods: Pod[]): Finding {
   return warningAbout(pods, 'pod-ignores-cordon', {
     message: `${nameOf(pods)} may be stopped with its machine, because nodeName or a toleration lets its pods return during the drain.`,
-    remedy: 'for a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout',
+    next: person(
+      'For a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout.',
+    ),
   });
 }
 
 function notEvaluated(pods: Pod[]): Finding {
   return warningAbout(pods, 'placement-unknown', {
     message: `${nameOf(pods)} may be down while its node is away. Its pods use another scheduler or resource claims, which prox-ops cannot evaluate.`,
-    remedy: 'check yourself whether they can run on other nodes',
+    next: person('Check yourself whether they can run on other nodes.'),
   });
 }
 

@@ -15,6 +15,7 @@ import { selects } from '../scheduler/selectors.js';
 import type { KubernetesState } from './snapshot.js';
 import { whyNowhereElse } from '../scheduler/causes.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('scheduling');
 
@@ -116,7 +117,7 @@ function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
       node,
       object: `pod ${fullName(pod)}`,
       message: `The drain of ${node} would stop at the pod ${fullName(pod)}, because ${cause}.`,
-      advice: `To give up only this pod: ${giveUp}\nTo accept that for all pods, set rollout.${setting} to true.`,
+      next: person(`To give up only this pod: ${giveUp}\nTo accept that for all pods, set rollout.${setting} to true.`),
     });
   });
 }
@@ -129,7 +130,7 @@ function pendingController(drain: Drain, pod: Pod, controller: PreflightRequest[
     node: drain.node,
     object: `pod ${fullName(pod)}`,
     message: `The LINSTOR controller ${fullName(pod)} would be down until ${drain.node} is back, because ${whyPending([pod], drain)}.`,
-    remedy: 'allow the LINSTOR controller to run on another node: the evacuation needs it',
+    next: person('Allow the LINSTOR controller to run on another node: the evacuation needs it.'),
   });
 }
 
@@ -147,7 +148,7 @@ export function crowding(node: string, movable: Pod[], emptied: Scene): Found {
     node,
     object: `${movable.length} pods`,
     message: `${named(left.map(fullName))} may stay Pending until ${node} is back, because the other nodes seem to have no room for all of its ${movable.length} pods.`,
-    advice: 'To avoid this, scale a workload down.',
+    next: person('To avoid this, scale a workload down.'),
   });
 }
 

@@ -8,7 +8,9 @@ import { findingsAbout, type Finding, type Found, type WithWayOut } from '../run
 import type { PreflightRequest, PreparedTemplate, NodeChange } from './request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../runtime/remedy.js';
-import { named } from '../runtime/words.js';
+import { named, sentence } from '../runtime/words.js';
+import { person, after } from '../runtime/ways.js';
+import { aboutHost, aboutVm } from '../runtime/subject.js';
 import { diskSpaceFindings } from './diskSpace.js';
 import { newVmFindings } from './newVms.js';
 import { type Cause, findingOf, following } from '../diagnosis/cause.js';
@@ -61,9 +63,9 @@ export function hostUnavailable(
   if (host === undefined || (known?.online && !known.isStale)) return [];
   const [why, way] = known
     ? wayToHost(site, node, host, causes)
-    : ['is not in the Proxmox cluster', { remedy: `give ${node} another host in the stack file` }];
+    : ['is not in the Proxmox cluster', { next: person(`Give ${node} another host in the stack file.`) }];
   const message = `${node} cannot be changed, because its host ${host} ${why}.`;
-  return blocker('host-unavailable', { node, object: `host ${host}`, message, ...way });
+  return blocker('host-unavailable', { node, ...aboutHost(host), message, ...way });
 }
 
 const HOST_STATES: Partial<Record<Cause['kind'], string>> = {
@@ -73,7 +75,7 @@ const HOST_STATES: Partial<Record<Cause['kind'], string>> = {
 
 /** @returns what is wrong with a host, to follow its name, and the way out. */
 function wayToHost(site: ProxmoxSite, node: string, host: string, causes: Cause[]): [string, WithWayOut] {
-  const silent = causes.find(({ kind, object }) => kind === 'host silent' && object === `host ${host}`);
+  const silent = causes.find((one) => one.kind === 'host silent' && one.object === aboutHost(host).object);
   const cause = silent ?? hostCause(site, node, host)!;
   return [HOST_STATES[cause.kind] ?? 'is offline', following(cause)];
 }
@@ -82,7 +84,7 @@ function wayToHost(site: ProxmoxSite, node: string, host: string, causes: Cause[
 function machine(site: ProxmoxSite, change: NodeChange, causes: Cause[]): Found {
   const { guests, hosts } = site;
   const guest = guests.find(({ vmid }) => vmid === change.vmId);
-  const about = { node: change.name, object: `VM ${change.vmId}` } as const;
+  const about = { node: change.name, ...aboutVm(change.vmId) } as const;
   // The state has the VM of a node whose first join was interrupted.
   if (change.action === 'add' && guest && guest.name === change.vmName) return wrongMachine(change, guest, about);
   if (change.action === 'add' && guest) return idInUse(change.name, guest);
@@ -90,7 +92,7 @@ function machine(site: ProxmoxSite, change: NodeChange, causes: Cause[]): Found 
   if (!guest) return deletedMachine(change, about);
   const place = hosts.find(({ name }) => name === guest.host);
   if (place?.online) return wrongMachine(change, guest, about);
-  const ofHost = { ...about, object: `host ${guest.host}` };
+  const ofHost = { ...about, ...aboutHost(guest.host) };
   if (!place)
     return blocker('removed-host-has-vms', {
       ...ofHost,
@@ -110,12 +112,13 @@ function machine(site: ProxmoxSite, change: NodeChange, causes: Cause[]): Found 
 function idInUse(node: string, guest: SiteGuest): Finding {
   return blocker('vm-id-in-use', {
     node,
-    object: `VM ${guest.vmid}`,
+    ...aboutVm(guest.vmid),
     message: `${node} cannot be created, because its VM id ${guest.vmid} belongs to ${guest.name === node ? 'a VM of that name' : guest.name || 'another guest'} on ${guest.host}.`,
-    remedy:
+    next: person(
       guest.name === node
-        ? `the Pulumi state does not know this VM. Never delete it: restore a newer state, see ${LOST_STATE}`
-        : `give ${node} another vmId in the stack file, or adopt the VM`,
+        ? `The Pulumi state does not know this VM. Never delete it: restore a newer state, see ${LOST_STATE}`
+        : `Give ${node} another vmId in the stack file, or adopt the VM.`,
+    ),
   });
 }
 
@@ -126,7 +129,7 @@ function deletedMachine(change: NodeChange, about: Pick<Finding, 'node' | 'objec
     ? blocker('vm-missing-in-place', {
         ...about,
         message: `${name} cannot be changed in place, because its ${about.object} no longer exists.`,
-        remedy: `recreate the node: ${proxOps(`roll --replace ${name}`)}`,
+        next: after('Recreate the node', 'roll', '--replace', name),
       })
     : warning('vm-missing', {
         ...about,
@@ -139,19 +142,21 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
     return blocker('vm-id-reused', {
       ...about,
       message: `${change.name} cannot be changed, because its VM id ${change.vmId} now belongs to ${guest.template ? 'the template ' : ''}${guest.name || 'a guest without a name'} on ${guest.host}.`,
-      advice: 'Find out why before you delete anything.',
+      next: person('Find out why before you delete anything.'),
     });
   if (guest.lock === undefined) return [];
   if (guest.lock === 'backup')
     return warning('vm-in-backup', {
       ...about,
       message: `${change.name} will be drained later, because a Proxmox backup has locked its VM ${change.vmId}.`,
-      advice: `The rollout waits up to ${LOCK_MINUTES} minutes for the backup.`,
+      next: person(`The rollout waits up to ${LOCK_MINUTES} minutes for the backup.`),
     });
   return blocker('vm-locked', {
     ...about,
     message: `${change.name} cannot be changed, because its VM ${change.vmId} has the lock '${guest.lock}' in Proxmox.`,
-    remedy: `wait until that task (snapshot, clone, migration) ends. Only if it has failed, on ${guest.host}: qm unlock ${guest.vmid}`,
+    next: person(
+      `Wait until that task (snapshot, clone, migration) ends. Only if it has failed, on ${guest.host}: qm unlock ${guest.vmid}`,
+    ),
   });
 }
 
@@ -176,7 +181,7 @@ function otherId({ guests }: ProxmoxSite, { name: node, vmId, nextVmId }: NodeCh
     node,
     object: `VM id ${nextVmId}`,
     message: `A Proxmox backup job that names VM ${vmId} will no longer cover ${node}, because VM ${nextVmId} replaces that VM.`,
-    advice: 'Correct such a job after the rollout (Datacenter, Backup).',
+    next: person('Correct such a job after the rollout (Datacenter, Backup).'),
   });
 }
 
@@ -205,11 +210,13 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
     node: change.name,
     object: `template ${wanted.vmId}`,
     message: `${change.name} cannot get a new VM, because its template ${wanted.name} is not on ${wanted.host}. ${guest ? `The id ${wanted.vmId} belongs to ${guest.name || 'a guest'} on ${guest.host}${guest.template ? '' : ', which is not a template'}` : `Nothing has the id ${wanted.vmId}`}.`,
-    remedy: !guest
-      ? `to recreate the template before any node is drained: ${proxOps('roll')}`
-      : guest.template && guest.name === wanted.name
-        ? `migrate it back to ${wanted.host} in Proxmox`
-        : OTHER_TEMPLATE_IDS,
+    next: person(
+      !guest
+        ? `To recreate the template before any node is drained: ${proxOps('roll')}`
+        : guest.template && guest.name === wanted.name
+          ? `Migrate it back to ${wanted.host} in Proxmox.`
+          : sentence(OTHER_TEMPLATE_IDS),
+    ),
   });
 }
 
@@ -222,12 +229,14 @@ function lockedTemplate(guests: SiteGuest[], { name, vmId }: NodeChange, { vmid,
     return warning('template-in-backup', {
       ...about,
       message: `${name} will get its new VM later, because a Proxmox backup has locked its template ${vmid}.`,
-      advice: `The rollout waits up to ${LOCK_MINUTES} minutes for the backup. If no backup is running, run on ${host}: qm unlock ${vmid}`,
+      next: person(
+        `The rollout waits up to ${LOCK_MINUTES} minutes for the backup. If no backup is running, run on ${host}: qm unlock ${vmid}`,
+      ),
     });
   return blocker('template-locked', {
     ...about,
     message: `${name} cannot get a new VM, because its template ${vmid} has the lock '${lock}' in Proxmox.`,
-    remedy: `wait until that task ends. Only if it has failed, on ${host}: qm unlock ${vmid}`,
+    next: person(`Wait until that task ends. Only if it has failed, on ${host}: qm unlock ${vmid}`),
   });
 }
 
@@ -242,7 +251,7 @@ function preparedTemplate(site: ProxmoxSite, wanted: PreparedTemplate): Finding[
     topic: 'template',
     object: `template ${wanted.vmId}`,
     message: `The template ${wanted.name} cannot be created, because its id ${wanted.vmId} belongs to ${guest?.name || 'a guest'} on ${guest?.host}.`,
-    remedy: OTHER_TEMPLATE_IDS,
+    next: person(sentence(OTHER_TEMPLATE_IDS)),
   });
   return [
     foreign ? taken : [],
@@ -274,7 +283,9 @@ function storage(
     ...(node !== undefined && { node }),
     object: `storage ${name} on ${onHost}`,
     message: `${node === undefined ? 'A template' : `The VM of ${node}`} cannot be created, because the storage ${name} on ${onHost} ${why}.`,
-    advice: `Correct the storage in Proxmox, or set another one in the stack file. To see its state, run on ${onHost}: pvesm status`,
+    next: person(
+      `Correct the storage in Proxmox, or set another one in the stack file. To see its state, run on ${onHost}: pvesm status`,
+    ),
   });
 }
 
@@ -285,7 +296,7 @@ function sharedImages({ storages, hosts }: ProxmoxSite, { host: onHost, imageSto
   return warning('image-storage-shared', {
     object: `storage ${imageStorage} on ${onHost}`,
     message: `One host may delete a Talos image that another one reads, because the hosts share the storage ${imageStorage}.`,
-    advice: 'Set proxmox.imageStorage in the stack file to a storage that is not shared, like local.',
+    next: person('Set proxmox.imageStorage in the stack file to a storage that is not shared, like local.'),
   });
 }
 
@@ -297,7 +308,7 @@ function room({ storages }: ProxmoxSite, { host: onHost, disk, vmId }: PreparedT
     expected: `${disk.size} GiB for template ${vmId}`,
     found: `${gib(found.free)} free`,
     message: `The template ${vmId} may not fit on the storage ${disk.storage} of ${onHost}. It needs up to ${disk.size} GiB, and ${gib(found.free)} are free.`,
-    remedy: 'free some space; thin storage may need less',
+    next: person('Free some space; thin storage may need less.'),
   });
 }
 
@@ -311,7 +322,7 @@ function cores({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }: N
     expected: `at least the ${hardware.cores} cores of the new VM, or it cannot start`,
     found: `${found}`,
     message: `The new VM of ${node} could not start, because it has ${hardware.cores} cores, and its host ${onHost} has only ${found}.`,
-    remedy: 'set fewer cores for the node in the stack file',
+    next: person('Set fewer cores for the node in the stack file.'),
   });
 }
 
@@ -325,7 +336,7 @@ function bridges({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }:
       node,
       object: `bridge ${name} on ${onHost}`,
       message: `The new VM of ${node} could not start, because ${onHost} has no bridge ${name} that the API token may use${found.length === 0 ? '' : `, only ${named(found)}`}.`,
-      remedy: 'create the bridge in Proxmox, or set another one in the stack file',
+      next: person('Create the bridge in Proxmox, or set another one in the stack file.'),
     }),
   );
 }
@@ -345,7 +356,7 @@ function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): Found {
     expected: `${gib(more)} more for VM ${change.vmId}`,
     found: `${gib(found.memory - found.memoryUsed)} free of ${gib(found.memory)}`,
     message: `The VM of ${change.name} ${total > found.memory ? 'could' : 'may'} not start, because it needs ${gib(more)} more memory, and ${change.host} has ${gib(found.memory - found.memoryUsed)} free of ${gib(found.memory)}.`,
-    remedy: 'stop or move another VM, or give this one less memory',
+    next: person('Stop or move another VM, or give this one less memory.'),
   } as const;
   // Used memory includes caches. The new VM surely cannot start only if the VMs need more than the host has.
   return total > found.memory ? blocker('memory-too-small', details) : warning('memory-scarce', details);

@@ -6,6 +6,7 @@ import type { ApiPath } from '../clients/permissions.js';
 import { findingsAbout, type Found } from '../runtime/finding.js';
 import { listed } from '../runtime/errors.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { optionText, refusedOptions, type Started } from './kubernetesOptions.js';
 
 const { blocker } = findingsAbout('version');
@@ -56,7 +57,7 @@ export function removedFromApi(node: string, step: Step, kinds: RemovedKinds): F
     object: 'Kubernetes',
     found: listed(found),
     message: `After the update of ${node}, some objects could no longer be read or deleted, because Kubernetes v1.${step.to} has removed their kind: ${named(found)}.`,
-    remedy: 'before the update, delete them or migrate them to the newer kind',
+    next: person('Before the update, delete them or migrate them to the newer kind.'),
   });
 }
 
@@ -92,6 +93,8 @@ function findings(node: string, step: Step, started: Started[]): Found {
     object: 'Kubernetes',
     found: listed(found),
     message: `Kubernetes v1.${step.to} would not start on ${node}, because the node has settings that this release has removed or locked (${listed(found)}).`,
-    remedy: 'first remove them from the machine configuration patches, and roll that out with the current release',
+    next: person(
+      'First remove them from the machine configuration patches, and roll that out with the current release.',
+    ),
   });
 }

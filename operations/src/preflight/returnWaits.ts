@@ -17,6 +17,7 @@ import type { KubernetesState } from './snapshot.js';
 import { howToAccept } from '../runtime/remedy.js';
 import { whyNotOn } from '../scheduler/causes.js';
 import { ended } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker } = findingsAbout('health');
 
@@ -33,7 +34,7 @@ export function earlierNodeFindings(
     blocker('earlier-service-missing', {
       object: subject,
       message: `The rollout would wait for something that an earlier node served, and that is not back. ${message}`,
-      remedy: `fix it, or continue without it: ${howToAccept([subject])}`,
+      next: person(`Fix it, or continue without it: ${howToAccept([subject])}`),
     }),
   );
 }
@@ -72,7 +73,7 @@ export function returnFindings(
       node: drain.node,
       object,
       message: `${object} would not come back after the drain of ${drain.node}, because ${why}.`,
-      remedy: `fix that, or continue without it: ${howToAccept([subjectOf(object)])}`,
+      next: person(`Fix that, or continue without it: ${howToAccept([subjectOf(object)])}`),
     });
   });
 }

@@ -3,6 +3,7 @@ import { type Reader, readConfig } from '../clients/proxmox/reads.js';
 import { isProvenMissing } from '../clients/proxmox/volumes.js';
 import { ATTACHED, fileIn } from '../dataDisk/holder.js';
 import { type Finding, findingsAbout, type WayOut } from '../runtime/finding.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker } = findingsAbout('template');
 
@@ -36,7 +37,7 @@ export async function templateDiskFindings(api: Reader, node: string, template: 
       node,
       object: `template ${vmId}`,
       message: `${node} cannot get a new VM, because its template ${vmId} on ${host} has lost its disk.`,
-      advice: undo.text,
+      next: person(undo.text),
       ways: { undo },
     }),
   ];

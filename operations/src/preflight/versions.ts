@@ -5,6 +5,7 @@ import type { NodeChange } from './request.js';
 import type { KubernetesState } from './snapshot.js';
 import { packagePath } from '../runtime/packagePath.js';
 import { proxOps } from '../runtime/remedy.js';
+import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('version');
 
@@ -108,7 +109,9 @@ function talosPath({ name, from, release, part }: Versioned, fleet: Fleet): Foun
     expected: `one minor release at a time, so ${between} first`,
     found: `${now} -> ${release?.talos}`,
     message: `${name} cannot go from Talos ${now} to ${release?.talos}, because Talos supports one minor release at a time.`,
-    advice: `Install ${between} first. With its latest patch release for x, run: ${proxOps(`release ${between}.x`)}\nRoll that out, and then repeat this update.`,
+    next: person(
+      `Install ${between} first. With its latest patch release for x, run: ${proxOps(`release ${between}.x`)}\nRoll that out, and then repeat this update.`,
+    ),
   });
 }
 
@@ -123,7 +126,7 @@ function hiddenDowngrade({ name, from, release, part }: Versioned, fleet: Fleet)
     expected: `${from}, as in the state`,
     found: `${name} runs ${now}, and will be downgraded to ${release.talos}`,
     message: `${name} will be downgraded from Talos ${now} to ${release.talos}. The state of this folder has ${from} for it.`,
-    advice: `To keep the newer release: ${proxOps(`release ${now}`)}`,
+    next: person(`To keep the newer release: ${proxOps(`release ${now}`)}`),
   });
 }
 
@@ -166,10 +169,11 @@ function downgrade(
     ...about,
     found: `${found} -> ${release?.kubernetes}`,
     message: `${name} cannot go back from Kubernetes ${found} to ${release?.kubernetes} in place, because an older minor release may not understand the data of a newer one.`,
-    advice:
+    next: person(
       role === 'worker'
         ? `Keep v1.${now.minor}, or replace the node: ${proxOps(`roll --replace ${name}`)}`
         : insteadOfDowngrade(release?.talos, found),
+    ),
   });
 }
 
@@ -180,7 +184,7 @@ function olderOnNewVm({ name, release }: Versioned, next: Version, fleet: Fleet,
   return warning('api-server-downgrade', {
     ...about,
     message: `${name} goes back from Kubernetes ${oldest.text} to ${release?.kubernetes}, which may not understand what the newer release has written to etcd.`,
-    advice: insteadOfDowngrade(release?.talos, oldest.text),
+    next: person(insteadOfDowngrade(release?.talos, oldest.text)),
   });
 }
 
@@ -191,7 +195,7 @@ function lastOlderApiServer(name: string, { from, to }: Step, fleet: Fleet): Fou
     node: name,
     object: 'Kubernetes',
     message: `Once ${name} runs Kubernetes v1.${to}, the only supported way back to v1.${from} is a rebuild from an earlier snapshot of etcd.`,
-    advice: `Make a backup first: ${packagePath('docs/backup.md')}`,
+    next: person(`Make a backup first: ${packagePath('docs/backup.md')}`),
   });
 }
 
@@ -211,7 +215,7 @@ function kubeletPath({ release }: Versioned, next: Version, fleet: Fleet, about:
     ...about,
     found: `kubelet ${release?.kubernetes}, the API server of ${oldest.name} is ${oldest.text}`,
     message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because a kubelet must not be newer than an API server, and ${oldest.name} has ${oldest.text}.`,
-    remedy: `replace ${oldest.name} first; if it was rolled back: ${proxOps(`rollback ${oldest.name} --clear`)}`,
+    next: person(`Replace ${oldest.name} first; if it was rolled back: ${proxOps(`rollback ${oldest.name} --clear`)}`),
   });
 }
 
@@ -224,7 +228,7 @@ function controlPlanePath({ release }: Versioned, next: Version, fleet: Fleet, a
         ...about,
         found: `${release?.kubernetes}, the API server of ${server.name} is ${server.text}`,
         message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because API servers may be at most one minor release apart, and ${server.name} has ${server.text}.`,
-        remedy: `update to v1.${server.minor + Math.sign(next.minor - server.minor)} first`,
+        next: person(`Update to v1.${server.minor + Math.sign(next.minor - server.minor)} first.`),
       }),
     );
   const kubelet = fleet.oldest(fleet.kubelets);
@@ -234,7 +238,7 @@ function controlPlanePath({ release }: Versioned, next: Version, fleet: Fleet, a
         ...about,
         found: `${release?.kubernetes}, the kubelet of ${kubelet.name} is ${kubelet.text}`,
         message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because a kubelet may be at most ${KUBELET_BEHIND} minor releases older than an API server, and ${kubelet.name} has ${kubelet.text}.`,
-        remedy: `update ${kubelet.name} first`,
+        next: person(`Update ${kubelet.name} first.`),
       }),
     );
   return found;

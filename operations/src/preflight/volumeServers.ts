@@ -4,6 +4,7 @@ import { fullName, type Pod, type Volume } from '../clients/kubernetesObjects.js
 import { hasEnded, isServing } from '../clients/podLife.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
+import { person } from '../runtime/ways.js';
 import { boundClaims } from '../workloads/replicas.js';
 import { ownServer } from './bootNeeds.js';
 import { movingPods, type Drain } from './pods.js';
@@ -73,7 +74,7 @@ export function volumeServerFindings(drains: Drain[], cluster: Cluster): Finding
         node,
         object: `pod ${fullName(server)}`,
         message: `The volumes of ${named([...clients])} will hang, because their server ${fullName(server)} is down until ${until}.`,
-        remedy: 'stop these pods first if they cannot wait',
+        next: person('Stop these pods first if they cannot wait.'),
       });
     });
   });

@@ -4,12 +4,16 @@ import { fullName, type EndpointSlice, type KubeObject, type Pod } from '../clie
 import { listed } from '../runtime/errors.js';
 import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { person } from '../runtime/ways.js';
+import { sentence } from '../runtime/words.js';
 import { movingPods, type Drain } from './pods.js';
 import { namespaceOf } from '../scheduler/scene.js';
 import { selects } from '../scheduler/selectors.js';
 import type { KubernetesState } from './snapshot.js';
 
 const { blocker, warning } = findingsAbout('pod');
+
+const SPREAD_OR_IGNORE = 'run a replica of it on another node, or set its failurePolicy to Ignore during the rollout';
 
 const API = '/apis/admissionregistration.k8s.io/v1';
 /** How a rule of a webhook can name these requests. */
@@ -75,7 +79,7 @@ export function webhookFindings(
     const about = {
       node,
       object: `webhook ${webhook.name}`,
-      remedy: 'run a replica of it on another node, or set its failurePolicy to Ignore during the rollout',
+      next: person(sentence(SPREAD_OR_IGNORE)),
     };
     // Of several pods, the drain keeps one until a successor exists.
     if (own.length === 1 && asking('creation', own))
@@ -99,7 +103,7 @@ export function webhookFindings(
       return stop('webhook-blocks-network', {
         ...about,
         message: `${node} may never get its network back after its boot, because the webhook ${webhook.name} must admit the pod of ${network}, and can run only on ${node}, with that network.`,
-        remedy: `exempt ${network} from it, ${about.remedy}`,
+        next: person(`Exempt ${network} from it, ${SPREAD_OR_IGNORE}.`),
       });
     const down = asking('creation', moving);
     return down

@@ -1,6 +1,7 @@
 import { listed, PreconditionFailed, type Mismatch, mismatchText } from './errors.js';
 import type { NextAction } from './remedy.js';
-import { counted, ended } from './words.js';
+import type { Subject } from './subject.js';
+import { counted } from './words.js';
 
 export const TOPICS = [
   'reachability',
@@ -31,9 +32,10 @@ export interface Finding extends Mismatch {
   node?: string;
   /** A pod, a budget, a LINSTOR resource, a Proxmox host … */
   object: string;
-  /** What to do. */
+  /** `object` as data. Only a finding that is related to others needs it. */
+  subject?: Subject;
+  /** Superseded by `next`. A few callers still have them. */
   remedy: string;
-  /** What a person reads instead of `remedy`, as sentences. A command ends its line. Empty: `message` says everything. */
   advice?: string;
   /** It reports only this cost of a change. */
   effect?: (typeof EFFECTS)[number];
@@ -43,7 +45,7 @@ export interface Finding extends Mismatch {
   brokenNode?: string;
   /** Only for a change that was made outside of prox-ops. */
   ways?: Ways;
-  /** The first step, as data. `remedy` and `advice` have its text. */
+  /** What to do. Absent: `message` says everything. */
   next?: WayOut;
   /** What the diagnosis has found, if this follows from it. */
   cause?: { kind: string; node?: string };
@@ -59,6 +61,7 @@ export interface StackEdit {
 
 /** What to do, as a sentence and for a script: make the edits, then run the commands. Without either, a person is needed. */
 export interface WayOut {
+  /** Whole sentences, shown as they are. What the user pastes ends its line, without a full stop. */
   text: string;
   edits?: StackEdit[];
   /** Commands that come before `command`. */
@@ -81,7 +84,7 @@ export type Found = Finding | Finding[];
 export type Details = Partial<Omit<Finding, 'code' | 'severity'>> & { object: string; message: string };
 
 /** No blocker is without a way out. One that is only text needs a person. */
-export type WithWayOut = { next: WayOut } | { remedy: string } | { advice: string };
+export type WithWayOut = { next: WayOut } | { remedy: string };
 
 interface Makers {
   blocker: (code: string, details: Details & WithWayOut) => Finding;
@@ -96,27 +99,33 @@ export function findingsAbout(topic: Topic): Makers {
   const make =
     (severity: Finding['severity']) =>
     (code: string, details: Details): Finding => {
-      const { expected = `no ${severity}`, found, message, remedy, advice, next } = details;
-      const worded =
-        remedy || advice ? { remedy: remedy || adviceOf(details) } : { remedy: 'nothing to do', advice: '' };
-      const todo = next ? { remedy: next.text, advice: next.text } : worded;
-      return { code, severity, topic, ...details, expected, found: found || message, ...todo };
+      const { expected = `no ${severity}`, found, message } = details;
+      const text = details.next?.text ?? details.remedy;
+      const older = text === undefined ? { remedy: 'nothing to do' } : { next: { text }, remedy: text, advice: text };
+      return { code, severity, topic, ...older, ...details, expected, found: found || message };
     };
   return { blocker: make('blocker'), warning: make('warning') };
 }
 
-/** A command, an option, a setting or a page. A full stop behind it would be copied with it. */
-const TO_PASTE = /\b(npx|kubectl|pveum|pvesh|pvesr|qm|linstor node|ceph health) |--set |\w\.\w+: \S|[\]}]$|\.md\b/;
-
-export function hasTextToPaste(advice: string): boolean {
-  return TO_PASTE.test(advice.replaceAll(/ \([^)]*\)/g, ''));
+/** A finding in JSON, in the event log and for programs of users. */
+export interface PublishedFinding extends Omit<Finding, 'subject'> {
+  /** The text of `next`. It is never empty. */
+  remedy: string;
+  /** The text of `next`. Empty: `message` says everything. */
+  advice?: string;
 }
 
-/** What to do about a finding, as sentences. */
-export function adviceOf({ remedy = '', advice }: Pick<Details, 'remedy' | 'advice'>): string {
-  if (advice !== undefined || remedy === '') return advice ?? '';
-  const text = remedy.charAt(0).toUpperCase() + remedy.slice(1);
-  return hasTextToPaste(text.split('. ').at(-1) ?? '') ? text : ended(text);
+/** Names each field, so that a new field of `Finding` does not become public by itself. */
+export function published(finding: Finding): PublishedFinding {
+  const { code, severity, topic, node, object, expected, found, message } = finding;
+  const { effect, workload, brokenNode, ways, next, cause } = finding;
+  const optional = Object.entries({ code, node, message, effect, workload, brokenNode, ways, next, cause });
+  return {
+    ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
+    ...{ severity, topic, object, expected, found },
+    remedy: next?.text ?? 'nothing to do',
+    advice: next?.text ?? '',
+  };
 }
 
 /** Each message once. Long lists are cut. */
@@ -140,7 +149,7 @@ export function refuseBlockers(findings: readonly Finding[], then?: NextAction):
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
   const all = (text: (finding: Finding) => string): string => listed([...new Set(blockers.map(text))], 8);
-  const fix = [...new Set(blockers.map(adviceOf))].filter(Boolean).slice(0, 8).join('\n');
+  const fix = [...new Set(blockers.flatMap(({ next }) => next?.text ?? []))].slice(0, 8).join('\n');
   const [expected, found] = [all((one) => one.expected), all((one) => `${one.object}: ${one.found}`)];
   const message = firstMessages(
     blockers.map((one) => mismatchText(one)),

@@ -16,5 +16,10 @@ export function ended(text: string): string {
 
 /** Makes a sentence of a clause that does not begin with a name. */
 export function sentence(clause: string): string {
-  return ended(clause.charAt(0).toUpperCase() + clause.slice(1));
+  return ended(capitalized(clause));
+}
+
+/** The same without a full stop, for a clause that may end with something to paste. */
+export function capitalized(clause: string): string {
+  return clause.charAt(0).toUpperCase() + clause.slice(1);
 }

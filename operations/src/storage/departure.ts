@@ -1,7 +1,8 @@
 import type { Absence, Departure, Earlier, LastCopy, Notice, Obstacle, StorageSystem } from './backend.js';
 import { isOnDataDisk, mayBeOnDataDisk, type KeptPlaces } from './dataDisk.js';
 import { type Accepting, isAccepted, missingConsent } from './acceptance.js';
-import { adviceOf } from '../runtime/finding.js';
+import { person, withText } from '../runtime/ways.js';
+import { sentence } from '../runtime/words.js';
 
 export function departureOf(way: Omit<Departure, 'deletes'>, kept: KeptPlaces): Departure {
   return { ...way, deletes: (place) => !way.keepsVm && !(way.keepsDataDisk && isOnDataDisk(place, kept)) };
@@ -34,10 +35,11 @@ export function obstaclesToLeaving(
 
 function withoutConsent(notices: Notice[], settings: Accepting): Obstacle[] {
   return notices.flatMap((notice) => {
-    const { code, object, message, consent = [] } = notice;
+    const { code, object, message, next, consent = [] } = notice;
     const option = missingConsent(consent, settings);
     if (option === undefined) return [];
-    return [{ code, object, message, advice: `${adviceOf(notice)}\nTo accept that, add ${option}` }];
+    const accept = `To accept that, add ${option}`;
+    return [{ code, object, message, next: next ? withText(next, accept) : person(accept) }];
   });
 }
 
@@ -56,6 +58,6 @@ function undeleted(
       code: 'lost-volume-in-the-way',
       object: `${name} (${object})`,
       message: `The new disk of ${node} could not be used while the lost volume ${name} (${object}) exists, although its loss is accepted.`,
-      remedy,
+      next: person(sentence(remedy)),
     }));
 }

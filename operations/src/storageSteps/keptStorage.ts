@@ -10,7 +10,7 @@ import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutL
 import { holdSettings, keepHolding } from './storageSettings.js';
 import { storageNow, trustedStorage } from './stepStorage.js';
 import { counted, ended } from '../runtime/words.js';
-import { adviceOf, firstMessages } from '../runtime/finding.js';
+import { firstMessages } from '../runtime/finding.js';
 import { machineOf, unlessDown } from '../node/unlessDown.js';
 
 /*
@@ -131,7 +131,7 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
   const circumstances = { settings: step.settings, others, evacuates: alwaysEvacuates(step) };
   const systems = await waitForObstacles(step, (all) => obstaclesToLeaving(all, node.name, departure, circumstances));
   for (const notice of systems.flatMap((system) => system.notices?.(node.name, departure) ?? []))
-    step.report(`${notice.message} ${adviceOf(notice)}`);
+    step.report(`${notice.message} ${notice.next?.text ?? ''}`);
   return systems;
 }
 
@@ -144,7 +144,7 @@ function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Obstac
     if (lasting.length > 0)
       throw new PreconditionFailed({
         message: firstMessages(lasting.map(({ message }) => message)).join(' '),
-        remedy: { fix: [...new Set(lasting.map(adviceOf))].join('\n') },
+        remedy: { fix: [...new Set(lasting.flatMap(({ next }) => next?.text ?? []))].join('\n') },
       });
     return [obstacles.map(({ object, message, found = message }) => `${object}: ${found}`), systems];
   });

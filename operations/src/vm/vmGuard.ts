@@ -10,7 +10,6 @@ import { creationProblems } from '../preflight/creatable.js';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/proxmox.js';
 import { LOST_STATE } from '../runtime/runbooks.js';
 import { realClock } from '../runtime/clock.js';
-import { adviceOf } from '../runtime/finding.js';
 import { messageOf, mismatchText } from '../runtime/errors.js';
 import type { VmDevices } from '../preflight/hostDevices.js';
 import { findLeftoverDrive, removeLeftoverDrive } from './leftoverDrive.js';
@@ -126,7 +125,7 @@ export async function assertHostHasParts(access: ProxmoxAccess, vm: GuardedVm): 
     ...creationProblems(known, vm),
   ];
   if (missing.length === 0) return;
-  const lines = missing.map((one) => `${mismatchText(one)} ${adviceOf(one)}`);
+  const lines = missing.map((one) => `${mismatchText(one)} ${one.next?.text ?? ''}`);
   throw new Error(`The VM of ${name} was not created.\n${lines.join('\n')}`);
 }
 

@@ -36,7 +36,7 @@ describe('a plan that restarts a kubelet without a drain', () => {
       ['warning', 'kubelet-restart-pause', 'w1', []],
     );
     assert.match(found?.message ?? '', /kube-system\/coredns.*kube-system\/photos/);
-    assert.match(found?.advice ?? '', /kubectl delete pod -n kube-system coredns-1$/);
+    assert.match(found?.next?.text ?? '', /kubectl delete pod -n kube-system coredns-1$/);
   });
 
   it('also names them for an update of Kubernetes, but not for that of the control plane', () => {

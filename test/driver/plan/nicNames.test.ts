@@ -68,7 +68,9 @@ async function findings(change: NicChange, given: Case): Promise<string> {
   };
   const found = await renamedNics(sources, planCluster(config).first, change);
   for (const { code } of found) assert.equal(code, given.isSilent ? 'check-unanswered' : 'nic-renamed');
-  return found.map(({ severity, message, remedy }) => `${severity}: ${message} ${remedy}`).join('\n');
+  return found
+    .map(({ severity, message, next }) => `${severity}: ${message} ${next?.text ?? 'nothing to do'}`)
+    .join('\n');
 }
 
 describe('the names of NICs', () => {

@@ -56,8 +56,8 @@ describe('the privileges of the Proxmox token', () => {
       ],
     );
     assert.equal(
-      found[0]?.remedy,
-      'on a Proxmox host: pveum role add ProxOps 2> /dev/null; pveum role modify ProxOps --append 1 --privs "VM.Clone VM.Config.CDROM" && ' +
+      found[0]?.next?.text,
+      'On a Proxmox host: pveum role add ProxOps 2> /dev/null; pveum role modify ProxOps --append 1 --privs "VM.Clone VM.Config.CDROM" && ' +
         "pveum acl modify /vms --users prox-ops@pve --tokens 'prox-ops@pve!ci' --roles ProxOps",
     );
   });
@@ -89,7 +89,7 @@ describe('the privileges of the Proxmox token', () => {
     const found = () => lostAccess({ id: TOKEN, granted: access.all(TOKEN), memberships }, { name: 'w1', vmId: 8001 });
     const [role, denial] = found();
     assert.deepEqual([role?.severity, denial?.severity, denial?.code], ['warning', 'blocker', 'vm-role-lost']);
-    assert.match(found()[0]?.remedy ?? '', /acl modify \/vms .*--roles ProxOps,ProxOpsAccess$/);
+    assert.match(found()[0]?.next?.text ?? '', /acl modify \/vms .*--roles ProxOps,ProxOpsAccess$/);
     access.roles.set('ProxOpsAccess', ['Permissions.Modify']);
     for (const roleid of ['ProxOps', 'ProxOpsAccess'])
       access.entries.push({ path: '/vms', type: 'user', ugid: 'prox-ops@pve', roleid, propagate: 1 });

@@ -4,7 +4,7 @@ import { storedOnly } from '../../../driver/plan/storedOnly';
 const said = (role: 'controlplane' | 'worker', ...names: string[]) =>
   storedOnly([
     { role, differences: names.map((name) => ({ kind: 'setting', name, effect: 'at once', because: '' })) },
-  ]).map(({ message, advice }) => `${message} ${advice}`);
+  ]).map(({ message, next }) => `${message} ${next?.text ?? 'nothing to do'}`);
 
 describe('a setting that Talos stores, and does not bring to an existing object', () => {
   it('is named with what stays, and how to change that', () => {

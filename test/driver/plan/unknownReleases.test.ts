@@ -44,11 +44,13 @@ describe('a Talos release or an extension that the image factory does not have',
     const prepare = [{ name: `image-pve-standard-${b}`, ops: [op] }];
     const nodes = upgrades ? [{ name: 'c1', action: 'upgrade' as const }] : [];
     const findings = await unknownReleases({ prepare, nodes }, config, factoryList);
-    return findings.map(({ severity, code, found, remedy }) => `${severity} '${code}': ${found}; ${remedy}`).join();
+    return findings
+      .map(({ severity, code, found, next }) => `${severity} '${code}': ${found}; ${next?.text ?? 'nothing to do'}`)
+      .join();
   }
 
   it('blocks the plan with the slot to delete', async () => {
-    assert.match(await found('v1.14.9'), /^blocker 'release-unknown': .*Talos v1\.14\.9\.; .*delete releases\.b$/);
+    assert.match(await found('v1.14.9'), /^blocker 'release-unknown': .*Talos v1\.14\.9\.; .*delete releases\.b\.$/);
     assert.equal(await found('v1.14.7'), '');
   });
 
@@ -69,6 +71,6 @@ describe('a Talos release or an extension that the image factory does not have',
   });
 
   it('stops an update with the slot to delete', async () => {
-    await assert.rejects(assertImageExists(`${factory}/image/s/v1.14.9/x.raw`, 'b'), /delete releases\.b$/);
+    await assert.rejects(assertImageExists(`${factory}/image/s/v1.14.9/x.raw`, 'b'), /delete releases\.b\.$/);
   });
 });

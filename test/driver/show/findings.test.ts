@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { adviceOf } from '@prox-ops/operations/runtime/finding';
-import { blockerLines, byCause, findingLines, preflightLine } from '../../../driver/show/findings';
-import type { Finding, NodeChange } from '../../../operations/src/index';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { after } from '@prox-ops/operations/runtime/ways';
+import { blockerLines, byCause, findingLines, loggedWarnings, preflightLine } from '../../../driver/show/findings';
+import type { NodeChange } from '../../../operations/src/index';
 import { admitting, claiming, HOST, LivedIn } from '../../operations/storage/livedIn';
 import { deploy } from '../../operations/support/controllers';
 
@@ -48,7 +49,8 @@ describe('the findings that a person reads', () => {
 
   const gone = (node: string): Finding => ({
     ...{ severity: 'blocker', topic: 'proxmox', node, object: 'VM', expected: 'a VM', found: 'none' },
-    remedy: `recreate it: npx prox-ops roll --replace ${node}`,
+    remedy: '',
+    next: after('Recreate it', 'roll', '--replace', node),
   });
 
   it('keep the command of each node that has the same cause', () => {
@@ -64,11 +66,9 @@ describe('the findings that a person reads', () => {
     assert.equal(findingLines(gone('w1'))[0], '  ✗ w1: VM: expected a VM; found none');
   });
 
-  it('end a remedy with a full stop, unless that would be pasted with a command or a setting', () => {
-    const lastOf = (remedy: string): string | undefined => adviceOf({ remedy }).at(-1);
-    const prose = ['raise rollout.drainTimeout', 'repair it (ceph health detail)', 'run npx prox-ops up. Then wait'];
-    assert.deepEqual(prose.map(lastOf), ['.', '.', '.']);
-    const pasted = ['run: kubectl uncordon w1', 'set nodes.w1.hardware.cores: 4', "add safeDrivers: ['x']"];
-    assert.deepEqual(pasted.map(lastOf), ['1', '4', ']']);
+  it('show the remedy of a warning that an earlier release has logged without advice', () => {
+    const logged = { ...gone('w1'), severity: 'warning', remedy: 'run: kubectl uncordon w1' } as const;
+    const [warning] = loggedWarnings({ type: 'preflight', blockers: [], warnings: [logged], replicas: {} });
+    assert.equal(findingLines(warning!)[1], '    Run: kubectl uncordon w1');
   });
 });

@@ -34,7 +34,7 @@ describe('driver/show/live', () => {
   });
 
   it('prints the warnings of the preflight above the picture, and only once if the run plans again', () => {
-    const texts = { object: 'pod a/db-0', expected: 'a volume', found: 'an emptyDir', remedy: 'copy it' };
+    const texts = { object: 'pod a/db-0', expected: 'a volume', found: 'an emptyDir', remedy: 'Copy it.' };
     const message = 'The drain deletes the data of a/db-0.';
     const output = outputFor({ columns: 100, rows: 30 }, [{ severity: 'warning', topic: 'pod', message, ...texts }]);
     assert.match(output, /1 warning:\n {2}! The drain deletes the data of a\/db-0\.\n {4}Copy it\.\n[^]*k8s-ctrl-1/);

@@ -306,7 +306,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       const findings = await dataDiskFindings(api, 'home', [
         { ...change, keepsDataDisk: true, hardware, pci: [] } as never,
       ]);
-      return findings.map(({ found, remedy }) => `${found}: ${remedy}`);
+      return findings.map(({ found, next }) => `${found}: ${next?.text ?? 'nothing to do'}`);
     };
     // Detached from the node's VM, and still attached.
     await assert.rejects(refuseUsedDisk(api, ORDER), (error: Error) => advice.test(JSON.stringify(error)));
@@ -345,7 +345,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       const all = await dataDiskFindings(api, ORDER.cluster, [
         { ...change, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] },
       ]);
-      return all.map(({ severity, node, code, found, remedy }) => [severity, node, code, found, remedy].join(' | '));
+      return all.map(({ severity, node, code, found, next }) => [severity, node, code, found, next?.text].join(' | '));
     };
     createVm({ scsi1: 'local-lvm:20' });
     // The replacement creates its holder.
@@ -353,7 +353,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     lab.cluster.byHand.snapshot(8004, 'before-upgrade');
     assert.match(
       (await findings()).join('\n'),
-      /^blocker \| k8s-work-1 \| data-disk-not-transferable .*before-upgrade\. \| delete them on odin: qm delsnapshot/,
+      /^blocker \| k8s-work-1 \| data-disk-not-transferable .*before-upgrade\. \| Delete them on odin: qm delsnapshot/,
     );
     lab.cluster.byHand.snapshot(8004);
     lab.cluster.byHand.remove(8004);

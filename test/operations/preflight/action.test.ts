@@ -4,6 +4,7 @@ import type { Action } from '../../../operations/src/preflight/action';
 import { nextBatch } from '../../../operations/src/preflight/batches';
 import { findProblems } from '../../../operations/src/preflight/findProblems';
 import { change, cluster, codes, CONTROL_PLANES, snapshotOf } from '../support/preflight';
+import { published } from '../../../operations/src/runtime/finding';
 
 describe('the action of a node in the preflight', () => {
   const rest = { prepare: [], settings: released.DEFAULT_SETTINGS };
@@ -29,7 +30,10 @@ describe('the action of a node in the preflight', () => {
         const found = findProblems(snapshot, { ...rest, changes: [{ ...node, action }] }, CONTROL_PLANES);
         assert.deepEqual(codes(found.findings, 'blocker'), blockers);
         for (const ask of [released.findProblems, released.assess])
-          assert.deepEqual(ask(snapshot, { ...rest, changes: [{ ...node, ...exported }] }, CONTROL_PLANES), found);
+          assert.deepEqual(ask(snapshot, { ...rest, changes: [{ ...node, ...exported }] }, CONTROL_PLANES), {
+            ...found,
+            findings: found.findings.map(published),
+          });
       }
     });
 

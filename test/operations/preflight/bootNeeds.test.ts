@@ -37,7 +37,7 @@ describe('what a machine needs to boot', () => {
       const settings = { ...DEFAULT_SETTINGS, bootNeeds: [one], acceptMissing };
       return (await preflight(world, [change(world, 'w1', more)], { settings }))
         .filter(({ object }) => object === one.setting)
-        .map(({ severity, code, found, remedy }) => `${severity}: ${code}: ${found} -> ${remedy}`)
+        .map(({ severity, code, found, next }) => `${severity}: ${code}: ${found} -> ${next?.text ?? 'nothing to do'}`)
         .join('\n');
     };
 

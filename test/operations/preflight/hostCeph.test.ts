@@ -12,7 +12,7 @@ describe('Ceph on the Proxmox hosts', () => {
   let proxmox: LabProxmox;
   const ceph = () => lab.cluster.site.ceph;
   const text = (findings: Finding[]): string =>
-    findings.map((one) => `${one.severity} '${one.code}': ${one.message} -> ${one.remedy}`).join('\n');
+    findings.map((one) => `${one.severity} '${one.code}': ${one.message} -> ${one.next?.text}`).join('\n');
   const drain = async (host: string, accepted: string[] = []): Promise<string> =>
     text(await cephBeforeHostDrain(proxmox, host, { acceptedCephWarnings: accepted }));
   const remove = async (vmId: number, accepted: string[] = []): Promise<string> =>

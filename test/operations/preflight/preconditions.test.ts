@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { findProblems } from '../../../operations/src/index';
 import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
 import { mismatchText } from '../../../operations/src/runtime/errors';
-import { adviceOf } from '../../../operations/src/runtime/finding';
 import { LivedIn } from '../storage/livedIn';
 import { assertBlocks, blockers, change } from '../support/preflight';
 import { addressOf, type World } from '../support/world';
@@ -52,7 +51,7 @@ describe('the plan and the first step of a node', () => {
       );
       assertBlocks(planned, code);
       await assert.rejects(home.firstStep(), ({ message }: Error) =>
-        planned.every((one) => message.includes(mismatchText(one)) && message.includes(adviceOf(one))),
+        planned.every((one) => message.includes(mismatchText(one)) && message.includes(one.next?.text ?? '')),
       );
     });
 

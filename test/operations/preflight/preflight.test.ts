@@ -130,7 +130,7 @@ describe('preflight of a rollout', () => {
     const [found, ...others] = await plan('w1', 'w2');
     assert.deepEqual([found?.severity, found?.code, found?.node, others], ['blocker', 'last-copy', 'w1', []]);
     assert.equal(found?.object, 'data/db-0 (PersistentVolume pv-1, no pod uses it now)');
-    assert.match(found.remedy, /expendableVolumes: \['data\/db-0'\]/);
+    assert.match(found.next?.text ?? '', /expendableVolumes: \['data\/db-0'\]/);
     const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
     const accepted = await preflight(world, [change(world, 'w1')], { settings });
     assert.deepEqual([codes(accepted), blockers(accepted)], [['last-copy-accepted'], []]);
@@ -172,7 +172,8 @@ describe('preflight of a rollout', () => {
 
   it('warns about a node that is not Ready if there is nothing to replace, and names its VM if that is off', async () => {
     world.ready('w2', false);
-    const advice = async () => (await preflight(world, [])).map(({ severity, remedy }) => `${severity}: ${remedy}`);
+    const advice = async () =>
+      (await preflight(world, [])).map(({ severity, next }) => `${severity}: ${next?.text ?? 'nothing to do'}`);
     assert.match((await advice()).join(), /^warning: Fix it.* roll --replace w2$/);
     world.proxmox.off.add(8012);
     assert.match((await advice()).join(), /^warning: To start it: npx prox-ops start$/);
@@ -195,7 +196,10 @@ describe('preflight of a rollout', () => {
     const findings = async (how: Parameters<typeof change>[2]) =>
       (await preflight(world, [change(world, 'c1', how)]))
         .filter(({ node }) => node === 'c1')
-        .map(({ severity, code, object, message, remedy }) => `${severity} ${code}: ${object}: ${message} ${remedy}`)
+        .map(
+          ({ severity, code, object, message, next }) =>
+            `${severity} ${code}: ${object}: ${message} ${next?.text ?? 'nothing to do'}`,
+        )
         .join();
     assert.match(await findings({ keepsVm: true }), /^warning only-control-plane: the Kubernetes API: .*c1 is back/);
     assert.match(await findings({}), /^warning only-control-plane: the Kubernetes API: .*restored etcd/);

@@ -68,11 +68,11 @@ describe('preflight of a rollout: Proxmox', () => {
   });
 
   it('says how to get a missing template back, and never to refresh the state', async () => {
-    const remedy = async () => (await preflight(world, [change(world, 'w1')])).map((one) => one.remedy).join();
+    const remedy = async () => (await preflight(world, [change(world, 'w1')])).map((one) => one.next?.text).join();
     const { vms } = world.proxmox;
     const template = vms.get(9000)!;
     vms.delete(9000);
-    assert.match(await remedy(), /^to recreate .*: npx prox-ops roll$/);
+    assert.match(await remedy(), /^To recreate .*: npx prox-ops roll$/);
     vms.set(9000, { ...template, host: 'pve2' });
     assert.match(await remedy(), /^migrate .* pve1/);
     vms.set(9000, { ...template, name: 'nas' });

@@ -21,7 +21,10 @@ describe('the plan of an untidy cluster', () => {
     await world.clock.pass(3_600_000);
     const findings = await preflight(world, changes, { settings: { ...DEFAULT_SETTINGS, ...settings } });
     return findings
-      .map(({ severity, object, code, found, remedy }) => `${severity} ${object}: '${code}': ${found} -> ${remedy}`)
+      .map(
+        ({ severity, object, code, found, next }) =>
+          `${severity} ${object}: '${code}': ${found} -> ${next?.text ?? 'nothing to do'}`,
+      )
       .join('\n');
   };
   const node = (name: string) => world.kubernetes.at(`/api/v1/nodes/${name}`);
@@ -236,7 +239,7 @@ describe('the plan of an untidy cluster', () => {
     web(1, {});
     budget(world, 'web', { ...NEVER, desiredHealthy: 2, expectedPods: 3 });
     const both = [change(world, 'w1'), change(world, 'w2')];
-    assert.match(await plan({}, both), /^blocker node w1: 'kubelet-silent': .*stop its VM/);
+    assert.match(await plan({}, both), /^blocker node w1: 'kubelet-silent': .*Stop its VM/);
     world.proxmox.off.add(8011);
     assert.doesNotMatch(await plan({}, both), /blocker/);
   });

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ACTIONS } from '../../../driver/plan/drift/actions';
-import { adviceOf, findingsAbout } from '../../../operations/src/runtime/finding';
+import { findingsAbout, published } from '../../../operations/src/runtime/finding';
+import { aboutNode } from '../../../operations/src/runtime/subject';
+import { command, person } from '../../../operations/src/runtime/ways';
 
 const { blocker, warning } = findingsAbout('node');
-const ABOUT = { object: 'node w1', message: 'w1 is off.' };
+const ABOUT = { ...aboutNode('w1'), message: 'w1 is off.' };
 
 /** The first argument of a function that makes a finding, and the `code` of a storage system's obstacle. */
 const CODE =
@@ -53,17 +55,21 @@ describe('a finding', () => {
   });
 
   it('derives the fields of earlier releases from its sentence and its advice', () => {
-    const { code, expected, found, remedy } = blocker('off', { ...ABOUT, advice: 'Start it.' });
-    assert.deepEqual([code, expected, found, remedy], ['off', 'no blocker', 'w1 is off.', 'Start it.']);
+    const text = 'To start it: npx prox-ops start';
+    assert.deepEqual(published(blocker('off', { ...ABOUT, next: command('start it', 'start') })), {
+      ...{ code: 'off', severity: 'blocker', topic: 'node', object: 'node w1', message: 'w1 is off.' },
+      ...{ expected: 'no blocker', found: 'w1 is off.', remedy: text, advice: text },
+      next: { text, command: ['prox-ops', 'start'] },
+    });
   });
 
   it('keeps the values that it is given', () => {
-    const { expected, found } = blocker('off', { ...ABOUT, expected: '4', found: '2', advice: 'Add two.' });
+    const { expected, found } = blocker('off', { ...ABOUT, expected: '4', found: '2', next: person('Add two.') });
     assert.deepEqual([expected, found], ['4', '2']);
   });
 
   it('has a remedy in JSON even if a person gets no advice', () => {
-    const finding = warning('off', ABOUT);
-    assert.deepEqual([finding.remedy, adviceOf(finding)], ['nothing to do', '']);
+    const finding = published(warning('off', ABOUT));
+    assert.deepEqual([finding.remedy, finding.advice], ['nothing to do', '']);
   });
 });

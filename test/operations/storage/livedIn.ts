@@ -59,8 +59,8 @@ export class LivedIn {
     return (await this.findings(nodes, how))
       .filter(({ severity, topic }) => severity === 'blocker' || topic === 'storage')
       .map(
-        ({ severity, node = '-', object, code, found, remedy }) =>
-          `${severity} ${node} ${object}: ${code}: ${found} => ${remedy.replaceAll('\n', ' ')}`,
+        ({ severity, node = '-', object, code, found, next }) =>
+          `${severity} ${node} ${object}: ${code}: ${found} => ${next?.text.replaceAll('\n', ' ') ?? 'nothing to do'}`,
       )
       .join('\n');
   }
@@ -69,8 +69,8 @@ export class LivedIn {
   async refuses(code: string, how: Partial<NodeChange> = {}, facts = /./): Promise<void> {
     const findings = await this.findings(['w1'], how);
     const blocker = findings.find((one) => one.severity === 'blocker' && one.code === code);
-    const { message = '', remedy } = blocker ?? assert.fail(`no ${code} in ${JSON.stringify(findings)}`);
-    assert.match(`${message} ${remedy}`, facts);
+    const { message = '', next } = blocker ?? assert.fail(`no ${code} in ${JSON.stringify(findings)}`);
+    assert.match(`${message} ${next?.text ?? 'nothing to do'}`, facts);
     const error = await expectStepError(this.firstStep(how), facts);
     assert.ok(error.message.includes(message), error.message);
   }

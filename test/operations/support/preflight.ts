@@ -2,16 +2,20 @@ import assert from 'node:assert/strict';
 import {
   findProblems,
   DEFAULT_SETTINGS,
-  type Finding,
+  type Finding as PublishedFinding,
   type PreflightRequest,
   type NodeChange,
 } from '../../../operations/src/index';
 import { takeSnapshot, type Snapshot } from '../../../operations/src/preflight/snapshot';
+import type { Finding } from '../../../operations/src/runtime/finding';
 import { addressOf, World } from './world';
 
 export const CONTROL_PLANES = ['c1', 'c2', 'c3'].map(addressOf);
 export const NODES = ['c1', 'c2', 'c3', 'w1', 'w2', 'w3'];
 export const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };
+
+/** The user would paste it. */
+const FULL_STOP_IN_COMMAND = /: (npx prox-ops|kubectl|qm|pve\w+) ((?!\. ).)*\.$/m;
 
 /** A healthy cluster with free resources, whose nodes report their versions. */
 export function cluster(): World {
@@ -56,11 +60,12 @@ export async function preflight(
   world: World,
   changes: NodeChange[],
   more: Partial<PreflightRequest> = {},
-): Promise<Finding[]> {
+): Promise<PublishedFinding[]> {
   const snapshot = await snapshotOf(world);
   const request = { changes, prepare: [], settings: DEFAULT_SETTINGS, ...more };
   const { findings } = findProblems(snapshot, request, CONTROL_PLANES, ({ start }) => world.proofs.get(start));
   assert.deepEqual([...world.kubernetes.writes, ...world.linstor.writes, ...world.talos.writes], []);
+  for (const { advice = '' } of findings) assert.doesNotMatch(advice, FULL_STOP_IN_COMMAND);
   return findings;
 }
 
@@ -74,7 +79,7 @@ export function blockers(findings: Finding[]): string[] {
 export function assertBlocks(findings: Finding[], code: string, ...facts: string[]): void {
   const texts = findings
     .filter((one) => one.severity === 'blocker' && one.code === code)
-    .map(({ object, found, remedy }) => `${object}: ${found} -> ${remedy}`);
+    .map(({ object, found, next }) => `${object}: ${found} -> ${next?.text ?? 'nothing to do'}`);
   const hasFacts = (text: string): boolean => facts.every((fact) => text.includes(fact));
   assert.ok(texts.some(hasFacts), `no ${code} with ${facts.join(', ')} in ${JSON.stringify(findings, null, 1)}`);
 }

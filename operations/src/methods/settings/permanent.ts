@@ -3,6 +3,7 @@ import { volumeIdOf } from '../../clients/talosVolumeSettings.js';
 import { problemsOfVolumes } from '../../node/nextBoot.js';
 import { findingsAbout, type Finding } from '../../runtime/finding.js';
 import { proxOps } from '../../runtime/remedy.js';
+import { person } from '../../runtime/ways.js';
 import { riskyChanges, takesEffect, type SettingChange } from './differences.js';
 import { unlessDown, withRetry, type AskedMachine } from '../../node/unlessDown.js';
 
@@ -55,7 +56,7 @@ export async function changesOn(machine: Machine, before: string, after: string)
   });
 }
 
-const BY_HAND = 'build a new cluster, or migrate with talosctl first and change the stack file afterwards';
+const BY_HAND = 'build a new cluster, or migrate with talosctl first and change the stack file afterwards.';
 
 /** Why a node must not get these changes. @param newDisk whether it gets one in this run, could get one, or never can. */
 export function refusals(node: string, changes: SettingChange[], newDisk: 'now' | 'possible' | 'never'): Finding[] {
@@ -65,13 +66,13 @@ export function refusals(node: string, changes: SettingChange[], newDisk: 'now' 
   return refused.map(({ name, effect, because, instead }) => {
     const ofDisk =
       newDisk === 'never'
-        ? 'remove the node, reset the machine, and add it again'
+        ? 'remove the node, reset the machine, and add it again.'
         : `give it a new VM: ${proxOps('roll')}`;
     return findingsAbout('node').blocker('setting-permanent', {
       node,
       object: name,
       message: `${name} cannot change on the running node ${node}, because ${because}.`,
-      remedy: `undo that change of the stack file, or ${instead ?? (effect === 'new disk' ? ofDisk : BY_HAND)}`,
+      next: person(`Undo that change of the stack file, or ${instead ?? (effect === 'new disk' ? ofDisk : BY_HAND)}`),
     });
   });
 }

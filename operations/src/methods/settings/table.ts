@@ -54,11 +54,11 @@ const MASKS = {
 };
 const NAME_SERVERS = { 'machine.network': 'nameservers', ResolverConfig: 'nameservers' };
 
-const anotherVolume = (): string => 'add a volume with another name, and move the data there';
+const anotherVolume = (): string => 'add a volume with another name, and move the data there.';
 
 function growOrMove({ before, after }: is.Values): string {
   const [size, nextSize] = [before, after].map((one) => bytesOf(valueAt(one, ['maxSize']) ?? ''));
-  return Number(nextSize) > Number(size) ? 'add grow: true next to its larger maxSize' : anotherVolume();
+  return Number(nextSize) > Number(size) ? 'add grow: true next to its larger maxSize.' : anotherVolume();
 }
 
 /**
@@ -88,7 +88,7 @@ export const TABLE = {
     effect: 'new cluster',
     when: is.otherPodNetwork,
     because: 'running pods stay in the network of the CNI that has started them',
-    instead: () => 'migrate by hand: change the CNI and the nodes with talosctl first, and the stack file afterwards',
+    instead: () => 'migrate by hand: change the CNI and the nodes with talosctl first, and the stack file afterwards.',
     settings: { 'cluster.network.cni': 'name' },
   },
   identity: {
@@ -125,7 +125,7 @@ export const TABLE = {
     effect: 'new volume',
     when: is.otherRole,
     because: 'a node keeps its role',
-    instead: () => 'remove the node, and add it again',
+    instead: () => 'remove the node, and add it again.',
     settings: { machine: 'type' },
     staged: true,
   },
@@ -160,7 +160,7 @@ export const TABLE = {
     effect: 'new volume',
     when: is.otherVolumeOnFurtherDisk,
     because: 'Talos does not convert an existing volume, and its disk may outlive the VM',
-    instead: () => 'remove the node, and add it again with empty disks',
+    instead: () => 'remove the node, and add it again with empty disks.',
     settings: { VolumeConfig: LAYOUT },
   },
   systemVolume: {

@@ -19,7 +19,7 @@ import {
 import { snapshotFindings, withoutSnapshotsOn } from './snapshotFindings.js';
 import { lastSnapshots, snapshotName } from './snapshots.js';
 import { counted, named } from '../../runtime/words.js';
-import { command } from '../../runtime/ways.js';
+import { command, person } from '../../runtime/ways.js';
 import { howToRestoreDisk } from '../acceptance.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -29,7 +29,7 @@ export function unguarded(found: string): Finding {
   return blocker('linstor-not-configured', {
     object: 'LINSTOR',
     message: `The last copy of a LINSTOR volume could be deleted with its VM, because the cluster has ${found}.`,
-    advice: 'Add the section prox-ops:linstor to the stack file.',
+    next: person('Add the section prox-ops:linstor to the stack file.'),
   });
 }
 
@@ -37,9 +37,10 @@ export function wrongController(found: string): Finding {
   return blocker('linstor-mismatch', {
     object: 'LINSTOR',
     message: `prox-ops cannot protect the data in LINSTOR, because ${found}.`,
-    remedy:
-      'correct linstor in the stack file, or restore the database of the controller. Only if you have given up the data ' +
-      'of a PersistentVolume, delete it',
+    next: person(
+      'Correct linstor in the stack file, or restore the database of the controller. Only if you have given up the data ' +
+        'of a PersistentVolume, delete it.',
+    ),
   });
 }
 
@@ -85,7 +86,7 @@ export function lostNodeFindings(view: LinstorView, node: string): Finding[] {
       object: 'LINSTOR',
       effect: 'data loss',
       message: `${node} cannot get an empty disk, because no other node has a good copy of ${named(only)} in LINSTOR.`,
-      advice: `${howToRestoreDisk(node)}\nOnly if you give up that data: linstor node lost ${node}`,
+      next: person(`${howToRestoreDisk(node)}\nOnly if you give up that data: linstor node lost ${node}`),
     }),
   ];
 }
@@ -111,9 +112,11 @@ function faulty(view: LinstorView, away: readonly string[]): Found {
   return blocker('linstor-faulty', {
     object: `${found.length} LINSTOR resource(s)`,
     message: `No node is drained while LINSTOR has ${counted(found.length, 'faulty replica')} (${listed(found, 8)}).`,
-    remedy: view.nodes.some(({ connection_status: status }) => status === 'OFFLINE')
-      ? `start the machine whose satellite is offline; if it is dead: ${DEAD_MACHINE}`
-      : 'wait until synchronisation ends, or repair them (linstor resource list --faulty)',
+    next: person(
+      view.nodes.some(({ connection_status: status }) => status === 'OFFLINE')
+        ? `Start the machine whose satellite is offline; if it is dead: ${DEAD_MACHINE}`
+        : 'Wait until synchronisation ends, or repair them (linstor resource list --faulty).',
+    ),
   });
 }
 
@@ -123,16 +126,18 @@ function satellites(view: LinstorView, away: string[]): Finding[] {
       blocker('linstor-satellite-unready', {
         object: 'LINSTOR',
         message: `No node is drained until LINSTOR has all other satellites online and without flags (${found}).`,
-        remedy: hasFlag(node, 'EVACUATE', 'EVICTED')
-          ? removeFlags(node.name)
-          : `start the machine of ${node.name}, or repair its satellite pod`,
+        next: person(
+          hasFlag(node, 'EVACUATE', 'EVICTED')
+            ? removeFlags(node.name)
+            : `Start the machine of ${node.name}, or repair its satellite pod.`,
+        ),
       }),
     ),
   );
 }
 
 function removeFlags(node: string): string {
-  return `find out who set its flags, then remove them: linstor node restore ${node}`;
+  return `Find out who set its flags, then remove them: linstor node restore ${node}`;
 }
 
 /** The evacuation stops if the node has flags that this rollout did not set. */
@@ -143,7 +148,7 @@ function ownFlags(view: LinstorView, node: string): Found {
     node,
     object: `LINSTOR node ${own.name}`,
     message: `${node} cannot be evacuated, because its LINSTOR satellite has flags that this rollout did not set: ${named(own.flags ?? [])}.`,
-    remedy: removeFlags(own.name),
+    next: person(removeFlags(own.name)),
   });
 }
 
@@ -176,8 +181,8 @@ function noTarget(node: string, resource: string, found: string, undo?: WayOut):
     object: `LINSTOR resource ${resource}`,
     message: `${node} cannot be evacuated, because its replica of the LINSTOR resource ${resource} cannot move to another node (${found}).`,
     ...(undo
-      ? { advice: undo.text, ways: { undo } }
-      : { remedy: 'free space in the pool, add a node, or change the resource group' }),
+      ? { next: person(undo.text), ways: { undo } }
+      : { next: person('Free space in the pool, add a node, or change the resource group.') }),
   });
 }
 
@@ -202,7 +207,7 @@ function onlyCopies(view: LinstorView, node: string, settings: Settings): Findin
         node,
         object: `LINSTOR resource ${replica.name}`,
         message: `The LINSTOR resource ${replica.name} (${gib(sizeOf(replica))}) will be copied to another node before the VM of ${node} is deleted, because that node has its only replica.`,
-        advice: 'Consider a backup first.',
+        next: person('Consider a backup first.'),
       }),
     );
 }

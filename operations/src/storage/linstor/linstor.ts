@@ -46,6 +46,7 @@ import type { Finding } from '../../runtime/finding.js';
 import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
 import { batchRulesOf } from './batches.js';
 import { counted } from '../../runtime/words.js';
+import { person } from '../../runtime/ways.js';
 import { isUnusable, QUORUM } from './protection.js';
 import { removalBy } from './satelliteRemoval.js';
 import { isSilent, OUT_OF_SERVICE } from '../../cluster/silentNodes.js';
@@ -168,7 +169,7 @@ export class LinstorSystem implements StorageSystem {
           code: 'linstor-stays-in-use',
           object: `LINSTOR resource ${name}`,
           message: `The VM of ${node} could not be deleted, because ${user} would still use the LINSTOR resource ${name} there after the drain.`,
-          remedy: `stop its pod on ${node} during the rollout`,
+          next: person(`Stop its pod on ${node} during the rollout.`),
         })),
       );
   }
@@ -184,7 +185,7 @@ export class LinstorSystem implements StorageSystem {
         code: 'linstor-quorum-ends',
         object: 'LINSTOR',
         message: `DRBD's quorum will no longer protect ${counted(guarded, 'LINSTOR resource')} from a split brain, because only two satellites are left without ${node}.`,
-        advice: 'Run a satellite on a third node. It needs no disk.',
+        next: person('Run a satellite on a third node. It needs no disk.'),
       },
     ];
   }
@@ -209,8 +210,8 @@ export class LinstorSystem implements StorageSystem {
       const user = peers.find(({ state }) => state?.in_use);
       if (!user) return [];
       const message = `A pod on ${user.node_name} would lose access to the ${object}, because its only replica is on ${node}.`;
-      const remedy = 'stop its workload, or give it a second replica';
-      return [{ code: 'linstor-used-remotely', object, message, remedy }];
+      const next = person('Stop its workload, or give it a second replica.');
+      return [{ code: 'linstor-used-remotely', object, message, next }];
     });
   }
 
@@ -266,7 +267,7 @@ export class LinstorSystem implements StorageSystem {
         code: 'linstor-quorum-lost',
         object: `LINSTOR resource ${replica.name}`,
         message: `DRBD would stop all reads and writes of the LINSTOR resource ${replica.name} while ${replica.node_name} is away. ${good} of its ${total} replicas would stay connected, which is no quorum.`,
-        remedy: 'give it a tie breaker or another replica',
+        next: person('Give it a tie breaker or another replica.'),
       },
     ];
   }

@@ -3,6 +3,8 @@ import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject } from '../../clients/kubernetesObjects.js';
 import { tolerates } from '../../scheduler/nodeFilters.js';
 import { PreconditionFailed } from '../../runtime/errors.js';
+import { person } from '../../runtime/ways.js';
+import { sentence } from '../../runtime/words.js';
 import type { Obstacle } from '../backend.js';
 
 type Satellite = KubeObject<{ deletionPolicy?: string; clusterRef?: { name?: string } }>;
@@ -29,7 +31,7 @@ export async function removalBy(kubernetes: Kubernetes, node: string, taint: V1T
     code: 'linstor-satellite-deleted',
     object: `LinstorSatellite ${node}`,
     message: `Piraeus would delete the satellite of ${node} and ${harm}, because the node gets the taint ${taint.key}, and the satellite has deletionPolicy: ${policy}.`,
-    remedy: KEEP_SATELLITE,
+    next: person(sentence(KEEP_SATELLITE)),
   };
 }
 

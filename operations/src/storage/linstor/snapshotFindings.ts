@@ -1,6 +1,7 @@
 import type { LinstorSnapshot } from '../../clients/linstor/types.js';
 import { findingsAbout, type Finding, type Found } from '../../runtime/finding.js';
 import { named } from '../../runtime/words.js';
+import { person } from '../../runtime/ways.js';
 import type { Accepting } from '../acceptance.js';
 import type { LinstorView } from './placement.js';
 import { isAmong } from './rules.js';
@@ -64,7 +65,9 @@ function afterLoss(entries: string[], copiesMore: boolean): Found {
   return (copiesMore ? blocker : warning)('linstor-snapshot-gone', {
     object: 'LINSTOR snapshots',
     message: `No further snapshot is copied, because LINSTOR no longer has ${names}. A failed copy may be the reason.`,
-    advice: `Look for the cause with "linstor error-reports list". Then remove from rollout.expendableVolumes: ${entries.join(', ')}`,
+    next: person(
+      `Look for the cause with "linstor error-reports list". Then remove from rollout.expendableVolumes: ${entries.join(', ')}`,
+    ),
   });
 }
 
@@ -75,7 +78,9 @@ function withoutConsent(snapshots: LinstorSnapshot[], node: string): Found {
     node,
     object: `LINSTOR snapshot ${names}`,
     message: `When ${node} leaves, it has the last copy of ${names}. LINSTOR can copy a snapshot to another node, but deletes it on all nodes if that fails.`,
-    advice: `Back up the snapshots that you need, and delete the others.\nTo accept the risk, add --set rollout.expendableVolumes=${snapshots.map(consentFor).join(',')}`,
+    next: person(
+      `Back up the snapshots that you need, and delete the others.\nTo accept the risk, add --set rollout.expendableVolumes=${snapshots.map(consentFor).join(',')}`,
+    ),
   });
 }
 
@@ -90,7 +95,7 @@ function lastCopy(view: LinstorView, snapshot: LinstorSnapshot, node: string, ap
     message: isLost
       ? `The ${object} would be lost, because ${node} has its last known copy when it leaves, and ${copy}.`
       : `The ${object} will be copied from ${node} to another node. If that fails, the snapshot is lost, as rollout.expendableVolumes accepts.`,
-    advice: isLost ? wayOut : 'Consider a backup first.',
+    next: person(isLost ? wayOut : 'Consider a backup first.'),
   });
 }
 
@@ -100,6 +105,6 @@ function spareCopy(snapshot: LinstorSnapshot, node: string): Finding {
     node,
     object,
     message: `The ${object} will lose its copy on ${node}. It stays on another node.`,
-    advice: 'Consider a backup first.',
+    next: person('Consider a backup first.'),
   });
 }

@@ -35,6 +35,7 @@ import {
 import { neverDetached, neverEvicted, neverRebuilt } from './refusals.js';
 import { Replicas } from './replicas.js';
 import { named } from '../../runtime/words.js';
+import { person } from '../../runtime/ways.js';
 
 const NAME = 'Longhorn';
 
@@ -165,7 +166,7 @@ class Longhorn implements StorageSystem {
         code: 'longhorn-replica-lost',
         object: 'detached Longhorn volumes',
         message: `${named(names)} will have one replica less after the VM of ${node} is deleted, because Longhorn does not rebuild a detached volume.`,
-        remedy: 'Longhorn rebuilds it when a pod uses the volume again',
+        next: person('Longhorn rebuilds it when a pod uses the volume again.'),
       },
     ];
   }
@@ -202,14 +203,15 @@ class Longhorn implements StorageSystem {
       }
       if (outdated.length > 0) {
         const message = `The volume ${name} could lose recent data while ${node} is away, because Longhorn would use its outdated replicas on other nodes.`;
-        const remedy =
-          'start its workload until Longhorn has rebuilt them, or delete only these outdated replicas in Longhorn';
-        return [{ code: 'longhorn-replicas-outdated', object, message, remedy }];
+        const next = person(
+          'Start its workload until Longhorn has rebuilt them, or delete only these outdated replicas in Longhorn.',
+        );
+        return [{ code: 'longhorn-replicas-outdated', object, message, next }];
       }
       if (state !== 'attached' || !user || user === node) return [];
       const message = `A pod on ${user} would lose access to the volume ${name}, because its only replica is on ${node}.`;
-      const remedy = 'stop its workload, or give it a second replica';
-      return [{ code: 'longhorn-used-remotely', object, message, remedy }];
+      const next = person('Stop its workload, or give it a second replica.');
+      return [{ code: 'longhorn-used-remotely', object, message, next }];
     });
   }
 

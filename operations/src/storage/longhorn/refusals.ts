@@ -5,6 +5,7 @@ import { type ClusterObjects, stayingUsers, uses } from '../../workloads/objects
 import { identify, isGood, placeOfDisk, type LonghornObjects, type LonghornVolume } from './objects.js';
 import { MINIMAL_FREE, REBUILD_LIMIT, type Replicas } from './replicas.js';
 import { named } from '../../runtime/words.js';
+import { person } from '../../runtime/ways.js';
 
 /** Volumes that no drain detaches. Longhorn keeps the budget of a node's instance manager while one is attached there. */
 export function neverDetached(node: string, objects: LonghornObjects, cluster: ClusterObjects): Obstacle[] {
@@ -18,12 +19,14 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
       const endless = `The drain of ${node} would never end, because`;
       if (staying.length > 0) {
         const message = `${endless} ${named(staying)} keeps the ${object} attached there.`;
-        const remedy = `stop its pod on ${node} during the rollout`;
-        return [{ code: 'longhorn-stays-attached', object, message, remedy }];
+        const next = person(`Stop its pod on ${node} during the rollout.`);
+        return [{ code: 'longhorn-stays-attached', object, message, next }];
       }
       if (!isAttachedByHand(volume, name, objects, cluster)) return [];
       const message = `${endless} the ${object} was attached there by hand.`;
-      return [{ code: 'longhorn-attached-by-hand', object, message, remedy: "detach it in Longhorn's web interface" }];
+      return [
+        { code: 'longhorn-attached-by-hand', object, message, next: person("Detach it in Longhorn's web interface.") },
+      ];
     });
 }
 
@@ -56,7 +59,7 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
         code: 'longhorn-rebuilds-off',
         object: 'Longhorn',
         message: `Longhorn would never rebuild the replicas of ${node}, because its setting ${REBUILD_LIMIT} is 0.`,
-        remedy: 'raise this setting of Longhorn',
+        next: person('Raise this setting of Longhorn.'),
       },
     ];
   return failing.flatMap((replica): Obstacle[] => {
@@ -72,7 +75,7 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
           code: 'longhorn-disk-full',
           object: `Longhorn volume ${volumeName}`,
           message: `Longhorn would never rebuild the replica of ${volumeName} on ${node}, because only ${Math.floor(shortage.free)} % of its disk is free. It needs more than ${shortage.needed} %.`,
-          remedy: `free space on that disk, enlarge it, or lower Longhorn's setting ${MINIMAL_FREE}`,
+          next: person(`Free space on that disk, enlarge it, or lower Longhorn's setting ${MINIMAL_FREE}.`),
         },
       ];
     if (replicas.isAllowed(replica)) return [];
@@ -81,7 +84,7 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
         code: 'longhorn-scheduling-off',
         object: `Longhorn volume ${volumeName}`,
         message: `Longhorn would never rebuild the replica of ${volumeName} on ${node}, because scheduling is disabled for its disk or node.`,
-        remedy: `enable scheduling for ${node} and its disks in Longhorn, or move the replica to another node`,
+        next: person(`Enable scheduling for ${node} and its disks in Longhorn, or move the replica to another node.`),
       },
     ];
   });
@@ -96,6 +99,6 @@ export function neverEvicted(node: string, replicas: Replicas): Obstacle[] {
       code: 'longhorn-no-target',
       object: `Longhorn volume ${volume}`,
       message: `The drain of ${node} would never end, because Longhorn's node-drain-policy is block-for-eviction, and no other node can take the replica of ${volume}.`,
-      remedy: "set Longhorn's node-drain-policy to block-if-contains-last-replica, or add a node with a disk",
+      next: person("Set Longhorn's node-drain-policy to block-if-contains-last-replica, or add a node with a disk."),
     }));
 }

@@ -32,6 +32,7 @@ import {
   reportedCodes,
 } from './health.js';
 import { proxOps } from '../../runtime/remedy.js';
+import { person } from '../../runtime/ways.js';
 
 interface Pool {
   /** The name in Ceph, if it differs from the one in Kubernetes. */
@@ -158,7 +159,7 @@ function withoutMajority({ ceph, node, monitors: { here, elsewhere } }: CephOnNo
       code: 'rook-quorum-lost',
       object: `Ceph cluster ${fullName(ceph)}`,
       message: `The Ceph cluster ${fullName(ceph)} would stop while ${node} is away. ${working} of its ${all} monitors would work, which is no majority.`,
-      remedy: 'run three monitors (spec.mon.count), and repair those that do not work',
+      next: person('Run three monitors (spec.mon.count), and repair those that do not work.'),
     },
   ];
 }
@@ -175,21 +176,21 @@ function refusals(site: CephOnNode, departure: Departure, idle: readonly Pod[]):
       code: 'rook-osd-crashes',
       object,
       message: `${node} cannot leave, because OSD ${crashing.map(idOf).join(', ')} of the ${object} crashes on another node.`,
-      remedy: `repair it. Only if its disk is gone: ${purgeCommand(ceph, crashing)}`,
+      next: person(`Repair it. Only if its disk is gone: ${purgeCommand(ceph, crashing)}`),
     });
   if (departure.deletes('device') && reportedCodes(ceph).includes('PG_AVAILABILITY'))
     found.push({
       code: 'rook-data-unavailable',
       object,
       message: `The ${object} may lose data with the disks of ${node}. Some of its data is not available (PG_AVAILABILITY), and the last copy may be there.`,
-      remedy: `start the OSDs of ${node} once more, or repair these placement groups (ceph health detail)`,
+      next: person(`Start the OSDs of ${node} once more, or repair these placement groups (ceph health detail).`),
     });
   if (idle.some(({ metadata }) => metadata.labels?.['app'] === 'rook-ceph-operator'))
     found.push({
       code: 'rook-operator-off',
       object,
       message: `The rollout would never see the ${object} recover, because Rook's operator has no pod to report its status.`,
-      remedy: 'scale the Deployment rook-ceph-operator to 1',
+      next: person('Scale the Deployment rook-ceph-operator to 1.'),
     });
   return found;
 }
@@ -203,7 +204,9 @@ function deletedOsds({ ceph, node, osds: { here } }: CephOnNode, { deletes, retu
       code: 'rook-osd-lost',
       object: `Ceph cluster ${fullName(ceph)}`,
       message: `OSD ${osds.map(idOf).join(', ')} of the Ceph cluster ${fullName(ceph)} will never start again, because its disk is deleted with the VM of ${node}.`,
-      advice: `No other node is changed until you have purged it. When the VM is deleted, run: ${purgeCommand(ceph, osds)}${returns ? `\nThen restart Rook's operator, which creates a new OSD, and run: ${proxOps('roll')}` : ''}`,
+      next: person(
+        `No other node is changed until you have purged it. When the VM is deleted, run: ${purgeCommand(ceph, osds)}${returns ? `\nThen restart Rook's operator, which creates a new OSD, and run: ${proxOps('roll')}` : ''}`,
+      ),
       consent: osds.map((osd) => `${ceph.metadata.namespace}/osd.${idOf(osd)}`),
     },
   ];
@@ -213,16 +216,16 @@ function externalWarnings(ceph: CephCluster): Notice[] {
   if (ceph.status?.ceph?.health !== 'HEALTH_WARN' || isUnavailable(ceph)) return [];
   const found = ['HEALTH_WARN', ...codesOf(ceph, reportedCodes(ceph))].join(', ');
   const message = `The external Ceph cluster ${fullName(ceph)} reports ${found}. That does not stop the rollout, because no node holds its data.`;
-  const advice = 'To see why: ceph health detail';
-  return [{ code: 'rook-external-warns', object: `Ceph cluster ${fullName(ceph)}`, found, message, advice }];
+  const next = person('To see why: ceph health detail');
+  return [{ code: 'rook-external-warns', object: `Ceph cluster ${fullName(ceph)}`, found, message, next }];
 }
 
 function harmlessWarnings(ceph: CephCluster): Notice[] {
   const found = codesOf(ceph, reportedCodes(ceph).filter(isHarmless)).join(', ');
   if (found === '' || ceph.status?.ceph?.health !== 'HEALTH_WARN') return [];
   const message = `The Ceph cluster ${fullName(ceph)} warns of ${found}. That does not stop the rollout, because it is not about its copies.`;
-  const advice = 'To hide a warning: ceph health mute CODE';
-  return [{ code: 'rook-warns', object: `Ceph cluster ${fullName(ceph)}`, found, message, advice }];
+  const next = person('To hide a warning: ceph health mute CODE');
+  return [{ code: 'rook-warns', object: `Ceph cluster ${fullName(ceph)}`, found, message, next }];
 }
 
 /** Ceph reports its own progress as the share of objects that are degraded. Its status may be a minute old. */

@@ -316,7 +316,7 @@ describe('what an owner does in Proxmox', () => {
       findings.map(({ code }) => code),
       ['data-disk-missing', 'vm-down'],
     );
-    for (const { advice } of findings) assert.match(advice ?? '', /Reassign Owner.*restore-disk k8s-work-1/s);
+    for (const { next } of findings) assert.match(next?.text ?? '', /Reassign Owner.*restore-disk k8s-work-1/s);
   });
 
   for (const lost of [[], [vmId], [HOLDER], [vmId, HOLDER]])

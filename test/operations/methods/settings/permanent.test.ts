@@ -73,7 +73,7 @@ describe('what a cluster or a disk keeps from its first day', () => {
     const at = (host: string, more = {}) =>
       text({ cluster: { controlPlane: { endpoint: `https://${host}:6443` }, ...more } });
     const [refusal] = refusals('c1', riskyChanges(at('a'), at('b')), 'now');
-    const { cluster } = JSON.parse(/\{.*/.exec(refusal?.remedy ?? '')?.[0] ?? '') as { cluster: object };
+    const { cluster } = JSON.parse(/\{.*/.exec(refusal?.next?.text ?? '')?.[0] ?? '') as { cluster: object };
     assert.deepEqual(new Set(effects(at('a'), at('b', cluster))), new Set(['at once']));
   });
 

@@ -71,6 +71,6 @@ describe('a Talos release or an extension that the image factory does not have',
   });
 
   it('stops an update with the slot to delete', async () => {
-    await assert.rejects(assertImageExists(`${factory}/image/s/v1.14.9/x.raw`, 'b'), /delete releases\.b\.$/);
+    await assert.rejects(assertImageExists(`${factory}/image/s/v1.14.9/x.raw`, 'b'), /delete releases\.b$/);
   });
 });

@@ -29,11 +29,12 @@ const TOKEN = 'nodes need it to join: only with a new cluster';
 
 /**
  * The secrets of a cluster with their ages. The age of secrets without a certificate counts from their entry in the
- * state.
+ * state. An adopted cluster has no time there. Its secrets were made together with etcd's CA, which no rotation changes.
  */
 export function agesOf(held: HeldSecrets, now: Date): SecretAge[] {
-  const kept = (name: string, rotation: string, since = held.created): SecretAge => {
-    const days = since && daysBetween(since, now);
+  const { created = new Date(certificateOf(held.bundle.certs.etcd.crt).validFrom) } = held;
+  const kept = (name: string, rotation: string, since = created): SecretAge => {
+    const days = daysBetween(since, now);
     return { name, days, due: isDue(days), rotation };
   };
   const client = (name: string, certificate: string | undefined): SecretAge[] =>

@@ -32,8 +32,8 @@ describe('ages of the Talos secrets', () => {
     assert.ok(dueIn(91).every(({ due, days }) => due && days === 91));
   });
 
-  it('marks a secret as due if its age is not known', () => {
-    const token = agesOf({ bundle, protected: true }, new Date()).find(({ name }) => name === 'trustdinfo.token');
-    assert.deepEqual([token?.days, token?.due], [undefined, true]);
+  it('counts the age of imported secrets from the creation of their CAs', () => {
+    const ages = agesOf({ bundle, protected: true }, new Date(Date.now() + 7 * DAY + 60_000));
+    assert.deepEqual([...new Set(ages.map(({ days, due }) => `${days} ${due}`))], ['7 false']);
   });
 });

@@ -13,6 +13,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { firewallNeeds } from './firewall';
+import { guestAddresses } from './guestAddresses';
 import { preflightRequest } from './preflightRequest';
 import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
 import { offlineTargets } from './replication';
@@ -44,11 +45,15 @@ export async function actionFindings(stack: Stack, request: PreflightRequest, kn
   const added = others.filter((change) => isUnbuilt(change) && !change.metal);
   const { isVipFree = added.length === nodes.length } = known;
   const macs = nodes.flatMap(({ nics }) => nics.map(({ mac }) => mac));
+  const own = [...nodes, ...request.changes].map(({ vmId }) => vmId).concat(halfMade.map(({ vm }) => vm.vmId));
+  const foreign = known.site?.guests.filter(({ vmid }) => !own.includes(vmid));
+  const guests = async (): Promise<Map<string, string>> =>
+    foreign ? guestAddresses(await proxmoxOf(stack, config), foreign) : new Map();
   return [
     ...accessFindings(ofVms, known),
     ...(await keptDisks(stack, ofVms, known)),
     ...(await ofDeletedVms(stack, { ...request, changes: ofVms }, known)),
-    ...(await usedAddresses(others, { vip: isVipFree ? config.cluster.vip : undefined, macs })),
+    ...(await usedAddresses(others, { vip: isVipFree ? config.cluster.vip : undefined, macs, guests })),
   ];
 }
 

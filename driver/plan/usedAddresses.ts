@@ -16,6 +16,8 @@ interface Cluster {
   vip: string | undefined;
   /** Of all nodes. The ARP table remembers their deleted VMs. */
   macs: string[];
+  /** The other guests of Proxmox, by their addresses. It takes one request for each guest. */
+  guests?: () => Promise<Map<string, string>>;
 }
 
 interface Ports {
@@ -29,7 +31,7 @@ interface Ports {
  */
 export async function usedAddresses(
   changes: Pick<NodeChange, 'name' | 'action' | 'address' | 'vmName' | 'vmAddress' | 'metal'>[],
-  { vip, macs }: Cluster,
+  { vip, macs, guests }: Cluster,
   ports: Ports = { signOfUse, delay: (ms) => realClock.delay(ms) },
 ): Promise<Finding[]> {
   // The VM of an interrupted first join may answer itself. A machine without a VM must answer, and is known by its UUID.
@@ -41,11 +43,13 @@ export async function usedAddresses(
     address === undefined || isLoopback(address) || freed.includes(address) ? [] : { name, address },
   );
   const signs = await Promise.all(owners.map(({ address }) => currentSign(address, macs, ports)));
+  const configured = signs.includes(undefined) ? await guests?.() : undefined;
   // A router may answer for all addresses behind it.
   const isAlike = owners.length > 1 && new Set(signs.map((sign) => JSON.stringify(sign))).size === 1;
   return owners.flatMap(({ name, address }, index) => {
     const sign = signs[index];
-    if (!sign) return [];
+    const guest = configured?.get(address.toLowerCase());
+    if (!sign) return guest === undefined ? [] : ofGuest(name, address, guest);
     const isCertain = sign.kind === 'accepts' || !isAlike;
     const mayBeNode = sign.kind === 'accepts' && vip === undefined;
     return (isCertain ? blocker : warning)('address-in-use', {
@@ -59,6 +63,16 @@ export async function usedAddresses(
             : ''),
       ),
     });
+  });
+}
+
+/** No blocker, because a guest may ignore cloud-init, or never start again. */
+function ofGuest(name: string, address: string, guest: string): Finding {
+  return warning('address-in-use', {
+    node: name,
+    object: `address ${address}`,
+    message: `${name} may lose its connections when ${guest} runs, because Proxmox gives that guest the same address, ${address}.`,
+    next: person(`Set another address for ${name} in the stack file, or give that guest another one.`),
   });
 }
 

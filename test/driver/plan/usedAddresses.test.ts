@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { guestAddresses } from '../../../driver/plan/guestAddresses';
 import { usedAddresses } from '../../../driver/plan/usedAddresses';
 import { signOfUse, type SignOfUse } from '../../../operations/src/clients/neighbours';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { ConnectionResult } from '../../../operations/src/clients/tcp';
 
 type Change = Parameters<typeof usedAddresses>[0][number];
@@ -20,6 +22,33 @@ describe('driver/plan/usedAddresses', () => {
       /port \d+/.exec(found)?.[0],
     ]);
   };
+
+  it('warns of an address that Proxmox gives to a guest that is off', async () => {
+    const configs: Record<string, object> = {
+      'qemu/1': { ipconfig1: 'ip=192.168.1.20/24,gw=192.168.1.22' },
+      'lxc/2': { net0: 'name=eth0,bridge=vmbr0,ip=192.168.1.21/24' },
+      'qemu/3': { ipconfig0: 'ip=192.168.1.22/24' },
+    };
+    const get = (path: string) => {
+      const config = configs[/\w+\/\d+/.exec(path)?.[0] ?? ''];
+      return config ? Promise.resolve(config) : Promise.reject(new ProxmoxError('the host is down', 595));
+    };
+    const listed = [{}, { container: true as const }, { template: true }, {}].map((kind, index) => ({
+      ...{ vmid: index + 1, name: 'nas', host: 'pve', template: false, running: false, memory: 0 },
+      ...kind,
+    }));
+    const guests = () => guestAddresses({ get } as never, listed);
+    const changes = [20, 21, 22].map((last) => ({ ...added, name: `w${last}`, address: `192.168.1.${last}` }));
+    const ports = { signOfUse: () => Promise.resolve(undefined), delay };
+    const findings = await usedAddresses(changes, { vip: undefined, macs: [], guests }, ports);
+    assert.deepEqual(
+      findings.map(({ severity, node, message = '' }) => [severity, node, /when (.*) runs/.exec(message)?.[1]]),
+      [
+        ['warning', 'w20', 'VM 1 (nas)'],
+        ['warning', 'w21', 'container 2 (nas)'],
+      ],
+    );
+  });
 
   it('blocks a new node with the address of another device, for example the NAS', async () => {
     assert.deepEqual(await found([443]), ['address-in-use', 'port 443']);

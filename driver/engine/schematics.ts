@@ -1,4 +1,5 @@
 import { schematicText } from '../../config/nodes/variants';
+import type { NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { splitUrn } from '../run/urn';
 import { SCHEMATIC_TYPE, type StackState } from './state';
@@ -9,6 +10,11 @@ type Built = { id: string; text: unknown };
 /** Schematic ids by variant, from the last update. Only the image factory can compute an id. */
 export function wantedSchematics(state: State): Record<string, string> {
   return Object.fromEntries([...builtSchematics(state)].map(([variant, { id }]) => [variant, id]));
+}
+
+/** The own installer of a node, or the id that the image factory has chosen for the schematic of its variant. */
+export function schematicFor({ installer, variant }: NodePlan, state: State): string | undefined {
+  return installer ?? wantedSchematics(state)[variant];
 }
 
 /** The schematic that the last update has sent to the factory, with its id. */

@@ -5,19 +5,18 @@ import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
-import { installerImage, type NodePlan } from '../../../config/plan';
+import { installerImage } from '../../../config/plan';
 import type { Release, Slot } from '../../../config/schema';
-import { CONFIGURATION_TYPE, readState, type StackState } from '../../engine/state';
+import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { stepOf } from '../../../config/planner/differences';
 import { whyOf } from '../../show/reasons';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { wantedSchematics } from '../../engine/schematics';
+import { schematicFor } from '../../engine/schematics';
 import { clusterPorts } from '../../engine/ports';
 import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
-import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { stepOptions } from '../node/procedureRun';
 import { keeping, keptKubernetes } from './keptKubernetes';
 import { withRollback } from './rollback';
@@ -62,17 +61,10 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
   );
 }
 
-/** The image factory chose the id of the schematic, which is in the state by now. */
-function schematicFor({ installer, variant }: NodePlan, state: StackState): string | undefined {
-  return installer ?? wantedSchematics(state)[variant];
-}
-
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
 export async function kubernetesUpdate(options: ChangeOptions, node: PlannedNode): Promise<Method> {
   const { name, part, kubernetes } = node;
   options.log.progress(whyOf(node).join('; '), name);
-  // Its entry would apply again in a rollback, and keep the configuration with the new Kubernetes.
-  if (node.metal) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   const running = await runningNode(options.stack, name);
   const method = kubernetesPart(options, node, running);
   const { planned } = running;

@@ -1,24 +1,15 @@
-import { guestPath } from '@prox-ops/operations/clients/proxmox/reads';
 import type { InPlace } from '@prox-ops/operations/methods/inPlace/inPlace';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
-import { bootConfiguration } from '../../../config/nodes/bootConfiguration';
-import { hasSecureBoot } from '../../../config/nodes/images';
-import { describeMachine, type NodePlan } from '../../../config/plan';
-import { proxmoxToken } from '../../engine/access';
-import { clusterPorts } from '../../engine/ports';
+import type { NodePlan } from '../../../config/plan';
 import { type ChangedMachine, recordMachine } from '../../engine/repairs/changedMachine';
-import { nestedSecrets } from '../../engine/stackSecrets';
-import { readState, VM_TYPE } from '../../engine/state';
-import { inputsOf } from '../../engine/appliedVm';
-import { withPlaintexts } from '../../plan/machines/render';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
 import { applyUpdate, type ChangeOptions, policyPacksFor } from '../common/update';
 import { type Recorded, recordInState } from './recordInState';
+import { describeVm, newDescription } from './vmNotes';
 
 /*
  * An update takes many seconds, also if it only records what Talos has done. So the driver writes that to the state itself,
@@ -42,8 +33,7 @@ export function withRecord(
   const report = (message: string): void => log.progress(message, node.name);
   let isRecorded = false;
   const recordAtOnce = async (requireLease: () => Promise<unknown>): Promise<void> => {
-    // The update of an adopted node also ends its adoption.
-    const machine = node.name in (await stackConfig(stack)).adopted.nodes ? undefined : await read();
+    const machine = await read();
     if (!machine) return;
     const description = await newDescription(options, planned, machine.release);
     const templateVmId = node.newTemplate && !node.keepsRelease ? planned.templateVmId : undefined;
@@ -64,29 +54,6 @@ export function withRecord(
   const record = (): Promise<void> =>
     isRecorded ? Promise.resolve() : recordInState(options, planned, node, recorded);
   return Object.assign(method, { record });
-}
-
-/** As the program describes the node's VM. Undefined if the state has that already, or if there is no VM. */
-async function newDescription(
-  { stack }: ChangeOptions,
-  { name, variant }: NodePlan,
-  release: ReleaseTarget,
-): Promise<string | undefined> {
-  const config = withPlaintexts(await stackConfig(stack), await nestedSecrets(stack));
-  const [node, vm] = [config.nodes[name], inputsOf(await readState(stack), name, VM_TYPE)];
-  if (!node || !vm) return undefined;
-  const boot = bootConfiguration(config, node);
-  const description = describeMachine(release, release.schematic, boot, hasSecureBoot(config, variant));
-  return description === vm['description'] ? undefined : description;
-}
-
-/** No update sends the description later, because the state has it then. */
-async function describeVm({ stack }: ChangeOptions, { vmId, uuid }: NodePlan, description: string): Promise<void> {
-  const proxmox = clusterPorts(stack).proxmox((await stackConfig(stack)).proxmox.endpoint, await proxmoxToken(stack));
-  const vm = await proxmox.vm(vmId);
-  if (vm?.uuid !== uuid.toLowerCase()) throw new CommandError(`VM ${vmId} is not the VM of this node.`);
-  const path = `${guestPath({ host: vm.host, vmId })}/config?description=${encodeURIComponent(description)}`;
-  await proxmox.writer.call('PUT', path);
 }
 
 /** Gives the nodes that were recorded without the engine what cannot hurt them, like tags. @throws CommandError. */

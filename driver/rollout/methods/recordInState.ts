@@ -1,10 +1,12 @@
 import type { NodeInRun } from '@prox-ops/operations/runtime/runContext';
 import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
+import { schematicFor } from '../../engine/schematics';
+import { readState } from '../../engine/state';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
 import { applyUpdate, policyPacksFor, type ChangeOptions } from '../common/update';
-import { filePorts, stackFileOf } from '../../stack/stackFile';
+import { keepNotes } from './vmNotes';
 
 export interface Recorded {
   /** What the node runs now, in words. */
@@ -29,6 +31,9 @@ export async function recordInState(
   report(`runs ${what}: recording that in the state`);
   try {
     if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
+    const schematic = schematicFor(planned, await readState(options.stack));
+    const release = inRun.inPlace?.release ?? (schematic === undefined ? undefined : { ...planned.release, schematic });
+    if (release) await keepNotes(options, planned, release);
     await applyUpdate(options, {
       targets: urns,
       run: { onlyNodes: [name], nodes: { [name]: { ...ranBefore(node), ...inRun } } },
@@ -38,7 +43,6 @@ export async function recordInState(
       isBetweenChanges: keepsRelease,
     });
     options.awaitingUpdate?.delete(name);
-    if (planned.metal && !planned.found) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   } catch (error) {
     if (isChange) throw error;
     const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then run ${again}`;

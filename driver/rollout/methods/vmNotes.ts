@@ -1,0 +1,73 @@
+import { guestPath } from '@prox-ops/operations/clients/proxmox/reads';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { OWN_DESCRIPTION } from '@prox-ops/operations/vmOptions/vmOptions';
+import { bootConfiguration } from '../../../config/nodes/bootConfiguration';
+import { hasSecureBoot } from '../../../config/nodes/images';
+import { describeMachine, type NodePlan } from '../../../config/plan';
+import { proxmoxToken } from '../../engine/access';
+import { inputsOf } from '../../engine/appliedVm';
+import { clusterPorts } from '../../engine/ports';
+import { recordMachine } from '../../engine/repairs/changedMachine';
+import { nestedSecrets } from '../../engine/stackSecrets';
+import { readState, VM_TYPE } from '../../engine/state';
+import { withPlaintexts } from '../../plan/machines/render';
+import { CommandError } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import type { ChangeOptions } from '../common/update';
+
+/* The notes of a VM have one line of prox-ops, its description. The rest is the owner's, and never reaches the state. */
+
+/** As the program describes the node's VM. Undefined if the state has that already, or if there is no VM. */
+export async function newDescription(
+  { stack }: ChangeOptions,
+  { name, variant }: NodePlan,
+  release: ReleaseTarget,
+): Promise<string | undefined> {
+  const config = withPlaintexts(await stackConfig(stack), await nestedSecrets(stack));
+  const [node, vm] = [config.nodes[name], inputsOf(await readState(stack), name, VM_TYPE)];
+  if (!node || !vm) return undefined;
+  const boot = bootConfiguration(config, node);
+  const description = describeMachine(release, release.schematic, boot, hasSecureBoot(config, variant));
+  return description === vm['description'] ? undefined : description;
+}
+
+interface Notes {
+  hasOthers: boolean;
+  /** Replaces our line. No update sends it later, if the state has it then. */
+  describe: (description: string) => Promise<void>;
+}
+
+/** @returns undefined if the node's VM is not there. */
+async function notesOf({ stack }: ChangeOptions, { vmId, uuid }: NodePlan): Promise<Notes | undefined> {
+  const proxmox = clusterPorts(stack).proxmox((await stackConfig(stack)).proxmox.endpoint, await proxmoxToken(stack));
+  const vm = await proxmox.vm(vmId);
+  if (vm?.uuid !== uuid.toLowerCase()) return undefined;
+  const { description: notes = '' } = (vm.config ?? {}) as { description?: string };
+  const describe = async (line: string): Promise<void> => {
+    const next = OWN_DESCRIPTION.test(notes) ? notes.replace(OWN_DESCRIPTION, () => line) : `${line}\n\n${notes}`;
+    const path = `${guestPath({ host: vm.host, vmId })}/config?description=${encodeURIComponent(next.trim())}`;
+    await proxmox.writer.call('PUT', path);
+  };
+  return { hasOthers: notes.replace(OWN_DESCRIPTION, '').trim() !== '', describe };
+}
+
+/** @throws CommandError if the VM is another one. */
+export async function describeVm(options: ChangeOptions, planned: NodePlan, description: string): Promise<void> {
+  const notes = await notesOf(options, planned);
+  if (!notes) throw new CommandError(`VM ${planned.vmId} is not the VM of this node.`);
+  await notes.describe(description);
+}
+
+/** Call it before an update that records a change in place. The provider would replace all notes by the new description. */
+export async function keepNotes(options: ChangeOptions, planned: NodePlan, release: ReleaseTarget): Promise<void> {
+  const description = await newDescription(options, planned, release);
+  const notes = description === undefined ? undefined : await notesOf(options, planned);
+  if (description === undefined || !notes?.hasOthers) return;
+  const report = (message: string): void => options.log.progress(message, planned.name);
+  await recordMachine(
+    options.stack,
+    planned.name,
+    { description },
+    { report, first: () => notes.describe(description) },
+  );
+}

@@ -67,12 +67,13 @@ function applyMode(release: string): 'no_reboot' | 'auto' {
 }
 
 /**
- * Never `node`. The state keeps this list, and the engine asks it at the next replacement of the VM. It would then update the
- * configuration of the deleted machine, and never start the new one.
+ * The inputs that an update may ignore. Never `node`: the state keeps this list, and the engine asks it at the next replacement of
+ * the VM. It would then update the configuration of the deleted machine, and never start the new one.
  */
-function ignoredOfConfiguration({ kept, found }: NodePlan): string[] {
-  if (kept) return ['machineConfigurationInput', 'clientConfiguration', 'applyMode', 'timeouts'];
-  return found?.keepConfiguration === true ? ['machineConfigurationInput'] : [];
+export const CONFIGURATION_INPUTS = ['machineConfigurationInput', 'clientConfiguration', 'applyMode', 'timeouts'];
+
+function ignoredOfConfiguration({ kept, keeps = [] }: NodePlan): string[] {
+  return kept ? CONFIGURATION_INPUTS : CONFIGURATION_INPUTS.filter((input) => keeps.includes(input));
 }
 
 /** The id of the schematic that the node should run after this update, or its own installer. */

@@ -12,6 +12,7 @@ import { OPTION_KINDS, propertyWith } from '@prox-ops/operations/vmOptions/optio
 import { withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { runContext, type RunContext } from '@prox-ops/operations/runtime/runContext';
+import { CONFIGURATION_INPUTS } from './machineConfiguration';
 
 /**
  * Deletes only the VM or template. By default, the provider also deletes all unreferenced disk images with the VM's id, on
@@ -194,7 +195,8 @@ export function ignoredPaths(node: NodePlan): string[] {
   const template = inPlace?.release ? ['clone.vmId'] : [];
   // If the engine keeps the VM after all, it must neither stop nor tag it.
   const ofNewVm = node.awaitsDisk ? ['started', 'tags'] : [];
-  const seen = [...speeds, ...AT_CREATION, ...template, ...besideSystemDisk(node), ...ofNewVm, ...keeps];
+  const ofVm = keeps.filter((input) => !CONFIGURATION_INPUTS.includes(input));
+  const seen = [...speeds, ...AT_CREATION, ...template, ...besideSystemDisk(node), ...ofNewVm, ...ofVm];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.
   return kept ? ['*', ...seen] : seen;
 }

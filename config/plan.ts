@@ -116,7 +116,7 @@ export interface NodePlan {
   upgraded?: true;
   /** It is changed in place, and keeps this although the stack file has something else. */
   inPlace?: ChangedInPlace;
-  /** Properties of its VM that this update leaves as they are. */
+  /** Inputs of its VM or its machine configuration that this update leaves as they are. A new VM gets all. */
   keeps?: string[];
   /** A VM that this update creates is a linked clone. */
   linked?: true;

@@ -159,7 +159,7 @@ export const addressesInNetworks = resourcePolicy(
     const facts = stackFacts();
     const name = nodeNameOf(resource);
     // The further networks of a node without a VM are only in its patches.
-    if (!facts || facts.nodes[name]?.metal || facts.adopted?.nodes[name]?.keepConfiguration === true) return;
+    if (!facts || facts.nodes[name]?.metal || isLeftAlone(resource, 'machineConfigurationInput')) return;
     const subnets = [facts.cluster.subnet, ...Object.values(facts.networks).map(({ subnet }) => subnet)];
     const ofSameFamily = (address: string): boolean => familyOf(address) === familyOf(facts.cluster.subnet);
     // A loopback address is routed to its node, and is on no network.

@@ -2,7 +2,7 @@ import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { ResourceValidationArgs } from '@pulumi/policy';
 import { isSupportedKubernetes } from '../config/releases/versions';
 import { resourcePolicy } from './support/define';
-import { stackFacts } from './support/facts';
+import { isLeftAlone } from './support/facts';
 import { parseMachineConfig } from './support/machineConfig';
 import { imageOf, nodeNameOf, type VmProps } from './support/nodes';
 import { NODE_READY, MACHINE_CONFIG, VM } from './support/types';
@@ -34,8 +34,8 @@ export const nodeVersionsAgree = resourcePolicy(
     if (resource.type === VM) nodeInputs.set(node, { vm: resource.props });
     else if (resource.type === MACHINE_CONFIG) {
       nodeInputs.set(node, { ...parts, config: resource.props });
-      // An adopted machine that was upgraded in place may keep its configuration, whose installer nothing uses.
-      if (stackFacts()?.adopted.nodes[name]?.keepConfiguration === true) return;
+      // After an upgrade in place, nothing uses the installer of such a configuration.
+      if (isLeftAlone(resource, 'machineConfigurationInput')) return;
       compareInstaller(resource.props, parts.vm, compare);
     } else {
       unknowns.attempt(() => compareRelease(resource.props, parts.vm, compare));

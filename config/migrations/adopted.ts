@@ -57,28 +57,22 @@ export function foundVmName({ adopted }: StackConfig, name: string): string | un
   return adopted.nodes[name]?.vmName;
 }
 
-/** The properties that the state still has as they were found. A new image must show in the description, as on any VM. */
+/** The input of a node's machine configuration that has its text. */
+const CONFIGURATION_TEXT = 'machineConfigurationInput';
+
+/** The inputs that the state still has as they were found. A new image must show in the description, as on any VM. */
 export function keptProperties(config: StackConfig, name: string): string[] {
   const [entry, node] = [config.adopted.nodes[name], config.nodes[name]];
-  if (!entry || !node || entry.keep.length === 0) return [];
+  if (!entry || !node) return [];
   const [was, is] = [entry.image, nodeImage(config, node)].map((image) => image.replace(/@.*/, ''));
-  return entry.keep.filter((property) => property !== 'description' || was === is);
+  const ofVm = entry.keep.filter((property) => property !== 'description' || was === is);
+  return foundNode(config, name) ? [...ofVm, CONFIGURATION_TEXT] : ofVm;
 }
 
 /** Whether the state has this setting of a node as it was found, although the stack file has never described it. */
 export function isUndescribed({ adopted }: StackConfig, name: string, setting: string): boolean {
   const { keep = [], keepConfiguration, undescribed } = adopted.nodes[name] ?? {};
   return (keep.length > 0 || keepConfiguration === true) && (undescribed?.includes(setting) ?? true);
-}
-
-/** The next VM of such a node gets everything from the stack file, and keeps only its name. */
-export function withNewVms(config: StackConfig, replaced: readonly string[]): StackConfig {
-  if (!replaced.some((name) => name in config.adopted.nodes)) return config;
-  const nodes = Object.entries(config.adopted.nodes).map(
-    ([name, entry]) =>
-      [name, replaced.includes(name) ? { ...entry, keep: [], keepConfiguration: false } : entry] as const,
-  );
-  return { ...config, adopted: { ...config.adopted, nodes: Object.fromEntries(nodes) } };
 }
 
 /** @param key `a-thor-gpu`: slot, host, variant. */

@@ -1,7 +1,6 @@
 import { refusals } from '@prox-ops/operations/methods/settings/permanent';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { foundNode } from '../migrations/adopted';
 import { noDiskFor, noNewVm } from '../nodes/images';
 import type { StackConfig } from '../schema';
 import { keepsVm, OF_SETTINGS, settingsAction, type NodeChange } from './change';
@@ -64,7 +63,7 @@ function decide(node: NodeChange, config: StackConfig, options: PlanOptions): [i
   const { name, role, differences } = node;
   if (node.action !== 'replace') return [keepsVm(node)];
   if (node.metal) return [true, 'it has no VM'];
-  if (needNewVm(node, config).length > 0) return [false];
+  if (needNewVm(node).length > 0) return [false];
   if (strategy !== 'auto') return [strategy === 'in-place', `the strategy is ${strategy}`];
   const noDisk = noDiskFor(config, name);
   if (noDisk) return [true, `in place, because ${noDisk.because}`];
@@ -82,13 +81,9 @@ function isMinorOfKubernetes(one: Difference): boolean {
 }
 
 /** The differences for which no strategy can keep the VM. */
-export function needNewVm({ name, differences }: NodeChange, config: StackConfig): Difference[] {
+export function needNewVm({ differences }: NodeChange): Difference[] {
   const upgrades = needing(differences, 'upgrade').length > 0;
-  return differences.filter((one) => {
-    if (one.kind !== 'kubernetes') return methodOf(one) === 'replace';
-    // A configuration that is kept names the images of the old Kubernetes.
-    return upgrades && (isMinorOfKubernetes(one) || foundNode(config, name) !== undefined);
-  });
+  return differences.filter((one) => methodOf(one) === 'replace' || (upgrades && isMinorOfKubernetes(one)));
 }
 
 /** One change for its settings, one for Talos and one for Kubernetes, so that a failure has one cause and one way back. */
@@ -108,7 +103,7 @@ function changesInPlace<T extends NodeChange>(node: T, choice: string | undefine
 function obstacleOf(node: NodeChange, inPlace: boolean, config: StackConfig, options: PlanOptions): string | undefined {
   const { strategy = config.rollout.strategy, approveMajor = false } = options;
   const { name, from, to, action, metal, differences } = node;
-  const needs = ofKind(differences, 'requested').length > 0 ? [] : needNewVm(node, config);
+  const needs = ofKind(differences, 'requested').length > 0 ? [] : needNewVm(node);
   const replaces = action === 'replace' && !inPlace;
   const noDisk = noDiskFor(config, name);
   if (noDisk && from === undefined && action !== 'remove') return noNewVm(name, noDisk);
@@ -121,12 +116,7 @@ function obstacleOf(node: NodeChange, inPlace: boolean, config: StackConfig, opt
     return `${name} cannot get a new major release in place. Replace the node: ${proxOps('roll --strategy replace')}`;
   if (replaces && strategy === 'in-place' && needs.length > 0)
     return `${name} cannot keep its VM for this change: ${reasonsOf(needs)}. Replace the node: ${proxOps(`roll --strategy replace --nodes ${name}`)}`;
-  const [kubernetes] = ofKind(differences, 'kubernetes');
-  if (!kubernetes || !inPlace || config.adopted.nodes[name]?.keepConfiguration !== true) return undefined;
-  return (
-    `${name} cannot get Kubernetes ${kubernetes.to}, because that needs a change of the machine configuration, which the stack ` +
-    `file forbids. Remove adopted.nodes.${name}.keepConfiguration from it, or replace the node first.`
-  );
+  return undefined;
 }
 
 function toKeepVm(needs: Difference[]): string {

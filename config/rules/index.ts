@@ -1,4 +1,3 @@
-import { ADOPTED_RULES } from './adopted';
 import { AUTOMATION_RULES } from './automation';
 import { DATA_DISK_RULES } from './dataDisks';
 import { DUAL_STACK_RULES } from './dualStack';
@@ -34,7 +33,6 @@ export const RULES: Rule[] = [
   ...IMAGE_RULES,
   ...LABEL_RULES,
   ...ROLLOUT_RULES,
-  ...ADOPTED_RULES,
   ...AUTOMATION_RULES,
   ...ADD_ON_RULES,
 ].map(atRole);

@@ -3,12 +3,13 @@ import type { ClusterPlan, NodePlan } from '../plan';
 
 /** Marks the nodes that this run treats differently. */
 export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
-  const mark = (node: NodePlan): NodePlan => {
+  const mark = ({ keeps: always = [], ...node }: NodePlan): NodePlan => {
     const own = run.nodes?.[node.name] ?? {};
     const { restored: kept, kubelet, inPlace } = own;
     const { talos, kubernetes } = inPlace?.release ?? node.release;
     const migrated = own.isReplaced ? undefined : own.migrated;
-    const undecided = (own.undecided ?? []).filter((key) => !own.isReplaced && inPlace?.vm?.[key] === undefined);
+    const undecided = (own.undecided ?? []).filter((key) => inPlace?.vm?.[key] === undefined);
+    const keeps = own.isReplaced || own.keepsNothing ? [] : [...always, ...undecided];
     return {
       ...node,
       ...(migrated?.home === node.host && { host: migrated.host, home: node.host }),
@@ -17,7 +18,7 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
       ...(own.hasCopiedDisk && { linked: true, awaitsDisk: true }),
       ...(kept !== undefined && { kept }),
       ...(inPlace && { inPlace, release: { ...node.release, talos, kubernetes } }),
-      ...(undecided.length > 0 && { keeps: [...(node.keeps ?? []), ...undecided] }),
+      ...(keeps.length > 0 && { keeps }),
       ...(kubelet !== undefined && { kubelet }),
     };
   };

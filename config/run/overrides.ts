@@ -1,5 +1,4 @@
 import { runContext, type RunContext } from '@prox-ops/operations/runtime/runContext';
-import { withNewVms } from '../migrations/adopted';
 import type { StackConfig } from '../schema';
 import { ConfigError, Problem } from '../problem';
 import { validate } from '../validate';
@@ -13,9 +12,8 @@ export type Settings = NonNullable<RunContext['overrides']>;
  * it is stored or created in the cluster, and would outlast the run. @throws ConfigError
  */
 export function inRun(config: StackConfig, run: RunContext): StackConfig {
-  const { nodes = {}, importSecrets } = run;
-  const replaced = Object.keys(nodes).filter((name) => nodes[name]?.isReplaced);
-  const changed = withNewVms(withSlots(config, run), replaced);
+  const { importSecrets } = run;
+  const changed = withSlots(config, run);
   return importSecrets === undefined ? changed : { ...changed, talos: { ...changed.talos, importSecrets } };
 }
 

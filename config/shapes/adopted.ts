@@ -36,7 +36,7 @@ export const adopted = z
       .default({})
       .describe('Adopted templates, by slot, host and variant: `a-thor-gpu`.'),
   })
-  .describe('What `prox-ops adopt` could not say with other keys. Written and removed by prox-ops.');
+  .describe('What `prox-ops adopt` wrote up to release 0.8. prox-ops removes what it no longer needs.');
 
 export type AdoptedNode = z.infer<typeof node>;
 export type AdoptedTemplate = z.infer<typeof template>;

@@ -5,11 +5,11 @@ import { proxOps, runningCommand } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { say, warn } from '../../tools/print';
-import { migrateAdoptedVms } from '../engine/migrations/adoptedVms';
 import type { Project } from '../engine/project';
 import { learnSecrets } from '../engine/stackSecrets';
 import { reconcile } from '../engine/repairs/reconcile';
 import { refuseStaleState } from '../engine/repairs/staleState';
+import { migrateAdoptedNodes } from '../plan/migrations/adoptedNodes';
 import { startSilences } from '../rollout/silences/start';
 import { holder, newRunId } from '../run/actor';
 import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
@@ -65,7 +65,7 @@ const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up', 'secrets accep
 /** These store files week after week. What the others store, such as the last snapshot of `destroy`, never expires. */
 const RECURRING = ['up', 'roll', 'upgrade'];
 
-/** These plan with the whole stack file, so they first update what an earlier release has recorded. */
+/** These plan with the whole stack file, so they update what an earlier release has recorded, before and after their work. */
 const MIGRATING = ['up', 'roll', 'upgrade'];
 
 /** Milliseconds to wait at the end of a run for notifications and silences that are still being sent. */
@@ -108,6 +108,7 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
         if (!WITHOUT_PROXMOX.includes(command)) await rememberMembers(project).catch(() => undefined);
         if (MIGRATING.includes(command)) await migrate(stack, session);
         const ending = await act(session);
+        if (MIGRATING.includes(command) && !session.signal.aborted) await migrate(stack, session);
         if (typeof ending === 'number' || !('continues' in ending)) return ending;
         continues = true;
         view.close();
@@ -129,7 +130,7 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
 /** The command works without it, and reports whatever has stopped it in its own words. */
 async function migrate(stack: Stack, { log, signal }: Session): Promise<void> {
   if ((await stackConfig(stack).catch(() => undefined)) === undefined) return;
-  await migrateAdoptedVms(stack, { report: log.reconciled, signal }).catch((error: unknown) =>
+  await migrateAdoptedNodes(stack, { report: log.reconciled, signal }).catch((error: unknown) =>
     log.notice(
       'cluster',
       `The next run tries again to update what an earlier release has recorded: ${messageOf(error)}`,

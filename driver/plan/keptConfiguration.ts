@@ -1,8 +1,7 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
-import { person } from '@prox-ops/operations/runtime/ways';
 import type { NodePlan } from '../../config/plan';
+import { endOfHold } from './migrations/heldConfigurations';
 
 const { warning } = findingsAbout('node');
 
@@ -17,9 +16,7 @@ export function keptConfigurationFindings(nodes: Pick<NodePlan, 'name' | 'found'
     warning('configuration-kept', {
       object: 'prox-ops:adopted',
       message: `Edits of patches and Talos settings do not reach ${named(names)}, because the stack file keeps the machine configuration that adopt has found.`,
-      next: person(
-        `To apply them before the next upgrade, delete the lines \`keepConfiguration: true\` there, and run: ${proxOps('plan')}`,
-      ),
+      next: endOfHold(),
     }),
   ];
 }

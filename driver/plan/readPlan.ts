@@ -1,9 +1,8 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { takesEffect, type SettingChange } from '@prox-ops/operations/methods/settings/differences';
-import { changesOn, isPermanent } from '@prox-ops/operations/methods/settings/permanent';
+import { changesOn } from '@prox-ops/operations/methods/settings/permanent';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { foundNode } from '../../config/migrations/adopted';
 import { replacementOrder } from '../../config/plan';
 import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, needing } from '../../config/planner/differences';
@@ -21,6 +20,7 @@ import { followMachine, pendingProperties } from './drift/followMachines';
 import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
 import { refuseInvalid } from './dryRun';
 import { configurationsOf, type NextConfiguration } from './machines/render';
+import { obstaclesOfHeld, withNewVmsForHeld, withoutHeldSettings } from './migrations/heldConfigurations';
 import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './rollPlan';
 import { goneNodes, withGoneVm } from './goneNodes';
 import { type RolloutContext, siteIn } from './rolloutContext';
@@ -50,7 +50,8 @@ export async function readPlan(
     ),
   );
   const { nodes, refused, impossible } = planChanges(curesFirst(pending, known.machines), known.config, options);
-  if (impossible.length > 0) throw new Blocked(`${impossible.join('\n')}\nNothing was changed.`);
+  const obstacles = [...impossible, ...obstaclesOfHeld(known.config, nodes)];
+  if (obstacles.length > 0) throw new Blocked(`${obstacles.join('\n')}\nNothing was changed.`);
   // A refused node gets no change, but the plan still shows how it differs.
   const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
   const remaining = previewed.remaining.filter(({ node }) => !due.some(({ name }) => name === node));
@@ -90,7 +91,7 @@ const KUBERNETES_IMAGES = { 'cluster.apiServer.image': 'kube-apiserver', 'machin
 export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Known): Promise<PlannedNode[]> {
   if (!known.state.isBuilt()) return previewed.nodes;
   const render = configurationsOf(stack, known.config, known.state);
-  const settingsOf = settingsReader(stack, known, render);
+  const settingsOf = withoutHeldSettings(known.config, settingsReader(stack, known, render));
   const byNode = [...groupedBy(previewed.changes ?? [], ({ node = '' }) => node)];
   const pending = await fewAtOnce(byNode, async ([name, resources]): Promise<PlannedNode[]> => {
     const sides = known.machines?.sides.get(name);
@@ -118,7 +119,7 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
     // What the machine has already is only recorded, but a plain update might set it again.
     return planned || hasMethod(due) || hasMethod(followed) ? [followed] : [];
   });
-  return pending.flat().sort(replacementOrder);
+  return withNewVmsForHeld(known.config, pending.flat()).sort(replacementOrder);
 }
 
 /**
@@ -145,7 +146,7 @@ function settingsReader(
   return async (name, resources) => {
     const node = config.nodes[name];
     const ops = resources.find((one) => one.type === CONFIGURATION_TYPE && isTouched(one))?.ops;
-    if (!node || !ops || (ops.includes('update') && foundNode(config, name)?.keepConfiguration)) return [];
+    if (!node || !ops) return [];
     const own = appliedConfiguration(state, name);
     // A new node must fit the cluster.
     const stored = own ?? appliedConfiguration(state, joined.find(({ role }) => role === node.role)?.name ?? '');
@@ -158,8 +159,6 @@ function settingsReader(
     await refuseInvalid(talos, state, { name, role: node.role }, getsNewForm ? await render(name) : next);
     const machine = { ...askedMachine(stack, config, state, name), talos, address, controlPlanes };
     const changes = await changesOn(machine, stored, next).catch(blockOnSilence);
-    if (own === undefined) return changes.filter(takesEffect('new cluster'));
-    // No replacement ever ends the adoption of a node without a VM. Its first new release or boot patch does.
-    return !node.metal && config.adopted.nodes[name]?.keepConfiguration ? changes.filter(isPermanent) : changes;
+    return own === undefined ? changes.filter(takesEffect('new cluster')) : changes;
   };
 }

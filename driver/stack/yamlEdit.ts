@@ -1,5 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isCollection, isMap, isNode, isPair, visit, type Document, type Node, type Pair, type YAMLMap } from 'yaml';
+import {
+  isCollection,
+  isMap,
+  isNode,
+  isPair,
+  isSeq,
+  visit,
+  type Document,
+  type Node,
+  type Pair,
+  type YAMLMap,
+  type YAMLSeq,
+} from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { plainValue } from '../../config/reading/plainScalar';
 import { wordAmong } from '../../config/reading/typed';
@@ -31,7 +43,7 @@ function means(text: string, wanted: unknown): boolean {
 
 /** Ways to make the change, the smallest first. */
 function* edits(text: string, document: Document, at: string[], wanted: unknown): Generator<string> {
-  yield written(text, document.contents, at, wanted);
+  yield written(text, document.contents, at, wanted, contentOf(document));
   for (const unshared of [anchorMovedIn(text, document, at), aliasesWrittenOut(text, document, at)])
     yield written(unshared, readYaml(unshared).document.contents, at, wanted);
   // A key that `<<` adds can only be removed by writing its mapping out.
@@ -40,14 +52,17 @@ function* edits(text: string, document: Document, at: string[], wanted: unknown)
 }
 
 /** Writes the part of `wanted` that is at the path. */
-function written(text: string, map: unknown, [key, ...rest]: string[], wanted: unknown): string {
+function written(text: string, map: unknown, [key, ...rest]: string[], wanted: unknown, before?: unknown): string {
   if (!isMap(map) || key === undefined) return text;
   const value = valueAt(wanted, [key]);
   const pair = pairOf(map, key);
   if (!pair) return value === undefined ? text : added(text, map, `${inline(key)}: ${inline(value)}`);
   if (value === undefined) return removed(text, map, pair);
   if (rest.length > 0 && isMap(pair.value) && Object.keys(mapping(value)).length > 0)
-    return written(text, pair.value, rest, value);
+    return written(text, pair.value, rest, value, valueAt(before, [key]));
+  const longer =
+    isSeq(pair.value) && Array.isArray(value) ? appended(text, pair.value, valueAt(before, [key]), value) : undefined;
+  if (longer !== undefined) return longer;
   const [start, end] = [startOf(pair.value), endOf(text, pair)];
   if (start >= end || (isCollection(pair.value) && pair.value.flow !== true))
     return spliced(text, endOf(text, pair.key), end, `: ${inline(value)}`);
@@ -63,6 +78,19 @@ function added(text: string, map: YAMLMap, entry: string): string {
   const line = indentOf(text, last.key) + entry;
   const next = nextLine(text, end);
   return spliced(text, next, next, text[next - 1] === '\n' ? line + lineEnd(text) : lineEnd(text) + line);
+}
+
+/** Undefined unless the list only gets further entries at its end. */
+function appended(text: string, list: YAMLSeq, before: unknown, wanted: unknown[]): string | undefined {
+  const { items, flow } = list;
+  const entries = wanted.slice(items.length).map(inline);
+  if (items.length === 0 || entries.length === 0 || !isDeepStrictEqual(before, wanted.slice(0, items.length)))
+    return undefined;
+  const end = endOf(text, items.at(-1));
+  if (flow === true) return spliced(text, end, end, `, ${entries.join(', ')}`);
+  const lines = entries.map((entry) => `${indentOf(text, list)}- ${entry}`).join(lineEnd(text));
+  const next = nextLine(text, end);
+  return spliced(text, next, next, text[next - 1] === '\n' ? lines + lineEnd(text) : lineEnd(text) + lines);
 }
 
 function removed(text: string, { flow, items }: YAMLMap, pair: Pair): string {

@@ -1,12 +1,22 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Deployment } from '../../driver/engine/deployment';
 import { editStack, generations, talosVersions } from '../support/engine-cluster';
 import { isoLab } from '../support/handmade';
 import { HandmadeLab, QUICK } from '../support/handmade-lab';
 import { REPOSITORY } from '../support/stack-files';
 import { installFrom } from './earlierCluster';
 import { checkoutOf, RELEASES } from './releases';
+
+const COMMENT = 'The search engine needs this.';
+
+/** An owner's program with which no state can fit the VMs, because each run describes them in another way. */
+const RESTLESS = `
+require('@pulumi/pulumi').runtime.registerStackTransformation(({ name, props, opts }) =>
+  name.endsWith('-vm') ? { props: { ...props, description: props.description.apply((text) => text + ', ' + Date.now()) }, opts } : undefined);
+module.exports = require(${JSON.stringify(join(REPOSITORY, 'build/index.js'))});
+`;
 
 describe('a cluster that release 0.8.0 has adopted', function () {
   this.timeout(1_200_000);
@@ -15,6 +25,7 @@ describe('a cluster that release 0.8.0 has adopted', function () {
 
   const worker = () => lab.spec.nodes[1] ?? assert.fail();
   const stackFile = () => readFileSync(lab.engine.stackFile, 'utf8');
+  const boots = () => lab.spec.nodes.map(({ name }) => lab.engine.lab.parts.talos.byNode(name)?.bootId);
   const assertKeepsVms = async () => assert.doesNotMatch(await lab.engine.pulumiSucceeds('preview'), /replace|delete/);
 
   before(async () => {
@@ -33,7 +44,11 @@ describe('a cluster that release 0.8.0 has adopted', function () {
     await lab.proxOps(0, 'up', '--yes');
     rmSync(policies);
     const heldBack = [{ machine: { sysctls: { 'vm.max_map_count': '262144' } } }];
-    editStack(lab.engine, (file) => file.setIn(['config', 'prox-ops:talos', 'patches', 'worker'], heldBack));
+    editStack(lab.engine, (file) => {
+      const patches = Object.assign(file.createNode(heldBack), { commentBefore: COMMENT });
+      file.setIn(['config', 'prox-ops:talos', 'patches', 'worker'], patches);
+    });
+    lab.engine.lab.parts.proxmox.byHand.edit(102, { description: 'Has the Zigbee stick.' });
     installFrom(lab.engine, REPOSITORY);
   });
   after(() => lab?.engine.close());
@@ -41,6 +56,33 @@ describe('a cluster that release 0.8.0 has adopted', function () {
   it('has nothing to do after the update of prox-ops', async () => {
     assert.match(stackFile(), /\bkeep:/);
     assert.match(await lab.proxOps(0, 'plan'), /A rollout would change nothing[^]*has rng0/);
+    await assertKeepsVms();
+  });
+
+  it('shows how the adoption would be finished, with the edit that was held back', async () => {
+    const before = stackFile();
+    assert.match(await lab.proxOps(0, 'status'), /do not reach[^]*restarts nothing:\s+npx prox-ops adopt\n/);
+    assert.match(
+      await lab.proxOps(0, 'adopt', '--dry-run'),
+      /timeServers is \[\][^]*max_map_count[^]*restarts no node/,
+    );
+    assert.equal(stackFile(), before);
+  });
+
+  it('keeps its state and its stack file if the provider would change a VM after the migration', async () => {
+    const vms = async () => {
+      const { deployment } = JSON.parse(await lab.engine.pulumiSucceeds('stack', 'export')) as Deployment;
+      const own = deployment.resources?.filter(({ urn }) => urn.endsWith('-vm')) ?? [];
+      return own.map(({ inputs, outputs }) => ({ inputs, outputs }));
+    };
+    const before = [await vms(), stackFile()];
+    const project = join(lab.engine.project, 'Pulumi.yaml');
+    writeFileSync(join(lab.engine.project, 'restless.js'), RESTLESS);
+    writeFileSync(project, readFileSync(project, 'utf8').replace(/^main:.*(\n .*)*/m, 'main: restless.js'));
+    const { output } = await lab.engine.proxOps('roll');
+    installFrom(lab.engine, REPOSITORY);
+    assert.match(output, /tries again[^]*provider\s+would\s+change\s+description/);
+    assert.deepEqual([await vms(), stackFile()], before);
     await assertKeepsVms();
   });
 
@@ -52,6 +94,10 @@ describe('a cluster that release 0.8.0 has adopted', function () {
     assert.deepEqual(Object.values(talosVersions(lab.engine)), ['v1.13.8', 'v1.13.8']);
     assert.deepEqual(generations(lab.engine), before);
     assert.doesNotMatch((await lab.machine(worker())).configuration, /max_map_count/);
+    assert.match(
+      String((await lab.machine(worker())).vm['description']),
+      /^Talos v1\.13\.8, .*\n+Has the Zigbee stick\.$/,
+    );
     assert.doesNotMatch(stackFile(), /\bkeep:/);
     await assertKeepsVms();
   });
@@ -65,5 +111,20 @@ describe('a cluster that release 0.8.0 has adopted', function () {
     const { vm, configuration } = await lab.machine(worker());
     assert.deepEqual([vm['name'], vm['rng0'], dataDisk()['photos']], ['talos-w1', undefined, 'all']);
     assert.match(configuration, /max_map_count/);
+    assert.equal(stackFile().match(/keepConfiguration/g)?.length, 1);
+  });
+
+  it('gets Kubernetes in place after the printed step, which restarts nothing and keeps the comments', async () => {
+    const before = boots();
+    await lab.proxOps(0, 'release', 'v1.13.8', '--kubernetes', 'v1.35.3');
+    const [, step = ''] = /restarts nothing:\s+npx prox-ops (.*)/.exec(await lab.proxOps(2, 'plan')) ?? [];
+    assert.match(await lab.proxOps(0, ...step.split(' ')), /restarts no node/);
+    assert.deepEqual([stackFile().includes(COMMENT), stackFile().includes('keepConfiguration')], [true, false]);
+    await lab.proxOps(0, 'roll', '--yes', ...QUICK);
+    const { configuration } = await lab.machine(lab.spec.nodes[0]);
+    assert.match(configuration, /kubelet:v1\.35\.3/);
+    assert.doesNotMatch(configuration, /validSubnets|advertisedSubnets/);
+    assert.deepEqual(boots(), before);
+    assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
   });
 });

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { nodeImage, templateImage } from '../../config/migrations/adopted';
 import { planCluster, type NodePlan } from '../../config/plan';
-import { inRun } from '../../config/run/overrides';
+import { markNodes } from '../../config/run/marks';
 import type { StackConfig } from '../../config/schema';
-import { validate } from '../../config/validate';
 import { production } from '../support/stack-files';
 
 const NODE = 'k8s-work-4';
+const CONFIGURATION = 'machineConfigurationInput';
 
 /** The production cluster with one adopted node and its template. */
 function adopted(): StackConfig {
@@ -30,11 +30,14 @@ function planned(config: StackConfig): NodePlan | undefined {
 describe('config: a node that an earlier release has adopted', () => {
   it('stays unchanged, with its template id, and does not affect other nodes', () => {
     const plan = planCluster(adopted());
-    assert.deepEqual([planned(adopted())?.keeps, planned(adopted())?.vmName], [['bios', 'description'], 'Talos.GPU']);
+    assert.deepEqual(
+      [planned(adopted())?.keeps, planned(adopted())?.vmName],
+      [['bios', 'description', CONFIGURATION], 'Talos.GPU'],
+    );
     assert.equal(planned(adopted())?.templateVmId, 9907);
     assert.equal(plan.templates.find(({ key }) => key === 'a-thor-gpu')?.vmId, 9907);
     assert.deepEqual(
-      plan.nodes.filter(({ found }) => found).map(({ name }) => name),
+      plan.nodes.filter(({ keeps }) => keeps).map(({ name }) => name),
       [NODE],
     );
   });
@@ -53,26 +56,20 @@ describe('config: a node that an earlier release has adopted', () => {
     it(`keeps all but its description with ${what}`, () => {
       const config = adopted();
       change(config);
-      const { keeps, found, vmName } = planned(config) ?? {};
-      assert.deepEqual([keeps, found?.keepConfiguration, vmName], [['bios'], true, 'Talos.GPU']);
+      const { keeps, vmName } = planned(config) ?? {};
+      assert.deepEqual([keeps, vmName], [['bios', CONFIGURATION], 'Talos.GPU']);
     });
 
   it('keeps only its name when it gets a new VM', () => {
-    const { keeps, found, vmName } = planned(inRun(adopted(), { nodes: { [NODE]: { isReplaced: true } } })) ?? {};
-    assert.deepEqual([keeps, found, vmName], [undefined, undefined, 'Talos.GPU']);
+    const { nodes } = markNodes(planCluster(adopted()), { nodes: { [NODE]: { isReplaced: true } } });
+    const { keeps, vmName } = nodes.find(({ name }) => name === NODE) ?? {};
+    assert.deepEqual([keeps, vmName], [undefined, 'Talos.GPU']);
   });
 
   it('stays unchanged when a new release is reverted', () => {
     const config = adopted();
     otherImage['another release']?.(config);
     config.releases.active = 'a';
-    assert.deepEqual(planned(config)?.keeps, ['bios', 'description']);
-  });
-
-  it('is refused if the node does not exist, or if its template has the id of a node', () => {
-    const config = adopted();
-    config.adopted.nodes['k8s-work-99'] = { image: 'x', keep: [], keepConfiguration: false };
-    config.adopted.templates['a-odin-standard'] = { image: 'x', vmId: 8001, keep: [] };
-    assert.throws(() => validate({ ...config }), /nodes\.k8s-work-99: [^]*a-odin-standard\.vmId: 8001 .*k8s-ctrl-1/);
+    assert.deepEqual(planned(config)?.keeps, ['bios', 'description', CONFIGURATION]);
   });
 });

@@ -1,7 +1,7 @@
 import { kubernetesSupported, nodeVersionsAgree } from '../../policies/versions';
 import { secret, UNKNOWN } from '../support/policies';
 import { testPolicy } from '../support/policy-cases';
-import { cluster, configureStack, withProps } from '../support/policy-cluster';
+import { changed, cluster, withProps } from '../support/policy-cluster';
 
 const SCHEMATIC = 'a'.repeat(64);
 const config = (image: string, kubelet = 'kubelet:v1.34.1', stack = cluster()) =>
@@ -38,11 +38,9 @@ describe('policies/versions', () => {
       () => withOwn(INSTALLER),
       /k8s-work-1: .* the installer is \S+ instead of registry/,
     );
-    passes('an adopted machine that keeps its configuration after an upgrade', () => {
-      const adopted = { nodes: { 'k8s-work-1': { image: 'v1.11.3', keepConfiguration: true } } };
-      configureStack((raw) => Object.assign(raw, { adopted }));
-      return withOwn(INSTALLER);
-    });
+    passes('a configuration that the update leaves as it is', () =>
+      changed(withOwn(INSTALLER), 'k8s-work-1-config', { ignoreChanges: ['machineConfigurationInput'] }),
+    );
     fails('no installer', () => config('none'), [/installer’s release is none/, /installer’s schematic is none/]);
     fails(
       'a node that joins with another release',

@@ -9,12 +9,14 @@ import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import { warn, sayResult } from '../../../tools/print';
 import { adopt, Refusal } from '../../features/adopt/adopt';
 import { draftFile, draftText, editedDraft, removeDraft, writeDraft } from '../../features/adopt/draft';
+import { finishAdoption, finishedText, hasHolds, pendingDeviations } from '../../features/adopt/finish';
 import { text } from '../../features/adopt/liveCluster';
 import { adoptionText, allDifferences } from '../../features/adopt/view';
 import { refuseExistingStack, valuesIn, writeAdoption } from '../../features/adopt/write';
 import { namedBackend, requireBackend } from '../../engine/backend';
 import { enginePrograms } from '../../engine/programs';
 import { enclosingProject, type Project, projectIn } from '../../engine/project';
+import { provideTalosctl } from '../../engine/talosctl';
 import { savedAccess, useSavedAccess } from '../../engine/savedAccess';
 import { askAccess } from '../../features/init/access';
 import { keychainStep } from '../../features/init/keychain';
@@ -49,6 +51,7 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   const isNamed = Boolean(process.env.PULUMI_BACKEND_URL) || (options.stack ?? '').includes('/');
   const hasBackend = isNew ? isNamed : namedBackend(directory) !== undefined;
   if (!dryRun && hasBackend) requireBackend(directory);
+  if (options.overwrite !== true && hasHolds(project)) return finishEarlierAdoption(project, options);
   const overwrite = dryRun || options.overwrite === true || (await refuseExistingStack(project));
   const draft = editedDraft(project);
   if (draft && !json) warn(`continuing from ${draftFile(project)}`);
@@ -78,10 +81,20 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   const prepare = (): string[] => [...scaffold(directory), ...withAccess(project, proxmoxToken, hasBackend)];
   const written = dryRun ? [] : await writeAdoption(project, adoption, { overwrite, prepare });
   if (!dryRun) removeDraft(project);
-  const { nodes, templates, creates } = adoption;
-  const result = { nodes, templates, creates, differences: allDifferences(adoption) };
+  const { nodes, creates } = adoption;
+  const result = { nodes, templates: [], creates, differences: allDifferences(adoption) };
   sayResult({ json }, result, adoptionText(project, adoption, written));
   if (dryRun && !json) process.stdout.write(`\n${adoption.stackFile}\n`);
+}
+
+async function finishEarlierAdoption(
+  project: Project,
+  { dryRun = false, json = false }: AdoptCommandOptions,
+): Promise<void> {
+  await provideTalosctl();
+  const finished = await finishAdoption(project, dryRun);
+  const result = { nodes: finished.nodes, templates: [], creates: [], differences: pendingDeviations(finished) };
+  sayResult({ json }, result, finishedText(project, finished, dryRun));
 }
 
 /** @param draft undefined if the user has edited one, which stays. @returns what the user can do with it. */

@@ -1,7 +1,5 @@
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { named } from '@prox-ops/operations/runtime/words';
-import { foundNode } from '../../../config/migrations/adopted';
-import { warn } from '../../../tools/print';
 import { namedBackend } from '../../engine/backend';
 import { readableStack } from '../../engine/project';
 import { nestedSecrets } from '../../engine/stackSecrets';
@@ -37,8 +35,6 @@ export async function configRenderCommand(name: string, options: CommonOptions):
   // Before the first build, any secrets will do, because none of them is shown.
   const bundle = await (state.isBuilt() ? clusterSecrets(stack, config, state) : newSecrets());
   const documents = await shownConfiguration({ config, state, bundle, plaintexts }, name);
-  if (foundNode(config, name)?.keepConfiguration)
-    warn(`${name} still runs the configuration with which it was adopted. This is its next one.`);
   const text =
     options.json === true
       ? `${JSON.stringify(documents, null, 2)}\n`

@@ -6,7 +6,7 @@ import { planCluster } from '../../../config/plan';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
 import { isSameRelease } from '../../../config/releases/slots';
-import type { AdoptedNode } from '../../../config/schema';
+import type { AdoptedNode, StackConfig } from '../../../config/schema';
 import { nodeOf } from '../../run/urn';
 import { type Edit, stackConfig, stackFileOf, writeIfValid } from '../../stack/stackFile';
 import { inputsOf } from '../appliedVm';
@@ -23,8 +23,8 @@ import type { ChangeOptions } from '../stateChange';
  * lists `keep` protect the VMs until the state is written. A node that a run has begun to replace is left to that run.
  */
 export async function migrateAdoptedVms(stack: Stack, options: ChangeOptions): Promise<void> {
-  const { adopted } = await stackConfig(stack);
-  const listed = Object.entries(adopted.nodes).filter(([, { keep }]) => keep.length > 0);
+  const config = await stackConfig(stack);
+  const listed = Object.entries(config.adopted.nodes).filter(([, { keep }]) => keep.length > 0);
   if (listed.length === 0) return;
   const state = await readState(stack);
   // A write would drop the operations of a killed engine.
@@ -38,14 +38,29 @@ export async function migrateAdoptedVms(stack: Stack, options: ChangeOptions): P
     return vm !== undefined && vm['stopOnDestroy'] !== true;
   });
   if (imported.length > 0) await recordAsDescribed(stack, state, imported, options);
-  const edits = entries.map(([name, entry]): Edit => [['adopted', 'nodes', name], remainder(state, name, entry)]);
-  const isLeft = edits.some(([, entry]) => entry !== undefined) || entries.length < Object.keys(adopted.nodes).length;
-  const hasTemplates = Object.keys(adopted.templates).length > 0;
-  await writeIfValid(stackFileOf(stack), isLeft || hasTemplates ? edits : [[['adopted'], undefined]]);
+  const left = new Map(entries.map(([name, entry]) => [name, remainder(state, name, entry)]));
+  await writeIfValid(stackFileOf(stack), editsOfEntries(config, left));
   options.report(`the stack file no longer needs to list what the VMs of ${named(names)} keep. Commit that change`);
 }
 
-function releaseOf(state: StackState, name: string): ReleaseTarget | undefined {
+/** @param left what the entries of these nodes become. The section goes with its last entry. */
+export function editsOfEntries({ adopted }: StackConfig, left: Map<string, Mapping | undefined>): Edit[] {
+  const isLeft = Object.keys(adopted.nodes).some((name) => !left.has(name) || left.get(name) !== undefined);
+  if (!isLeft && Object.keys(adopted.templates).length === 0) return [[['adopted'], undefined]];
+  return [...left].map(([name, entry]) => [['adopted', 'nodes', name], entry]);
+}
+
+/** What an entry has to say without `keepConfiguration`. */
+export function withoutHold({ image, vmName, keep, undescribed }: AdoptedNode): Mapping | undefined {
+  if (vmName === undefined && keep.length === 0) return undefined;
+  return {
+    image,
+    ...(vmName !== undefined && { vmName }),
+    ...(keep.length > 0 && { keep, ...(undescribed && { undescribed }) }),
+  };
+}
+
+export function releaseOf(state: StackState, name: string): ReleaseTarget | undefined {
   return inputsOf(state, name, NODE_READY_TYPE)?.['release'] as ReleaseTarget | undefined;
 }
 
@@ -86,7 +101,12 @@ async function recordAsDescribed(
   );
   try {
     const changes = new ChangeSet();
-    await preview(stack, { run, onEvent: (event) => changes.add(event) });
+    // The stack file still has the lists `keep`, which would hide every difference.
+    const unkept = Object.entries(nodes).map(([name, node]) => [name, { ...node, keepsNothing: true }] as const);
+    await preview(stack, {
+      run: { ...run, nodes: Object.fromEntries(unkept) },
+      onEvent: (event) => changes.add(event),
+    });
     for (const { node = '', paths = [] } of changes.all().filter(({ urn }) => previous.get(urn)?.type === VM_TYPE)) {
       const wrong = paths
         .map(propertyOf)

@@ -7,7 +7,6 @@ import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { failuresOf, problemOf } from '../../../config/failures/index';
-import { templateImage } from '../../../config/migrations/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';
 import { Blocked } from '../../run/exit';
@@ -22,11 +21,10 @@ import { obstaclesOf } from './obstacles';
 import { pairNodes, type Pair } from './pairing';
 import { findPciMappings } from './pciAddresses';
 import { policyWarnings } from './policyWarnings';
-import { filled } from './properties';
 import { Scratch } from './scratch';
 import { readSecrets } from './secretsYaml';
 import { stackDocument } from './stackDocument';
-import { tryOut, type KeptProperties, type Trial } from './trial';
+import { tryOut, type Trial } from './trial';
 import { readMetal } from './metal';
 
 export interface AdoptOptions {
@@ -52,10 +50,11 @@ export interface AdoptOptions {
 }
 
 export interface Adoption extends Trial, Pick<Described, 'plaintexts' | 'differences'> {
+  /** With placeholders for its secrets. */
+  stackFile: string;
   findings: Findings;
   nodes: string[];
   hasVms: boolean;
-  templates: string[];
 }
 
 /** The adoption has problems. */
@@ -89,26 +88,23 @@ interface Live extends Described {
 export async function adopt(options: AdoptOptions): Promise<Adoption> {
   const findings = new Findings();
   const live = await readLive(options, findings);
-  const keep = keptAlways(live);
-  const stackFile = (): string => stackDocument({ ...live.raw, ...adopted(live, keep) });
+  const stackFile = stackDocument(live.raw);
   options.report('checking that the first update would change no machine');
   const environment = { ...process.env, PROXMOX_VE_API_TOKEN: options.proxmoxToken };
-  const scratch = await Scratch.open(options.project, stackFile(), live.plaintexts, environment);
+  const scratch = await Scratch.open(options.project, stackFile, live.plaintexts, environment);
   try {
     const { nodes, kubeconfig, plaintexts, differences } = live;
-    const trial = await withSecretPipe(live.secrets, (secrets) =>
-      tryOut({ scratch, findings, keep, kubeconfig, secrets, stackFile }),
-    );
+    const trial = await withSecretPipe(live.secrets, (secrets) => tryOut({ scratch, findings, kubeconfig, secrets }));
     refuse(findings, live.composed);
     findings.differences.push(...policyWarnings(await scratch.violations(options.project), options.project.stackName));
     return {
       ...trial,
+      stackFile,
       plaintexts,
       differences,
       findings,
       nodes: nodes.map(({ name }) => name),
       hasVms: live.pairs.some(({ metal }) => !metal),
-      templates: [...live.composed.templates.keys()],
     };
   } finally {
     scratch.remove();
@@ -158,17 +154,4 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
 
 function refuse({ problems }: Findings, { raw }: Composed): void {
   if (problems.length > 0) throw new Refusal(problems, raw);
-}
-
-/** The description of a template is always kept, because its image no longer exists. */
-function keptAlways({ composed }: Live): KeptProperties {
-  return new Map([...composed.templates.keys()].map((key) => [`template-${key}`, ['description']]));
-}
-
-/** The section `adopted`. Only the templates of a cluster that prox-ops had built need it. */
-function adopted({ composed, config }: Live, keep: KeptProperties): Mapping {
-  const templates = [...composed.templates].map(([key, { vmId, variant }]): [string, object] => {
-    return [key, { image: templateImage(config, 'a', variant), vmId, keep: keep.get(`template-${key}`) }];
-  });
-  return filled({ adopted: filled({ templates: Object.fromEntries(templates) }) });
 }

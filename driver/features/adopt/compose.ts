@@ -12,7 +12,7 @@ import { apiAddress, clusterNetwork, noteLeases, patchedNetworks } from './compo
 import { composeNode, dataDisksOf, mappingsOf, overrides, placesOf, roleHardware, type Places } from './composeNodes';
 import { withSharedKeys } from './composeRoles';
 import { sharedServers } from './composeServers';
-import { findTemplates, templateIds, type FoundTemplate } from './composeTemplates';
+import { noteOldTemplates, templateIds } from './composeTemplates';
 import { composeVariants, type Variants } from './composeVariants';
 import type { Findings } from './findings';
 import { at, text } from './liveCluster';
@@ -39,8 +39,6 @@ export interface ComposeOptions {
 export interface Composed {
   /** The sections of the stack file. */
   raw: Record<string, Mapping>;
-  /** Adopted templates, by the keys that prox-ops uses for them. */
-  templates: Map<string, FoundTemplate>;
 }
 
 /** Creates the stack file for the existing cluster, without `vm` and patches. Its problems are added to `findings`. */
@@ -48,7 +46,6 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
   const { linstor, endpoint, certificate } = options;
   const variants = composeVariants(pairs);
   const releases = composeReleases(pairs, variants, findings);
-  const templates = findTemplates(pairs, live, releases.a.talos, variants);
   const networks: Record<string, Mapping> = {};
   const vms = pairs.filter(({ metal }) => !metal);
   const roles = { controlplane: roleHardware(vms, 'controlplane'), worker: roleHardware(vms, 'worker') };
@@ -63,6 +60,7 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
   const isAllMetal = vms.length === 0 && pairs.length > 0;
   const shared = withSharedKeys(roles, nodes);
   noteLeases(pairs, findings);
+  noteOldTemplates(vms, live, variants, findings);
   const raw = filled({
     cluster,
     proxmox: isAllMetal
@@ -71,7 +69,7 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
           endpoint,
           certificate,
           ...composeProxmox(vms, live, findings),
-          templateIds: templateIds(live, templates, variants),
+          templateIds: templateIds(live, variants),
         },
     talos: composeTalos(pairs, variants, options),
     releases: { active: 'a', ...releases },
@@ -83,7 +81,7 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
     addons: { driverAccess: false, nvidiaRuntimeClass: false },
   });
   // Drops the keys without a value.
-  return { raw: JSON.parse(JSON.stringify(raw)) as Composed['raw'], templates };
+  return { raw: JSON.parse(JSON.stringify(raw)) as Composed['raw'] };
 }
 
 interface RawRelease {

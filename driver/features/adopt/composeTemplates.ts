@@ -1,56 +1,36 @@
 import type { Details } from '@prox-ops/operations/clients/proxmox/details';
+import { named } from '@prox-ops/operations/runtime/words';
 import { templateName } from '../../../config/plan';
-import type { Variant } from '../../../config/schema';
 import { BUILT_IN_VARIANTS } from '../../../config/nodes/variants';
 import type { Variants } from './composeVariants';
+import type { Findings } from './findings';
 import type { Pair } from './pairing';
 
-export interface FoundTemplate {
-  vmId: number;
-  host: string;
-  variant: Variant;
+/** The first `up` creates templates, also for a cluster that prox-ops had built. Only the owner knows who else uses the old ones. */
+export function noteOldTemplates(pairs: Pair[], { vms }: Details, { of }: Variants, findings: Findings): void {
+  const names = pairs.map(({ node, vm }) => templateName(node.talos, of[node.name] ?? 'standard', vm.host));
+  const ids = vms.filter(({ template, name }) => template && names.includes(name)).map(({ vmId }) => String(vmId));
+  if (ids.length === 0) return;
+  findings.differs(
+    'proxmox.templateIds',
+    ids.join(', '),
+    'new templates with free ids',
+    'delete the old templates in Proxmox, unless another cluster uses them',
+    `The cluster gets new templates, and no longer needs those that prox-ops made earlier: ${named(ids, Infinity)}. ` +
+      'Delete them in Proxmox, unless another cluster uses them.',
+  );
 }
 
-/**
- * The templates that prox-ops has made for these nodes, by key (`a-thor-gpu`). Others are left alone: a clone would inherit
- * options and an image that the stack file does not describe.
- */
-export function findTemplates(
-  pairs: Pair[],
-  { vms }: Details,
-  talos: string,
-  { of }: Variants,
-): Map<string, FoundTemplate> {
-  const found = new Map<string, FoundTemplate>();
-  for (const { node, vm: own } of pairs) {
-    const [host, variant] = [own.host, of[node.name] ?? 'standard'];
-    const vm = vms.find((one) => one.template && one.host === host && one.name === templateName(talos, variant, host));
-    // The template of another cluster can have the same name.
-    const isOwn = [own, vm].every((one) => one?.config.description?.includes(`schematic ${node.schematic}`));
-    if (vm && isOwn) found.set(`a-${host}-${variant}`, { vmId: vm.vmId, host, variant });
-  }
-  return found;
-}
-
-/** First ids of the two slots and of named variants. Their ranges are free, except for adopted templates in that of slot a. */
-export function templateIds(
-  { hosts, vms, containerIds }: Details,
-  templates: Map<string, FoundTemplate>,
-  variants: Variants,
-): Record<string, number> {
+/** First ids of the two slots and of named variants. Their ranges are free. */
+export function templateIds({ hosts, vms, containerIds }: Details, variants: Variants): Record<string, number> {
   const width = hosts.length * 2;
   const step = Math.ceil(width / 10) * 10;
-  const offsetOf = ({ host, variant }: FoundTemplate): number =>
-    hosts.findIndex(({ name }) => name === host) * 2 + BUILT_IN_VARIANTS.indexOf(variant);
-  const own = [...templates.values()].filter(({ variant }) => BUILT_IN_VARIANTS.includes(variant));
   const used = [...vms.map(({ vmId }) => vmId), ...containerIds];
   const ids: Record<string, number> = {};
   const namedVariants = Object.keys(variants.extensions).filter((one) => !BUILT_IN_VARIANTS.includes(one));
   let first = 9000;
   for (const range of ['a', 'b', ...namedVariants]) {
-    const fits = (id: number): boolean =>
-      range === 'a' && own.some((one) => one.vmId === id && first + offsetOf(one) === id);
-    while (used.some((id) => id >= first && id < first + width && !fits(id))) first += step;
+    while (used.some((id) => id >= first && id < first + width)) first += step;
     ids[range] = first;
     first += step;
   }

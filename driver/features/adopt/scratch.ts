@@ -74,10 +74,10 @@ export class Scratch {
       symlinkSync(modules, join(scratch.directory, 'node_modules'));
       await installPlugins(program);
       await scratch.pulumi(['stack', 'init', project.stackName]);
-      scratch.salt = readFileSync(scratch.stackFile, 'utf8');
+      const salt = readFileSync(scratch.stackFile, 'utf8');
       const copy = { ...project, directory: scratch.directory, stackFile: scratch.stackFile };
-      scratch.encrypted = await encrypter(copy, plaintexts, scratch.environment);
-      scratch.describe(stackFile);
+      const encrypted = await encrypter(copy, plaintexts, scratch.environment);
+      writeFileSync(scratch.stackFile, `${encrypted(stackFile)}\n${salt}`, { mode: 0o600 });
       trustStackCertificate(copy, scratch.environment);
       return scratch;
     } catch (error) {
@@ -89,11 +89,6 @@ export class Scratch {
   /** Removes everything, secrets included. */
   remove(): void {
     rmSync(this.root, { recursive: true, force: true });
-  }
-
-  /** Replaces the stack file. */
-  describe(stackFile: string): void {
-    writeFileSync(this.stackFile, `${this.encrypted(stackFile)}\n${this.salt}`, { mode: 0o600 });
   }
 
   /** The planned changes with the inputs of every resource. Secrets are encrypted. */
@@ -144,9 +139,6 @@ export class Scratch {
   async import(deployment: Deployment): Promise<void> {
     await this.pulumi(['stack', 'import'], JSON.stringify(deployment));
   }
-
-  private salt = '';
-  private encrypted = (text: string): string => text;
 
   private get directory(): string {
     return join(this.root, 'project');

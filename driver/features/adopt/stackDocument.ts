@@ -18,7 +18,6 @@ const COMMENTS: Record<string, string> = {
   roles: ' What the nodes of a role share. A new node gets it, too.',
   'prox-ops:linstor': ' Found by the label of the controller. The timeouts are the defaults.',
   addons: ` Objects that \`npx prox-ops up\` can create in Kubernetes: ${packagePath('docs/gitops.md#add-ons')}.`,
-  'prox-ops:adopted': ` The templates as they were found. prox-ops removes an entry when it no longer needs it: ${packagePath('docs/adopt.md')}.`,
 };
 
 /** Maps and lists up to this length are written on one line. */
@@ -32,7 +31,7 @@ export function stackDocument(raw: Record<string, unknown>, header = HEADER): st
   visit(document, {
     Pair(_, pair, path) {
       const key = isScalar(pair.key) ? pair.key : undefined;
-      const name = String(key?.value).replace(/^prox-ops:(?!linstor|adopted)/, '');
+      const name = String(key?.value).replace(/^prox-ops:(?!linstor)/, '');
       const comment = COMMENTS[name];
       if (key && path.length <= 6 && comment !== undefined) key.commentBefore = comment;
     },

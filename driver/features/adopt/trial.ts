@@ -3,7 +3,6 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { isFromGuest, propertyOf } from '../../../config/planner/vmProperties';
 import { CONFIGURATION_TYPE, DATA_DISK_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
 import {
-  editedOutputs,
   entryFor,
   ordered,
   skeleton,
@@ -19,16 +18,9 @@ import type { Findings } from './findings';
 import type { ImportOrder, Scratch } from './scratch';
 import { isRead, SECRETS_TYPE, writtenEntry } from '../../engine/stateEntries';
 
-/** The lists `keep` of `adopted` in the stack file, by the name of a template's resource: `template-a-thor-gpu`. */
-export type KeptProperties = Map<string, string[]>;
-
 export interface TrialOptions {
   scratch: Scratch;
   findings: Findings;
-  /** Creates the stack file. */
-  stackFile: () => string;
-  /** The trial adds to them, and `stackFile` writes them. */
-  keep: KeptProperties;
   /** Path of a secrets.yaml. */
   secrets: string;
   /** Kubeconfig of an administrator. */
@@ -36,8 +28,6 @@ export interface TrialOptions {
 }
 
 export interface Trial {
-  /** With placeholders for its secrets. */
-  stackFile: string;
   /** Contains secrets in plain text. Only import it into the stack. */
   deployment: Deployment;
   /** Resources that the first update will create, as `type name`. */
@@ -49,7 +39,7 @@ const ROUNDS = 3;
 
 /**
  * Creates a state with which the first preview of the real stack changes no existing machine. It has each VM as the stack
- * file describes it. Only for templates, the differences are listed in the stack file as properties to keep.
+ * file describes it.
  */
 export async function tryOut(options: TrialOptions): Promise<Trial> {
   const { scratch } = options;
@@ -61,19 +51,16 @@ export async function tryOut(options: TrialOptions): Promise<Trial> {
   if (schematics.length > 0) await scratch.update(schematics);
   const vms = await readLive(options, await scratch.plan());
   const plan = await planWithDataDisks(options, vms);
-  keepWhatDiffers(options, plan);
   await addEntries(
     scratch,
     vms.flatMap((vm) => describedIn(plan, vm) ?? []),
   );
   // From here on, no VM would be replaced, so the values that depend on their ids are known.
-  scratch.describe(options.stackFile());
   await writeEntries(options, await scratch.plan());
-  const stackFile = options.stackFile();
   const last = await acceptFormatting(scratch);
   refuseChanges(options.findings, last);
   const creates = last.filter(({ steps }) => steps.includes('create')).map(({ type, name }) => `${type} ${name}`);
-  return { stackFile, deployment: await scratch.export(true), creates: creates.sort() };
+  return { deployment: await scratch.export(true), creates: creates.sort() };
 }
 
 /** Replaces the scratch state's resources. */
@@ -111,35 +98,19 @@ function describedIn(plan: PlannedResource[], vm: StateEntry): StateEntry | unde
   return planned && asDescribed(vm, { inputs: inputsAfter({}, planned.inputDiff), outputs: planned.outputs });
 }
 
-/** Properties of a template that the provider cannot read. They are copied from the program's plan. */
-const NOT_READ = ['clone', 'deleteUnreferencedDisksOnDestroy', 'purgeOnDestroy'];
-
 /**
- * Imports VMs, templates and secrets through their providers.
+ * Imports VMs and secrets through their providers.
  * @returns the VMs of the nodes. They are left out of the state, so that the next preview shows how they would be created.
  */
-async function readLive({ scratch, keep, secrets }: TrialOptions, plan: PlannedResource[]): Promise<StateEntry[]> {
-  const imported = plan.filter(
-    (one) => isRead(one) && (one.type === SECRETS_TYPE || isVmOfNode(one) || keep.has(one.name)),
-  );
+async function readLive({ scratch, secrets }: TrialOptions, plan: PlannedResource[]): Promise<StateEntry[]> {
+  const imported = plan.filter((one) => isRead(one) && (one.type === SECRETS_TYPE || isVmOfNode(one)));
   await scratch.read(imported.map((one) => importOrder(one, secrets)));
-  const { deployment } = await scratch.export(false);
-  const { resources: all = [] } = deployment;
+  const { resources: all = [] } = (await scratch.export(false)).deployment;
   const vms = all.filter((entry) => imported.some((one) => one.urn === entry.urn && isVmOfNode(one)));
-  const resources = all
-    .filter((entry) => !vms.includes(entry))
-    .map((entry) => {
-      const planned = imported.find(({ urn }) => urn === entry.urn);
-      if (planned?.type !== VM_TYPE) return entry;
-      const wanted = Object.entries(inputsAfter({}, planned.inputDiff)).filter(([key]) => NOT_READ.includes(key));
-      const unreadable = Object.fromEntries(wanted);
-      return {
-        ...entry,
-        inputs: { ...entry.inputs, ...unreadable },
-        outputs: { ...editedOutputs(entry.outputs ?? {}), ...unreadable },
-      };
-    });
-  await replaceState(scratch, resources);
+  await replaceState(
+    scratch,
+    all.filter((entry) => !vms.includes(entry)),
+  );
   return vms;
 }
 
@@ -148,14 +119,6 @@ function importOrder(planned: PlannedResource, secrets: string): ImportOrder {
   const { nodeName, vmId } = inputsAfter({}, planned.inputDiff) as { nodeName?: string; vmId?: number };
   const id = type === VM_TYPE ? `${nodeName}/${vmId}` : secrets;
   return { type, name, id, parent, provider: provider.replace(/::[^:]*$/, '') };
-}
-
-function keepWhatDiffers({ keep }: TrialOptions, plan: PlannedResource[]): void {
-  for (const [resource, kept] of keep) {
-    const { differences = {} } = plan.find(({ type, name }) => type === VM_TYPE && name === resource) ?? {};
-    const properties = Object.keys(differences).flatMap((path) => (isFromGuest(path) ? [] : propertyOf(path)));
-    keep.set(resource, [...new Set([...kept, ...properties])].sort());
-  }
 }
 
 /** Writes resources that no provider can read, and the dependencies of the imported ones. */

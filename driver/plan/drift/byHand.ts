@@ -134,7 +134,7 @@ function changedSettings(
 }
 
 function settingsByHand({ next }: HandSources, { wanted, live, recorded }: Sides): SettingChange[] {
-  if (next === undefined || wanted.found?.keepConfiguration) return [];
+  if (next === undefined) return [];
   const macs = wanted.nics.map(({ mac }) => mac.toLowerCase());
   return changedSettings(live, recorded.configuration, next, macs);
 }

@@ -13,6 +13,7 @@ import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
+import { isHeld } from '../migrations/heldConfigurations';
 import { differenceOf } from './configuration';
 import { byHardwareAddress } from './documents';
 import { compareImage, readImage } from './image';
@@ -69,8 +70,8 @@ export async function compareMachine(
   const vm = options ? compareVm(config, node, options, applied) : [];
   const corrected = (differences: OptionDifference[]): OptionDifference[] =>
     differences.map((one) => (isUndescribed(config, node.name, one.setting) ? { ...one, isIntended: false } : one));
-  // Such a machine boots the new Talos with the configuration that it has.
-  const keepsConfiguration = gets === 'image' && node.found?.keepConfiguration === true;
+  // Only the next VM of such a node gets another configuration.
+  const keepsConfiguration = gets !== 'vm' && isHeld(config, node.name);
   return {
     vm: corrected(vm),
     configuration: keepsConfiguration ? [] : corrected(configuration),

@@ -20,6 +20,7 @@ import { listOf, mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { NODE_READY_TYPE, VM_TYPE, type StackState } from '../../engine/state';
 import { inputsOf } from '../../engine/appliedVm';
+import { isHeld } from '../migrations/heldConfigurations';
 import { macsOf } from './compare';
 import { mainDocument } from './documents';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
@@ -171,8 +172,8 @@ async function textsOf(sources: NicSources, node: NodePlan, { image }: NicChange
   const path = '/apis/k8s.cni.cncf.io/v1/network-attachment-definitions';
   const attachments = await listIfAllowed<KubeObject<{ config?: string }>>(await sources.kubernetes(), path);
   const texts = new Map([['its patches', JSON.stringify(patchesOf(sources.config, node))]]);
-  // An adopted machine boots the new Talos with the configuration that it has.
-  if (image !== 'disk' && sources.config.adopted.nodes[node.name]?.keepConfiguration === true)
+  // Such a machine boots the new Talos with the configuration that it has.
+  if (image !== 'disk' && isHeld(sources.config, node.name))
     texts.set('its current machine configuration', await sources.talos.machineConfiguration(node.address));
   for (const one of attachments) texts.set(`the NetworkAttachmentDefinition ${fullName(one)}`, one.spec?.config ?? '');
   return texts;

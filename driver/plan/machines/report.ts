@@ -82,21 +82,18 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const entries = plan.nodes.filter(({ name }) => name === node);
     const { action } = entries.find((one) => !changesSettings(one)) ?? entries[0] ?? {};
     const isConfigured = plan.remaining?.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
-    const keepsConfiguration = planned.found?.keepConfiguration === true;
     // Kubernetes notices only after a minute that a VM is off.
     const isOff = context.causes?.some((cause) => cause.node === node && cause.layer === 'power') === true;
     const isReady = !isOff && nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
     const isOut = lease?.inProgress.some((one) => one.node === node) === true;
     const gets = action ? RENEWALS[action] : isConfigured ? 'configuration' : undefined;
-    if (!gets || (keepsConfiguration && gets === 'configuration')) continue;
+    if (!gets) continue;
     sources ??= await sourcesOf(stack, plan, context);
     const compared = await compareMachine(sources, planned, gets, isReady);
     if (compared.nodeEdit) edits.set(node, compared.nodeEdit);
     const isDrained = action !== undefined && action !== 'apply';
-    // For a node that was adopted without that list, every edit of the stack file looks like a loss.
-    const knowsEdits = !planned.found || config.adopted.nodes[node]?.undescribed !== undefined;
     // A node that is out of service must return, and a new configuration may be the cure for one that is not Ready.
-    const mayBlock = !isOut && (isDrained || (isReady && knowsEdits));
+    const mayBlock = !isOut && (isDrained || isReady);
     for (const size of action ? resizedDataDisks(context.state, planned) : [])
       if (!compared.vm.some(({ setting }) => setting === size.setting))
         report.differences.push({ node, of: 'vm', ...size });

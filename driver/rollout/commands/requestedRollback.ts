@@ -144,7 +144,7 @@ async function methodFor(
   if (node) {
     const back = { ...node, action: 'roll back' as const };
     await enforceChangePolicies(options, plan, [back]);
-    const [noDisk, needs] = [noDiskFor(way.config, name), needNewVm(node, way.config)];
+    const [noDisk, needs] = [noDiskFor(way.config, name), needNewVm(node)];
     if (noDisk && needs.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
     if (noDisk) return inPlace(options, node, way);

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
+import { planCluster } from '../../../config/plan';
 import { isTouched, type Change } from '../../engine/changes';
 import { CONFIGURATION_TYPE, CREDENTIALS, readState } from '../../engine/state';
 import { isUsersResource } from '../../run/urn';
@@ -126,10 +127,12 @@ export async function digestOf({ stack, planDigest, policyPacks }: Run): Promise
   return createHash('sha256').update(JSON.stringify({ planDigest, policyPacks, resources })).digest('hex');
 }
 
-/** The same without the stack's files, except for what is adopted: that decides which changes the engine ignores. */
+/** The same without the stack's files, except for the inputs that they tell the engine to ignore. */
 async function digestOfProgram(run: Run): Promise<string> {
-  const { adopted } = await stackConfig(run.stack);
-  return digestOf({ ...run, planDigest: JSON.stringify([run.programDigest ?? run.planDigest, adopted]) });
+  const ignored = planCluster(await stackConfig(run.stack)).nodes.flatMap(({ name, keeps }) =>
+    keeps ? [name, keeps] : [],
+  );
+  return digestOf({ ...run, planDigest: JSON.stringify([run.programDigest ?? run.planDigest, ignored]) });
 }
 
 async function readNote(run: Run): Promise<string[]> {

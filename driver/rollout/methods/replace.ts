@@ -9,7 +9,6 @@ import { reconcile } from '../../engine/repairs/reconcile';
 import { readState } from '../../engine/state';
 import { ranBefore, type PlannedNode } from '../../plan/rollPlan';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
-import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { readProgress } from '../node/progress';
 import { nodeInputs } from '../node/runningNode';
 import { provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
@@ -128,33 +127,27 @@ export class Replacement extends Restorable {
       // A rollback is a clone of another template.
       hasCopiedDisk: node.action === 'replace' && options.copied?.includes(node.name) === true,
     });
-    try {
-      await applyUpdate(options, {
-        targets: nodes.flatMap(({ urns }) => urns),
-        deletes: names,
-        ...(forced.length > 0 && { replace: forced }),
-        run: {
-          onlyNodes: names,
-          nodes: Object.fromEntries(nodes.map((node) => [node.name, inRun(node)])),
-          ...(options.batch && { wholeBatch: true }),
-          ...(options.watch && { watch: options.watch }),
-        },
-        onEvent: (event) => {
-          const urn = operationOf(event)?.urn;
-          // An event without a resource is a line that a step printed. It names its node, so any tracker will do.
-          const isAnyone = urn === undefined || members.length === 1;
-          members.find(({ node }) => isAnyone || node.urns.includes(urn))?.observe(event);
-        },
-        message: `prox-ops roll: ${names.join(', ')}`,
-        signal,
-        policyPacks: policyPacksFor(options, nodes),
-      });
-      for (const member of members) member.isUpdated = true;
-    } finally {
-      // An adopted node's entry in the stack file describes its old VM.
-      for (const { name } of members.filter((one) => one.hasNoOldVm()))
-        await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
-    }
+    await applyUpdate(options, {
+      targets: nodes.flatMap(({ urns }) => urns),
+      deletes: names,
+      ...(forced.length > 0 && { replace: forced }),
+      run: {
+        onlyNodes: names,
+        nodes: Object.fromEntries(nodes.map((node) => [node.name, inRun(node)])),
+        ...(options.batch && { wholeBatch: true }),
+        ...(options.watch && { watch: options.watch }),
+      },
+      onEvent: (event) => {
+        const urn = operationOf(event)?.urn;
+        // An event without a resource is a line that a step printed. It names its node, so any tracker will do.
+        const isAnyone = urn === undefined || members.length === 1;
+        members.find(({ node }) => isAnyone || node.urns.includes(urn))?.observe(event);
+      },
+      message: `prox-ops roll: ${names.join(', ')}`,
+      signal,
+      policyPacks: policyPacksFor(options, nodes),
+    });
+    for (const member of members) member.isUpdated = true;
   }
 
   private observe(event: EngineEvent): void {

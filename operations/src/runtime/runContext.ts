@@ -81,6 +81,8 @@ export interface NodeInRun {
   undecided?: string[];
   /** This update replaces its VM. A VM that owns its data disk gives it to a holder first. */
   isReplaced?: boolean;
+  /** This preview also compares the inputs that an update would leave as they are. */
+  keepsNothing?: boolean;
   /** It gets a new VM only because the user has asked for it. */
   isRequested?: boolean;
   /** The state shows that it had a VM with its id on another host, which may have left its cloud-init drive. */
@@ -206,6 +208,7 @@ const NODE_FORMS: Record<keyof NodeInRun, Form> = {
   migrated: ['its hosts', isMapping],
   undecided: NAMES,
   isReplaced: FLAG,
+  keepsNothing: FLAG,
   isRequested: FLAG,
   hadDrive: FLAG,
   isLinked: FLAG,

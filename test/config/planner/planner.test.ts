@@ -71,13 +71,7 @@ describe('how a node gets its release', () => {
         );
     });
 
-    it('refuses a machine that keeps its configuration, and an in-place change of Talos at the same time', () => {
-      const entry = { image: 'x', keep: [], keepConfiguration: true };
-      const adopted = { ...config.adopted, nodes: { w1: entry } };
-      assert.throws(
-        () => changesOf([node({ ...same, action: 'kubernetes' })], { ...config, adopted }, {}),
-        /w1 .* v1\.36\.1, .* adopted\.nodes\.w1\.keepConfiguration/,
-      );
+    it('refuses an in-place change of Talos at the same time', () => {
       const both = node({ ...same, to: 'v1.12.5' });
       assert.throws(() => steps([both]), /cannot keep its VM.*: Kubernetes v1\.35\.0 -> v1\.36\.1/);
     });

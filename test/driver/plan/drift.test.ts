@@ -87,7 +87,7 @@ describe('how a node differs from the stack file', () => {
     const { edits = [] } = changesByHand(sources, moved).find(({ of }) => of === 'host')!.ways!.keep!;
     const kept = edits.reduce((all, { key, value }) => withValueAt(all, key.split('.'), value) as never, adopted);
     assert.equal(kept.nodes[name]?.host, other);
-    assert.deepEqual(keptProperties(kept, name), ['description']);
+    assert.deepEqual(keptProperties(kept, name), ['description', 'machineConfigurationInput']);
   });
 
   it('says that edits do not reach the nodes that keep their adopted configuration', () => {

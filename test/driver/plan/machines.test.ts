@@ -68,7 +68,13 @@ async function plan({
   gets = 'vm',
 }: Case) {
   const entry = { image: '', keep: [], keepConfiguration: true, ...adopted };
-  const config: StackConfig = { ...stack, adopted: { templates: {}, nodes: adopted ? { c1: entry } : {} } };
+  const config: StackConfig = adopted
+    ? {
+        ...stack,
+        nodes: { ...stack.nodes, c1: stack.nodes['k8s-ctrl-1']! },
+        adopted: { templates: {}, nodes: { c1: entry } },
+      }
+    : stack;
   const before = { ...NODE, ...was };
   const inputs = {
     [VM_TYPE]: {
@@ -118,9 +124,9 @@ describe('plan: the live machine and the next one', () => {
   });
 
   it('names no change of a configuration that an adopted machine keeps through its upgrade', async () => {
-    const upgrade: Case = { gets: 'image', adopted: {}, next: { sysctls: { 'vm.swappiness': '1' } } };
+    const upgrade: Case = { gets: 'image', next: { sysctls: { 'vm.swappiness': '1' } } };
     assert.deepEqual((await plan(upgrade)).changed, ['machine.sysctls.vm.swappiness']);
-    assert.deepEqual((await plan({ ...upgrade, is: { found: { keep: [], keepConfiguration: true } } })).changed, []);
+    assert.deepEqual((await plan({ ...upgrade, adopted: {} })).changed, []);
   });
 
   const BY_HAND: [Record<string, string>, string, string][] = [

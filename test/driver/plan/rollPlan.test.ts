@@ -5,7 +5,6 @@ import { planFrom, plannedNode } from '../../../driver/plan/rollPlan';
 import { needNewVm } from '../../../config/planner/planner';
 import { reasonOf } from '../../../config/planner/reasons';
 import { whyOf } from '../../../driver/show/reasons';
-import { production } from '../../support/stack-files';
 import { UNKNOWN } from '../../../operations/src/index';
 import { planText } from '../../../driver/show/planView';
 
@@ -182,7 +181,6 @@ describe('driver/plan', () => {
     const needs = (paths: string[], to = 'v1.34.1') =>
       needNewVm(
         planOf(replaced(paths), leaseStep('delete-replaced', 'w1'), gate('replace', 'v1.34.1', to)).nodes[0]!,
-        production(),
       ).map(reasonOf);
     assert.deepEqual(needs(['description', 'clone.vmId']), []);
     assert.deepEqual(needs(['description', 'memory.dedicated'], 'v1.34.2'), []);
@@ -214,7 +212,7 @@ describe('driver/plan', () => {
 
   it('does not allow an in-place upgrade once a replacement has begun', () => {
     const [node] = planOf(vm('replace', 'w1', 'worker', 8004), leaseStep('create-replacement', 'w1')).nodes;
-    assert.deepEqual(needNewVm(node!, production()), [{ kind: 'begun' }]);
+    assert.deepEqual(needNewVm(node!), [{ kind: 'begun' }]);
   });
 
   it('is empty for an unchanged stack', () => {

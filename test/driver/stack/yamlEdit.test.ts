@@ -31,6 +31,13 @@ const REMOVE: typeof SET = [
   ['b: 1\n', 'b: 1\n'],
 ];
 
+const APPEND: typeof SET = [
+  ['a:\n  k:\n    # why\n    - x: 1 # one\nb: 1\n', 'a:\n  k:\n    # why\n    - x: 1 # one\n    - v\nb: 1\n'],
+  ['a:\n  k:\n  - x:   1', 'a:\n  k:\n  - x:   1\n  - v'],
+  ['a:\n  k: [\n    {x: 1}, # one\n  ]\n', 'a:\n  k: [\n    {x: 1}, v, # one\n  ]\n'],
+  ['a:\n  k: &k [{x: 1}]\nb: *k\n', 'a:\n  k: &k [{ x: 1 }, v]\nb: [{ x: 1 }]\n'],
+];
+
 describe('driver/stack/yamlEdit', () => {
   const folder = folders();
   const crlf = (text: string): string => text.replaceAll('\n', '\r\n');
@@ -38,6 +45,7 @@ describe('driver/stack/yamlEdit', () => {
   for (const [verb, cases, value] of [
     ['sets', SET, 'v'],
     ['removes', REMOVE, undefined],
+    ['extends', APPEND, [{ x: 1 }, 'v']],
   ] as const)
     for (const [before, after] of cases)
       it(`${verb} only a.k in ${JSON.stringify(before)}`, () => {

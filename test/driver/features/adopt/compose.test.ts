@@ -247,14 +247,16 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.deepEqual(rawNode(result, 'node-4')['labels'], { zone: 'odin', zigbee: 'true' });
   });
 
-  it('adopts only templates of prox-ops, and chooses free ids for the others', () => {
+  it('chooses free ids for its templates, and names those that prox-ops made earlier', () => {
     const cluster = live();
-    assert.equal(composed(cluster).result.templates.size, 0);
-    for (const { config } of cluster.proxmox.vms) config['description'] = 'Talos v1.11.3, schematic abc';
-    Object.assign(cluster.proxmox.vms[5] ?? {}, { name: 'talos-v1-11-3-standard-odin' });
+    const aboutTemplates = ({ differences }: Findings) =>
+      differences.filter(({ what }) => what === 'proxmox.templateIds').map((one) => one.live);
+    assert.deepEqual(aboutTemplates(composed(cluster).findings), []);
+    const old = Object.assign(cluster.proxmox.vms[5] ?? assert.fail(), { name: 'talos-v1-11-3-standard-odin' });
     cluster.proxmox.containerIds = [9021];
-    const { templates, raw } = composed(cluster).result;
-    assert.deepEqual([...templates.keys()], ['a-odin-standard']);
+    const { findings, result } = composed(cluster);
+    const { raw } = result;
+    assert.deepEqual(aboutTemplates(findings), [String(old.vmId)]);
     assert.deepEqual(raw['proxmox']?.['templateIds'], { a: 9010, b: 9030 });
   });
 

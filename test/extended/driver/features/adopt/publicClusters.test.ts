@@ -1,111 +1,27 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { cloudInitOf } from '../../../../../config/machines/cloudInit';
-import { planCluster, stableUuid } from '../../../../../config/plan';
+import { planCluster } from '../../../../../config/plan';
 import { mapping, valueAt } from '../../../../../config/reading/values';
 import { validate } from '../../../../../config/validate';
 import { compose } from '../../../../../driver/features/adopt/compose';
 import { describeMachines } from '../../../../../driver/features/adopt/describe';
 import { Findings } from '../../../../../driver/features/adopt/findings';
-import { readNodes } from '../../../../../driver/features/adopt/liveCluster';
 import { pairNodes } from '../../../../../driver/features/adopt/pairing';
 import { stackDocument } from '../../../../../driver/features/adopt/stackDocument';
 import { adoptionText } from '../../../../../driver/features/adopt/view';
 import { isSetByProxOps } from '../../../../../driver/plan/machines/configuration';
 import { render, withPlaintexts } from '../../../../../driver/plan/machines/render';
 import { settingChanges } from '../../../../../driver/plan/machines/settings';
-import { generateFiles } from '../../../../../lab/handmade/cluster';
-import { ensureTools } from '../../../../../tools/index';
 import { GATEWAY, PUBLIC_CLUSTERS, VIP, type PublicCluster } from '../../../../support/public-clusters';
+import { NAME_SERVER, running, useTalosctl } from '../../../../support/running-cluster';
 
-const NAME_SERVER = '192.0.2.53';
 const ADDED = { role: 'worker', host: 'pve2', vmId: 109, address: '192.0.2.19', mac: '02:00:00:00:00:19' };
-const HOSTS = ['pve1', 'pve2', 'pve3'].map((name) => ({
-  ...{ name, memory: 65_536, free: 0, cores: 16, bridges: ['vmbr0', 'vmbr1'], pci: [] },
-  storages: ['local', 'local-lvm'].map((one) => ({
-    name: one,
-    kind: 'dir',
-    shared: false,
-    free: 0,
-    content: ['import'],
-  })),
-}));
 
 describe('adopt: common kinds of cluster', function () {
   this.timeout(120_000);
-  const environment = process.env;
-  let root: string;
-  let program: string;
-
-  before(async () => {
-    root = mkdtempSync(join(tmpdir(), 'adopt-public-'));
-    program = (await ensureTools(['talosctl'])).talosctl;
-    process.env = { ...environment, PROX_OPS_TALOSCTL: program };
-  });
-
-  after(() => {
-    process.env = environment;
-    rmSync(root, { recursive: true });
-  });
-
-  /** What Kubernetes, Talos and Proxmox answer for such a cluster. */
-  async function running(kind: PublicCluster) {
-    const folder = join(mkdtempSync(join(root, 'cluster-')), 'files');
-    const read = (name: string): string => readFileSync(join(folder, `${name}.yaml`), 'utf8');
-    const nodes = Object.entries(kind.nodes).map(([name, role], index) => {
-      const [address, mac] = [`192.0.2.1${index + 1}`, `02:00:00:00:00:1${index + 1}`];
-      const node = { name, role, address, mac, host: `pve${(index % 3) + 1}` };
-      const options = { name, net0: `virtio=${mac},bridge=vmbr0`, ...kind.vm(node) };
-      return {
-        ...node,
-        vmid: 101 + index,
-        uuid: stableUuid(name),
-        extensions: [],
-        options,
-        patches: kind.patches(node),
-      };
-    });
-    const spec = { clusterName: 'home', talos: kind.talos, kubernetes: 'v1.34.1' };
-    await generateFiles(
-      async (...args) => (await promisify(execFile)(program, args)).stdout,
-      { ...spec, endpoint: `https://${kind.hasVip ? VIP : '192.0.2.11'}:6443`, nodes: [nodes[0]!, ...nodes.slice(1)] },
-      folder,
-    );
-    const at = (address: string) => nodes.find((node) => node.address === address) ?? assert.fail(address);
-    const layers = (kind.extensions ?? ['schematic', 'qemu-guest-agent']).map((name) => ({ name, version: 'abc' }));
-    const resources = (address: string): Record<string, object[]> => ({
-      extensionstatuses: layers.map((layer) => ({ metadata: { ...layer, author: 'A contributor' } })),
-      routes: [{ table: 'main', gateway: GATEWAY }],
-      resolvers: [{ dnsServers: [mapping(at(address).options)['nameserver'] ?? NAME_SERVER] }],
-      addressspecs: [{ address: `${address}/24`, layer: kind.layer }],
-    });
-    const talos = {
-      version: () => kind.talos,
-      machineConfiguration: (address: string) => read(at(address).name),
-      specs: (address: string, type: string) => Promise.resolve(resources(address)[type] ?? []),
-      linkAddresses: (address: string) => [{ address: `${address}/24` }],
-      links: (address: string) => [{ name: kind.isMetal ? 'ens18' : 'eth0', mac: at(address).mac }],
-    };
-    const inKubernetes = nodes.map(({ name, address, uuid }) => ({
-      metadata: { name },
-      status: {
-        addresses: [{ type: 'InternalIP', address }],
-        nodeInfo: { systemUUID: uuid, kubeletVersion: spec.kubernetes },
-      },
-    }));
-    const vms = nodes.map(({ vmid: vmId, name, host, uuid, options }) => {
-      const text = JSON.stringify({ ...options, smbios1: `uuid=${uuid}` }).replaceAll('lvm:', `lvm:vm-${vmId}-`);
-      return { vmId, name, host, uuid, template: false, config: JSON.parse(text) as Record<string, string> };
-    });
-    const live = await readNodes({ list: () => inKubernetes } as never, talos as never);
-    return { live, proxmox: { hosts: HOSTS, vms, containerIds: [], offline: [] }, read };
-  }
+  useTalosctl();
 
   /** Asserts what holds for every kind. @returns the result, and what a new worker of one line gets. */
   async function adopted(kind: PublicCluster) {

@@ -12,7 +12,7 @@ export function checksText(
   report: HealthReport & { node?: string; causes?: Cause[]; lacksApi?: true },
   how = false,
 ): string {
-  const { checks, node, summary, message, causes = [] } = report;
+  const { checks, node, summary, message, reasons = [], causes = [] } = report;
   const width = Math.max(0, ...checks.map(({ id }) => id.length)) + 4;
   const lines = (report.lacksApi ? [] : checks).flatMap(({ id, result, how: source }) =>
     [...resultLines(result), ...(how ? [`Source: ${source}`] : [])].map((line, index) =>
@@ -20,7 +20,9 @@ export function checksText(
     ),
   );
   const total = message === undefined ? summary : `${node === undefined ? '' : `${node}: `}${message}`;
-  return [...(lines.length > 0 ? [...lines, ''] : []), total, ...causeLines(causes)].join('\n').trimStart();
+  return [...(lines.length > 0 ? [...lines, ''] : []), total, ...reasons.map(printable), ...causeLines(causes)]
+    .join('\n')
+    .trimStart();
 }
 
 function resultLines(result: CheckReport['result']): string[] {

@@ -58,7 +58,7 @@ export function eventText(
       return `${event.node}: ${PHASE_RESULTS[event.phase] ?? `the step '${event.phase}' ended`} after ${duration(event.ms)}`;
     case 'rollback.started':
       // The reason was shown when the node failed.
-      return `${event.node}: rolling back to Talos ${event.to}`;
+      return `${event.node}: rolling back to ${event.from === event.to ? 'its previous release' : `Talos ${event.to}`}`;
     case 'progress':
       return event.node === undefined ? event.message : `${event.node}: ${event.message}`;
     case 'node.finished':

@@ -8,6 +8,7 @@ import { isChecked, verdict, type Check, type Symptom } from '../cluster/check.j
 import { isProbe } from './probe/manifest.js';
 import { awaitsNewerApi } from '../cluster/staticPods.js';
 import { counted, named } from '../runtime/words.js';
+import { referenceTo } from '../cluster/timeoutReasons.js';
 
 /** Everything else depends on these pods, so each must be Ready. */
 const CRITICAL_NAMESPACES = ['kube-system'];
@@ -38,6 +39,7 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check 
           ...found,
           ...faultOf(pod),
           ...excusesOf(pod),
+          pod: referenceTo(pod),
         })),
       );
       return verdict(problems, 'all pods running', podsText(pods));

@@ -12,6 +12,7 @@ import { podsCheck } from './pods.js';
 import { Retries, type Writer } from './retries.js';
 import { storageCheck } from './storage.js';
 import { counted, ended, named } from '../runtime/words.js';
+import { podWarningEvents } from '../cluster/timeoutReasons.js';
 
 /** The health checks of a cluster, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
@@ -41,6 +42,8 @@ export interface HealthReport {
   summary: string;
   /** How many checks have passed, as a sentence. */
   message?: string;
+  /** Why pods were stuck when a wait timed out, as sentences. */
+  reasons?: string[];
   checks: CheckReport[];
 }
 
@@ -118,9 +121,9 @@ export function passedText({ checks, summary, message = summary }: HealthReport)
 }
 
 /** The result with every failure, as sentences. */
-export function healthText({ checks, summary, message = summary }: HealthReport): string {
+export function healthText({ checks, summary, message = summary, reasons = [] }: HealthReport): string {
   const failures = checks.flatMap(({ result }) => (result.outcome === 'fail' ? [mismatchText(result, 'check')] : []));
-  return [message, ...new Set(failures)].join(' ');
+  return [message, ...new Set(failures), ...reasons].join(' ');
 }
 
 /** The problems that one node itself causes, as text; empty if the failures may have other causes. */
@@ -221,6 +224,13 @@ class Rounds {
     return { ...report, ok: false, summary, message: `${report.message} At the end, the checks had ${count}.` };
   }
 
+  private async explain(report: HealthReport): Promise<string[]> {
+    const pods = this.problems.flatMap(({ pod }) => pod ?? []);
+    const reasons = await podWarningEvents(this.ctx.session.kubernetes, pods);
+    if (reasons.length > 0) this.shown = { ...report, reasons };
+    return reasons;
+  }
+
   async look(): Promise<Look<HealthReport>> {
     const report = await runChecks(this.ctx, this.options.checks, this.options.baseline);
     if (!report.ok || this.shown.ok) this.shown = report;
@@ -231,7 +241,7 @@ class Rounds {
     this.passes = report.ok ? this.passes + 1 : 0;
     const { healthPasses } = this.ctx.settings;
     if (this.passes >= healthPasses) return { done: report };
-    if (!report.ok) return { waiting: healthText(report) };
+    if (!report.ok) return { waiting: healthText(report), explain: () => this.explain(report) };
     return { waiting: `All checks have passed ${this.passes} of ${healthPasses} times in a row.` };
   }
 }

@@ -102,8 +102,14 @@ export interface EndpointSlice extends KubeObject {
 }
 
 export interface Event extends KubeObject {
+  type?: string;
   reason?: string;
   message?: string;
+  involvedObject?: library.V1ObjectReference;
+  /** An event has some of these times, depending on the API through which it was written. */
+  lastTimestamp?: string | null;
+  eventTime?: string | null;
+  series?: { lastObservedTime?: string };
 }
 
 /** Whether condition `type` has status True. */

@@ -4,6 +4,7 @@ import type { Left } from '../runtime/waiting.js';
 import { listed, type Mismatch } from '../runtime/errors.js';
 import { firstMessages } from '../runtime/finding.js';
 import { ended } from '../runtime/words.js';
+import type { PodReference } from './timeoutReasons.js';
 
 /** What a check works with. */
 export interface CheckContext {
@@ -49,6 +50,8 @@ export interface Symptom {
   message?: string;
   /** The node that causes the problem. Only then is the node rolled back for it. Absent: the cause is not known. */
   node?: string;
+  /** The pod that does not work. A timeout quotes its events. */
+  pod?: PodReference;
   /** Its name for `rollout.acceptMissing`. Absent: it cannot be accepted. */
   subject?: string;
   /** It comes and goes, like the pod of a CronJob, so no baseline shows whether it is new. It stops no rollout. */

@@ -1,6 +1,6 @@
 import { KubernetesError } from '../clients/kubernetes.js';
 import { fullName, type Pod, type VolumeAttachment, type Claim } from '../clients/kubernetesObjects.js';
-import { hasEnded, isTerminating } from '../clients/podLife.js';
+import { isServing, hasEnded, isTerminating } from '../clients/podLife.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
 import { waitForBootServices } from './bootServices.js';
@@ -15,6 +15,8 @@ import { isSilent, STOP_ITS_VM, stopItsMachine } from '../cluster/silentNodes.js
 import { sortPods } from '../workloads/podFilters.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { counted, ended } from '../runtime/words.js';
+import { podWarningEvents, referenceTo } from '../cluster/timeoutReasons.js';
+import { workloadOf } from '../workloads/objects.js';
 
 const PODS = '/api/v1/pods';
 const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
@@ -114,7 +116,17 @@ class Eviction {
     await Promise.all(due.map((pod) => this.evict(pod)));
     const stateOf = (id: string): string => held.get(id) ?? this.refusals.get(id) ?? 'terminating';
     const states = left.map((pod) => `${fullName(pod)} (${stateOf(podId(pod))})`);
-    return { waiting: `${counted(left.length, 'pod')} left: ${listed(states.sort())}`, left: { pods: left.length } };
+    const waiting = `${counted(left.length, 'pod')} left: ${listed(states.sort())}`;
+    return { waiting, left: { pods: left.length }, explain: () => this.explain(left) };
+  }
+
+  /** A pod stays because it does not stop, or because another pod of its workload does not start. */
+  private async explain(left: Pod[]): Promise<string[]> {
+    const { kubernetes } = this.step.session;
+    const workloads = new Set(left.map(workloadOf));
+    const all = (await kubernetes.list<Pod>(PODS)) ?? [];
+    const stuck = all.filter((pod) => workloads.has(workloadOf(pod)) && !hasEnded(pod) && !isServing(pod));
+    return podWarningEvents(kubernetes, stuck.map(referenceTo));
   }
 
   private async checkPower(): Promise<void> {
@@ -153,14 +165,16 @@ async function waitUntilDetached(step: Step): Promise<void> {
   const staying = await volumesOfStayingPods(step);
   const look = async (): Promise<Look<void>> => {
     const all = (await step.session.kubernetes.list<VolumeAttachment>(ATTACHMENTS)) ?? [];
-    const left = all
-      .filter(({ spec }) => spec?.nodeName === step.node.name)
+    const attached = all.filter(({ spec }) => spec?.nodeName === step.node.name);
+    const errors = new Set(attached.flatMap(({ status }) => status?.detachError?.message ?? []));
+    const left = attached
       .map(({ spec, metadata }) => spec?.source?.persistentVolumeName ?? metadata.name)
       .filter((volume) => !staying.has(volume));
     if (left.length === 0) return { done: undefined };
     return {
       waiting: `${counted(left.length, 'volume is', 'volumes are')} still attached: ${listed(left.sort())}`,
       left: { volumes: left.length },
+      ...(errors.size > 0 && { error: listed([...errors]) }),
     };
   };
   await expectWithin(step, {

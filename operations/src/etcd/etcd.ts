@@ -20,6 +20,7 @@ import { restartStalePods } from './staleWatchers.js';
 import { saveAndHandOver, saveIfEtcdAnswers } from './beforeChange.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 import { ended } from '../runtime/words.js';
+import { serviceStates } from '../cluster/timeoutReasons.js';
 
 /**
  * Removes the node from etcd: takes a snapshot, moves the VIP, checks the quorum, moves the leadership, then waits until
@@ -162,13 +163,14 @@ async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<s
     const view = await tryReadEtcd(step);
     if ('waiting' in view) return view;
     const member = memberOf(view, step.node);
-    if (!member) return { waiting: 'etcd does not list its member yet' };
+    const explain = (): Promise<string[]> => serviceStates(step.session.talos, step.node.address, ['etcd']);
+    if (!member) return { waiting: 'etcd does not list its member yet', explain };
     const newest = Math.max(...[...view.live.values()].map(({ status }) => status.raftIndex));
     if (member.learner) {
       const left = await leftToLearn(step, (learnerTarget ??= newest));
       return { waiting: 'its etcd member is still a learner', left };
     }
-    if (!isHealthy(view, member)) return { waiting: 'its etcd member is not healthy yet' };
+    if (!isHealthy(view, member)) return { waiting: 'its etcd member is not healthy yet', explain };
     target ??= newest;
     const applied = view.live.get(member.id)?.status.raftAppliedIndex ?? 0;
     if (applied < target)
@@ -220,7 +222,8 @@ export async function tryReadEtcd(
   addresses = step.inputs.access.controlPlanes,
 ): Promise<EtcdView | { waiting: string }> {
   try {
-    return await readEtcd(step.session.talos, addresses);
+    const { address, etcdAddresses = [] } = step.node;
+    return await readEtcd(step.session.talos, addresses, [address, ...etcdAddresses]);
   } catch (error) {
     if (error instanceof PreconditionFailed) return { waiting: error.found };
     throw error;

@@ -17,6 +17,7 @@ import { mayBeLearner } from '../etcd/etcd.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 import { onOtherMachine } from '../vm/plannedVm.js';
 import { counted, ended } from '../runtime/words.js';
+import { servicesIn, serviceStates } from '../cluster/timeoutReasons.js';
 
 /**
  * A machine stays in maintenance mode for a moment after it got its configuration. After this many milliseconds it will
@@ -129,7 +130,8 @@ class JoiningMachine {
       this.maintenanceSince = undefined;
       if (stage === 'running' && (ready || this.lacksOnlyNetwork(unmet))) return undefined;
       const waiting = stage === 'running' ? whyNotReady(unmet) : `Talos is ${stage}`;
-      return unmet.length > 0 ? { waiting, error: unmet.join('; ') } : { waiting };
+      const explain = (): Promise<string[]> => serviceStates(talos, this.step.node.address, servicesIn(unmet));
+      return unmet.length > 0 ? { waiting, error: unmet.join('; '), explain } : { waiting };
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
       this.reachable = false;

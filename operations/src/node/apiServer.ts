@@ -14,6 +14,7 @@ import { readNode } from './cordon.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 import { moveVip } from './vip.js';
 import { ended } from '../runtime/words.js';
+import { talosConditions } from '../cluster/timeoutReasons.js';
 
 const API_SERVER = 'kube-apiserver';
 const COMPONENTS = [API_SERVER, 'kube-controller-manager', 'kube-scheduler'];
@@ -83,7 +84,12 @@ export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: (
   };
   const timeout = settings.nodeReadyTimeout;
   const downloads = new Downloads(step, timeout);
-  await waitFor(step, { timeout, look: async () => downloads.with(await look()), onTimeout });
+  const explain = (): Promise<string[]> => talosConditions(session.talos, node.address);
+  await waitFor<void>(step, {
+    timeout,
+    look: async () => ({ explain, ...(await downloads.with(await look())) }),
+    onTimeout,
+  });
   step.report('its API server is ready');
 }
 

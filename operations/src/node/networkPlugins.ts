@@ -15,6 +15,7 @@ import { byWorkload } from '../workloads/replicas.js';
 import type { Served } from '../workloads/served.js';
 import { Downloads } from './downloads.js';
 import { FIX } from '../runtime/remedy.js';
+import { podWarningEvents, referenceTo } from '../cluster/timeoutReasons.js';
 
 const CNI_DIRECTORY = /^\/(etc|opt)\/cni(\/|$)/;
 
@@ -40,7 +41,9 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
     const late = latePlugins(found, progress.served, pods).filter(({ subject }) => !isAccepted(subject, settings));
     subjects = late.map(({ subject }) => subject);
     if (late.length === 0) return { done: undefined };
-    return downloads.with({ waiting: listed(late.map(({ text }) => text)), left: { plugins: late.length } });
+    const stuck = late.map(({ pod }) => referenceTo(pod));
+    const explain = (): Promise<string[]> => podWarningEvents(session.kubernetes, stuck);
+    return downloads.with({ waiting: listed(late.map(({ text }) => text)), left: { plugins: late.length }, explain });
   };
   await expectWithin<void>(step, {
     timeout: settings.healthTimeout,
@@ -53,7 +56,11 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
   });
 }
 
-function latePlugins(node: Node, { daemons, machine }: Served, pods: Pod[]): { subject: string; text: string }[] {
+function latePlugins(
+  node: Node,
+  { daemons, machine }: Served,
+  pods: Pod[],
+): { subject: string; text: string; pod: Pod }[] {
   const hasBooted = machine?.boot !== node.status?.nodeInfo?.bootID;
   return [...byWorkload(pods.filter(isNetworkPlugin))].flatMap(([name, all]) => {
     const here = all.filter((pod) => nodeOfDaemon(pod) === node.metadata.name);
@@ -63,7 +70,11 @@ function latePlugins(node: Node, { daemons, machine }: Served, pods: Pod[]): { s
     const runs = (pod: Pod): boolean => isServing(pod) && !(hasBooted && startOf(pod) === machine?.plugins[name]);
     const [first] = here;
     if (!first || !hasWorked || here.some(runs)) return [];
-    return { subject: subjectOf(name), text: `the network plugin ${name} does not run yet (${whyNotReady(first)})` };
+    return {
+      subject: subjectOf(name),
+      text: `the network plugin ${name} does not run yet (${whyNotReady(first)})`,
+      pod: first,
+    };
   });
 }
 

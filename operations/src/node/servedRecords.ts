@@ -9,6 +9,7 @@ import { missingOf, readServing, type Missing } from '../workloads/missing.js';
 import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
 import { isEmpty, servedBy, withoutAccepted, type Served } from '../workloads/served.js';
 import { recordEarlier, recordProgress, releaseLease, requireLease, type HeldLease } from '../lease/rolloutLease.js';
+import { podWarningEvents } from '../cluster/timeoutReasons.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;
@@ -58,7 +59,10 @@ async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
     every: LOOK_EVERY,
     look: async () => {
       missing = await reviewEarlier(step, node);
-      return missing.length === 0 ? { done: true } : { waiting: textOf(missing), left: { missing: missing.length } };
+      if (missing.length === 0) return { done: true };
+      const pods = missing.flatMap(({ pod }) => pod ?? []);
+      const explain = (): Promise<string[]> => podWarningEvents(step.session.kubernetes, pods);
+      return { waiting: textOf(missing), left: { missing: missing.length }, explain };
     },
     failure: 'What earlier nodes of this rollout served was not back',
     setting: 'rollout.healthTimeout',

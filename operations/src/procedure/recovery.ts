@@ -91,7 +91,11 @@ export function decideRecovery(node: string, facts: Facts): Decision {
     [failed === 'delete VM' && machine === 'changed', 'finish'],
     [!rollback || !rollbackMayHelp(failed), 'hold'],
     [othersOut, 'hold', notRolledBack('Another node of its batch is out of service, too.')],
-    [KNOWS_FAULT.includes(failed) && !atFault, 'hold', notRolledBack(`The failure is not caused by ${node} itself.`)],
+    [
+      KNOWS_FAULT.includes(failed) && !atFault,
+      'hold',
+      notRolledBack(`Nothing shows that ${node} itself causes the failure.`),
+    ],
     [manual, 'hold', notRolledBack('The setting rollout.rollback is manual.')],
     [obstacle !== undefined, 'hold', notRolledBack(obstacle ?? '')],
   ];

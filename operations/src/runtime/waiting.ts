@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Clock } from './contract.js';
 import { messageOf } from './errors.js';
+import { ended } from './words.js';
 
 /** The distance to the goal for each thing that is awaited, in any unit: bytes to copy, pods to evict. Less is nearer. */
 export type Left = Record<string, number>;
@@ -9,8 +10,11 @@ export type Left = Record<string, number>;
  * Result of one check: done, or why not yet, as a clause for the operator: `its kubelet has not reported yet`.
  * Without `left`, nothing was measured. `error` is expected for a while, so only a timeout shows it.
  * `endsIn`: milliseconds after which the next check is due at the latest, for a wait of a fixed time.
+ * `explain` reads why it is stuck, as sentences. It is called only after the timeout, and may fail.
  */
-export type Look<T> = { done: T } | { waiting: string; left?: Left | undefined; error?: string; endsIn?: number };
+export type Look<T> =
+  | { done: T }
+  | { waiting: string; left?: Left | undefined; error?: string; endsIn?: number; explain?: () => Promise<string[]> };
 
 /** An API does not answer, as is usual while a machine boots. */
 export function silent(api: 'its Talos API' | 'the Kubernetes API', error: unknown): Look<never> {
@@ -38,7 +42,7 @@ export interface Waiting<T> {
   onTimeout?: (timeout: WaitTimeout) => T | Promise<T>;
 }
 
-/** The timeout has passed. `waiting` is the result of the last check. */
+/** The timeout has passed. `waiting` is the result of the last check, with the reasons that could be read. */
 export class WaitTimeout extends Error {
   constructor(
     readonly waiting: string,
@@ -126,7 +130,11 @@ export async function until<T>(options: Waiting<T>): Promise<T> {
       if (found.left) progress.note(found.left);
       const left = progress.since + timeout - lookedAt;
       const why = found.error === undefined ? found.waiting : `${found.waiting} (${found.error})`;
-      if (left <= 0) return (options.onTimeout ?? fail)(timedOut(why, timeout, progress));
+      if (left <= 0) {
+        // A role of an earlier release may not read events. That must not hide the timeout.
+        const reasons = (await found.explain?.().catch(() => undefined)) ?? [];
+        return (options.onTimeout ?? fail)(timedOut(why, reasons, timeout, progress));
+      }
       const pause = Math.min(gap, left, found.endsIn ?? Infinity);
       // An abort ends the pause. The next round throws its reason.
       if (!changes) await clock.delay(pause, signal).catch(() => undefined);
@@ -138,9 +146,10 @@ export async function until<T>(options: Waiting<T>): Promise<T> {
   }
 }
 
-function timedOut(waiting: string, timeout: number, { hasAdvanced }: Progress): WaitTimeout {
+function timedOut(waiting: string, reasons: string[], timeout: number, { hasAdvanced }: Progress): WaitTimeout {
   const seconds = Math.round(timeout / 1000);
-  return new WaitTimeout(hasAdvanced ? `${waiting} (no progress for ${seconds} s)` : waiting, seconds);
+  const state = hasAdvanced ? `${waiting} (no progress for ${seconds} s)` : waiting;
+  return new WaitTimeout(reasons.length > 0 ? [ended(state), ...reasons].join(' ') : state, seconds);
 }
 
 function fail(timeout: WaitTimeout): never {

@@ -10,6 +10,7 @@ import { hasJustCrashed, whyNotReady } from './podState.js';
 import { byWorkload } from './replicas.js';
 import { claimableOn, readSlices, type ResourceSlice } from './resourceSlices.js';
 import { devicesOf, driversOf, isUsed, type Served } from './served.js';
+import { referenceTo } from '../cluster/timeoutReasons.js';
 
 /** What shows whether the things that a node served are back. */
 export interface Serving {
@@ -67,7 +68,8 @@ function missingPods(name: string, before: number, pods: Pod[], controllers: Con
   if (ready >= expected) return [];
   const late = pods.find((pod) => !isBack(pod, now));
   const why = late ? whyLate(late) : 'its controller has not replaced the others';
-  return [{ key: name, subject: subjectOf(name), text: `${name} has ${ready} of ${expected} pods Ready (${why})` }];
+  const text = `${name} has ${ready} of ${expected} pods Ready (${why})`;
+  return [{ key: name, subject: subjectOf(name), text, ...(late && { pod: referenceTo(late) }) }];
 }
 
 /** For a deleted workload, and for one of another operator, the pods that exist are the pods that are wanted. */
@@ -93,7 +95,15 @@ function missingDaemon(name: string, node: string, pods: Pod[], now: number): Mi
   const here = pods.filter((pod) => nodeOfDaemon(pod) === node);
   const [first] = here;
   if (!first || here.some((pod) => isBack(pod, now))) return [];
-  return [{ key: `${name} ${node}`, subject: subjectOf(name), node, text: `${name} is not back (${whyLate(first)})` }];
+  return [
+    {
+      key: `${name} ${node}`,
+      subject: subjectOf(name),
+      node,
+      text: `${name} is not back (${whyLate(first)})`,
+      pod: referenceTo(first),
+    },
+  ];
 }
 
 /** Until the scheduler has found room for it, only its affinity names its node. */

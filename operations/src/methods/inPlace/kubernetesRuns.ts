@@ -3,15 +3,18 @@ import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import { PreconditionFailed, onError } from '../../runtime/errors.js';
 import { silent, type Look, type Watcher } from '../../runtime/waiting.js';
-import { expectWithin, watching, type Step } from '../../step/step.js';
+import { proxOps } from '../../runtime/remedy.js';
+import { expectWithin, watching, type Deadline, type Step } from '../../step/step.js';
 import { systemPods } from '../../node/apiServer.js';
 import { recordProgress } from '../../lease/rolloutLease.js';
 import { readNode } from '../../node/cordon.js';
+import { talosConditions } from '../../cluster/timeoutReasons.js';
 
 /** Waits until the node's static pods run this Kubernetes version. @throws PreconditionFailed with those that do not. */
 export async function staticPodsRun(step: Step, version: string): Promise<void> {
   const watcher = watching(step, '/api/v1/pods', { fieldSelector: `spec.nodeName=${step.node.name}` });
-  await run(step, `The control plane of ${step.node.name} did not run Kubernetes ${version}`, watcher, async () => {
+  const failure = `The control plane of ${step.node.name} did not run Kubernetes ${version}`;
+  await run(step, { failure }, watcher, async () => {
     const pods = await systemPods(step);
     const components = pods.flatMap((pod) => {
       const component = pod.spec?.nodeName === step.node.name ? componentOf(pod) : undefined;
@@ -29,7 +32,9 @@ export async function staticPodsRun(step: Step, version: string): Promise<void> 
 /** Waits until the node is Ready with this kubelet version. @throws PreconditionFailed with the last state. */
 export async function kubeletRuns(step: Step, version: string): Promise<void> {
   const watcher = watching(step, '/api/v1/nodes', { fieldSelector: `metadata.name=${step.node.name}` });
-  await run(step, `${step.node.name} was not Ready with kubelet ${version}`, watcher, async () => {
+  const failure = `${step.node.name} was not Ready with kubelet ${version}`;
+  const fix = `if its kubelet hangs, reboot the node: ${proxOps(`reboot ${step.node.name}`)}`;
+  await run(step, { failure, remedy: () => ({ fix }) }, watcher, async () => {
     const node = await readNode(step);
     const found = node?.status?.nodeInfo?.kubeletVersion ?? 'none';
     if (!node || found !== version) return { waiting: `its kubelet still reports ${found}` };
@@ -43,12 +48,21 @@ export async function kubeletRuns(step: Step, version: string): Promise<void> {
 }
 
 /** The API server may restart meanwhile: no answer counts as not ready yet. */
-async function run(step: Step, failure: string, watcher: Watcher, look: () => Promise<Look<void>>): Promise<void> {
-  await expectWithin(step, {
-    failure,
+async function run(
+  step: Step,
+  words: Pick<Deadline<void>, 'failure' | 'remedy'>,
+  watcher: Watcher,
+  look: () => Promise<Look<void>>,
+): Promise<void> {
+  const explain = (): Promise<string[]> => talosConditions(step.session.talos, step.node.address);
+  await expectWithin<void>(step, {
+    ...words,
     setting: 'rollout.nodeReadyTimeout',
     timeout: step.settings.nodeReadyTimeout,
     watch: [watcher],
-    look: () => look().catch(onError([KubernetesUnreachable], (error) => silent('the Kubernetes API', error))),
+    look: async () => ({
+      explain,
+      ...(await look().catch(onError([KubernetesUnreachable], (error) => silent('the Kubernetes API', error)))),
+    }),
   });
 }

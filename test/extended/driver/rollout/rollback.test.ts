@@ -46,7 +46,7 @@ describe('a rollback', () => {
         const event: Event = { step: 'health w1', request: 1, fault: { kind: 'power cut', node: 'c3', seconds: 4000 } };
         const site = await Scenario.start({ nodes: ['w1'], ...method }, event);
         await site.expect(4, site.roll());
-        assert.match(site.story, /not rolled back, .* The failure is not caused by w1 itself/);
+        assert.match(site.story, /not rolled back, .* Nothing shows that w1 itself causes the failure/);
         assertKept(site, 'w1');
         await site.assertRecovers();
       });

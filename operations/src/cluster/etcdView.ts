@@ -13,8 +13,12 @@ export interface EtcdView {
   troubles: string[];
 }
 
-/** Asks every control plane. @throws PreconditionFailed if none answers, or if their member lists differ. */
-export async function readEtcd(talos: Talos, controlPlanes: string[]): Promise<EtcdView> {
+/**
+ * Asks these control planes, and then the other members that they list: the addresses that were recorded with a step may be
+ * older than the cluster. @param except addresses that must not be asked.
+ * @throws PreconditionFailed if none answers, or if their member lists differ.
+ */
+export async function readEtcd(talos: Talos, controlPlanes: string[], except: string[] = []): Promise<EtcdView> {
   const ask = async (address: string): Promise<{ address: string; status: EtcdStatus; members: EtcdMember[] }> => {
     const [status, members] = await Promise.all([talos.etcdStatus(address), talos.etcdMembers(address)]);
     return { address, status, members };
@@ -26,7 +30,20 @@ export async function readEtcd(talos: Talos, controlPlanes: string[]): Promise<E
   const answers = asked.filter((one) => typeof one !== 'string');
   const live = new Map(answers.map(({ address, status }) => [status.id, { address, status }]));
   const lists = answers.map(({ members }) => members);
-  return { members: agreed(lists, troubles), live, troubles };
+  const members = agreed(lists, troubles);
+  const known = [...controlPlanes, ...except];
+  const unasked = members.filter(
+    (member) => !member.learner && !live.has(member.id) && !hostsOf(member).some((host) => known.includes(host)),
+  );
+  const askMember = async (member: EtcdMember): Promise<void> => {
+    for (const address of hostsOf(member)) {
+      const status = await talos.etcdStatus(address).catch(() => undefined);
+      // Another machine may have that address by now.
+      if (status?.id === member.id) return void live.set(member.id, { address, status });
+    }
+  };
+  await Promise.all(unasked.map(askMember));
+  return { members, live, troubles };
 }
 
 function agreed(lists: EtcdMember[][], troubles: string[]): EtcdMember[] {

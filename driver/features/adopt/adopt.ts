@@ -24,6 +24,7 @@ import { policyWarnings } from './policyWarnings';
 import { Scratch } from './scratch';
 import { readSecrets } from './secretsYaml';
 import { stackDocument } from './stackDocument';
+import { checkSystemDisk } from './systemDisk';
 import { tryOut, type Trial } from './trial';
 import { readMetal } from './metal';
 
@@ -128,6 +129,7 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const others = nodes.filter((node) => !metal.some((pair) => pair.node === node));
   const pairs = [...pairNodes(others, proxmox, findings), ...metal];
   await findPciMappings(client, pairs, findings);
+  for (const pair of pairs) await checkSystemDisk(talos, pair, findings);
   findings.problems.push(...obstaclesOf(nodes));
   const secrets = await readSecrets(options.secrets, nodes, talos, findings);
   const composed = compose(pairs, proxmox, { endpoint, certificate, imageFactory, linstor }, findings);

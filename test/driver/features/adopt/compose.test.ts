@@ -14,6 +14,7 @@ import type { LiveNode } from '../../../../driver/features/adopt/liveCluster';
 import { withVmArguments } from '../../../../driver/features/adopt/keepVmArguments';
 import { pairNodes, planned } from '../../../../driver/features/adopt/pairing';
 import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
+import { checkSystemDisk } from '../../../../driver/features/adopt/systemDisk';
 import { compareVm } from '../../../../driver/plan/machines/vm';
 
 const HOSTS = ['odin', 'thor', 'tyr'];
@@ -176,6 +177,21 @@ describe('adopt: the stack file for an existing cluster', () => {
       const [was, next] = [liveOptions(found, 103), plannedOptions(nextVm(config, plan))];
       for (const key of Object.keys(disks)) assert.deepEqual(next[key], was[key], key);
     });
+
+  it('does not take a data disk for the system disk because it comes first in the boot order', async () => {
+    const problems = async (order: string): Promise<string[]> => {
+      const [{ nodes, proxmox }, findings] = [live(), new Findings()];
+      Object.assign(proxmox.vms[0]?.config ?? {}, { virtio0: 'ceph:vm-100-disk-1,size=40G', boot: `order=${order}` });
+      const talos = {
+        volumes: () => Promise.resolve([{ id: 'STATE', phase: 'ready', disk: '/dev/sda' }]),
+        specs: () => Promise.resolve(['/dev/vda', '/dev/sda'].map((path) => ({ dev_path: path, size: 40 * 2 ** 30 }))),
+      };
+      await checkSystemDisk(talos, pairNodes(nodes, proxmox, findings)[0]!, findings);
+      return findings.problems;
+    };
+    assert.match(String(await problems('virtio0;scsi0')), /the data on virtio0.* qm set 100 --boot order=scsi0$/);
+    assert.deepEqual(await problems('scsi0'), []);
+  });
 
   describe('a further disk', () => {
     const volume = (kind: string, match: string, maxSize = '8GiB') => ({

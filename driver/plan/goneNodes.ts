@@ -20,7 +20,10 @@ export function goneNodes(state: StackState, site: ProxmoxSite | undefined): str
     .map(({ name }) => name);
 }
 
-/** Marks a node whose VM is gone. If its host is gone, too, only Proxmox knows whether its next VM finds its data. */
+/**
+ * Marks a node whose VM is gone. If that VM owned a data disk, or its host is gone, too, only Proxmox knows whether its next VM
+ * finds its data.
+ */
 export async function withGoneVm(
   stack: Stack,
   { config, state }: Pick<RolloutContext, 'config' | 'state'>,
@@ -29,13 +32,15 @@ export async function withGoneVm(
 ): Promise<PlannedNode> {
   const gone: PlannedNode = { ...node, isVmGone: true };
   const planned = planCluster(config).nodes.find(({ name }) => name === node.name);
-  if (!planned || keepsVm(node) || site.hosts.some(({ name }) => name === node.vmHost)) return gone;
+  if (!planned || keepsVm(node)) return gone;
   const { name, vmId, host, dataDisks } = planned;
+  const volumes = state.dataVolumes(name);
+  const ownedDisk = node.keepsDataDisk === true && !state.keepsDataDisk(name) && Object.keys(volumes).length === 0;
+  if (!ownedDisk && site.hosts.some((one) => one.name === node.vmHost)) return gone;
   delete gone.keepsDataDisk;
   if (dataDisks.length === 0 || !site.hosts.some((one) => one.name === host && one.online)) return gone;
   const { writer } = await proxmoxOf(stack, config);
   const disks = eachDisk({ cluster: config.cluster.name, node: name, vmId, host, slots: dataDiskSlots(dataDisks) });
-  const volumes = state.dataVolumes(name);
   const kept = await Promise.all(disks.map((disk) => outlivesHost(writer, disk, volumes[disk.slot ?? 1])));
   return kept.every(Boolean) ? { ...gone, keepsDataDisk: true } : gone;
 }

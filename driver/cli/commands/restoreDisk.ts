@@ -83,17 +83,14 @@ export async function disksOf(
     const own = recorded.filter(({ order }) => order.node === name && keyOf(order) === keyOf(disk));
     const known = own.find(({ order }) => order.host === host);
     const [before] = own.map(({ order, volume }) => ({ host: order.host, known: volume }));
-    if (known?.volume === '')
-      throw new Blocked(
-        `This command cannot exchange the data disk of ${name}, because its VM still owns it. Restore the backup over VM ${vmId} in Proxmox instead.`,
-      );
     const order = { ...disk, cluster: config.cluster.name, owner, node: name, vmId, host, description: '' };
     const described = keyOf(disk) in plannedOptions(applied) ? applied : nextVm(config, node);
     return {
       ...order,
       from,
       vmName: vmName ?? name,
-      known: known?.volume,
+      known: known?.volume || undefined,
+      isOwnedByVm: known?.volume === '',
       drive: (volume: string) => plannedDrive(described, keyOf(disk), volume),
       ...(!known && before?.known && { before }),
     };

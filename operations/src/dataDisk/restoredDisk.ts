@@ -34,6 +34,8 @@ export interface RestoredDisk extends DataDiskOrder {
   vmName: string;
   /** The volume that the state has, if any. */
   known: string | undefined;
+  /** No holder has it yet. Then only a node whose VM is gone can get a restored disk. */
+  isOwnedByVm?: boolean;
   /** The volume with the serial number and the options of this disk. */
   drive: (volume: string) => string;
   /** Its place in the state, if the stack file has another host. That counts while the node's VM is still there. */
@@ -69,6 +71,11 @@ export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<
   const host = holder?.node ?? disk.host;
   const [source, vm] = [from, vmId].map((id) => rows.find(({ vmid }) => vmid === id));
   const again = `restore the backup of VM ${vmId} in Proxmox, on ${host}`;
+  if (vm && disk.isOwnedByVm)
+    throw new PreconditionFailed({
+      message: `The data disk of ${node} cannot be exchanged, because its VM still owns it.`,
+      remedy: `restore the backup over VM ${vmId} in Proxmox instead`,
+    });
   if (source?.node !== host)
     throw new PreconditionFailed({
       message: source ? `VM ${from} is on ${source.node}, not on ${host}.` : `VM ${from} does not exist.`,

@@ -30,12 +30,12 @@ import { keeping } from './ways';
 export function disksByHand(config: StackConfig, sides: Sides): Drift[] {
   // Proxmox renames the disks of a template. The way out of the conversion brings them back.
   if (Number(sides.live.config?.template) === 1) return [];
-  const system = detachedSystemDisk(sides);
+  const ofVm = [...detachedSystemDisk(sides), ...detachedOwnDisk(sides)];
   return [
-    ...system,
+    ...ofVm,
     ...(sides.live.disks ?? []).flatMap((disk) => ofDataDisk(sides, disk) ?? []),
     ...grownDisks(config, sides),
-    ...(system.length > 0 ? [] : unusedDisks(sides)),
+    ...(ofVm.length > 0 ? [] : unusedDisks(sides)),
   ];
 }
 
@@ -89,7 +89,7 @@ function ofDataDisk(sides: Sides, disk: LiveDisk): Drift | undefined {
   if (!disk.exists || disk.volume === undefined) return missing(sides, disk);
   const held = ofHolder(disk, disk.volume);
   // A node must not start without its disk, and no two VMs may have it.
-  return held?.action === 'holder-attach' ? held : (detached(sides, disk, disk.volume) ?? held);
+  return held?.action === 'holder-attach' ? held : (detached(sides, disk.user, disk.volume, disk.attached) ?? held);
 }
 
 function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: LiveDisk): Drift {
@@ -195,7 +195,12 @@ function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): 
   return drift('holder-unprotect', what, onHost('protect it', host, set('--protection', 1)));
 }
 
-function detached(sides: Sides, { user, attached }: LiveDisk, volume: string): Drift | undefined {
+function detached(
+  sides: Sides,
+  user: Omit<LiveDisk['user'], 'cluster'>,
+  volume: string,
+  attached?: string,
+): Drift | undefined {
   if (!sides.live.config || attached === volume) return undefined;
   const { node, vmId, host } = user;
   const key = keyOf(user);
@@ -246,6 +251,19 @@ function detachedSystemDisk(sides: Sides): Drift[] {
   const message = `${wanted.name} cannot boot, because its system disk ${volume} was detached from VM ${vmid}.`;
   const about = { node: wanted.name, of: 'disk', setting: SYSTEM_DISK, wanted: volume } as const;
   return [driftBy('detach-system-disk', about, message, { undo: onHost('attach it', host, attach) })];
+}
+
+/** The same for a data disk that has no holder yet. Its VM lists it as unused. */
+function detachedOwnDisk(sides: Sides): Drift[] {
+  const { wanted, recorded, live } = sides;
+  const planned = plannedOptions(recorded.vm ?? {});
+  const isMissing = (key: string | undefined): boolean => key !== undefined && live.config?.[key] === undefined;
+  const [disk, ...moreDisks] = wanted.dataDisks.filter((one) => keyOf(one) in planned && isMissing(keyOf(one)));
+  const [unused, ...moreUnused] = ownUnused(sides);
+  const isUnclear = moreDisks.length + moreUnused.length > 0 || isMissing(planned[SYSTEM_DISK]?.['interface']);
+  if (recorded.node.keepsDataDisk || !live.row || !disk || !unused || isUnclear) return [];
+  const user = { node: wanted.name, vmId: live.row.vmid, host: live.row.node, slot: disk.slot };
+  return [detached(sides, user, unused[1]) ?? []].flat();
 }
 
 function unusedDisks(sides: Sides): Drift[] {

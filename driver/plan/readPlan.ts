@@ -18,6 +18,7 @@ import type { Comparison } from './drift/compare';
 import { awaitsProtection } from './drift/disks';
 import { followMachine, pendingProperties } from './drift/followMachines';
 import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
+import type { Sides } from './drift/sides';
 import { refuseInvalid } from './dryRun';
 import { configurationsOf, type NextConfiguration } from './machines/render';
 import { obstaclesOfHeld, withNewVmsForHeld, withoutHeldSettings } from './migrations/heldConfigurations';
@@ -101,7 +102,7 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
     if (name === '' || !(resources.some(isTouched) || undone.length > 0 || waits)) return [];
     const planned = previewed.nodes.find((node) => node.name === name);
     const settings = await settingsOf(name, resources);
-    const node = withNewDisk(name, resources, settings) ||
+    const node = withForcedVm(name, resources, settings, sides) ||
       planned || { ...plannedNode(name, resources), action: 'apply' };
     const all = [...node.differences, ...settings.map((one) => ({ kind: 'setting' as const, ...one }))];
     // In the middle of a Kubernetes update, its next part brings the settings with it.
@@ -124,13 +125,21 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
 
 /**
  * The engine does not know that a setting or a smaller size needs a new disk, and would plug a further disk into the running
- * VM. If it would keep the VM, the replacement is forced.
+ * VM. With DHCP, it does not see another address either. If it would keep the VM, the replacement is forced.
  */
-function withNewDisk(name: string, resources: Change[], settings: SettingChange[]): PlannedNode | undefined {
+function withForcedVm(
+  name: string,
+  resources: Change[],
+  settings: SettingChange[],
+  sides?: Sides,
+): PlannedNode | undefined {
   const vm = resources.find(({ type }) => type === VM_TYPE);
   const isConfigured = resources.some(({ type, ops }) => type === CONFIGURATION_TYPE && ops.includes('update'));
   const hasOtherDisks = vm?.ops.includes('update') === true && (systemDiskGrowth(vm) < 0 || gainsDisk(vm));
-  if (!vm || !(hasOtherDisks || (isConfigured && settings.some(takesEffect('new disk'))))) return undefined;
+  // A machine that no longer answers at its address may have got the new lease already.
+  const hasOldAddress = sides?.live.configuration !== undefined && sides.recorded.node.address !== sides.wanted.address;
+  const moves = hasOldAddress && vm?.ops.every((op) => op === 'same' || op === 'update') === true;
+  if (!vm || !(moves || hasOtherDisks || (isConfigured && settings.some(takesEffect('new disk'))))) return undefined;
   const replaced = resources.map((one): Change => (one === vm ? { ...vm, ops: ['replace'] } : one));
   return { ...plannedNode(name, replaced), forced: vm.urn };
 }

@@ -1,9 +1,9 @@
 import { AUTHORITIES, certificateOf } from './bundle';
 import type { HeldSecrets } from './held';
 
-/** Days after which a secret should be rotated. */
+/** Days after which a secret should be renewed, if a routine command can do that. */
 export const ROTATION_DAYS = 90;
-/** A certificate is also due if it expires within this many days. */
+/** Any certificate is due if it expires within this many days. */
 const EXPIRY_DAYS = 30;
 const DAY = 86_400_000;
 
@@ -24,6 +24,7 @@ export const KUBECONFIG = "client certificate of the administrator's kubeconfig"
 export const PROXMOX_TOKEN = 'Proxmox API token';
 
 const REBUILD = 'part of the cluster identity: only with a new cluster';
+const ROTATE_CA = 'if it has leaked: talosctl rotate-ca, then npx prox-ops secrets accept';
 const CLIENT = 'npx prox-ops secrets rotate';
 const TOKEN = 'nodes need it to join: only with a new cluster';
 
@@ -33,18 +34,22 @@ const TOKEN = 'nodes need it to join: only with a new cluster';
  */
 export function agesOf(held: HeldSecrets, now: Date): SecretAge[] {
   const { created = new Date(certificateOf(held.bundle.certs.etcd.crt).validFrom) } = held;
-  const kept = (name: string, rotation: string, since = created): SecretAge => {
-    const days = daysBetween(since, now);
-    return { name, days, due: isDue(days), rotation };
-  };
+  const kept = (name: string, rotation: string, since = created): SecretAge => ({
+    name,
+    days: daysBetween(since, now),
+    due: false,
+    rotation,
+  });
   const client = (name: string, certificate: string | undefined): SecretAge[] =>
-    certificate === undefined ? [] : [certificateAge(name, certificate, CLIENT, now)];
+    certificate === undefined ? [] : [routine(certificateAge(name, certificate, CLIENT, now))];
   const { certs, secrets } = held.bundle;
   return [
     ...client(TALOSCONFIG, held.clientCertificate),
     ...client(KUBECONFIG, held.kubeconfigCertificate),
-    ...(held.tokenSince === undefined ? [] : [kept(PROXMOX_TOKEN, tokenRotation(held), held.tokenSince)]),
-    ...AUTHORITIES.map((name) => certificateAge(`certs.${name}`, certs[name].crt, REBUILD, now)),
+    ...(held.tokenSince === undefined ? [] : [routine(kept(PROXMOX_TOKEN, tokenRotation(held), held.tokenSince))]),
+    ...AUTHORITIES.map((name) =>
+      certificateAge(`certs.${name}`, certs[name].crt, ['os', 'k8s'].includes(name) ? ROTATE_CA : REBUILD, now),
+    ),
     kept('certs.k8sserviceaccount', REBUILD),
     kept('cluster.secret', TOKEN),
     ...Object.keys(secrets).map((name) => kept(`secrets.${name}`, name === 'bootstraptoken' ? TOKEN : REBUILD)),
@@ -62,12 +67,13 @@ function certificateAge(name: string, crt: string, rotation: string, now: Date):
   const certificate = certificateOf(crt);
   const expires = new Date(certificate.validTo);
   const days = daysBetween(new Date(certificate.validFrom), now);
-  const due = isDue(days) || daysBetween(now, expires) < EXPIRY_DAYS;
+  const due = daysBetween(now, expires) < EXPIRY_DAYS;
   return { name, days, expires, due, rotation };
 }
 
-function isDue(days: number | undefined): boolean {
-  return days === undefined || days > ROTATION_DAYS;
+/** Only these secrets are due by their age. For the others, that alarm would never end, and would hide a real expiry. */
+function routine(age: SecretAge): SecretAge {
+  return { ...age, due: age.due || age.days === undefined || age.days > ROTATION_DAYS };
 }
 
 function daysBetween(from: Date, to: Date): number {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { agesOf } from '../../../../driver/features/secrets/ages';
+import { agesOf, KUBECONFIG, PROXMOX_TOKEN, TALOSCONFIG } from '../../../../driver/features/secrets/ages';
 import type { SecretsBundle } from '../../../../driver/features/secrets/bundle';
 import { someSecrets } from '../../../support/secrets-bundle';
 
@@ -27,9 +27,19 @@ describe('ages of the Talos secrets', () => {
     assert.equal(text.includes(bundle.cluster.secret), false);
   });
 
-  it('marks secrets as due on the 91st day, not on the 90th', () => {
+  it('marks only the secrets that a routine command renews as due, from the 91st day', () => {
     assert.ok(dueIn(90).every(({ due }) => !due));
-    assert.ok(dueIn(91).every(({ due, days }) => due && days === 91));
+    const due = dueIn(91).filter((age) => age.due);
+    assert.deepEqual(
+      due.map(({ name }) => name),
+      [TALOSCONFIG, KUBECONFIG, PROXMOX_TOKEN],
+    );
+  });
+
+  it('marks a CA as due before it expires', () => {
+    const ca = (days: number) => dueIn(days).find(({ name }) => name === 'certs.etcd')!;
+    const left = Math.floor((ca(0).expires!.getTime() - Date.now()) / DAY);
+    assert.deepEqual([ca(left - 40).due, ca(left - 20).due], [false, true]);
   });
 
   it('counts the age of imported secrets from the creation of their CAs', () => {

@@ -48,6 +48,30 @@ export function nextKubernetes({ talos, kubernetes }: Release): NextStep[] {
   return [...steps, { releases: `${next}.x`, how: 'replaces nodes', after: `Talos ${first}.x` }];
 }
 
+/**
+ * The releases that lead from one release to a newer one. Each changes only Talos or only Kubernetes, by at most one minor
+ * release, so that a failure has one cause and the only control plane keeps its VM. Talos goes first if it supports the
+ * Kubernetes that runs. A minor release in between is written `v1.13.x`.
+ * @returns undefined if there is no supported way.
+ */
+export function upgradeSteps(from: Release, to: Release): Release[] | undefined {
+  const steps: Release[] = [];
+  const exact = (version: string): string => version.replace(/x$/, '0');
+  let at: Release = { talos: from.talos, kubernetes: from.kubernetes };
+  for (;;) {
+    const options = (['talos', 'kubernetes'] as const).flatMap((part) => {
+      const [now, goal] = [exact(at[part]), to[part]];
+      if (!semver.lt(now, goal)) return [];
+      const isNear = semver.major(goal) > semver.major(now) || semver.minor(goal) <= semver.minor(now) + 1;
+      return { ...at, [part]: isNear ? goal : `${minorOf(now, 1)}.x` };
+    });
+    if (options.length === 0) return steps;
+    const next = options.find(({ talos, kubernetes }) => isSupportedKubernetes(exact(talos), exact(kubernetes)).ok);
+    if (!next) return undefined;
+    steps.push((at = next));
+  }
+}
+
 /** Why an upgrade is not possible; undefined if it is. The next major release is allowed, with approval. */
 export function pathProblem(what: string, from: string, to: string): string | undefined {
   const difference = differenceBetween(from, to);

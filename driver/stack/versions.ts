@@ -2,14 +2,16 @@ import type { NodeState } from '@prox-ops/operations/node/status';
 import type { Extensions } from '@prox-ops/operations/preflight/installed';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
+import semver from 'semver';
 import type { Pins } from '../../config/shapes/pins';
 import type { NodePlan } from '../../config/plan';
-import type { StackConfig } from '../../config/schema';
+import type { Release, StackConfig } from '../../config/schema';
 import {
   differenceBetween,
   nextKubernetes,
   nextTalos,
   pathProblem,
+  upgradeSteps,
   type NextStep,
 } from '../../config/releases/upgradePath';
 
@@ -53,7 +55,11 @@ export function compareVersions(
   const inCluster = rows.flatMap((row) =>
     Object.entries(row.installed ?? {}).flatMap(([version, where]) => differenceOf(row, version, where)),
   );
-  return { rows, tools: pins.tools, differences: [...stackDifferences(rows), ...inCluster] };
+  return {
+    rows,
+    tools: pins.tools,
+    differences: [...stackDifferences(rows, stack.releases[stack.releases.active], pins.release), ...inCluster],
+  };
 }
 
 function releaseRows(pins: Pins, { releases }: Pick<StackConfig, 'releases'>, installed?: Installed): VersionRow[] {
@@ -139,16 +145,29 @@ export function labelOf({ name }: Pick<VersionRow, 'name'>): string {
   return LABELS[name] ?? name;
 }
 
-function stackDifferences(rows: VersionRow[]): string[] {
-  const differing = rows.filter(({ pinned, stack }) => stack !== undefined && stack !== pinned);
-  if (differing.length === 0) return [];
+function stackDifferences(rows: VersionRow[], active: Release | undefined, pinned: Release): string[] {
+  const differing = rows.filter((row) => row.stack !== undefined && row.stack !== row.pinned);
+  if (!active || differing.length === 0) return [];
   const what = differing
     .map((row) => `${labelOf(row)} ${row.stack} instead of the pinned ${row.pinned}`)
     .join(', and ');
-  const isRefused = differing.some((row) => row.stack && pathProblem(labelOf(row), row.stack, row.pinned));
-  const isBehind = differing.some(({ stack = '', pinned }) => differenceBetween(pinned, stack) === 'older');
-  const next = isRefused || !isBehind ? '' : ` To set the pinned release: ${proxOps('release')}`;
-  return [`The stack file asks for ${what}.${next}`];
+  const isRolledOut = rows.every(
+    ({ stack, installed = {} }) =>
+      stack === undefined || Object.keys(installed).every((one) => one === stack || !semver.valid(one)),
+  );
+  return [`The stack file asks for ${what}.${stepsText(upgradeSteps(active, pinned) ?? [], isRolledOut)}`];
+}
+
+function stepsText(steps: Release[], isRolledOut: boolean): string {
+  if (steps.length === 0) return '';
+  const commands = steps.map(
+    ({ talos, kubernetes }) => `${proxOps(`release ${talos} --kubernetes ${kubernetes}`)} && ${proxOps('roll')}`,
+  );
+  const all = [...(isRolledOut ? [] : [proxOps('roll')]), ...commands];
+  if (all.length === 1) return ` To upgrade: ${all.join()}`;
+  const patches = steps.some(({ talos, kubernetes }) => [talos, kubernetes].some((one) => one.endsWith('x')));
+  const lead = ` Upgrade one step at a time${patches ? ', with the latest patch release for each x' : ''}:`;
+  return [lead, ...all.map((line) => `  ${line}`)].join('\n');
 }
 
 /** How a running version differs from the pinned one, and why an upgrade is not supported. */

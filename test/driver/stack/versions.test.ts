@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { upgradeSteps } from '../../../config/releases/upgradePath';
 import type { Extensions, NodeState } from '@prox-ops/operations';
 import type { Pins } from '../../../config/shapes/pins';
 import type { StackConfig } from '../../../config/schema';
@@ -88,14 +89,33 @@ describe('prox-ops versions', () => {
     assert.deepEqual(differences(other), ['The cluster runs csi v1.9.0, but v1.10.2 is pinned.']);
   });
 
-  it('names the command that sets the pinned release in the stack file', () => {
+  it('names the steps to the pinned release, Talos first', () => {
     const stack = {
       ...STACK,
       releases: { active: 'a', a: { talos: 'v1.11.3', kubernetes: 'v1.33.5' } },
     } as StackConfig;
     assert.deepEqual(differences(undefined, stack), [
-      'The stack file asks for Talos v1.11.3 instead of the pinned v1.12.4, and Kubernetes v1.33.5 instead of the pinned v1.34.1. To set the pinned release: npx prox-ops release',
+      'The stack file asks for Talos v1.11.3 instead of the pinned v1.12.4, and Kubernetes v1.33.5 instead of the pinned v1.34.1. Upgrade one step at a time:\n' +
+        '  npx prox-ops release v1.12.4 --kubernetes v1.33.5 && npx prox-ops roll\n' +
+        '  npx prox-ops release v1.12.4 --kubernetes v1.34.1 && npx prox-ops roll',
     ]);
+  });
+
+  it('skips no minor release, and keeps Kubernetes within what each Talos supports', () => {
+    const steps = upgradeSteps(
+      { talos: 'v1.11.3', kubernetes: 'v1.29.5' },
+      { talos: 'v1.13.9', kubernetes: 'v1.32.1' },
+    );
+    assert.deepEqual(
+      steps?.map(({ talos, kubernetes }) => `${talos} ${kubernetes}`),
+      ['v1.11.3 v1.30.x', 'v1.12.x v1.30.x', 'v1.12.x v1.31.x', 'v1.13.9 v1.31.x', 'v1.13.9 v1.32.1'],
+    );
+  });
+
+  it('begins with a rollout while the nodes do not run the release of the stack file', () => {
+    const releases = { active: 'a', a: { talos: 'v1.12.3', kubernetes: 'v1.34.1' } };
+    const [text] = differences(installed(), { ...STACK, releases } as StackConfig);
+    assert.match(text ?? '', /at a time:\n {2}npx prox-ops roll\n {2}npx prox-ops release v1.12.4 /);
   });
 
   it('does not advise it for a stack file that is ahead of the pins', () => {

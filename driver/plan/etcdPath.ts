@@ -1,24 +1,24 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { EtcdVersions, isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
-import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { person } from '@prox-ops/operations/runtime/ways';
+import { type Finding, findingsAbout, type WayOut } from '@prox-ops/operations/runtime/finding';
+import { person, command, withText } from '@prox-ops/operations/runtime/ways';
 import { etcdOf } from '../../config/releases/etcd';
 import type { StackConfig } from '../../config/schema';
+import { firstOfSeparateUpgrades } from './separateUpgrades';
 import type { PlannedNode } from './rollPlan';
 import { changesSettings } from '../../config/planner/change';
 
 const { blocker, warning } = findingsAbout('version');
 
+type EtcdChange = Pick<PlannedNode, 'name' | 'action' | 'to'> &
+  Partial<Pick<PlannedNode, 'role' | 'from' | 'differences'>>;
+
 const LEAVES_ETCD: readonly PlannedNode['action'][] = ['replace', 'roll back', 'remove'];
 const RUNBOOK = `${packagePath('docs/control-planes.md')}#a-newer-etcd`;
 
 /** Blocks control planes whose etcd would be too old to start, and warns at the one after which there is no way back. */
-export function etcdPathFindings(
-  view: EtcdView,
-  config: StackConfig,
-  nodes: Pick<PlannedNode, 'name' | 'action' | 'to'>[],
-): Finding[] {
+export function etcdPathFindings(view: EtcdView, config: StackConfig, nodes: EtcdChange[]): Finding[] {
   const versions = new EtcdVersions(view);
   return nodes.flatMap(({ name, action, to }) => {
     const before = versions.cluster;
@@ -39,7 +39,19 @@ export function etcdPathFindings(
       ...about,
       found: `etcd ${before} -> ${versions.cluster}`,
       message: `Once ${name} is ${action === 'remove' ? 'removed' : 'upgraded'}, the control planes cannot be rolled back, because etcd then goes from ${before} to ${versions.cluster}.`,
-      next: person(`Try the release on the other nodes first (--nodes): ${RUNBOOK}`),
+      next: withText(howToTry(name, nodes), `Details: ${RUNBOOK}`),
     });
   });
+}
+
+/** How the owner tries the new Talos before the last control plane gets it. */
+function howToTry(last: string, nodes: EtcdChange[]): WayOut {
+  const others = nodes.filter(({ name, from, to }) => name !== last && from !== undefined && from !== to);
+  const trial = others.find(({ role }) => role === 'worker') ?? others[0];
+  if (!trial) return person('Make a backup first.');
+  // A kubelet must not be newer than the API servers, so the planner would refuse that node.
+  const first = firstOfSeparateUpgrades(trial.differences ?? []);
+  return first
+    ? command('upgrade Talos and Kubernetes separately, so that you can try Talos on one node', ...first)
+    : command(`try the release on ${trial.name} first`, 'roll', '--nodes', trial.name);
 }

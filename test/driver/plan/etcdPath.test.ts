@@ -32,6 +32,30 @@ describe('a rollout across minor versions of etcd', () => {
     assert.deepEqual(found(['3.6'], 'upgrade', { 'ctrl-1': NEW }), ['warning', 'etcd-no-way-back', 'k8s-ctrl-1']);
   });
 
+  it('advises only a trial that the planner allows', () => {
+    const view = {
+      members: [{ id: '0', hostname: 'k8s-ctrl-1' }],
+      live: new Map([['0', { status: { version: '3.6', storageVersion: '3.6' } }]]),
+    };
+    const advice = (names: string[], kubernetes = 'v1.35.4') => {
+      const differences = [
+        { kind: 'talos', from: OLD, to: NEW } as const,
+        { kind: 'kubernetes', from: 'v1.35.3', to: kubernetes } as const,
+      ];
+      const nodes = names.map((name) => ({
+        name: `k8s-${name}`,
+        action: 'upgrade' as const,
+        from: OLD,
+        to: NEW,
+        differences,
+      }));
+      return etcdPathFindings(view as unknown as EtcdView, production(), nodes)[0]?.next?.command?.join(' ');
+    };
+    assert.equal(advice(['ctrl-1', 'work-1']), 'prox-ops roll --nodes k8s-work-1');
+    assert.equal(advice(['ctrl-1', 'work-1'], 'v1.36.3'), `prox-ops release ${NEW} --kubernetes v1.35.3`);
+    assert.equal(advice(['ctrl-1']), undefined);
+  });
+
   it('can be rolled back while an old member is left, even one that is down', () => {
     for (const last of ['3.6', undefined])
       assert.deepEqual(found(['3.7', '3.7', last], 'roll back', { 'ctrl-1': OLD }), []);

@@ -17,6 +17,7 @@ import { mapping, type Mapping, valueAt } from '../../../config/reading/values';
 import { nodeOf } from '../../run/urn';
 import { editedOutputs, plain, type StateEntry } from '../deployment';
 import { DATA_DISK_TYPE, NODE_READY_TYPE, VM_TYPE } from '../state';
+import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 
 /**
  * Records the name that each data disk has in Proxmox, or gets from its holder. A new VM attaches the disk by the name in the
@@ -62,7 +63,8 @@ export async function followMovedDisks(
 async function volumeOf(api: Api, vms: ProxmoxRow[], user: DiskUser, name: unknown): Promise<string | undefined> {
   const row = vms.find(({ vmid, node }) => vmid === user.vmId && node === user.host);
   const config = row && (await readConfig(api, row));
-  const attached = config && config.name === name ? fileIn(config[keyOf(user)]) : undefined;
+  const isOwn = config && looksLikeOurs({ kind: 'node', vmId: user.vmId, name: String(name) }, config);
+  const attached = isOwn ? fileIn(config[keyOf(user)]) : undefined;
   const holder = await findHolder(api, vms, user);
   if (attached !== undefined && ownerOf(attached) === user.vmId) return volumeInHolder(api, user, attached, holder);
   const held = holder && (await heldVolume(api, holder));

@@ -9,6 +9,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { editedOutputs, plain, type StateEntry } from '../deployment';
 import { DATA_DISK_SIZE_TYPE, DATA_DISK_TYPE, VM_TYPE } from '../state';
 import type { ProxmoxVms } from './otherProxmox';
+import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 
 type Properties = Record<string, unknown>;
 
@@ -30,11 +31,14 @@ export async function followMovedVms(
     // `pulumi refresh` may have read a host that the VM has left again.
     const from = [nodeName, entry.outputs?.['nodeName'] ?? nodeName].find((host) => host !== row?.node);
     // The configuration of a VM on a host that is offline cannot be read.
-    if (node === undefined || row?.status === undefined || typeof from !== 'string' || row.name !== name) continue;
+    if (node === undefined || row?.status === undefined || typeof from !== 'string') continue;
     const vm = await proxmox.vm(row.vmid).catch(onError([ProxmoxError], () => undefined));
     const own = resources.filter(({ urn, parent }) => nodeOf(urn, parent) === node);
     const uuids = [valueAt(smbios, ['uuid']), ...own.map(({ inputs }) => valueAt(inputs, ['node', 'uuid']))];
-    if (!vm || !uuids.some((uuid) => typeof uuid === 'string' && uuid.toLowerCase() === vm.uuid)) continue;
+    const seen = { name: row.name, smbios1: `uuid=${vm?.uuid}` };
+    const fits = (uuid: unknown): boolean =>
+      looksLikeOurs({ kind: 'node', vmId: row.vmid, name: String(name), uuid: String(uuid) }, seen);
+    if (!vm || !uuids.filter(Boolean).some(fits)) continue;
     for (const one of own) moveTo(one, String(nodeName), vm.host);
     if (entry.outputs) entry.outputs = editedOutputs({ ...entry.outputs, nodeName: vm.host });
     report(`VM ${row.vmid} (${node}) was migrated from ${from} to ${vm.host}: recorded in the state`);

@@ -20,6 +20,7 @@ import { type Live, liveSchematic, type Sides } from './sides';
 import { vmByHand } from './vmState';
 import { command } from '@prox-ops/operations/runtime/ways';
 import { keeping } from './ways';
+import { tagChange } from './tags';
 
 /*
  * A change by hand is something that a machine has, while neither the state nor the stack file does. Someone may have had a
@@ -190,6 +191,8 @@ function hardwareByHand({ config }: HandSources, sides: Sides): Drift[] {
   );
   return differences.map((difference) => {
     const drift = { ...byDifference(wanted.name, 'hardware', difference), action: actionFor(difference.setting) };
+    const tag = tagChange(wanted.name, live, difference, differences);
+    if (tag) return { ...drift, message: tag.message, ways: { ...drift.ways, undo: tag.undo } };
     const ways = { ...drift.ways, undo: detach ?? undoing(wanted.name, lost, true) };
     return lost.includes(difference.setting) ? { ...drift, ways } : drift;
   });

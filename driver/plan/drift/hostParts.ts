@@ -15,6 +15,10 @@ import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
 import { command, onHost, person } from '@prox-ops/operations/runtime/ways';
 import { sentence } from '@prox-ops/operations/runtime/words';
+import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
+import { markedAs } from '@prox-ops/operations/clients/proxmox/mark';
+import { hasMark, ownerIn } from '../../engine/owner';
+import { settingMark } from './tags';
 
 type Proxmox = Pick<ProxmoxClient, 'writer'>;
 
@@ -32,10 +36,15 @@ export async function hostPartsByHand(
   if (!storages) return [];
   const nodes = all.filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
   const templates = state.resources().filter(({ type, inputs }) => type === VM_TYPE && inputs['template'] === true);
+  const owner = ownerIn(state);
   const ofTemplates = templates.map(async ({ inputs }) => {
     const template = { vmId: Number(inputs['vmId']), name: String(inputs['name']), host: String(inputs['nodeName']) };
     const user = nodes.find(({ wanted }) => wanted.templateVmId === template.vmId && wanted.host === template.host);
-    return (user && (await ofTemplate(proxmox, site, user.wanted.name, template).catch(unreadable))) ?? [];
+    const changes = (user && (await ofTemplate(proxmox, site, user.wanted.name, template).catch(unreadable))) ?? [];
+    // The template of the previous release has no user, but a later upgrade deletes it.
+    const node = (user ?? nodes[0])?.wanted.name;
+    if (changes.length > 0 || node === undefined || owner === undefined || !hasMark({ inputs })) return changes;
+    return (await lostMark(proxmox, site, node, template, owner).catch(unreadable)) ?? [];
   });
   return [
     ...nodes.flatMap((sides) => [...ofStorages(sides, storages), ...ofDevices(sides, site)]),
@@ -88,6 +97,25 @@ function ofDevices({ wanted: { name: node }, live: { row, options = {} } }: Side
   });
 }
 
+/** No machine can prove that a template is ours, and another stack gives its templates the same names. So a person decides. */
+async function lostMark(
+  proxmox: Proxmox,
+  { guests, hosts }: ProxmoxSite,
+  node: string,
+  { vmId, name, host }: { vmId: number; name: string; host: string },
+  owner: string,
+): Promise<Drift[]> {
+  const isListed = guests.some((guest) => guest.vmid === vmId && guest.host === host);
+  if (!isListed || !hosts.some((one) => one.name === host && one.online)) return [];
+  const config = await readConfig(proxmox.writer, { vmId, host });
+  const isUnmarked = ['none', 'copy'].includes(markedAs(tagsIn(config.tags), owner, vmId));
+  if (!isUnmarked || !looksLikeOurs({ kind: 'template', vmId, name }, config)) return [];
+  const message = `The template ${vmId} (${name}) has lost its ownership tag, so the upgrade that replaces it will be blocked.`;
+  const { text } = settingMark('give it that tag back', host, vmId, config.tags, owner);
+  const undo = person(`Make sure that no other stack has made this template.\n${text}`);
+  return [driftBy('options', { node, of: 'site', setting: `template ${vmId}` }, message, { undo })];
+}
+
 async function ofTemplate(
   proxmox: Proxmox,
   { guests, hosts }: ProxmoxSite,
@@ -104,7 +132,7 @@ async function ofTemplate(
   if (!isOnline(host) || !isOnline(guest?.host ?? host)) return [];
   const create = command('create it again', 'roll');
   if (!guest) return drift('template-delete', 'was deleted', create);
-  if (!guest.template || guest.name !== name) {
+  if (!looksLikeOurs({ kind: 'template', vmId, name }, guest)) {
     const isOurs =
       guest.template && tagsIn((await readConfig(proxmox.writer, { ...guest, vmId })).tags).includes('prox-ops');
     if (!isOurs)

@@ -11,6 +11,7 @@ import type { Live, Readers, Recorded } from './sides';
 import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import { hasOtherAddress, vmAddress } from '../../engine/doomed';
 import { hasMark } from '../../engine/owner';
+import { whyNotOurs } from '@prox-ops/operations/deletion/identity';
 
 /** What Proxmox shows about the VM of a node, its disks and its clones. @throws ProxmoxError. */
 export async function readVm(readers: Readers, recorded: Recorded): Promise<Live> {
@@ -38,12 +39,14 @@ async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
   }
   const vm = await proxmox.vm(node.vmId);
   if (!vm) return {};
-  const mark = markedAs(tagsIn(vm.config?.['tags'] as string | undefined), readers.owner, vm.vmid);
-  if (mark === 'other cluster') return { row, stranger: `${vm.name} of a cluster with other secrets` };
-  if (vm.uuid !== node.uuid.toLowerCase()) {
-    const { tags, smbios1 = '', net0 = '' } = (vm.config ?? {}) as Record<string, string | undefined>;
+  const { tags, smbios1 = '', net0 = '' } = (vm.config ?? {}) as Record<string, string | undefined>;
+  const expected = { kind: 'node', vmId: node.vmId, name: node.vmName ?? node.name, uuid: node.uuid } as const;
+  const seen = { ...vm.config, name: vm.name, smbios1: `uuid=${vm.uuid}` };
+  const mismatches = whyNotOurs(expected, seen, readers.owner).map(({ is }) => is);
+  if (mismatches.includes('other cluster')) return { row, stranger: `${vm.name} of a cluster with other secrets` };
+  if (mismatches.includes('other uuid')) {
     const mac = plannedOptions(recorded.vm ?? {})['net0']?.['macaddr'];
-    const isKnown = vm.name === node.name || (mac !== undefined && net0.toUpperCase().includes(mac));
+    const isKnown = !mismatches.includes('other name') || (mac !== undefined && net0.toUpperCase().includes(mac));
     const isOurs = isKnown && ['prox-ops', cluster].every((tag) => tagsIn(tags).includes(tag));
     if (isOurs) return { row, otherUuid: smbios1 };
     const ifOurs = `give it the name ${node.vmName ?? node.name} and the SMBIOS UUID ${node.uuid} back`;
@@ -51,12 +54,13 @@ async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
   }
   const { config } = vm;
   const inputs = recorded.vm ?? {};
-  if (mark === 'none' && hasMark({ inputs }) && config && hasOtherAddress(inputs, { row, config })) {
+  const isUnmarked = markedAs(tagsIn(tags), readers.owner, vm.vmid) === 'none';
+  if (isUnmarked && hasMark({ inputs }) && config && hasOtherAddress(inputs, { row, config })) {
     const ifOurs = `give it the address ${vmAddress(inputs)} back in Cloud-Init`;
     return { row, stranger: `a VM named ${vm.name} without our mark, and with another address`, ifOurs };
   }
   const options = config && liveOptions(config, vm.vmid);
-  const found = { row: { ...row, node: vm.host }, config, options };
+  const found = { row: { ...row, node: vm.host }, config, options, mismatches, owner: readers.owner };
   const [running, storage] = await Promise.all([
     options && row.status === 'running' ? proxmox.runningConfig(vm).then((now) => liveOptions(now, vm.vmid)) : options,
     readStorage(readers, rows, recorded, found).catch(

@@ -14,6 +14,7 @@ import { appliedVm, inputsOf, isRefreshed } from '../../engine/appliedVm';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import type { IdentityMismatch } from '@prox-ops/operations/deletion/identity';
 
 /** What the last update has given a node. The configuration is a secret. */
 export interface Recorded {
@@ -47,6 +48,10 @@ export interface Live {
   isHostRemoved?: boolean;
   /** Its options as Proxmox has them. */
   config?: GuestConfig | undefined;
+  /** What was changed about a VM that is still the node's. */
+  mismatches?: IdentityMismatch['is'][];
+  /** See `ownerHash`. */
+  owner?: string | undefined;
   /** The option smbios1 of a VM that is the node's in all but its UUID. */
   otherUuid?: string;
   /** Describes another guest that has its id. */

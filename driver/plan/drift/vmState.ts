@@ -6,6 +6,7 @@ import { type Drift, driftBy } from './drift';
 import type { Sides } from './sides';
 import { command, inTurn, onHost } from '@prox-ops/operations/runtime/ways';
 import { ownUnused, recreatingHolders } from './disks';
+import { settingMark } from './tags';
 
 /** No data disk has this slot, so no holder has the id that follows from it. */
 const SLOT_OF_CLONE = 32;
@@ -14,7 +15,7 @@ const LAST_SCSI = 30;
 /** What was done to a VM as a whole, and no key of the stack file can describe. */
 export function vmByHand(sides: Sides): Drift[] {
   const { recorded, live } = sides;
-  const { row, config, snapshots = [], otherUuid } = live;
+  const { row, config, snapshots = [], otherUuid, mismatches = [], owner } = live;
   if (!row) return [];
   const { vmid, node: host } = row;
   const { name: node, vmName = node, uuid } = recorded.node;
@@ -34,7 +35,7 @@ export function vmByHand(sides: Sides): Drift[] {
     return drift('uuid', 'id', `is now ${live.stranger}, so it is not touched`, { text });
   }
   if (!config) return [];
-  if (Number(config.template) === 1)
+  if (mismatches.includes('template'))
     return drift('convert', 'template', 'was converted to a template, which cannot start', fromTemplate(sides, host));
   const { name, lock } = config;
   // A rollout waits for a backup.
@@ -43,9 +44,16 @@ export function vmByHand(sides: Sides): Drift[] {
     return drift('lock', 'lock', `has the lock '${lock}', so it cannot be changed`, unlock);
   }
   const found: Drift[] = [];
-  if (name !== vmName) {
+  if (mismatches.includes('other name')) {
     const what = `was renamed to ${name ?? 'no name'}, so it is not changed or replaced`;
     found.push(...drift('rename', 'name', what, set('give it its name back', '--name', vmName)));
+  }
+  if (mismatches.includes('copy') && owner !== undefined) {
+    const what =
+      'has the ownership tag of another VM id, as after a restore with a new id, so it is not changed or replaced';
+    found.push(
+      ...drift('unknown', 'ownership tag', what, settingMark('correct that tag', host, vmid, config.tags, owner)),
+    );
   }
   if (Number(config.protection) === 1) {
     const what = 'is protected, so it cannot be replaced';

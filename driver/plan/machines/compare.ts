@@ -23,6 +23,7 @@ import { changesWithStaged } from './settings';
 import { compareVm } from './vm';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { appliedVm, inputsOf } from '../../engine/appliedVm';
+import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 
 export interface Sources {
   config: StackConfig;
@@ -111,7 +112,7 @@ export function macsOf(options: VmOptions): string[] {
 /** Undefined for a VM that is missing or is another one: these have their own findings. */
 async function readVm({ proxmox }: Sources, { vmId, name }: Record<string, unknown>): Promise<VmOptions | undefined> {
   const vm = await proxmox.vm(Number(vmId));
-  if (!vm?.config || vm.name !== name) return undefined;
+  if (!vm?.config || !looksLikeOurs({ kind: 'node', vmId: vm.vmid, name: String(name) }, vm.config)) return undefined;
   return liveOptions(vm.config, vm.vmid);
 }
 

@@ -1,4 +1,5 @@
 import { guestPath } from '@prox-ops/operations/clients/proxmox/reads';
+import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { OWN_DESCRIPTION } from '@prox-ops/operations/vmOptions/vmOptions';
 import { bootConfiguration } from '../../../config/nodes/bootConfiguration';
@@ -41,8 +42,8 @@ interface Notes {
 async function notesOf({ stack }: ChangeOptions, { vmId, uuid }: NodePlan): Promise<Notes | undefined> {
   const proxmox = clusterPorts(stack).proxmox((await stackConfig(stack)).proxmox.endpoint, await proxmoxToken(stack));
   const vm = await proxmox.vm(vmId);
-  if (vm?.uuid !== uuid.toLowerCase()) return undefined;
-  const { description: notes = '' } = (vm.config ?? {}) as { description?: string };
+  if (!vm?.config || !looksLikeOurs({ kind: 'node', vmId: vm.vmid, uuid }, vm.config)) return undefined;
+  const { description: notes = '' } = vm.config as { description?: string };
   const describe = async (line: string): Promise<void> => {
     const next = OWN_DESCRIPTION.test(notes) ? notes.replace(OWN_DESCRIPTION, () => line) : `${line}\n\n${notes}`;
     const path = `${guestPath({ host: vm.host, vmId })}/config?description=${encodeURIComponent(next.trim())}`;

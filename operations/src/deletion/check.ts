@@ -1,7 +1,7 @@
 import { ownDisks } from '../clients/proxmox/drives.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { isIdFree } from '../clients/proxmox/ids.js';
-import { markedAs, marksIn } from '../clients/proxmox/mark.js';
+import { markedAs } from '../clients/proxmox/mark.js';
 import { tagsIn, uuidIn } from '../clients/proxmox/options.js';
 import { type GuestConfig, guestPath, readConfig, readStatus, readTasks } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
@@ -11,6 +11,7 @@ import type { TalosCli } from '../clients/talos.js';
 import { answerOf } from '../cluster/authorities.js';
 import type { Contents } from '../runtime/consent.js';
 import type { DoomedVm } from './doomed.js';
+import { isBareClone, whyNotOurs } from './identity.js';
 
 /** The tag of a VM that has never served, because it does not have its own system disk yet. */
 export const AWAITS_DISK = 'prox-ops-awaits-disk';
@@ -75,8 +76,8 @@ export async function checkDeletion(
   try {
     const live = await readVm(witnesses.api, vm.vmId);
     if ('is' in live) return { whose: live };
-    const stranger = whyNotOurs(vm, live.config, witnesses.owner);
-    if (stranger !== undefined) return { whose: { is: 'foreign', because: stranger }, live };
+    const [stranger] = whyNotOurs(vm, live.config, witnesses.owner);
+    if (stranger) return { whose: { is: 'foreign', because: stranger.because }, live };
     const seen = { ...live, machine: await askMachine(vm, live, witnesses) };
     const whose = ownership(vm, seen, witnesses.owner);
     if (asks === 'owner' || whose.is === 'other authorities') return { whose, live };
@@ -102,30 +103,6 @@ async function readVm(api: Witnesses['api'], vmId: number): Promise<LiveVm | Sho
   if (config.name !== undefined || config.lock === undefined) return { row, config };
   await api.untilUnlocked(guestPath(row));
   return { row, config: await readConfig(api, row) };
-}
-
-/** Undefined if its name, kind, UUID and mark all fit. That alone is no proof. */
-export function whyNotOurs(vm: DoomedVm, config: GuestConfig, owner: string | undefined): string | undefined {
-  const { name, template } = config;
-  const tags = tagsIn(config.tags);
-  const mark = markedAs(tags, owner, vm.vmId);
-  if (vm.name !== undefined && name !== vm.name) return `it is ${name ?? 'a VM without a name'}`;
-  if (mark === 'other cluster') return 'it has the mark of a cluster with other secrets';
-  const isTemplate = Number(template) === 1;
-  if (isTemplate && vm.kind !== 'template') return 'it is a template';
-  if (!isTemplate && vm.kind === 'template' && !vm.isHalfMade) return 'it is no template';
-  if (isBareClone(vm, config)) return undefined;
-  if (mark === 'copy') return `it is a copy of VM ${marksIn(tags)[0]?.vmId}`;
-  const uuid = uuidIn(config['smbios1']);
-  return [undefined, uuid].includes(vm.uuid?.toLowerCase()) ? undefined : `it has the UUID ${uuid ?? '(none)'}`;
-}
-
-/** Until it is configured, a clone has the tags of its template, and a random UUID. */
-function isBareClone({ kind, isHalfMade, uuid }: DoomedVm, config: GuestConfig): boolean {
-  const tags = tagsIn(config.tags);
-  if (kind === 'disk copy') return tags.includes('template');
-  const isCopyOfNode = marksIn(tags).length > 0 && !tags.includes('template');
-  return isHalfMade === true && kind === 'node' && !isCopyOfNode && uuidIn(config['smbios1']) !== uuid?.toLowerCase();
 }
 
 /** Only an answer with the VM's UUID counts: another machine may have the address. */

@@ -4,6 +4,7 @@ import type { Talos } from '../clients/talos.js';
 import type { Clock, NodeTarget } from '../runtime/contract.js';
 import { LeaseLost, messageOf, PreconditionFailed, onError } from '../runtime/errors.js';
 import { ended } from '../runtime/words.js';
+import { whyNotOurs } from '../deletion/identity.js';
 
 /** Milliseconds between two checks. */
 const LOOK_EVERY = 2_000;
@@ -183,11 +184,12 @@ class StoppingMachine {
 /** The node's VM, on whatever host it is now. @throws PreconditionFailed if another machine has its id. */
 async function ownVm({ name, vmId, uuid }: NodeTarget, proxmox: Proxmox): Promise<{ host: string; path: string }> {
   const vm = await proxmox.vm(vmId);
-  if (vm?.uuid === uuid.toLowerCase()) return { host: vm.host, path: `/nodes/${vm.host}/qemu/${vmId}` };
+  if (!vm) throw new PreconditionFailed({ message: `VM ${vmId} of ${name} does not exist.` });
+  // A VM that was renamed is still the node's machine, and must stop when the power fails.
+  const [stranger] = whyNotOurs({ kind: 'node', vmId, uuid }, { smbios1: `uuid=${vm.uuid}` });
+  if (!stranger) return { host: vm.host, path: `/nodes/${vm.host}/qemu/${vmId}` };
   throw new PreconditionFailed({
-    message: vm
-      ? `VM ${vmId} is another machine: it is ${vm.name} with UUID ${vm.uuid || '(none)'}, not ${name} with UUID ${uuid.toLowerCase()}.`
-      : `VM ${vmId} of ${name} does not exist.`,
+    message: `VM ${vmId} (${vm.name}) is another machine than ${name}: ${stranger.because}.`,
   });
 }
 

@@ -3,8 +3,9 @@ import { isSilent } from '../cluster/silentNodes.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { DEAD_HOST } from '../runtime/runbooks.js';
 import { shellWord } from '../runtime/shellWord.js';
+import { proxOps } from '../runtime/remedy.js';
 import type { Step } from '../step/step.js';
-import { whyNotOurs } from '../deletion/check.js';
+import { whyNotOurs } from '../deletion/identity.js';
 
 export const OTHER_MACHINE = { fix: 'find out whose machine it is', or: 'abort' } as const;
 
@@ -25,13 +26,12 @@ export async function plannedVm(step: Step): Promise<boolean> {
   }
 
   const config = { ...vm.config, name: vm.name, smbios1: `uuid=${vm.uuid}` };
-  const stranger = whyNotOurs({ kind: 'node', vmId, name, uuid }, config, step.inputs.access.owner);
-  const looksAlike = vm.name === name && vm.uuid === uuid.toLowerCase();
-  const difference = `it is ${vm.name} on ${vm.host} with UUID ${vm.uuid || '(none)'}, not ${name} on ${host} with UUID ${uuid.toLowerCase()}`;
-  if (stranger !== undefined)
+  const mismatches = whyNotOurs({ kind: 'node', vmId, name, uuid }, config, step.inputs.access.owner);
+  if (mismatches.length > 0)
     throw new PreconditionFailed({
-      message: `VM ${vmId} is another machine: ${looksAlike ? stranger : difference}.`,
-      remedy: OTHER_MACHINE,
+      message: `VM ${vmId} is another machine than ${name}: ${mismatches.map(({ because }) => because).join(', and ')}.`,
+      // The comparison knows how to correct a name, a UUID or an ownership tag.
+      remedy: { ...OTHER_MACHINE, fix: `to see what has happened to it: ${proxOps('status')}` },
     });
   if (vm.host === host) return true;
   throw new PreconditionFailed({

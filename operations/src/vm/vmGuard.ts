@@ -16,6 +16,7 @@ import { findLeftoverDrive, removeLeftoverDrive } from './leftoverDrive.js';
 import { proxOps, remedyText } from '../runtime/remedy.js';
 import { named } from '../runtime/words.js';
 import { nodeInRun } from '../runtime/runContext.js';
+import { looksLikeOurs, looksLikeOurTemplate } from '../deletion/identity.js';
 
 export interface ProxmoxAccess {
   /** https://host:8006 */
@@ -139,9 +140,9 @@ async function isSameMachine(access: ProxmoxAccess, { vmId, uuid, template }: Gu
 /** Guests on an offline host have no name in the list. They count as ours. */
 function isOurs(vm: GuardedVm, holder: ProxmoxRow): boolean {
   if (holder.name === undefined) return true;
-  if (!vm.template) return holder.name === vm.name;
-  // The template of the previous release, which is deleted before this one is created.
-  return holder.template === 1 && holder.name.startsWith('talos-');
+  return vm.template
+    ? looksLikeOurTemplate(vm.vmId, holder)
+    : looksLikeOurs({ kind: 'node', vmId: vm.vmId, name: vm.name }, { name: holder.name });
 }
 
 function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {

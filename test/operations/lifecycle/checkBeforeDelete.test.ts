@@ -73,7 +73,7 @@ describe('gate', () => {
     ] as const) {
       it(`refuses a VM with the same id, but another ${what}`, async () => {
         Object.assign(vm(), change);
-        await expectStepError(check(), /VM 8011 is another machine.* w1 on pve1/, /whose machine/);
+        await expectStepError(check(), /VM 8011 is another machine than w1: it /, /prox-ops status/);
       });
     }
 

@@ -110,7 +110,7 @@ describe('operations/interrupted', () => {
 
     it('does not delete the VM if its id belongs to another machine now', async () => {
       Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
-      await expectStepError(repeat(), /VM 8011 is another machine: it is nas/);
+      await expectStepError(repeat(), /VM 8011 is another machine than w1: it is nas/);
     });
   });
 });

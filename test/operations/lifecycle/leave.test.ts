@@ -100,7 +100,7 @@ describe('leave steps', () => {
     it('does not delete a foreign VM with the id of a node, even if Kubernetes does not answer', async () => {
       world.kubernetes.down = true;
       Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas', uuid: 'ffffffff-0000-4000-8000-000000000000' });
-      await expectStepError(gate(), /VM 8011 .*nas on pve1 .*ffffffff/, /whose machine/);
+      await expectStepError(gate(), /VM 8011 .*it is nas, .*ffffffff/, /prox-ops status/);
     });
   });
 });

@@ -83,7 +83,7 @@ describe('the error of a step', () => {
   it('does not advise abort for another machine with the id of the VM, while a host is drained', async () => {
     Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
     const { message } = splitData(await failInProvider({}, HOST));
-    assert.match(message, /whose machine.*same command again$/);
+    assert.match(message, /prox-ops status\nThen run the same command again$/);
   });
 
   it('reaches the driver as data, without secrets', async () => {

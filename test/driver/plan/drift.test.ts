@@ -56,7 +56,7 @@ describe('how a node differs from the stack file', () => {
 
   it('says why it is down if its VM is off, deleted, or on a host that is offline', () => {
     const texts = [outages({}), outages(null), outages({}, false)].flatMap((drifts) =>
-      handFindings(drifts).map(({ code, message, advice }) => `'${code}': ${message} ${advice}`),
+      handFindings(drifts).map(({ code, message, next }) => `'${code}': ${message} ${next?.text ?? 'nothing to do'}`),
     );
     assert.deepEqual(texts, [
       `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} is stopped. To start it: npx prox-ops start`,

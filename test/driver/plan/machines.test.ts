@@ -110,7 +110,7 @@ async function plan({
   return {
     changed: all.map(({ setting }) => setting),
     blocked: blockers.map(({ object }) => object),
-    remedy: blockers.map(({ remedy }) => remedy).join('\n'),
+    remedy: blockers.map(({ next }) => next?.text).join('\n'),
     text: differenceLines(all.map((one) => ({ ...one, node: 'c1', of: 'vm' }))).join('\n'),
     unread: compared.unread,
   };
@@ -136,7 +136,11 @@ describe('plan: the live machine and the next one', () => {
     [{ memory: '65536' }, 'memory', 'set nodes.c1.hardware.memory: 65536'],
     [{ scsi0: `${scsi0},cache=writeback` }, 'system.cache', 'vm: { disks: { system: { cache: writeback } } }'],
     [{ scsi0: `${scsi0},mbps_wr=50` }, 'system.mbps_wr', 'has no key'],
-    [{ virtio1: 'tank:vm-8001-disk-1,size=1T' }, 'virtio1', 'attach the disk as scsiN'],
+    [
+      { virtio1: 'tank:vm-8001-disk-1,size=1T' },
+      'virtio1',
+      'interface: virtio1 } to the list nodes.c1.hardware.dataDisk',
+    ],
     [{ scsi1: '/dev/disk/by-id/ata-1,size=4T' }, 'scsi1', 'has no key'],
     [{ tpmstate0: 'tank:vm-8001-disk-2,size=4M,version=v2.0' }, 'tpmstate0', '{ tpmState: { version: v2.0 } }'],
     [{ virtiofs0: 'media,direct-io=1' }, 'virtiofs0', '{ virtiofs: [ { mapping: media, directIo: true } ] }'],

@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 import { realClock } from '@prox-ops/operations/runtime/clock';
+import { published } from '@prox-ops/operations/runtime/finding';
 import { inspectCluster, type Inspection, type Target } from '../../../../driver/features/inspect/inspect';
 import { readOnly } from '../../../../driver/features/inspect/readOnly';
 import { inspectionText } from '../../../../driver/features/inspect/view';
@@ -98,7 +99,7 @@ describe('prox-ops inspect', () => {
     const planned = (await cluster.findings(NODES)).filter(({ topic }) => topic !== 'proxmox' && topic !== 'template');
     const { blockers, warnings } = (await inspect()).replacement;
     assert.equal(blockers.length, 2);
-    assert.deepEqual([...blockers, ...warnings], planned);
+    assert.deepEqual([...blockers, ...warnings].map(published), planned);
   });
 
   it('counts a volume on the system disk as lost in a replacement, and one on a data disk as kept', async () => {

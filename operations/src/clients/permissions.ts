@@ -142,8 +142,8 @@ const TABLE = [
   ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'get watch update', LEASE_NAME],
   // Health of the network: a probe on the replaced node, leftovers of killed runs, and why a probe has no pod.
   ['lease', '/apis/batch/v1', 'jobs', 'create list delete'],
-  ['lease', '/api/v1', 'events', 'watch'],
-  // The same, and why a pod is stuck when a wait has timed out.
+  ['lease', '/api/v1', 'events', 'list watch'],
+  // Why a pod is stuck when a wait has timed out.
   ['everywhere', '/api/v1', 'events', 'list'],
   // Directories of jobs without pods, which would be lost with a node.
   ['everywhere', '/apis/batch/v1', 'cronjobs', 'list'],

@@ -52,6 +52,8 @@ export class KubernetesCluster implements Kubernetes {
   /** What was on each node's data disk at its last boot. */
   private readonly dataDisks = new Map<string, object | undefined>();
   private pki: ClusterPki | undefined;
+  /** A wipe lets it finish. */
+  private reading: Promise<unknown> | undefined;
   private readonly api = new Gate<Session>();
   private readonly kubelets: Kubelets;
   private readonly endpoints: ApiEndpoints;
@@ -80,9 +82,10 @@ export class KubernetesCluster implements Kubernetes {
     await this.starting;
   }
 
-  async contents(): Promise<KeyValue[]> {
-    const { controlPlane } = await this.requireRunning();
-    return controlPlane.etcd.contents();
+  contents(): Promise<KeyValue[]> {
+    const contents = this.requireRunning().then(({ controlPlane }) => controlPlane.etcd.contents());
+    this.reading = contents.catch(() => undefined);
+    return contents;
   }
 
   kubeletUp(machine: Machine): void {
@@ -113,6 +116,7 @@ export class KubernetesCluster implements Kubernetes {
     cluster?.over.abort();
     cluster?.proxies.close();
     cluster?.ingress.close();
+    await this.reading;
     await cluster?.controlPlane.stop();
   }
 

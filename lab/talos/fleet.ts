@@ -1,4 +1,4 @@
-import type { Hypervisors, Kubernetes, Machine, Machines, Storage, World } from '../world/world.js';
+import type { Hypervisors, KeyValue, Kubernetes, Machine, Machines, Storage, World } from '../world/world.js';
 import type { FleetContext, Peers } from './context.js';
 import { EtcdRegistry } from './etcd/registry.js';
 import { type ImageFactory } from './factory/image-factory.js';
@@ -25,6 +25,8 @@ export class TalosFleet implements Machines, Peers {
   private readonly listeners = new Set<() => void>();
   private readonly context: FleetContext;
   private readonly unsubscribe: () => void;
+  /** What etcd had when its last disk was deleted. It stands for the contents of every backup. */
+  private wiped: Promise<KeyValue[]> = Promise.resolve([]);
 
   constructor(
     private readonly world: World,
@@ -47,6 +49,7 @@ export class TalosFleet implements Machines, Peers {
     };
     etcd.onChange(() => this.notify());
     etcd.onEnd(() => this.wipeKubernetes());
+    etcd.onReturn(() => this.restoreKubernetes());
     deps.hypervisors.onShutdown(async (vmid) => this.guestsByVm.get(vmid)?.shutdown());
     deps.hypervisors.onAgentPing((vmid) => this.guestsByVm.get(vmid)?.agentAnswers ?? false);
     this.unsubscribe = this.followVms();
@@ -143,8 +146,23 @@ export class TalosFleet implements Machines, Peers {
   }
 
   private wipeKubernetes(): void {
-    this.deps.storage.wipe();
-    this.deps.kubernetes.wipe().catch((error: unknown) => this.failed('kubernetes', error));
+    const { storage, kubernetes } = this.deps;
+    const contents = kubernetes.contents().catch(() => []);
+    storage.wipe();
+    this.wiped = kubernetes
+      .wipe()
+      .catch((error: unknown) => this.failed('kubernetes', error))
+      .then(() => contents);
+  }
+
+  private restoreKubernetes(): void {
+    const { storage, kubernetes } = this.deps;
+    const { clusterPki } = this.poweredOn().find(({ boot }) => boot?.configuration?.role === 'controlplane')!.boot!
+      .configuration!;
+    storage.recover();
+    this.wiped
+      .then((contents) => kubernetes.bootstrap(clusterPki, contents))
+      .catch((error: unknown) => this.failed('kubernetes', error));
   }
 
   private failed(part: string, error: unknown): void {

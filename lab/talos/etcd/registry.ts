@@ -3,12 +3,14 @@ import { EtcdCluster, type Member, type Peer } from './cluster.js';
 
 /**
  * The current etcd cluster of each Talos cluster. An etcd cluster exists until the last data directory is deleted.
- * Until then, members stay listed, even when their machines no longer exist.
+ * Until then, members stay listed, even when their machines no longer exist. It returns if a disk from a backup has its data.
  */
 export class EtcdRegistry {
   private readonly current = new Map<string, { cluster: EtcdCluster; data: Set<string> }>();
+  private readonly ended = new Map<string, EtcdCluster>();
   private readonly listeners = new Set<() => void>();
   private readonly endListeners = new Set<() => void>();
+  private readonly returnListeners = new Set<() => void>();
 
   constructor(private readonly world: World) {}
 
@@ -30,6 +32,7 @@ export class EtcdRegistry {
     const cluster = new EtcdCluster(this.world.events, this.world.clock);
     cluster.onChange(() => this.notify());
     this.current.set(talosCluster, { cluster, data: new Set() });
+    this.ended.delete(talosCluster);
     const member = cluster.bootstrap(peer);
     return { cluster, member };
   }
@@ -39,14 +42,26 @@ export class EtcdRegistry {
     this.entry(cluster)?.[1].data.add(member);
   }
 
+  /** A machine has booted with this data, perhaps from a backup. The lab has one Kubernetes, so a later bootstrap wins. */
+  dataFound(talosCluster: string, { cluster: id, member }: { cluster: string; member: string }): void {
+    const cluster = this.ended.get(talosCluster);
+    if (cluster?.id === id) {
+      this.ended.delete(talosCluster);
+      this.current.set(talosCluster, { cluster, data: new Set() });
+      for (const listener of this.returnListeners) listener();
+    }
+    if (this.byId(id)?.member(member)) this.dataCreated(id, member);
+  }
+
   /** A member's data was deleted. */
   dataDeleted(cluster: string, member: string): void {
     const entry = this.entry(cluster);
     if (!entry) return;
-    const [talosCluster, { data }] = entry;
+    const [talosCluster, { cluster: ended, data }] = entry;
     data.delete(member);
     if (data.size > 0) return;
     this.current.delete(talosCluster);
+    this.ended.set(talosCluster, ended);
     this.notify();
     for (const listener of this.endListeners) listener();
   }
@@ -60,6 +75,11 @@ export class EtcdRegistry {
   /** Calls `listener` when the last data of a cluster was deleted. */
   onEnd(listener: () => void): void {
     this.endListeners.add(listener);
+  }
+
+  /** Calls `listener` when a cluster that has ended starts again from a backup. */
+  onReturn(listener: () => void): void {
+    this.returnListeners.add(listener);
   }
 
   private entry(id: string): [string, { cluster: EtcdCluster; data: Set<string> }] | undefined {

@@ -165,6 +165,7 @@ export class EtcdService {
    * only the service run that added it does that.
    */
   private resume({ cluster, member }: { cluster: string; member: string }): void {
+    this.registry.dataFound(this.machine.talosCluster, { cluster, member });
     [this.currentState, this.reason] = ['Running', 'Started task etcd'];
     const started = this.registry.byId(cluster)?.start(member, this.peer.name, this.peer.version);
     if (!started) throw new Error('the member has been permanently removed from the cluster');

@@ -186,3 +186,28 @@ describe('talos: etcd through the real talosctl', () => {
     assert.equal(site.storage.recovered, 1);
   });
 });
+
+describe('talos: etcd after all its VMs were deleted', () => {
+  let site: Site;
+  before(async () => {
+    site = await Site.open();
+    await site.cluster(0, 1);
+  });
+  after(() => site?.close());
+
+  it('starts again with the Kubernetes data from a backup of its disk', async () => {
+    const { hypervisors, kubernetes, fleet } = site;
+    const { vmid, hardware } = fleet.byNode('control-1')!;
+    const backup = structuredClone(hardware.disks[0]!.content);
+    hypervisors.stop(vmid);
+    hypervisors.delete(vmid);
+    await site.until('Kubernetes is wiped', () => kubernetes.wipes === 1);
+
+    const restored = hypervisors.create({ name: 'control-1', address: site.address(1) });
+    hypervisors.hardware(restored)!.disks[0]!.content = backup;
+    hypervisors.start(restored);
+
+    await site.until('Kubernetes runs', () => kubernetes.pki !== undefined && fleet.hasQuorum());
+    assert.deepEqual(kubernetes.begun, kubernetes.kept);
+  });
+});

@@ -10,6 +10,7 @@ import { stackFilesIn } from '../stack/stackText';
 import { requireBackend } from './backend';
 import { stateWithoutCli, type ReadableStack } from './directRead';
 import { unlessMissing } from './locks/files';
+import { refuseRenamedStack } from './renamedStack';
 import { savedStacks, trustStackCertificate, useSavedAccess } from './savedAccess';
 import { shortName, useOrganization } from './stackName';
 import { unreadableState } from './unreadableState';
@@ -25,6 +26,7 @@ export interface Project {
 /** Searches upward for the project. @throws CommandError when there is no project, no stack name or no stack file. */
 export function findProject(from: string, stackName: string | undefined): Project {
   const project = projectIn(findDirectory(from), stackName);
+  refuseRenamedStack(project.directory, project.stackName);
   if (!existsSync(project.stackFile))
     throw new CommandError(
       `No stack file: stack '${project.stackName}' needs ${project.stackFile}, which does not exist. ` +

@@ -170,8 +170,8 @@ export interface StorageSystem {
    * return with it.
    */
   settings?: (node: string, kept: boolean) => Setting[];
-  /** After the node's return: copies that are not complete yet. */
-  rebuilds?: (node: string) => Rebuild[];
+  /** After the node's return: copies that are not complete yet. @param gone nodes that get their new VM only afterwards. */
+  rebuilds?: (node: string, gone?: readonly string[]) => Rebuild[];
   /** How much it must still copy, on all nodes: a copy may wait for others. */
   left?: () => Left;
 }

@@ -161,7 +161,10 @@ export async function waitUntilComplete(step: Step): Promise<number> {
   await waitWhileMoving(step, `The copies on ${step.node.name} are not complete`, async () => {
     await keepHolding(step);
     const systems = (await storageNow(step)).systems.filter(({ name }) => keeps.includes(name));
-    return [progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name) ?? [])), systems];
+    return [
+      progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name, step.settings.goneNodes) ?? [])),
+      systems,
+    ];
   });
   step.report(
     `all copies on its data disk are complete: ${gib(progress.copied)} were copied to it`,

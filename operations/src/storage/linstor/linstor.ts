@@ -239,7 +239,7 @@ export class LinstorSystem implements StorageSystem {
     return leftToSync(this.view.resources);
   }
 
-  rebuilds(node: string): Rebuild[] {
+  rebuilds(node: string, gone: readonly string[] = []): Rebuild[] {
     if (this.on(node).length === 0) return [];
     const satellite = findNamed(this.view.nodes, node);
     if (satellite?.connection_status !== 'ONLINE')
@@ -247,7 +247,7 @@ export class LinstorSystem implements StorageSystem {
     const empty = this.view.pools
       .filter((pool) => sameName(pool.node_name, node) && isUnusable(pool))
       .map((pool) => ({ copy: `storage pool ${pool.storage_pool_name}`, state: 'has no capacity', bytes: 0 }));
-    return [...empty, ...this.on(node).flatMap(rebuildOf)];
+    return [...empty, ...this.on(node).flatMap((replica) => rebuildOf(replica, gone))];
   }
 
   /** DRBD stops a volume's IO when too few of its replicas are connected. */
@@ -306,7 +306,7 @@ function placeOfPool(pool: LinstorPool | undefined): Place {
 }
 
 /** The satellite is ONLINE some seconds before it reports the state of its replicas. */
-function rebuildOf(replica: LinstorResource): Rebuild[] {
+function rebuildOf(replica: LinstorResource, gone: readonly string[]): Rebuild[] {
   const { name: copy } = replica;
   if (hasFlag(replica, 'DELETE')) return [];
   if (!replica.state) return [{ copy, state: 'not reported by its satellite yet', bytes: 0 }];
@@ -316,6 +316,6 @@ function rebuildOf(replica: LinstorResource): Rebuild[] {
     const state = (replica.volumes ?? []).map((volume) => volume.state?.disk_state ?? 'no disk state').join(', ');
     return [{ copy, state, bytes: left === undefined ? 0 : Math.round(sizeOf(replica) * (1 - left)) }];
   }
-  const others = [...syncing(replica), ...connecting(replica)];
+  const others = [...syncing(replica), ...connecting(replica, gone)];
   return others.length > 0 ? [{ copy, state: others.join(', '), bytes: 0 }] : [];
 }

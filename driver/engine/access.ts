@@ -12,7 +12,7 @@ import { planCluster, targetOf } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { pastedToken, PROXMOX_TOKEN } from '../../config/values/secretKeys';
 import { CommandError } from '../run/exit';
-import { warnOfExpiry } from './expiry';
+import { expiredOn, warnOfExpiry } from './expiry';
 import { decryptedConfig, decryptedOutputs } from './stackSecrets';
 import type { ReadableStack } from './directRead';
 import { secrets } from '../run/secretFilter';
@@ -87,7 +87,8 @@ export function clusterAccess(stack: ReadableStack, config: StackConfig): Promis
 async function readAccess(stack: ReadableStack, config: StackConfig): Promise<ClusterAccess> {
   const [{ kubeconfig, talosconfig }] = await Promise.all([decryptedOutputs(stack), decryptedConfig(stack)]);
   if (typeof kubeconfig !== 'string' || typeof talosconfig !== 'string') throw new CommandError(notBuilt());
-  warnOfExpiry({ kubeconfig, talosconfig });
+  // Afterwards the diagnosis says it, which knows whether the clock is right and whether the cluster must start first.
+  if (expiredOn({ kubeconfig, talosconfig }) === undefined) warnOfExpiry({ kubeconfig, talosconfig });
   secrets.addDocument(kubeconfig);
   secrets.addDocument(talosconfig);
   const { linstor } = config;

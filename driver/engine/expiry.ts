@@ -24,6 +24,12 @@ export function nearExpiry(
   }
 }
 
+/** The day on which it has expired; undefined if it has not. */
+export function expiredOn(outputs: Record<string, unknown>, now: Date = new Date()): string | undefined {
+  const end = nearExpiry(outputs, now);
+  return end && end <= now ? end.toISOString().slice(0, 10) : undefined;
+}
+
 let warned = false;
 
 /** For commands that only read, and so renew nothing. Warns once. */

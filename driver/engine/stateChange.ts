@@ -1,5 +1,5 @@
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
-import { stateWithoutCli } from './directRead';
+import { type ReadableStack, stateWithoutCli } from './directRead';
 import { waitForStackLock } from './engine';
 import { backendPorts } from './ports';
 import { storeInFiles } from './stores/inFiles';
@@ -29,6 +29,6 @@ async function freeStore(stack: Stack, options: ChangeOptions): Promise<StateSto
 }
 
 /** The state as it is now. Contains secrets in plain text. @throws CommandError. */
-export async function exportState(stack: Stack): Promise<Deployment> {
+export async function exportState(stack: ReadableStack): Promise<Deployment> {
   return (await stateWithoutCli(stack)) ?? exportWithCli(stack);
 }

@@ -26,7 +26,7 @@ export function unreadableState(stackName: string, error: unknown, exitCode: Exi
 }
 
 /** The state with its secrets in plain text. @throws CommandError. */
-export async function exportWithCli(stack: Stack): Promise<Deployment> {
+export async function exportWithCli(stack: Pick<Stack, 'name' | 'exportStack'>): Promise<Deployment> {
   try {
     return await stack.exportStack();
   } catch (error) {

@@ -95,6 +95,12 @@ export async function nodesOfRuns(directory: string, stack: string): Promise<Map
   return found;
 }
 
+/** The events of the newest runs of this stack on this machine, oldest first. A timer adds many runs that do nothing. */
+export async function readRecentEvents(directory: string, stack: string): Promise<Recorded[]> {
+  const isOwn = (event: Recorded): boolean => event.type === 'run.started' && event.stack === stack;
+  return (await runLogs(directory, 10 * NEWEST_RUNS)).filter((events) => events.some(isOwn)).flat();
+}
+
 /** The events of the newest runs, oldest run first. */
 async function runLogs(directory: string, count: number): Promise<Recorded[][]> {
   const runs = (await runIds(directory).catch(() => [])).slice(-count);

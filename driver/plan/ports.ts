@@ -1,8 +1,17 @@
+import { latestSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import { portsOr } from '../stack/ports';
-import { readHistory } from './history';
+import { readHistory, readRecentEvents } from './history';
 import { planDigest, programDigest } from './planDigest';
 import { readTokenAccess } from './privileges';
 import { factoryList } from './unknownReleases';
 
-export const planPorts = portsOr({ readHistory, planDigest, programDigest, readTokenAccess, factoryList });
+export const planPorts = portsOr({
+  readHistory,
+  readRecentEvents,
+  latestSnapshot,
+  planDigest,
+  programDigest,
+  readTokenAccess,
+  factoryList,
+});
 export type PlanPorts = ReturnType<typeof planPorts>;

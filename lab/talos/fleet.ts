@@ -25,7 +25,7 @@ export class TalosFleet implements Machines, Peers {
   private readonly listeners = new Set<() => void>();
   private readonly context: FleetContext;
   private readonly unsubscribe: () => void;
-  /** What etcd had when its last disk was deleted. It stands for the contents of every backup. */
+  /** What etcd had when its last disk was deleted. Every backup is restored with these contents. */
   private wiped: Promise<KeyValue[]> = Promise.resolve([]);
 
   constructor(

@@ -72,8 +72,15 @@ describe('a cluster with Cilium that gets older', () => {
     assert.equal(nearExpiry(await outputs()), undefined);
   });
 
-  it('is upgraded on day 370, with a warning about the newer etcd', async () => {
+  it('starts on day 370 after it was off, and then advises renewing its certificates', async () => {
+    await engine.exits(0, 'shutdown', '--yes');
     await onDay(370);
+    assert.doesNotMatch(await engine.exits(1, 'status'), /secrets rotate/);
+    await engine.exits(0, 'start');
+    assert.match(await engine.exits(1, 'status'), /certificates of this stack expired on[^]*secrets rotate/);
+  });
+
+  it('is upgraded on day 370, with a warning about the newer etcd', async () => {
     for (const kind of ['kubeconfig', 'talosconfig']) await engine.exits(0, kind, `fresh.${kind}`);
     const [kubeconfig, talosconfig] = ['kubeconfig', 'talosconfig'].map((kind) =>
       readFileSync(join(engine.project, `fresh.${kind}`), 'utf8'),

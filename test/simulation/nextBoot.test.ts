@@ -170,6 +170,8 @@ describe('the next boot of a node after an unfinished upgrade', () => {
     const { site, spoilNewRelease } = await upgrading('c1', { oneControlPlane: true });
     spoilNewRelease('boot');
     await site.expect(4, site.roll());
+    // As on another machine, which has no event log of that run.
+    site.events.length = 0;
     site.file.edit('strategy:', "acceptMissing: ['c1:answers'], strategy:");
     await site.expect(/the rollout lease could not be read/, site.rollback('c1'));
   });

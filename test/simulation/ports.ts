@@ -5,6 +5,7 @@ import type { StackLock, StackLocks } from '../../driver/engine/locks/store';
 import type { BackendPorts, ClusterPorts } from '../../driver/engine/ports';
 import type { RenderPorts } from '../../driver/plan/machines/render';
 import type { PlanPorts } from '../../driver/plan/ports';
+import type { Recorded } from '../../driver/run/events';
 import type { FilePorts } from '../../driver/stack/stackFile';
 import type { Backend, Lock } from './engine/backend';
 import { accessOf } from './engine/program';
@@ -30,12 +31,14 @@ export interface Site {
   world: World;
   backend: Backend;
   file: StackFile;
+  /** The event logs of all commands. */
+  events?: Recorded[];
 }
 
 export type Ports = FilePorts & AccessPorts & BackendPorts & ClusterPorts & PlanPorts & RenderPorts;
 
 /** Everything outside one driver's process. It waits at each port while it is suspended, and forever if it was killed. */
-export function portsOf({ world, backend, file }: Site, process: Process): Ports {
+export function portsOf({ world, backend, file, events = [] }: Site, process: Process): Ports {
   const { clock, deps, session } = stepPortsOf(world, process);
   const proxmox = Object.assign(new ProxmoxTasks(world, process), session.proxmox, {
     runningConfig: ({ vmid, config }: ProxmoxVm) => {
@@ -91,6 +94,8 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
     installPlugins: nothing,
 
     readHistory: () => Promise.resolve([]),
+    readRecentEvents: () => Promise.resolve(events),
+    latestSnapshot: nothing,
     planDigest: () => '',
     programDigest: () => '',
     factoryList: nothing,

@@ -42,6 +42,7 @@ interface Product {
   'build/driver/rollout/methods/nodesInProgress': typeof import('../../driver/rollout/methods/nodesInProgress');
   'build/driver/rollout/commands/reboot': typeof import('../../driver/rollout/commands/reboot');
   'build/driver/engine/repairs/reconcile': typeof import('../../driver/engine/repairs/reconcile');
+  'build/driver/engine/repairs/staleState': typeof import('../../driver/engine/repairs/staleState');
   'build/driver/rollout/commands/requestedRollback': typeof import('../../driver/rollout/commands/requestedRollback');
   'build/driver/rollout/commands/roll': typeof import('../../driver/rollout/commands/roll');
   'build/driver/rollout/node/runningNode': typeof import('../../driver/rollout/node/runningNode');

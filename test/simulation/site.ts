@@ -336,7 +336,7 @@ export class SimulatedSite implements Site {
     this.message = '';
     this.wasReady = false;
     process.env = { ...this.variables, ...runEnvironment({ command: { name: command } }) };
-    const site = { world: this.world, backend: this.backend, file: this.file.kept() };
+    const site = { world: this.world, backend: this.backend, file: this.file.kept(), events: this.events };
     const stack = new SimulatedStack(site, process, this.request.nodes).asStack();
     const notices: string[] = [];
     const log = this.log(process, notices);

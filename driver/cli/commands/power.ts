@@ -1,7 +1,12 @@
+import { talosAccess } from '../../engine/access';
+import type { ReadableStack } from '../../engine/directRead';
+import { expiredOn } from '../../engine/expiry';
+import { decryptedOutputs } from '../../engine/stackSecrets';
 import { provideTalosctl } from '../../engine/talosctl';
 import { readableStack } from '../../engine/project';
 import { inTime, inTimeAfter, powerAccess } from '../../features/power/access';
 import { shutDownCluster, startCluster, type PowerRun } from '../../features/power/cluster';
+import { validCredentials } from '../../features/secrets/renewal';
 import { ownNode } from '../../rollout/guards/ownNode';
 import { holder, newRunId } from '../../run/actor';
 import { Blocked, ExitCode, messageOf } from '../../run/exit';
@@ -43,6 +48,14 @@ export function startCommand(options: PowerCommandOptions): Promise<ExitCode> {
   return logged('start', options, startCluster);
 }
 
+/** A cluster that was off for months may have outlived its certificates, and only a running one can renew them. */
+async function validTalosconfig(stack: ReadableStack): Promise<string> {
+  const own = await talosAccess(stack);
+  if (expiredOn(await decryptedOutputs(stack)) === undefined) return own;
+  await provideTalosctl();
+  return String(await validCredentials(stack, 'talosconfig'));
+}
+
 /** Not `inSession`, which reads the state, renews certificates and waits for notifications. */
 async function logged(
   command: string,
@@ -66,7 +79,14 @@ async function logged(
         : inTime(provideTalosctl()).catch((error: unknown) =>
             log.progress(`Continuing without talosctl: ${messageOf(error)}`),
           );
-    const credentials = powerAccess(stack, config, options.talosconfig, log.progress, command === 'start');
+    const credentials = powerAccess(
+      stack,
+      config,
+      options.talosconfig,
+      log.progress,
+      command === 'start',
+      validTalosconfig,
+    );
     const ofState = <T>(reading: Promise<T>): Promise<T> =>
       command === 'start' ? inTimeAfter(credentials, reading) : inTime(reading);
     const [access, state] = await Promise.all([

@@ -103,13 +103,14 @@ export function statusText(status: StackStatus, situation: Situation | undefined
     return [name, role, nodeText(current), current?.talos ?? '', release.talos, current?.kubelet ?? ''];
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
-  const isIdle = !situation && !state.lease?.holder && !causes.some(({ isDown }) => isDown);
+  const isIdle =
+    !situation && !state.lease?.holder && !causes.some(({ kind, isDown }) => isDown || kind === 'state outdated');
   const next = isIdle && !drifts.every(isByHand) ? [rollLine(drifts)] : [];
   const byHand = warningLines([
     ...handFindings(drifts.filter(({ cause }) => !cause)),
     ...keptConfigurationFindings(nodes),
   ]);
-  const rollout = situation ? situationText(situation) : leaseText(state);
+  const rollout = situation ? situationText({ ...situation, causes: [] }) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];
   return [
     table,
@@ -137,7 +138,8 @@ function staleLines(status: StackStatus, situation: Situation | undefined): stri
 }
 
 function whyUnread({ unread, proxmoxTrouble, causes = [] }: StackStatus): string {
-  const isExplained = (name: string): boolean => causes.some(({ node, layer }) => node === name || layer === 'proxmox');
+  const isExplained = (name: string): boolean =>
+    causes.some(({ node, layer }) => node === name || layer === 'proxmox' || (node === undefined && layer === 'talos'));
   if (unread.every(isExplained)) return unreadText(unread);
   if (proxmoxTrouble === undefined) return `${unreadText(unread)} To see why: ${proxOps('verify')}`;
   return `No VM could be compared with the stack file: ${ended(proxmoxTrouble)} To see what to do: ${proxOps('plan')}`;

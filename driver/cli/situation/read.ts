@@ -17,8 +17,9 @@ import { namesInProgress } from '../../rollout/common/namesInProgress';
 import { portsOr } from '../../stack/ports';
 import { stackConfig } from '../../stack/stackFile';
 import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import { restoredText } from '@prox-ops/operations/diagnosis/quorum';
 import { apiTrouble } from '@prox-ops/operations/diagnosis/readFacts';
-import { diagnose } from '../../plan/drift/compareNow';
+import { causesOfUpgrade, diagnose } from '../../plan/drift/compareNow';
 import { causeLines } from '../../show/findings';
 
 export type SituationKind = 'not built' | 'destroyed' | 'off' | 'unreachable' | 'host drained' | 'half rolled';
@@ -30,8 +31,10 @@ export interface Situation {
   cause: string;
   /** The command, without `prox-ops`, and the words that introduce it. Absent: `causes` have the ways out. */
   next?: [purpose: string, command: string];
-  /** Why the cluster is unreachable. */
+  /** Why the cluster is unreachable, or why a run has not finished. */
   causes?: Cause[];
+  /** A further sentence. */
+  note?: string;
   /** The Kubernetes API answers, so the nodes and the lease can be read. */
   answers?: true;
 }
@@ -65,7 +68,13 @@ export async function readSituation(stack: ReadableStack, explains = true): Prom
     const isAtWork = isHeld(lease, clock.now(), (holder) => deps.processes.gone(holder));
     if (lease?.host !== undefined) return drainedHost(lease.host, lease);
     const unfinished = isAtWork ? undefined : halfRolled(namesInProgress(lease, state.halfReplacedNodes()));
-    return unfinished && { ...unfinished, answers: true };
+    if (!unfinished) return undefined;
+    const causes = lease?.inProgress.some(({ installBoot }) => installBoot) ? await causesOfUpgrade(stack) : [];
+    // Another `roll` would not finish such a node.
+    return {
+      ...(causes.length > 0 ? { kind: unfinished.kind, cause: unfinished.cause, causes } : unfinished),
+      answers: true,
+    };
   }
   // The only control plane is off, or has no etcd, until its replacement is finished.
   const isReplaced = savedEtcd(stack, config) !== undefined || state.halfReplacedNodes().includes(first.name);
@@ -73,7 +82,7 @@ export async function readSituation(stack: ReadableStack, explains = true): Prom
   return withoutApi(stack, config, trouble, explains);
 }
 
-/** The same from the state alone, without a request to the cluster or to Proxmox. */
+/** `readSituation` from the state alone, without a request to the cluster or to Proxmox. */
 export async function recordedSituation(stack: ReadableStack): Promise<Situation | undefined> {
   const [config, state] = await readStack(stack);
   return state.isBuilt() ? halfRolled(state.halfReplacedNodes()) : withoutCluster(stack, config, state);
@@ -81,9 +90,10 @@ export async function recordedSituation(stack: ReadableStack): Promise<Situation
 
 /** @param running the command that runs. It is not advised to itself. */
 export function situationText(situation: Situation, running?: string): string {
-  const { cause, next } = situation;
+  const { cause, next, note } = situation;
   const isRunning = next !== undefined && next[1] === running;
-  return `${cause.charAt(0).toUpperCase()}${cause.slice(1)}.${isRunning ? '' : ` ${nextText(situation)}`}`;
+  const sentences = [`${cause.charAt(0).toUpperCase()}${cause.slice(1)}.`, note, !isRunning && nextText(situation)];
+  return sentences.filter(Boolean).join(' ');
 }
 
 export function nextText({ next, causes = [] }: Pick<Situation, 'next' | 'causes'>): string {
@@ -143,8 +153,8 @@ async function withoutApi(
     valueOf(proxmox)?.guests.some((one) => one.vmid === vmId && !one.running),
   );
   if (!explains && !mayBeOff) return { kind: 'unreachable', cause };
-  const { causes } = await diagnose(stack, 'causes', { kubernetes: trouble, proxmox });
+  const { causes, facts } = await diagnose(stack, 'causes', { kubernetes: trouble, proxmox });
   return controlPlanes.every(({ name }) => firstCause(causes, name)?.kind === 'vm stopped')
-    ? { kind: 'off', cause: `${subject} is off`, next: ['To start it', 'start'] }
+    ? { kind: 'off', cause: `${subject} is off`, note: restoredText(facts), next: ['To start it', 'start'] }
     : { kind: 'unreachable', cause, causes };
 }

@@ -95,7 +95,7 @@ export const REACTIONS: Record<string, Row> = {
 
   snapshot: NEEDS_API,
   destroy: ALWAYS,
-  rebuild: { off: 'notes', 'host drained': 'notes' },
+  rebuild: { off: 'notes', unreachable: 'notes', 'host drained': 'notes' },
   orphans: ALWAYS,
 
   templates: ALWAYS,

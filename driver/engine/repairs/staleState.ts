@@ -1,10 +1,11 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { describeOutdatedState } from '@prox-ops/operations/diagnosis/clusterRows';
+import type { NewerRelease } from '@prox-ops/operations/diagnosis/facts';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster, readDescription, type NodePlan } from '../../../config/plan';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -30,8 +31,6 @@ interface KnownVm {
   description?: string;
 }
 
-const catchUp = (): string => `use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}`;
-
 /** How the VMs differ from both the state and the stack file. @param ifUnread the findings for a VM that does not answer. */
 export async function staleFindings(
   state: Pick<StackState, 'ofNode'>,
@@ -40,13 +39,11 @@ export async function staleFindings(
   ifUnread: (node: string, why: string) => Finding[] = () => [],
 ): Promise<Finding[]> {
   const found = nodes.map(async (node): Promise<Finding[]> => {
-    const entry = state.ofNode(node.name).find(({ type }) => type === VM_TYPE);
-    if (!entry || entry.pendingReplacement || entry.initErrors?.length) return [];
-    const known = plain(entry.inputs) as KnownVm;
+    const known = knownVm(state, node.name);
+    if (!known) return [];
     const vm = await proxmox.vm(Number(known.vmId)).catch(onError([ProxmoxError], ({ message }) => message));
     if (typeof vm === 'string') return ifUnread(node.name, vm);
-    if (!vm?.config || vm.name !== known.name) return [];
-    return releases(node, known, vm.config['description']);
+    return newerReleases(state, node, vm && { ...vm.config, name: vm.name }).map(findingFor);
   });
   return (await Promise.all(found)).flat();
 }
@@ -60,25 +57,36 @@ export async function refuseStaleState(stack: Stack): Promise<void> {
     authorityFindings(stack, state),
   ]);
   if (other) throw new Blocked(`${other.message} Nothing was changed.\nNext: ${other.remedy}`);
-  const blockers = findings.filter(({ severity }) => severity === 'blocker');
-  if (blockers.length === 0) return;
-  const lines = blockers.map(({ message }) => `  ${message}\n`).join('');
-  throw new Blocked(
-    `The state of this folder is older than the cluster. Nothing was changed.\n${lines}Next: ${catchUp()}`,
-  );
+  const first = findings.find(({ severity }) => severity === 'blocker');
+  if (first) throw new Blocked(`${first.message} Nothing was changed.\nNext: ${first.next?.text}`);
 }
 
-function releases({ name, release }: NodePlan, known: KnownVm, description: unknown): Finding[] {
-  const [live, inState] = [readDescription(description), readDescription(known.description)];
+/** @param live the options of the guest with the node's VM id. */
+export function newerReleases(
+  state: Pick<StackState, 'ofNode'>,
+  { name: node, release }: NodePlan,
+  live: Record<string, unknown> | undefined,
+): NewerRelease[] {
+  const known = knownVm(state, node);
+  if (!known || !live || live['name'] !== known.name) return [];
+  const [described, inState] = [readDescription(live['description']), readDescription(known.description)];
   return (['talos', 'kubernetes'] as const).flatMap((part) => {
-    const [has, had] = [live[part], inState[part]];
-    if (!has || !had || has === had || has === release[part]) return [];
-    const object = part === 'talos' ? 'Talos' : 'Kubernetes';
+    const [found, recorded] = [described[part], inState[part]];
+    if (!found || !recorded || found === release[part]) return [];
     // An older one comes from a backup or a snapshot. The comparison with the machine shows what it runs now.
-    if (semver.valid(has) === null || semver.valid(had) === null || !semver.gt(has, had)) return [];
-    const found = `${object} ${has}`;
-    const message = `The state may be older than the cluster: ${name} has ${found}, but the state has ${had}.`;
-    const details = { node: name, object, expected: had, found, message, remedy: catchUp() };
-    return blocker('stale-state', details);
+    if (semver.valid(found) === null || semver.valid(recorded) === null || !semver.gt(found, recorded)) return [];
+    return { node, of: part === 'talos' ? 'Talos' : 'Kubernetes', found, recorded };
   });
+}
+
+function knownVm(state: Pick<StackState, 'ofNode'>, node: string): KnownVm | undefined {
+  const entry = state.ofNode(node).find(({ type }) => type === VM_TYPE);
+  return !entry || entry.pendingReplacement || entry.initErrors?.length ? undefined : (plain(entry.inputs) as KnownVm);
+}
+
+function findingFor(release: NewerRelease): Finding {
+  const { node, of, found, recorded } = release;
+  const { code, message, way } = describeOutdatedState([release]);
+  const about = { node, object: of, expected: recorded, found: `${of} ${found}` };
+  return blocker(code, { ...about, message, next: way, cause: { kind: 'state outdated' } });
 }

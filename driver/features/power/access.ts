@@ -33,10 +33,11 @@ export async function powerAccess(
   file: string | undefined,
   report: (message: string) => void,
   mayWait = false,
+  ofState = talosAccess,
 ): Promise<ClusterAccess> {
   const given = file === undefined ? undefined : readTalosconfig(file, config.cluster.name, false);
   const [talosconfig, token] = await Promise.all([
-    given ?? findTalosconfig(talosAccess(stack), config.cluster.name, report, mayWait),
+    given ?? findTalosconfig(ofState(stack), config.cluster.name, report, mayWait),
     hasProxmox(config) ? findToken(proxmoxToken(stack), report, mayWait) : '',
   ]);
   if (talosconfig === '' && token === '')

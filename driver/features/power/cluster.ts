@@ -92,7 +92,7 @@ async function startAroundCauses(run: PowerRun, method: ClusterPower): Promise<v
     throw new Blocked(refusalText(blockers));
   const result = await method.startVms(held).then(() => 'The other VMs run now.', messageOf);
   throw new CommandError(
-    [result, ...blockerLines(`The start of ${named([...new Set(held)])}`, blockers)].join('\n'),
+    [result, ...blockerLines(`The start of ${named([...new Set(held)]) || 'the cluster'}`, blockers)].join('\n'),
     ExitCode.outOfService,
   );
 }

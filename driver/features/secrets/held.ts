@@ -1,5 +1,5 @@
-import type { Stack } from '@pulumi/pulumi/automation';
 import { plain, type Deployment, type StateEntry } from '../../engine/deployment';
+import type { ReadableStack } from '../../engine/directRead';
 import { KUBECONFIG_TYPE, PROXMOX_PROVIDER, SECRETS_TYPE } from '../../engine/stateEntries';
 import { secrets } from '../../run/secretFilter';
 import { bundleOf, bundleText, type SecretsBundle } from './bundle';
@@ -31,7 +31,7 @@ interface Outputs {
 }
 
 /** @returns undefined if the state has none. @throws CommandError if the state cannot be read. */
-export async function heldSecrets(stack: Stack): Promise<HeldSecrets | undefined> {
+export async function heldSecrets(stack: ReadableStack): Promise<HeldSecrets | undefined> {
   const entries = (await stateEntries(stack)).filter(({ delete: doomed }) => doomed !== true);
   const entryOf = (wanted: string): StateEntry | undefined => entries.find(({ type }) => type === wanted);
   const outputsOf = (type: string): Outputs => plain(entryOf(type)?.outputs ?? {}) as Outputs;
@@ -58,7 +58,7 @@ function dateOf(time: unknown): Date | undefined {
 }
 
 /** Every resource of the state. Contains secrets in plain text, which must not be logged. */
-export async function stateEntries(stack: Stack): Promise<StateEntry[]> {
+export async function stateEntries(stack: ReadableStack): Promise<StateEntry[]> {
   const exported: Deployment = await exportState(stack);
   return exported.deployment.resources ?? [];
 }

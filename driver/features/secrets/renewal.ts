@@ -1,7 +1,8 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../../config/plan';
-import { nearExpiry, warnOfExpiry } from '../../engine/expiry';
+import type { ReadableStack } from '../../engine/directRead';
+import { expiredOn, nearExpiry, warnOfExpiry } from '../../engine/expiry';
 import { decryptedOutputs, forgetOutputs } from '../../engine/stackSecrets';
 import { renewCertificates } from '../../engine/repairs/repairs';
 import { Blocked, messageOf } from '../../run/exit';
@@ -38,11 +39,10 @@ export async function renewIfDue(stack: Stack, { log, signal }: Session): Promis
  * A kubeconfig or talosconfig that works. If the stack's own has expired, this is a new one, which is not stored: the caller
  * holds no lock. @returns undefined if the cluster is not built. @throws CommandError if no new one can be made.
  */
-export async function validCredentials(stack: Stack, kind: keyof Credentials): Promise<unknown> {
+export async function validCredentials(stack: ReadableStack, kind: keyof Credentials): Promise<unknown> {
   const outputs = await decryptedOutputs(stack);
   warnOfExpiry(outputs);
-  const hasExpired = (nearExpiry(outputs) ?? Infinity) <= new Date();
-  const held = hasExpired ? await heldSecrets(stack) : undefined;
+  const held = expiredOn(outputs) === undefined ? undefined : await heldSecrets(stack);
   if (!held) return outputs[kind];
   // It needs no control plane, and is how one is repaired.
   if (kind === 'talosconfig') return withClient(kind, String(outputs[kind]), await newTalosconfig(held.bundle));

@@ -32,6 +32,7 @@ import { readLive } from './readLive';
 import { liveSchematic, recordedOf, type Sides } from './sides';
 import { editedValues } from './values';
 import { ownerIn } from '../../engine/owner';
+import { newerReleases } from '../../engine/repairs/staleState';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
@@ -92,8 +93,13 @@ export async function compareCluster(
   });
   const changes = secrets.clean([...found.flat(), ...(what === 'all' ? membership(known) : [])]);
   const compared = all.filter(({ isOut }) => !isOut).map(({ wanted }) => wanted.name);
+  const newer = all.flatMap(({ wanted, live }) => newerReleases(state, wanted, live.config));
   // The preflight of a plan has its own findings about the hosts.
-  const { facts, causes, drifts } = withDiagnosis(read, { changes, ofHosts, shown: what === 'all' }, compared);
+  const { facts, causes, drifts } = withDiagnosis(
+    { ...read, newerReleases: newer },
+    { changes, ofHosts, shown: what === 'all' },
+    compared,
+  );
   const isOff = (name: string): boolean => drifts.some(({ node, of }) => node === name && of === 'power');
   const unread = all
     .filter((one) => !one.isOut && !isOff(one.wanted.name) && !isRead(one))

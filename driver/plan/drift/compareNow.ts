@@ -1,3 +1,4 @@
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 import type { Lists } from '@prox-ops/operations/diagnosis/facts';
 import { listNodes } from '@prox-ops/operations/diagnosis/readFacts';
 import { connectKubernetes } from '../../engine/access';
@@ -15,7 +16,13 @@ export async function compareNow(stack: ReadableStack, what: Depth): Promise<Com
   return diagnose(stack, what, await listNodes(await connectKubernetes(stack, config), config.rollout.leaseNamespace));
 }
 
-/** The same within seconds, whatever is down. @throws CommandError without the stack file, the state or the credentials. */
+/** Why an upgrade cannot simply be run again. Empty if it can. */
+export async function causesOfUpgrade(stack: ReadableStack): Promise<Cause[]> {
+  const { causes } = await diagnose(stack);
+  return causes.filter(({ kind }) => kind === 'release does not boot' || kind === 'release reverted');
+}
+
+/** `compareCluster` within seconds, whatever is down. @throws CommandError without the stack file, the state or the credentials. */
 export async function diagnose(
   stack: ReadableStack,
   what: Depth = 'causes',

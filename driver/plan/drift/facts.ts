@@ -4,13 +4,17 @@ import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { type NodePlan, planCluster } from '../../../config/plan';
 import { type Mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import { connectCluster } from '../../engine/access';
+import { connectCluster, savedEtcd, settingsOfSteps } from '../../engine/access';
 import { appliedVm } from '../../engine/appliedVm';
 import type { ReadableStack } from '../../engine/directRead';
+import { expiredOn } from '../../engine/expiry';
 import { ownAuthorities } from '../../engine/owner';
+import { clusterPorts } from '../../engine/ports';
 import type { StackState } from '../../engine/state';
 import { appliedConfiguration } from '../machines/compare';
 import { objects } from '../machines/documents';
+import { planPorts } from '../ports';
+import { readInstallations } from './installations';
 
 export interface Known {
   config: StackConfig;
@@ -21,9 +25,23 @@ export interface Known {
 
 /** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */
 export async function readClusterFacts(stack: ReadableStack, { config, state, lists }: Known): Promise<Facts> {
-  const members = membersOf(config, state);
+  const isBetweenVms = planCluster(config).controlPlanes.length === 1 && savedEtcd(stack, config) !== undefined;
+  const members = membersOf(config, state, isBetweenVms);
+  const installations = async (read: Lists): Promise<Map<string, string>> => {
+    const found = await readInstallations(stack, read);
+    // These are getting a new VM.
+    for (const name of state.halfReplacedNodes()) found.delete(name);
+    return found;
+  };
+  const { snapshotDirectory } = settingsOfSteps(stack, config);
   const expected = {
     members,
+    names: [...members.map(({ name }) => name), ...Object.keys(config.nodes)],
+    installations,
+    expiredOn: expiredOn(state.outputs(), new Date(clusterPorts(stack).clock.now())),
+    etcdSnapshot: await planPorts(stack)
+      .latestSnapshot(snapshotDirectory, config.cluster.name)
+      .catch(() => undefined),
     leaseNamespace: config.rollout.leaseNamespace,
     authorities: ownAuthorities(state),
     etcdQuota: etcdQuotaOf(state, members),
@@ -31,7 +49,8 @@ export async function readClusterFacts(stack: ReadableStack, { config, state, li
   return readFacts(await connectCluster(stack, config), expected, lists);
 }
 
-function membersOf(config: StackConfig, state: StackState): Member[] {
+/** @param isBetweenVms the etcd of the only control plane is saved for its next VM, so `roll` can finish that node. */
+function membersOf(config: StackConfig, state: StackState, isBetweenVms: boolean): Member[] {
   const [planned, joined] = [planCluster(config).nodes, state.joinedNodes()];
   const halfReplaced = state.halfReplacedNodes();
   return state.builtNodes().map(({ name, role, address, metal, vmId, host }): Member => {
@@ -43,7 +62,7 @@ function membersOf(config: StackConfig, state: StackState): Member[] {
       ...(metal ? { metal } : { vm: { vmId, host } }),
       nextHost: wanted?.host,
       isRemoved: wanted === undefined,
-      isOut: halfReplaced.includes(name),
+      isOut: halfReplaced.includes(name) || (isBetweenVms && role === 'controlplane'),
       isNew: !joined.some((node) => node.name === name),
       gains: wanted ? gainsOf(wanted, appliedVm(state, name)) : [],
     };

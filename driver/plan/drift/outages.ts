@@ -24,7 +24,17 @@ export function withDiagnosis(
   const causes = secrets.clean(causesOf(facts));
   const nodes = facts.nodes.filter(({ member }) => compared.includes(member.name));
   const outages = nodes.flatMap((node) => outagesOf(node, facts, causes));
-  return { facts, causes, drifts: inOrder([...withCauses([...changes, ...(shown ? ofHosts : [])]), ...outages]) };
+  const differences = withCauses([...changes.map(explainedBy(causes)), ...(shown ? ofHosts : [])]);
+  return { facts, causes, drifts: inOrder([...differences, ...outages]) };
+}
+
+/** What another copy of the state has done looks like a manual change. Undoing it would downgrade the node. */
+function explainedBy(causes: Cause[]): (drift: Drift) => Drift {
+  const outdated = causes.find(({ kind }) => kind === 'state outdated');
+  return (drift) =>
+    outdated && isByHand(drift)
+      ? { ...drift, message: outdated.message, ways: { undo: outdated.way }, cause: { kind: outdated.kind } }
+      : drift;
 }
 
 function placeOf({ of }: Drift): Obstacle['of'] {

@@ -7,6 +7,8 @@ import { connectKubernetes } from '../../engine/access';
 import { UpdateError } from '../../engine/engine';
 import { readState } from '../../engine/state';
 import { planNextBatch } from '../../plan/batches';
+import { causesOfUpgrade } from '../../plan/drift/compareNow';
+import { causeLines } from '../../show/findings';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
@@ -119,7 +121,7 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
     if (exitCode === ExitCode.interrupted)
       return stopped(exitCode, `The run stopped without changing ${names}. To continue: ${proxOps('roll')}`);
     if (exitCode === ExitCode.outOfService)
-      return stopped(exitCode, `The change of ${names} is not finished. Fix the cause, then run ${proxOps('roll')}`);
+      return stopped(exitCode, `The change of ${names} is not finished. ${await nextAfterFailure(options, batch)}`);
     if (ending === 'rolled back') return stopped(exitCode, await afterRollback(options, batch));
     if (exitCode !== ExitCode.ok) return stopped(exitCode);
     left = left.filter((node) => !batch.includes(node));
@@ -193,4 +195,11 @@ async function handOver(name: string, status: RolloutStatus): Promise<Result> {
     `${name} cannot be changed, because this run is on that node, like the one before it. Give its pod ` +
       `the affinity in ${packagePath('docs/automation.md#a-run-and-its-own-node')}, or run elsewhere: ${proxOps('roll')}`,
   );
+}
+
+/** The diagnosis may fail for the same reason as the run. */
+async function nextAfterFailure({ stack }: RollOptions, batch: PlannedNode[]): Promise<string> {
+  const isUpgrade = batch.some(({ action }) => action === 'upgrade');
+  const causes = isUpgrade ? await causesOfUpgrade(stack).catch(() => []) : [];
+  return causes.length > 0 ? causeLines(causes).join('\n') : `Fix the cause, then run ${proxOps('roll')}`;
 }

@@ -10,6 +10,7 @@ export type NodeKind =
   | `vm ${'changed' | 'missing' | 'paused' | 'hibernates' | 'stopped'}`
   | 'disk changed'
   | 'etcd too old'
+  | `release ${'does not boot' | 'reverted'}`
   | 'other authorities'
   | 'no configuration'
   | 'machine silent'
@@ -17,6 +18,7 @@ export type NodeKind =
   | 'etcd member down'
   | 'api server down'
   | 'unregistered'
+  | 'leftover node'
   | 'not ready'
   | 'pressure';
 
@@ -26,6 +28,11 @@ export type ClusterKind =
   | `certificate ${'authority' | 'name' | 'time'}`
   | 'no quorum'
   | 'no third vote'
+  | 'clock wrong'
+  | 'certificates expired'
+  | 'state outdated'
+  | 'etcd quorum lost'
+  | 'etcd lost'
   | 'etcd full'
   | 'etcd nearly full'
   | 'no leader'

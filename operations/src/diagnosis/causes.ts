@@ -5,33 +5,74 @@ import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import { type Unknown, valueOf } from '../runtime/read.js';
 import { type Cause, type ClusterKind, type Found, LAYERS, type NodeKind } from './cause.js';
-import { CLUSTER_ROWS, quotaOf } from './clusterRows.js';
+import { CLUSTER_ROWS, quotaOf, refusedForTime } from './clusterRows.js';
 import { type Facts, guestOf, isPaused, lacksVm, type NodeFacts, nodeOf } from './facts.js';
 import { NODE_ROWS } from './nodeRows.js';
+import { canSpareRestored, findQuorumCause, needsApi } from './quorum.js';
 
 /**
- * What is wrong with a cluster, from the hosts up to Kubernetes. What only follows from another cause is left out: a paused
+ * What is wrong with a cluster, in the order in which it is put right. What only follows from another cause is left out: a paused
  * VM is not also a silent machine. Causes that need their own repair are all there. Pure.
  */
 export function causesOf(facts: Facts): Cause[] {
   const found = facts.nodes.flatMap((node) => foundOn(node, facts));
-  const ofCluster = [...ofProxmox(facts), ...ofEtcd(facts, found), ...ofApi(facts, found)];
-  const causes = [
-    ...ofCluster.map((kind) => clusterCause(kind, facts)),
-    ...found.map((one): Cause => {
+  const ofNodes = inOrder(
+    facts,
+    found.map((one): Cause => {
       const { layer, isDown = false, tell } = NODE_ROWS[one.kind];
       const { name: node, role } = one.node.member;
       // What keeps a control plane from starting comes before its start.
       const stopsApi = role === 'controlplane' && found.some((it) => it.node === one.node && NODE_ROWS[it.kind].isDown);
       return { kind: one.kind, layer, node, isDown, stopsApi, ...tell({ ...one, facts, found }) };
     }),
+  );
+  const ofAccess = findAccessCause(facts);
+  const kinds: ClusterKind[] = [
+    ...ofProxmox(facts),
+    ...(facts.newerReleases?.length ? (['state outdated'] as const) : []),
+    ...findQuorumCause(facts, ofNodes),
+    ...(ofAccess.length > 0 ? ofAccess : [...ofEtcd(facts, found), ...ofApi(facts, found)]),
   ];
-  return causes.toSorted((left, right) => LAYERS.indexOf(left.layer) - LAYERS.indexOf(right.layer));
+  const ofCluster = kinds.map((kind): Cause => {
+    const { layer, isDown = false, tell } = CLUSTER_ROWS[kind];
+    return { kind, layer, isDown, stopsApi: isDown, ...tell({ ...facts, causes: ofNodes }) };
+  });
+  // The Kubernetes API will not return, so no advice may count on it.
+  const { way } = ofCluster.find(({ kind }) => kind === 'etcd lost') ?? {};
+  return inOrder(facts, [
+    ...ofCluster,
+    ...ofNodes.map((cause) => (way && needsApi(cause) ? { ...cause, way } : cause)),
+  ]);
 }
 
-function clusterCause(kind: ClusterKind, facts: Facts): Cause {
-  const { layer, isDown = false, tell } = CLUSTER_ROWS[kind];
-  return { kind, layer, isDown, stopsApi: isDown, ...tell(facts) };
+/** Until these are put right, the advice for a node is wrong or is refused. */
+const BEFORE_NODES: Cause['kind'][] = ['clock wrong', 'state outdated', 'etcd lost', 'etcd quorum lost'];
+
+/** First the causes of the whole cluster, then what brings the Kubernetes API back. Otherwise from the hosts up to Kubernetes. */
+function inOrder(facts: Facts, causes: Cause[]): Cause[] {
+  const rank = (cause: Cause): number =>
+    [
+      cause.layer === 'proxmox',
+      BEFORE_NODES.includes(cause.kind),
+      !('value' in facts.kubernetes) && cause.node !== undefined && cause.stopsApi && !needsApi(cause),
+      // A control plane must run to make new ones.
+      cause.kind === 'certificates expired',
+      true,
+    ].indexOf(true);
+  return causes.toSorted(
+    (left, right) => rank(left) - rank(right) || LAYERS.indexOf(left.layer) - LAYERS.indexOf(right.layer),
+  );
+}
+
+/**
+ * Why no machine can be asked from here. A clock that is far ahead also makes our certificates look expired, and new ones
+ * would not be valid yet.
+ */
+function findAccessCause(facts: Facts): ClusterKind[] {
+  const { nodes, kubernetes, expiredOn } = facts;
+  const answers = nodes.some(({ machine, etcd }) => machine?.machine === 'ours' || valueOf(etcd));
+  if (!answers && refusedForTime(facts) !== undefined) return ['clock wrong'];
+  return expiredOn !== undefined && !(answers && 'value' in kubernetes) ? ['certificates expired'] : [];
 }
 
 /** The cause for a caller that has asked only Proxmox. Undefined if that answers, and has its quorum. */
@@ -50,11 +91,13 @@ export function hostCause(site: ProxmoxSite, name: string, host: string, vmId = 
 export const OF_OBSTACLE = { host: 'host changed', vm: 'vm changed', disk: 'disk changed' } as const;
 
 function foundOn(node: NodeFacts, facts: Facts): Found[] {
+  if (node.member.isLeftover) return [{ kind: 'leftover node', node }];
   const { obstacles = [] } = node;
   const isOtherGuest = obstacles.some((one) => one.isOtherGuest);
   const outage = isOtherGuest ? undefined : (hostOutage(node, facts) ?? vmOutage(node, facts));
-  const mayServe = !isOtherGuest && !node.member.isOut && (outage === undefined || outage === 'host silent');
-  const kinds = [...staleHost(node, facts), ...(outage ? [outage] : []), ...(mayServe ? inMachine(node, facts) : [])];
+  const mayServe = !isOtherGuest && (outage === undefined || outage === 'host silent');
+  const inside = mayServe && findAccessCause(facts).length === 0 ? inNode(node, facts) : [];
+  const kinds = [...staleHost(node, facts), ...(outage ? [outage] : []), ...inside];
   return [
     ...obstacles.map((obstacle) => ({ kind: OF_OBSTACLE[obstacle.of], node, obstacle })),
     ...kinds.map((kind) => ({ kind, node })),
@@ -87,10 +130,26 @@ function vmOutage({ member, vm, etcd }: NodeFacts, facts: Facts): NodeKind | und
   if (!guest) return lacksVm(valueOf(facts.proxmox), member.vm) ? 'vm missing' : undefined;
   if (!guest.running && guest.lock === 'suspended') return 'vm hibernates';
   // A member that has forgotten what it had confirmed cannot follow the others. With luck, it catches up.
-  const hasOthers = facts.nodes.filter((one) => one.member.role === 'controlplane').length > 1;
-  if (details?.wasReset && member.role === 'controlplane' && hasOthers && !(guest.running && valueOf(etcd)))
+  if (
+    details?.wasReset &&
+    member.role === 'controlplane' &&
+    !(guest.running && valueOf(etcd)) &&
+    canSpareRestored(facts)
+  )
     return 'etcd too old';
   return guest.running ? undefined : 'vm stopped';
+}
+
+/** A node that a run has out of service need not work. But that run may be why it does not. */
+function inNode(node: NodeFacts, facts: Facts): NodeKind[] {
+  const { member, machine, installed } = node;
+  if (installed !== undefined && machine?.machine === 'silent') return ['release does not boot'];
+  if (!member.isOut) return inMachine(node, facts);
+  const listed = nodeOf(facts, member);
+  if (!installed || !listed || !holds(listed, 'Ready')) return [];
+  const { installBoot } = facts.lease?.inProgress.find((one) => one.node === member.name) ?? {};
+  const { bootID, osImage = '' } = listed.status?.nodeInfo ?? {};
+  return bootID !== installBoot && !osImage.includes(`(${installed})`) ? ['release reverted'] : [];
 }
 
 function inMachine(node: NodeFacts, facts: Facts): NodeKind[] {

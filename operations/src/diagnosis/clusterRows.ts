@@ -2,18 +2,19 @@ import type { WayOut } from '../runtime/finding.js';
 import { type Unknown, valueOf } from '../runtime/read.js';
 import { proxOps } from '../runtime/remedy.js';
 import { FULL_ETCD } from '../runtime/runbooks.js';
-import { after, inTurn, onHost, person, withText } from '../runtime/ways.js';
+import { after, command, inTurn, onHost, person, withText } from '../runtime/ways.js';
 import { ended, named } from '../runtime/words.js';
-import type { ClusterKind, Row, Told } from './cause.js';
-import type { Facts } from './facts.js';
+import type { Cause, ClusterKind, Row, Told } from './cause.js';
+import { type Facts, guestOf, type NewerRelease } from './facts.js';
+import { describeLostEtcd, describeLostQuorum } from './quorum.js';
 
 export const MAKE_REACHABLE = 'Make it reachable from this machine, and try again.';
 export const CORRECT_CREDENTIALS = 'Correct the credentials, and try again.';
 export const RENEW_OWN_CERTIFICATE = 'pvecm updatecerts --force && systemctl restart pveproxy';
 export const RENEW_ACME_CERTIFICATE = 'pvenode acme cert renew --force';
 
-/** What each cause of the whole cluster says, and its way out. */
-export const CLUSTER_ROWS: Record<ClusterKind, Row<Facts>> = {
+/** What each cause of the whole cluster says, and its way out. `causes` are those of the nodes. */
+export const CLUSTER_ROWS: Record<ClusterKind, Row<Facts & { causes: Cause[] }>> = {
   'proxmox silent': withoutProxmox('does not answer', () =>
     person(`${MAKE_REACHABLE} If the host in proxmox.endpoint is down, set that key to another host.`),
   ),
@@ -50,6 +51,31 @@ export const CLUSTER_ROWS: Record<ClusterKind, Row<Facts>> = {
     const alone = onHost('work without it', own?.name ?? '', ['pvecm', 'expected', 1]);
     return person(`Switch ${other?.name} on. If it must stay off, make sure that it does not run.\n${alone.text}`);
   }),
+  'clock wrong': {
+    layer: 'talos',
+    isDown: true,
+    tell: (facts) => ({
+      code: 'unreachable',
+      object: 'the Talos API',
+      message: `No node can be asked, because its certificate is not valid by the clock of this machine: ${ended(refusedForTime(facts) ?? '')}`,
+      way: person(
+        'Correct the date and time of this machine. If they are right, check that the nodes reach their time servers.',
+      ),
+    }),
+  },
+  'certificates expired': {
+    layer: 'talos',
+    isDown: true,
+    tell: ({ expiredOn }) => ({
+      code: 'unreachable',
+      object: 'the client certificates',
+      message: `The client certificates of this stack expired on ${expiredOn}.`,
+      way: command('renew them', 'secrets', 'rotate'),
+    }),
+  },
+  'state outdated': { layer: 'vm', tell: ({ newerReleases = [] }) => describeOutdatedState(newerReleases) },
+  'etcd quorum lost': { layer: 'etcd', isDown: true, tell: (about) => describeLostQuorum(about, about.causes) },
+  'etcd lost': { layer: 'etcd', isDown: true, tell: (about) => describeLostEtcd(about, about.causes) },
   'etcd full': {
     layer: 'etcd',
     isDown: true,
@@ -80,12 +106,35 @@ export const CLUSTER_ROWS: Record<ClusterKind, Row<Facts>> = {
     }),
   },
   'api refuses': withoutApi('refuses the credentials', () => person(CORRECT_CREDENTIALS)),
-  'api silent': withoutApi('does not answer', ({ nodes }) =>
-    nodes.some(({ etcd }) => valueOf(etcd))
-      ? person(MAKE_REACHABLE)
-      : after('Make the cluster reachable from this machine. If it is off, start it', 'start'),
-  ),
+  'api silent': withoutApi('does not answer', (facts) => {
+    if (facts.nodes.some(({ etcd }) => valueOf(etcd))) return person(MAKE_REACHABLE);
+    return facts.nodes.some(({ member }) => member.role === 'controlplane' && guestOf(facts, member)?.running)
+      ? person(
+          'Its VMs run, so check that this machine reaches their network. If it does, look at their consoles, and restart those that hang.',
+        )
+      : after('Make the cluster reachable from this machine. If it is off, start it', 'start');
+  }),
 };
+
+/** What talosctl says if it refuses the certificate of a machine for its dates. A machine that refuses ours says something else. */
+export function refusedForTime({ nodes }: Facts): string | undefined {
+  const troubles = nodes.map(({ machine }) => (machine?.machine === 'silent' ? machine.why : ''));
+  return /x509: certificate has expired or is not yet valid[^"\n]*/.exec(troubles.join('\n'))?.[0];
+}
+
+export function describeOutdatedState(releases: NewerRelease[]): Told {
+  const alike = ({ of, found, recorded }: NewerRelease): string => `${of} ${found} instead of ${recorded}`;
+  const differences = [...new Set(releases.map(alike))].map((text) => {
+    const names = releases.filter((one) => alike(one) === text).map(({ node }) => node);
+    return `${named(names)} ${names.length === 1 ? 'has' : 'have'} ${text}.`;
+  });
+  return {
+    code: 'stale-state',
+    object: 'the state',
+    message: `The state of this folder is older than the cluster. ${differences.join(' ')}`,
+    way: person(`Use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}`),
+  };
+}
 
 function unreachable(system: string, what: string, { trouble }: Unknown, way: WayOut): Told {
   const message = `The ${system} ${what}, so no node can be changed safely: ${ended(trouble)}`;

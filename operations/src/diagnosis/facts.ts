@@ -23,6 +23,8 @@ export interface Member extends Pick<NodeTarget, 'name' | 'role' | 'address' | '
   isNew?: boolean;
   /** A plan has found that its VM no longer exists. For a caller without `vm`. */
   isGone?: boolean;
+  /** Only Kubernetes knows it: neither the state nor the stack file does. */
+  isLeftover?: boolean;
   /** What the stack file gives it more of. */
   gains?: ('disk' | 'memory')[];
 }
@@ -56,6 +58,8 @@ export interface NodeFacts {
   etcd?: Read<EtcdStatus>;
   /** Why its API server is not ready. */
   apiServer?: string | undefined;
+  /** The Talos release that an upgrade has installed and not finished. Empty: its version is not known. */
+  installed?: string | undefined;
 }
 
 /** What Proxmox, Talos and Kubernetes say about a cluster. */
@@ -67,7 +71,21 @@ export interface Facts {
   lease?: RolloutLease | undefined;
   /** Bytes. Absent: the default of etcd. */
   etcdQuota?: number | undefined;
+  /** The day on which our client certificates have expired, by the clock of this machine. */
+  expiredOn?: string | undefined;
+  /** The newest etcd snapshot on this machine. */
+  etcdSnapshot?: { path: string; at: number } | undefined;
+  /** Releases that VMs have got from another copy of the state. */
+  newerReleases?: NewerRelease[];
   nodes: NodeFacts[];
+}
+
+/** A VM has a newer release than the state has recorded, and not that of the stack file. */
+export interface NewerRelease {
+  node: string;
+  of: 'Talos' | 'Kubernetes';
+  found: string;
+  recorded: string;
 }
 
 /** What a caller has read already. */

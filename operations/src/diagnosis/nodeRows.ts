@@ -3,13 +3,14 @@ import { pressuresOn } from '../cluster/nodes.js';
 import { isSilent } from '../cluster/silentNodes.js';
 import type { WayOut } from '../runtime/finding.js';
 import { valueOf } from '../runtime/read.js';
-import { proxOps } from '../runtime/remedy.js';
+import { howToAccept, proxOps } from '../runtime/remedy.js';
 import { DEAD_HOST } from '../runtime/runbooks.js';
 import { after, command, inTurn, onHost, person, withText } from '../runtime/ways.js';
 import { ended, named } from '../runtime/words.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import type { Found, NodeKind, Row, Told } from './cause.js';
-import { type Facts, guestOf, nodeOf } from './facts.js';
+import { type Facts, guestOf, type NodeFacts, nodeOf } from './facts.js';
+import { wayToPreviousTalos } from './previousTalos.js';
 
 /** @property found the causes of all nodes. */
 type Case = Found & { facts: Facts; found: Found[] };
@@ -34,10 +35,12 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     forgettingHost(hostOf(about)),
   ]),
   'host lost': down('host', (about) => {
-    const { name, nextHost = hostOf(about), isRemoved } = about.node.member;
+    const { name, nextHost, isRemoved } = about.node.member;
     if (isRemoved) return [removedHost(about), removal(name)];
-    const another = person(`Set nodes.${name}.host to another host. Then run: ${proxOps('roll')}`);
-    if (nextHost === hostOf(about)) return [removedHost(about), another];
+    // No run gets past a node that the stack file still has on a lost host.
+    const keys = stayingOnLostHost(about).map((node) => `nodes.${node}.host`);
+    const another = person(`Set ${named(keys, Infinity)} to another host. Then run: ${proxOps('status')}`);
+    if (keys.length > 0) return [removedHost(about), another];
     // Without --nodes, an edit that waits for a healthy node would block the run, because these nodes are down.
     return [removedHost(about), command(`create it on ${nextHost}`, 'roll', '--nodes', leavingHost(about).join(','))];
   }),
@@ -81,6 +84,23 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
       'start',
     ),
   ]),
+  // Like a VM that is off, it will not answer later.
+  'release does not boot': broken('power', 'release-does-not-boot', ({ facts, node: { member, installed } }) => [
+    `${member.name} has not answered since ${installed ? `Talos ${installed}` : 'another Talos'} was installed on it.`,
+    wayToPreviousTalos(member.name, member.vm?.vmId, 'value' in facts.kubernetes),
+  ]),
+  'release reverted': {
+    layer: 'talos',
+    tell: ({ node: { member, installed } }) => ({
+      code: 'release-does-not-boot',
+      object: `node ${member.name}`,
+      message: `${member.name} has booted its previous release instead of Talos ${installed}, and is still out of service.`,
+      way: withText(
+        command('keep that release, also for later boots', 'rollback', member.name),
+        `To try ${installed} again: ${proxOps('roll')}`,
+      ),
+    }),
+  },
   'other authorities': {
     layer: 'talos',
     isDown: true,
@@ -130,6 +150,17 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     'its Node was deleted from Kubernetes',
     command('let its kubelet register it again', 'start'),
   ]),
+  'leftover node': broken('kubernetes', 'node-unhealthy', (about) => {
+    const words = ['kubectl', 'delete', 'node', nameOf(about)];
+    const accepting = howToAccept([nodeSubject(nameOf(about))]);
+    return [
+      `The Node ${nameOf(about)} is not Ready, and the stack file does not have it.`,
+      {
+        text: `If its machine is gone or has another name now: ${words.join(' ')}\nTo ignore it instead: ${accepting}`,
+        command: words,
+      },
+    ];
+  }),
   'not ready': broken('kubernetes', 'node-unhealthy', (about) => [
     `${nameOf(about)} is not Ready${conditionOf(about, 'Ready')}`,
     repair(about),
@@ -139,6 +170,14 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     return [`${nameOf(about)} has ${named(pressures)}${conditionOf(about, pressures[0])}`, relief(about, pressures)];
   }),
 };
+
+/** Their VMs may have been restored on another host. */
+function stayingOnLostHost({ facts }: Case): string[] {
+  const hosts = valueOf(facts.proxmox)?.hosts.map(({ name }) => name) ?? [];
+  return facts.nodes.flatMap(({ member: { name, vm, nextHost = vm?.host, isRemoved } }) =>
+    vm && !isRemoved && !hosts.includes(nextHost ?? '') ? name : [],
+  );
+}
 
 /** The nodes on this node's host to which the stack file gives another host. */
 function leavingHost(about: Case): string[] {
@@ -230,13 +269,25 @@ function newVm({ node: { member } }: Case, purpose: string): WayOut {
   return member.isRemoved ? removal(member.name) : command(purpose, 'roll', '--replace', member.name);
 }
 
+/** The flags without which the other broken nodes would block the repair of this one. */
+function excusingOthers(found: Found[], name: string): string[] {
+  const others = new Set(found.filter((one) => NODE_ROWS[one.kind].isDown && nameOf(one) !== name).map(nameOf));
+  return others.size > 0 ? ['--set', `rollout.acceptMissing=${[...others].map(nodeSubject).join(',')}`] : [];
+}
+
 const CURES: Record<string, 'disk' | 'memory'> = { DiskPressure: 'disk', MemoryPressure: 'memory' };
 
 function relief(about: Case, pressures: string[]): WayOut {
   const { name, gains = [], metal } = about.node.member;
   const needs = pressures.map((one) => CURES[one]);
   if (needs.every((one) => one !== undefined && gains.includes(one)))
-    return command(`give it the ${named(needs as string[])} that the stack file has`, 'roll', '--nodes', name);
+    return command(
+      `give it the ${named(needs as string[])} that the stack file has`,
+      'roll',
+      '--nodes',
+      name,
+      ...excusingOthers(about.found, name),
+    );
   const [need] = needs;
   const way = repair(about);
   if (need === undefined || metal) return way;
@@ -255,32 +306,47 @@ const NEED_NEW_VM: NodeKind[] = [
   'pressure',
 ];
 
+/** A machine that does not answer has no logs to read. */
+function repairWithoutApi(facts: Facts, node: NodeFacts): WayOut {
+  const guest = guestOf(facts, node.member);
+  const last = 'No node can be replaced without the Kubernetes API.';
+  if (node.machine?.machine !== 'silent')
+    return withText(command('read its logs', 'health', node.member.name), `If it hangs, restart its machine. ${last}`);
+  if (!guest) return person(`Look at its console. If it hangs, restart its machine. ${last}`);
+  const reset = onHost('restart it if its console shows that it hangs', guest.host, ['qm', 'reset', guest.vmid]);
+  return withText(reset, last);
+}
+
 /** Nothing says why the node does not work, so a new VM is the cure. Only one node can get it first. */
 function repair({ facts, found, node }: Case): WayOut {
   const having = (...kinds: NodeKind[]): Found[] => found.filter(({ kind }) => kinds.includes(kind));
-  const { name } = node.member;
-  if (!('value' in facts.kubernetes))
-    return withText(
-      command('read its logs', 'health', name),
-      'If it hangs, restart its machine. No node can be replaced without the Kubernetes API.',
-    );
+  if (!('value' in facts.kubernetes)) return repairWithoutApi(facts, node);
   const gone = goneNodes({ found });
   if (gone.length > 0) return command('give the nodes without a VM a new one first', 'roll', '--replace', ...gone);
   const broken = [...new Set(found.filter(({ kind }) => NODE_ROWS[kind].isDown).map((one) => one.node))];
-  // No other node can leave before a control plane without a healthy member.
-  const members = broken.filter((one) => one.member.role === 'controlplane' && !valueOf(one.etcd));
+  // No other node can leave before a control plane without a healthy member or API server, and nothing excuses that.
+  const members = broken.filter(
+    (one) =>
+      one.member.role === 'controlplane' &&
+      (!valueOf(one.etcd) || having('api server down').some((it) => it.node === one)),
+  );
   if (members.length > 1)
-    return person('Fix it, or restart its VM in Proxmox. No node is replaced while two etcd members are down.');
+    return person('Fix it, or restart its VM in Proxmox. No node is replaced while two control planes are down.');
   const { member: first } =
     members[0] ?? broken.find((one) => having(...NEED_NEW_VM).some((it) => it.node === one)) ?? node;
   if (first.metal)
     return command(`see why ${first.name} does not work, which has no VM to replace`, 'health', first.name);
-  const others = broken.map(({ member }) => member.name).filter((one) => one !== first.name);
-  const excusing = others.length > 0 ? ['--set', `rollout.acceptMissing=${others.map(nodeSubject).join(',')}`] : [];
+  const excusing = excusingOthers(found, first.name);
   const words = ['roll', first.isRemoved ? '--nodes' : '--replace', first.name, ...excusing];
   const [listed, guest] = [nodeOf(facts, first), guestOf(facts, first)];
   if (!listed || !isSilent(listed) || !guest?.running)
-    return after(`Fix it, or replace ${others.length > 0 ? 'the broken nodes one by one' : 'it first'}`, ...words);
+    return after(`Fix it, or replace ${excusing.length > 0 ? 'the broken nodes one by one' : 'it first'}`, ...words);
+  // Its next VM gets etcd from the running one, so it must not be stopped.
+  if (first.role === 'controlplane' && facts.nodes.filter(({ member }) => member.role === 'controlplane').length === 1)
+    return withText(
+      command('read its logs', 'health', first.name),
+      'If it hangs, restart its machine. The only control plane cannot be replaced while its kubelet does not answer.',
+    );
   // Its pods may still write to their volumes.
   const stop = onHost(`replace ${first.name} if you cannot fix it`, guest.host, ['qm', 'stop', guest.vmid]);
   return inTurn(stop, after('Then run', ...words));

@@ -22,8 +22,12 @@ import {
 type Clients = Pick<Session, 'kubernetes' | 'apiServers' | 'talos' | 'proxmox'>;
 
 /** What the state says about a cluster. */
-export interface Expected extends Pick<Facts, 'etcdQuota'> {
+export interface Expected extends Pick<Facts, 'etcdQuota' | 'expiredOn' | 'etcdSnapshot'> {
   members: Member[];
+  /** The names of all nodes of the state and of the stack file. Absent: no Node counts as a leftover. */
+  names?: string[];
+  /** See `NodeFacts.installed`. By node. */
+  installations?: (lists: Lists) => Promise<Map<string, string>>;
   leaseNamespace: string;
   /** Absent: only Talos' own refusal shows that a machine has other ones. */
   authorities?: Authorities;
@@ -35,17 +39,21 @@ export interface Expected extends Pick<Facts, 'etcdQuota'> {
  * @param known is not read again.
  */
 export async function readFacts(clients: Clients, expected: Expected, known: Partial<Lists> = {}): Promise<Facts> {
-  const { members, authorities: own = {}, etcdQuota } = expected;
+  const { members, authorities: own = {}, etcdQuota, expiredOn, etcdSnapshot } = expected;
   const hasVms = members.some(({ vm }) => vm !== undefined);
   const [proxmox, cluster] = await Promise.all([
     known.proxmox ?? (hasVms ? read(() => clients.proxmox.site()) : undefined),
     known.kubernetes ? { kubernetes: known.kubernetes } : readKubernetes(clients, expected),
   ]);
-  const facts = { ...listedFacts({ ...known, proxmox, ...cluster }, members), etcdQuota };
+  const lists = { ...known, proxmox, ...cluster };
+  const all = [...members, ...leftovers(lists, expected)];
+  const facts = { ...listedFacts(lists, all), etcdQuota, expiredOn, etcdSnapshot };
+  const installations = await expected.installations?.(lists);
   await fewAtOnce(facts.nodes, async (node) => {
     const { member } = node;
     const vm = await readVm(clients, facts, member);
     if (vm) node.vm = vm;
+    if (installations?.has(member.name)) node.installed = installations.get(member.name);
     if (!mayRun(facts, node)) return;
     if (member.role === 'controlplane') await readControlPlane(clients, facts, node);
     if (!isSuspect(facts, node)) return;
@@ -53,6 +61,13 @@ export async function readFacts(clients: Clients, expected: Expected, known: Par
     node.machine = answer.machine === 'ours' ? { ...answer, value: otherAuthorities(answer, own) } : answer;
   });
   return facts;
+}
+
+/** A Ready Node may be a machine that its owner has added. */
+function leftovers({ kubernetes }: Lists, { names }: Expected): Member[] {
+  return (valueOf(kubernetes) ?? [])
+    .filter((node) => names !== undefined && !names.includes(node.metadata.name) && !holds(node, 'Ready'))
+    .map(({ metadata: { name } }) => ({ name, role: 'worker', address: '', isLeftover: true }));
 }
 
 async function readKubernetes(clients: Clients, { members, leaseNamespace }: Expected): Promise<Lists> {
@@ -108,9 +123,9 @@ function isOnline(site: ProxmoxSite | undefined, host: string): boolean {
 }
 
 /** A request to a machine that is off takes until its time limit, and another machine may have its address. */
-function mayRun(facts: Facts, { member, vm }: NodeFacts): boolean {
+function mayRun(facts: Facts, { member, vm, installed }: NodeFacts): boolean {
   const site = valueOf(facts.proxmox);
-  if (member.isOut || member.isGone || member.address === '') return false;
+  if ((member.isOut && installed === undefined) || member.isGone || member.address === '') return false;
   if (!site || !member.vm) return true;
   if (isOnline(site, guestOf(facts, member)?.host ?? member.vm.host))
     return guestOf(facts, member)?.running === true && !isPaused(valueOf(vm));

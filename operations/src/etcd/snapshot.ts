@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, stat } from 'node:fs/promises';
+import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { replaceFileWith } from '../runtime/replaceFile.js';
@@ -39,6 +39,22 @@ export async function keepSnapshot(
   const path = join(directory, `etcd-${names.cluster}-${names.node}-${stamp}.db`);
   await writeSnapshot(talos, address, path);
   return path;
+}
+
+/** The newest snapshot of this cluster in a folder. `at` is in milliseconds since the epoch. */
+export async function latestSnapshot(
+  directory: string,
+  cluster: string,
+): Promise<{ path: string; at: number } | undefined> {
+  const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return [];
+    throw error;
+  });
+  const ours = names.filter((name) => name.startsWith(`etcd-${cluster}-`) && name.endsWith('.db'));
+  const files = await Promise.all(
+    ours.map(async (name) => ({ path: join(directory, name), at: (await stat(join(directory, name))).mtimeMs })),
+  );
+  return files.sort((left, right) => right.at - left.at)[0];
 }
 
 /** Writes a verified snapshot to `path`, with mode 0600. @throws PreconditionFailed; then no file is left. */

@@ -7,4 +7,5 @@ export const DEAD_MACHINE = section('A machine is dead');
 export const DEAD_HOST = section('A Proxmox host is dead');
 export const LOST_STATE = section('The state is damaged or lost');
 export const AFTER_LEAK = packagePath('docs/state.md#after-a-leak');
+export const REBUILD = packagePath('docs/backup.md#rebuild-the-cluster');
 export const FULL_ETCD = section('etcd is full');

@@ -1,7 +1,5 @@
-import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import { fail, pass, type Check } from '../cluster/check.js';
-import { verifySnapshot } from '../etcd/snapshot.js';
+import { latestSnapshot, verifySnapshot } from '../etcd/snapshot.js';
 import { messageOf } from '../runtime/errors.js';
 import type { ExpectedCluster } from './expected.js';
 import { span } from './volumes.js';
@@ -16,7 +14,7 @@ export function etcdSnapshotsCheck({ snapshotDirectory, lastBackup }: ExpectedCl
     describe: 'the latest local etcd snapshot is complete',
     how: `checksum at the end of the latest file in ${snapshotDirectory}`,
     run: async ({ clock, access }) => {
-      const latest = await latestIn(snapshotDirectory, `etcd-${access.clusterName}-`);
+      const latest = await latestSnapshot(snapshotDirectory, access.clusterName);
       // A backup is read back before it counts as saved.
       if (!latest && lastBackup)
         return pass(`in the backup ${lastBackup.address}, ${span(clock.now() - Date.parse(lastBackup.created))} old`);
@@ -38,16 +36,4 @@ export function etcdSnapshotsCheck({ snapshotDirectory, lastBackup }: ExpectedCl
       }
     },
   };
-}
-
-async function latestIn(directory: string, prefix: string): Promise<{ path: string; at: number } | undefined> {
-  const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return [];
-    throw error;
-  });
-  const ours = names.filter((name) => name.startsWith(prefix) && name.endsWith('.db'));
-  const files = await Promise.all(
-    ours.map(async (name) => ({ path: join(directory, name), at: (await stat(join(directory, name))).mtimeMs })),
-  );
-  return files.sort((left, right) => right.at - left.at)[0];
 }

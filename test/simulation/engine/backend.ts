@@ -40,10 +40,12 @@ export class Backend {
   isWhole = false;
   /** It has the Talos secrets, so its VMs have marks and guards. Only the lab's Proxmox can answer their questions. */
   hasSecrets = false;
+  /** Outputs of the stack with real certificates, in place of empty ones. */
+  credentials: object | undefined;
   private count = 0;
 
   private get shared(): object[] {
-    if (this.hasSecrets) return [...SHARED.slice(0, 1), SECRETS];
+    if (this.hasSecrets) return [{ ...SHARED[0], ...(this.credentials && { outputs: this.credentials }) }, SECRETS];
     return this.isWhole ? SHARED.slice(0, 1) : SHARED;
   }
 

@@ -42,8 +42,12 @@ export class ProxmoxHistory extends SimulatedHistory {
   private lastStatus: { text: string; status: Status } | undefined;
   private photos: Data | undefined;
 
-  static async start(storages: NonNullable<RollRequest['storages']>, story?: string[]): Promise<ProxmoxHistory> {
-    const history = new ProxmoxHistory(true, story, storages);
+  static async start(
+    storages: NonNullable<RollRequest['storages']>,
+    story?: string[],
+    oneControlPlane = false,
+  ): Promise<ProxmoxHistory> {
+    const history = new ProxmoxHistory(true, story, storages, oneControlPlane);
     await history.build();
     return history;
   }

@@ -47,12 +47,13 @@ export class SimulatedHistory implements HistorySite {
   readonly site: SimulatedSite;
 
   /** @param keepsDisks and `storages`: see `RollRequest`. */
-  constructor(keepsDisks: boolean, story?: string[], storages?: RollRequest['storages']) {
+  constructor(keepsDisks: boolean, story?: string[], storages?: RollRequest['storages'], oneControlPlane = false) {
     this.site = new SimulatedSite({
       nodes: [],
       method: 'history',
       ...(keepsDisks && { keepsDisks }),
       ...(storages && { storages }),
+      ...(oneControlPlane && { oneControlPlane }),
     });
     this.site.world.story = story;
     this.site.world.truth.rollback = 'requested';

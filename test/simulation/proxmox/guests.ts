@@ -5,7 +5,7 @@ import type { World } from '../world/world';
 import type { Hosts } from './hosts';
 
 /** What a system disk has once its machine is installed. */
-interface Installed extends Pick<Vm, 'node' | 'release' | 'apiServer'> {
+interface Installed extends Pick<Vm, 'node' | 'release' | 'apiServer' | 'copyOf'> {
   configuration: string;
 }
 
@@ -61,9 +61,15 @@ export class Guests {
     const { machines, settings } = this.world;
     for (const vm of machines.vms.values()) {
       const [disk, configuration] = [this.disks.get(vm), settings.of(vm)?.persisted];
-      const { node, release, apiServer } = vm;
+      const { node, release, apiServer, copyOf = vm.generation } = vm;
       if (disk && node && configuration !== undefined)
-        disk.state['installed'] = { node, release, configuration, ...(apiServer && { apiServer }) } satisfies Installed;
+        disk.state['installed'] = {
+          node,
+          release,
+          configuration,
+          copyOf,
+          ...(apiServer && { apiServer }),
+        } satisfies Installed;
     }
   }
 
@@ -123,7 +129,7 @@ export class Guests {
     this.disks.set(vm, disk);
     if (name.startsWith('Copy-of-VM-')) vm.isClone = true;
     if (!disk?.image) vm.broken = 'boot';
-    if (installed.node?.role === 'controlplane') vm.hasOldEtcd = true;
+    if (installed.node?.role === 'controlplane') vm.hasOldEtcd = vm.isClone ?? machines.etcd.refusesOldData(address);
     if (configuration !== undefined) settings.add(vm, configuration, memory / 2 ** 20);
     return vm;
   }

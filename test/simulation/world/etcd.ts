@@ -28,6 +28,8 @@ export class Etcd {
   private readonly finished = new Set<string>();
   /** Disks with the data of a member that another one removed: it can never start again. */
   private readonly removed = new Set<number>();
+  /** Addresses of the members that have stopped under the present leader. It knows what they had confirmed. */
+  private readonly remembered = new Set<string>();
   private count = 1;
 
   constructor(
@@ -64,6 +66,13 @@ export class Etcd {
 
   stop(address: string): void {
     this.finished.delete(address);
+    if (this.hasQuorum()) this.remembered.add(address);
+    else this.remembered.clear();
+  }
+
+  /** Whether a member would crash that starts from an old copy of its data. After a lost quorum, it catches up. */
+  refusesOldData(address: string): boolean {
+    return this.remembered.has(address);
   }
 
   private join(place: Place): void {

@@ -236,7 +236,7 @@ export class Machines {
     if (!node) return;
     vm.stage = 'running';
     if (node.role === 'controlplane' && !vm.hasOldEtcd)
-      this.etcd.start({ name: node.name, address: vm.address, disk: vm.generation });
+      this.etcd.start({ name: node.name, address: vm.address, disk: vm.copyOf ?? vm.generation });
     if (vm.broken === 'kubelet') return;
     this.later(vm, KUBELET, () => this.register(vm, node));
     if (node.satellite && !vm.isClone) this.startSatellite(vm, KUBELET);

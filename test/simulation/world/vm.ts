@@ -37,7 +37,9 @@ export interface Vm {
   /** Only on the lab's Proxmox: which data its data disk has, if it has one, and whether that outlives the VM. */
   data?: { id?: number; isKept: boolean };
   /** It has booted from an old copy of its system disk, so its member of etcd crashes. */
-  hasOldEtcd?: true;
+  hasOldEtcd?: boolean;
+  /** The `generation` of the VM from which its system disk was copied. */
+  copyOf?: number;
   /** The arguments of the provider that its options in Proxmox follow. Only if the world `showsOptions`. */
   inputs?: Record<string, unknown>;
   lock?: string;

@@ -170,6 +170,9 @@ export class Workloads {
       const { nodeName } = pod.spec;
       if (nodeName === undefined) continue;
       const path = pathOf(pod);
+      // The taint has the effect NoExecute, which asks no budget.
+      if (this.isOutOfService(nodeName) && this.evictable(nodeName).some((one) => pathOf(one) === path))
+        this.stop(path);
       if (!names.has(nodeName)) {
         this.api.remove(path);
         const volume = this.ownerOf(pod)?.volume;

@@ -10,6 +10,9 @@ import { schematicOf } from '../../node/runningRelease.js';
 import type { Method } from '../../procedure/changeNodes.js';
 import type { Progress } from '../../procedure/recovery.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
+import { wayToPreviousTalos } from '../../diagnosis/previousTalos.js';
+import { isOnlyControlPlane } from '../../etcd/onlyControlPlane.js';
+import { PreconditionFailed } from '../../runtime/errors.js';
 import { rebootMachine } from '../../node/reboots.js';
 import { stepsFor } from '../../runtime/table.js';
 import { checkBeforeStop } from './beforeStop.js';
@@ -172,6 +175,8 @@ export class Upgrade extends Installation {
     await installRelease(step, { talos: release.talos, image: this.image }, fenced, async (boot) => {
       await note(boot);
       this.machine = boot === '' && isFirst ? 'old' : 'changed';
+    }).catch(async (error: unknown) => {
+      throw this.machine === 'changed' ? await withWayBack(step, error) : error;
     });
     if (!isProvable) this.booted = release;
   }
@@ -190,6 +195,14 @@ export class Upgrade extends Installation {
     );
     return answer === true;
   }
+}
+
+/** Another run would find the same silent machine, and a restart would boot the same release. */
+async function withWayBack({ session, node, inputs }: Step, error: unknown): Promise<unknown> {
+  const answers = (): Promise<boolean> => session.talos.version(node.address).then(Boolean, () => false);
+  if (!(error instanceof PreconditionFailed) || error.remedy !== undefined || (await answers())) return error;
+  const { text } = wayToPreviousTalos(node.name, node.metal ? undefined : node.vmId, !isOnlyControlPlane(inputs));
+  return new PreconditionFailed({ message: error.reason, remedy: text });
 }
 
 /** Installs the Talos that a node ran before an upgrade. After failed health checks it has pods, so it is drained again. */

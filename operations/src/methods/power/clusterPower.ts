@@ -182,7 +182,7 @@ export class ClusterPower implements Method {
       look,
       onTimeout: ({ waiting }) => {
         const message = `The Kubernetes API did not answer within ${nodeReadyTimeout} s (rollout.nodeReadyTimeout): ${ended(waiting)}`;
-        throw new PreconditionFailed({ message });
+        throw new PreconditionFailed({ message: `${message}\nTo find out why: ${proxOps('status')}` });
       },
     });
   }

@@ -3,7 +3,6 @@ import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
 import { blocks, type Command } from '@prox-ops/operations/diagnosis/gates';
 import type { AccessPorts } from '../../../../driver/engine/access';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
-import { ProxmoxOwner } from '../../../simulation/histories/proxmoxOwner';
 import { product } from '../../../simulation/product';
 import type { Options } from '../../../simulation/site';
 import { type Trouble, TROUBLES } from './troubles';
@@ -12,6 +11,7 @@ const { checkSituation } = product('build/driver/cli/situation/check');
 const { healthOf, reportText } = product('build/driver/cli/commands/health');
 const { verificationOf } = product('build/driver/cli/commands/verify');
 const { refuseCauses } = product('build/driver/rollout/guards/causes');
+const { refuseStaleState } = product('build/driver/engine/repairs/staleState');
 const { roll } = product('build/driver/rollout/commands/roll');
 const { planUp } = product('build/driver/rollout/commands/withoutDrain');
 const { planRoll } = product('build/driver/plan/rollPlan');
@@ -67,6 +67,7 @@ const COMMANDS: Record<string, Act> = {
     return [planText(plan, await preflightReport(stack, plan, context))];
   },
   up: async (run, { site }) => {
+    await refuseStaleState(run.stack);
     const { byHand: warnings = [] } = (await planUp(run, site.file.read().config)).plan;
     run.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
   },
@@ -106,7 +107,7 @@ async function powered(site: ProxmoxHistory, command: 'start' | 'shutdown'): Pro
 
 async function arranged(trouble: Trouble, api: string): Promise<ProxmoxHistory> {
   const site = await ProxmoxHistory.start(STORAGES);
-  await trouble.make(site);
+  await trouble.make(site, trouble.node ? [trouble.node] : []);
   if (api === 'down') site.site.world.machines.controlPlanes.serving = () => [];
   return site;
 }
@@ -133,11 +134,18 @@ describe('I18: every command names the same cause and the same first step', () =
       expectStep('status', printed);
 
       for (const [command, act] of Object.entries(COMMANDS)) {
+        // It leaves a pending release to `roll`, before it looks at the cluster.
+        if (command === 'up' && trouble.isInRollout) continue;
         const outcome = await outcomeOf(site, command, act);
         expectStep(command, outcome.printed);
         const intent = { command: command as Command, nodes: command === 'abort' ? [] : [OTHER] };
         const isBlocked = causes.some((one) => blocks(one, intent));
-        if (api === 'up' && !/^(health|verify|plan)$/.test(command) && outcome.isBlocked !== isBlocked)
+        if (
+          api === 'up' &&
+          !trouble.isInRollout &&
+          !/^(health|verify|plan)$/.test(command) &&
+          outcome.isBlocked !== isBlocked
+        )
           wrong.push(`${command} is ${isBlocked ? 'not ' : ''}blocked:\n${outcome.printed}`);
         if (/^(health|reboot|rollback|abort)$/.test(command) && api === 'down' && outcome.seconds > 30)
           wrong.push(`${command} has waited for ${outcome.seconds} s`);
@@ -151,16 +159,5 @@ describe('I18: every command names the same cause and the same first step', () =
         expectStep('shutdown', await powered(site, 'shutdown'));
       }
       assert.equal(wrong.join('\n\n'), '', `The first step: ${way.text}\n\n${wrong.join('\n\n')}`);
-    });
-
-  for (const { kind, trouble } of ROWS.filter(({ trouble: { isReal }, api }) => isReal && api === 'up'))
-    it(`leads from that step to a whole cluster: ${kind}`, async () => {
-      const site = await ProxmoxHistory.start(STORAGES);
-      const owner = new ProxmoxOwner(site, () => undefined);
-      await owner.take({ does: 'settle', seed: 1 });
-      await trouble.make(site);
-      await site.inProxmox(() => undefined);
-      await owner.take({ does: 'settle', seed: 1 });
-      assert.deepEqual((await site.status()).causes, []);
     });
 });

@@ -1,0 +1,3 @@
+import { testWaysOut } from '../extended/simulation/diagnosis/wayOut';
+
+testWaysOut(false);

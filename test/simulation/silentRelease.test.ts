@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { Scenario } from './scenario';
+
+describe('a release with which a machine does not answer', () => {
+  async function upgraded(oneControlPlane?: true): Promise<Scenario> {
+    const site = await Scenario.start({
+      nodes: ['c1'],
+      method: 'upgrade',
+      keepsDisks: true,
+      ...(oneControlPlane && { oneControlPlane }),
+    });
+    const { machines } = site.world;
+    const boot = machines.boot.bind(machines);
+    machines.spoil = () => undefined;
+    machines.boot = (vm) => ((vm.broken = vm.release.talos === 'v1.12.5' ? 'boot' : undefined), boot(vm));
+    await site.expect(4, site.roll());
+    return site;
+  }
+
+  it('ends its run with the advice to roll back, which the next run repeats', async () => {
+    const site = await upgraded();
+    const advice = /c1 has not answered since Talos v1\.12\.5 was installed[^]*npx prox-ops rollback c1$/m;
+    assert.match(site.message, advice);
+    assert.doesNotMatch(site.story, /npx prox-ops roll$/m);
+    await site.expect(2, site.roll());
+    assert.match(site.message, advice);
+    const { blockers } = site.events.findLast((event) => event.type === 'preflight')!;
+    assert.ok(blockers.some(({ code }) => code === 'release-does-not-boot'));
+  });
+
+  it('leads every command to the boot menu if it is the only control plane', async () => {
+    const site = await upgraded(true);
+    assert.match(site.message, /console of VM 101.* boot menu/);
+    await site.expect(2, site.roll());
+    assert.match(site.message, /boot menu/);
+    await site.expect(/boot menu/, site.rollback('c1'));
+  });
+});

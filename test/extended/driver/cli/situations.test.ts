@@ -35,7 +35,7 @@ const TABLE: Record<string, string[]> = {
   '. n . . . .': ['kubeconfig', 'talosconfig'],
   'n n . . . .': ['shutdown'],
   'n R . . . n': ['start'],
-  '. . n . n .': ['rebuild'],
+  '. . n n n .': ['rebuild'],
   'n n n n n n': ['ci checks'],
   'n n n n . .': ['ci roll'],
   '. . . . . .': [
@@ -64,7 +64,7 @@ const TEXTS: Record<SituationKind, string> = {
     'The cluster simulated is destroyed. To build it again, empty unless you add --snapshot FILE: npx prox-ops rebuild',
   off: 'The cluster simulated is off. To start it: npx prox-ops start',
   unreachable:
-    'The cluster simulated does not answer. c1 is down, because its VM 101 is stopped. c3 is down, because its VM 103 is stopped. To start the stopped nodes: npx prox-ops start',
+    'The cluster simulated does not answer. etcd has lost its quorum, and no node can be replaced until it is back. c1 is down, because its VM 101 is stopped. c3 is down, because its VM 103 is stopped. To start the stopped nodes: npx prox-ops start',
   'host drained':
     'The host loki is drained, with w2 and c2 out of service. When the work on that host is done: npx prox-ops host resume loki',
   'half rolled':

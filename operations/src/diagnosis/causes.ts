@@ -143,10 +143,11 @@ function vmOutage({ member, vm, etcd }: NodeFacts, facts: Facts): NodeKind | und
 /** A node that a run has out of service need not work. But that run may be why it does not. */
 function inNode(node: NodeFacts, facts: Facts): NodeKind[] {
   const { member, machine, installed } = node;
-  if (installed !== undefined && machine?.machine === 'silent') return ['release does not boot'];
-  if (!member.isOut) return inMachine(node, facts);
   const listed = nodeOf(facts, member);
-  if (!installed || !listed || !holds(listed, 'Ready')) return [];
+  const isReady = listed !== undefined && holds(listed, 'Ready');
+  if (installed !== undefined && machine?.machine === 'silent' && !isReady) return ['release does not boot'];
+  if (!member.isOut) return inMachine(node, facts);
+  if (!installed || !isReady) return [];
   const { installBoot } = facts.lease?.inProgress.find((one) => one.node === member.name) ?? {};
   const { bootID, osImage = '' } = listed.status?.nodeInfo ?? {};
   return bootID !== installBoot && !osImage.includes(`(${installed})`) ? ['release reverted'] : [];

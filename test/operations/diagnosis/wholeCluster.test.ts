@@ -56,3 +56,15 @@ describe('a clock that is a year ahead', () => {
     assert.deepEqual(kinds({ ...facts, expiredOn: '2027-12-01' }), ['all: clock wrong']);
   });
 });
+
+describe('a machine that does not answer after an upgrade', () => {
+  const upgraded = (status: string) => {
+    const facts = factsOf(['running', { installed: 'v1.12.5', machine: { machine: 'silent', why: 'no route' } }]);
+    const node = { metadata: { name: 'c0' }, status: { conditions: [{ type: 'Ready', status }] } };
+    return kinds({ ...facts, kubernetes: { value: [node] } });
+  };
+
+  it('has not booted, unless its node is Ready', () => {
+    assert.deepEqual([upgraded('Unknown'), upgraded('True')], [['c0: release does not boot'], ['c0: talos silent']]);
+  });
+});

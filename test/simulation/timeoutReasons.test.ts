@@ -51,33 +51,35 @@ describe('a timeout', () => {
     assert.doesNotMatch(site.story, /FailedMount|forbidden/);
   });
 
-  it('quotes Talos for a kubelet that hangs, and its advice ends the rollout', async () => {
-    const site = await Scenario.start({ keepsDisks: true, nodes: ['c1', 'c2', 'c3', 'w1'], method: 'kubernetes' });
-    const { machines } = site.world;
-    const [set, reboot] = [machines.setKubernetes.bind(machines), machines.reboot.bind(machines)];
-    let hasHung = false;
-    machines.spoil = () => undefined;
-    machines.reboot = (vm) => reboot(Object.assign(vm, { broken: undefined }));
-    machines.setKubernetes = (vm, apiServer, kubelet) => {
-      if (!hasHung && vm.name === 'c1' && vm.release.kubernetes !== kubelet) {
-        hasHung = true;
-        machines.restartKubelet(Object.assign(vm, { broken: 'kubelet' as const }));
-      }
-      set(vm, apiServer, kubelet);
-    };
-    site.world.onSession = ({ talos }) => {
-      const read = talos.machineStatus.bind(talos);
-      const unhealthy = { ready: false, unmet: ['services: kubelet not healthy'] };
-      talos.machineStatus = async (address) => ({
-        ...(await read(address)),
-        ...(machines.at(address)?.broken && unhealthy),
-      });
-    };
-    await site.expect(4, site.roll());
-    assert.match(site.story, /Talos reports: services: kubelet not healthy\. The Talos service kubelet is /);
-    assert.match(lastWords(site), /reboot the node: npx prox-ops reboot c1$/m);
-    assert.doesNotMatch(site.story, /rolling back to Talos/);
-    await site.expect(0, site.reboot('laptop', 'c1'));
-    await site.expect(0, site.roll());
-  });
+  for (const kubernetes of ['v1.34.2', 'v1.35.0'])
+    it(`quotes Talos for a kubelet ${kubernetes} that hangs, and its advice ends the rollout`, async () => {
+      const site = await Scenario.start({ keepsDisks: true, nodes: ['c1', 'c2', 'c3', 'w1'], method: 'kubernetes' });
+      site.file.edit('kubernetes: v1.34.2', `kubernetes: ${kubernetes}`);
+      const { machines } = site.world;
+      const [set, reboot] = [machines.setKubernetes.bind(machines), machines.reboot.bind(machines)];
+      let hasHung = false;
+      machines.spoil = () => undefined;
+      machines.reboot = (vm) => reboot(Object.assign(vm, { broken: undefined }));
+      machines.setKubernetes = (vm, apiServer, kubelet) => {
+        if (!hasHung && vm.name === 'c1' && vm.release.kubernetes !== kubelet) {
+          hasHung = true;
+          machines.restartKubelet(Object.assign(vm, { broken: 'kubelet' as const }));
+        }
+        set(vm, apiServer, kubelet);
+      };
+      site.world.onSession = ({ talos }) => {
+        const read = talos.machineStatus.bind(talos);
+        const unhealthy = { ready: false, unmet: ['services: kubelet not healthy'] };
+        talos.machineStatus = async (address) => ({
+          ...(await read(address)),
+          ...(machines.at(address)?.broken && unhealthy),
+        });
+      };
+      await site.expect(4, site.roll());
+      assert.match(site.story, /Talos reports: services: kubelet not healthy\. The Talos service kubelet is /);
+      assert.match(lastWords(site), /reboot the node: npx prox-ops reboot c1$/m);
+      assert.doesNotMatch(site.story, /rolling back to Talos/);
+      await site.expect(0, site.reboot('laptop', 'c1'));
+      await site.expect(0, site.roll());
+    });
 });

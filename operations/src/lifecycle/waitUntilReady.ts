@@ -190,7 +190,7 @@ class JoiningMachine {
     if (info.systemUUID.toLowerCase() !== node.uuid.toLowerCase()) throw onOtherMachine(node, info.systemUUID);
     // Without the taint the node gets its DaemonSet pods again, for example the LINSTOR satellite.
     if (this.pendingRestore) await withdraw(this.step, found);
-    const wanted = inputs.release?.kubernetes;
+    const wanted = this.step.ctx.acceptsAnyKubelet ? undefined : inputs.release?.kubernetes;
     if (wanted !== undefined && info.kubeletVersion !== wanted)
       throw new PreconditionFailed({ message: `The node runs kubelet ${info.kubeletVersion} instead of ${wanted}.` });
     const versions = { talos: inputs.release?.talos ?? '', kubelet: info.kubeletVersion };

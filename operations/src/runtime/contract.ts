@@ -202,6 +202,8 @@ export interface StepContext {
   permission?: Permission | undefined;
   /** The machine is changed in place: its VM and everything on its disks stay. */
   keepsVm?: true;
+  /** A reboot starts the kubelet that is configured. The Node of a kubelet that hung in an update reports the one before. */
+  acceptsAnyKubelet?: true;
   /** Proxmox stops the VM that the node keeps. */
   stopsVm?: true;
   /** The node with the next VM of the same name; null if the node leaves for good. Absent: the same node. */

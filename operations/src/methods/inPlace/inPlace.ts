@@ -83,7 +83,7 @@ export class Reboot extends InPlace {
     options: InPlaceOptions,
     private readonly mode: RebootMode,
   ) {
-    super(inputs, options);
+    super(inputs, { ...options, ctx: { ...options.ctx, acceptsAnyKubelet: true } });
   }
 
   change(): Promise<void> {

@@ -87,7 +87,7 @@ function statusJson({ nodes: planned, state, installed, drifts, unread, linstorT
 }
 
 function stoppedLines(drifts: Drift[]): string[] {
-  return handFindings(drifts.filter(({ of }) => of === 'power')).map(({ message, advice }) => `${message} ${advice}`);
+  return handFindings(drifts.filter(({ of }) => of === 'power')).map(({ message, next }) => `${message} ${next?.text}`);
 }
 
 function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nodes'][number] | undefined {

@@ -14,6 +14,7 @@ import { plain } from '../deployment';
 import { clusterPorts } from '../ports';
 import { readState, type StackState, VM_TYPE } from '../state';
 import { authorityFindings } from '../otherAuthorities';
+import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 
 /*
  * Every VM shows in its description which releases the last update gave it. Pulumi compares the stack
@@ -56,7 +57,7 @@ export async function refuseStaleState(stack: Stack): Promise<void> {
     staleFindings(state, planCluster(config).nodes, proxmox),
     authorityFindings(stack, state),
   ]);
-  if (other) throw new Blocked(`${other.message} Nothing was changed.\nNext: ${other.remedy}`);
+  if (other) throw new Blocked(`${other.message} Nothing was changed.\nNext: ${other.next?.text}`);
   const first = findings.find(({ severity }) => severity === 'blocker');
   if (first) throw new Blocked(`${first.message} Nothing was changed.\nNext: ${first.next?.text}`);
 }
@@ -68,7 +69,8 @@ export function newerReleases(
   live: Record<string, unknown> | undefined,
 ): NewerRelease[] {
   const known = knownVm(state, node);
-  if (!known || !live || live['name'] !== known.name) return [];
+  if (!known || !live || !looksLikeOurs({ kind: 'node', vmId: Number(known.vmId), name: String(known.name) }, live))
+    return [];
   const [described, inState] = [readDescription(live['description']), readDescription(known.description)];
   return (['talos', 'kubernetes'] as const).flatMap((part) => {
     const [found, recorded] = [described[part], inState[part]];

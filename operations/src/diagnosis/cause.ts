@@ -1,4 +1,5 @@
 import { type Finding, findingsAbout, type WayOut } from '../runtime/finding.js';
+import type { Subject } from '../runtime/subject.js';
 import type { NodeFacts, Obstacle } from './facts.js';
 
 /** In the order in which things are put right: each needs those before it. */
@@ -56,6 +57,7 @@ export interface Told {
   /** That of its finding. */
   code: string;
   object: string;
+  subject?: Subject;
   message: string;
   /** Only for a node that is down: a clause that can follow "because". */
   because?: string;
@@ -103,8 +105,8 @@ const TOPICS: Record<Layer, Finding['topic']> = {
 };
 
 export function findingOf(cause: Cause, severity: Finding['severity']): Finding {
-  const { code, layer, node, object, message } = cause;
-  const about = { ...(node !== undefined && { node }), object, message };
+  const { code, layer, node, object, subject, message } = cause;
+  const about = { ...(node !== undefined && { node }), object, ...(subject && { subject }), message };
   return findingsAbout(code === 'unreachable' ? 'reachability' : TOPICS[layer])[severity](code, {
     ...about,
     ...following(cause),

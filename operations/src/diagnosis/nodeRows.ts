@@ -7,6 +7,7 @@ import { howToAccept, proxOps } from '../runtime/remedy.js';
 import { DEAD_HOST } from '../runtime/runbooks.js';
 import { after, command, inTurn, onHost, person, withText } from '../runtime/ways.js';
 import { ended, named } from '../runtime/words.js';
+import { aboutNode, aboutHost } from '../runtime/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import type { Found, NodeKind, Row, Told } from './cause.js';
 import { type Facts, guestOf, type NodeFacts, nodeOf } from './facts.js';
@@ -22,7 +23,7 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     layer: 'host',
     tell: (about) => ({
       code: 'host-unavailable',
-      object: `host ${hostOf(about)}`,
+      ...aboutHost(hostOf(about)),
       message: `Proxmox has no current data about the host ${hostOf(about)}, because its service pvestatd hangs.`,
       way: withText(
         onHost('restart that service', hostOf(about), ['systemctl', 'restart', 'pvestatd']),
@@ -52,7 +53,7 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     layer: 'host',
     tell: (about) => ({
       code: 'host-unavailable',
-      object: `host ${hostOf(about)}`,
+      ...aboutHost(hostOf(about)),
       message: `Proxmox cannot reach the host ${hostOf(about)}, although ${nameOf(about)} still works there.`,
       way: person(
         `Check the network between the hosts. To see which are missing, run on ${hostOf(about)}: pvecm status`,
@@ -93,7 +94,7 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     layer: 'talos',
     tell: ({ node: { member, installed } }) => ({
       code: 'release-does-not-boot',
-      object: `node ${member.name}`,
+      ...aboutNode(member.name),
       message: `${member.name} has booted its previous release instead of Talos ${installed}, and is still out of service.`,
       way: withText(
         command('keep that release, also for later boots', 'rollback', member.name),
@@ -128,7 +129,7 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
     layer: 'talos',
     tell: (about) => ({
       code: 'etcd-member-unhealthy',
-      object: `node ${nameOf(about)}`,
+      ...aboutNode(nameOf(about)),
       message: `The Talos API of ${nameOf(about)} does not answer, although its node is Ready (${silenceOf(about)}).`,
       way: person(
         `Check that this machine reaches port 50000 of ${about.node.member.address}. If it does, restart the machine.`,
@@ -205,7 +206,7 @@ function broken(layer: Row<Case>['layer'], code: string, tell: (about: Case) => 
     isDown: true,
     tell: (about) => {
       const [message, way] = tell(about);
-      return { code, object: `node ${nameOf(about)}`, message, way };
+      return { code, ...aboutNode(nameOf(about)), message, way };
     },
   };
 }

@@ -51,7 +51,6 @@ export function lostSettingFindings(
     return blocker('setting-lost', {
       ...details,
       next: person(`${ways.keep.text}\n${ways.undo.text}`),
-      remedy: `${keep.replace(/^T/, 't')}. To let it go: ${accept}${only}`,
       // The comparison of the machines has the ways out for other settings. It does not know a card's resources.
       ...(resources.length > 0 && { ways }),
     });

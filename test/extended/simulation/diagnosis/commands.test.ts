@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { preflightEvent } from '../../../../driver/run/publishedFindings';
 import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
 import { blocks, type Command } from '@prox-ops/operations/diagnosis/gates';
 import type { AccessPorts } from '../../../../driver/engine/access';
@@ -69,7 +70,7 @@ const COMMANDS: Record<string, Act> = {
   up: async (run, { site }) => {
     await refuseStaleState(run.stack);
     const { byHand: warnings = [] } = (await planUp(run, site.file.read().config)).plan;
-    run.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+    run.log.emit(preflightEvent(warnings));
   },
   roll: async (run) => {
     const exitCode = await roll({ ...run, nodes: [OTHER], replace: [OTHER], confirm: () => Promise.resolve(false) });

@@ -39,7 +39,7 @@ export async function authorityFindings(stack: Stack, state: StackState): Promis
       if (others.length === 0) return [];
       const member = { name, address, role: 'controlplane', vm: vmId === 0 ? undefined : { vmId, host: '' } } as const;
       const nodes = [{ member, machine: { machine: 'ours', value: others } as const }];
-      return causeFindings(causesOf({ kubernetes: { value: [] }, nodes }), { command: 'up', nodes: [name] });
+      return causeFindings(causesOf({ kubernetes: { value: [] }, nodes }), { command: 'up', changes: [{ name }] });
     });
   return (await Promise.all(found)).flat();
 }

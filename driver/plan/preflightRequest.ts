@@ -1,25 +1,50 @@
 import { isDrained, keepsVm } from '@prox-ops/operations/preflight/action';
+import type { Need } from '@prox-ops/operations/diagnosis/gates';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from '@prox-ops/operations/preflight/request';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { bootNeeds } from '../../config/machines/bootNeeds';
 import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { scratchDisksOf } from '../../config/nodes/scratchDisks';
-import type { Change } from '../engine/changes';
+import { type Change, isTouched } from '../engine/changes';
 import type { PlannedNode, RollPlan } from './rollPlan';
-import { VM_TYPE } from '../engine/state';
+import { CONFIGURATION_TYPE, VM_TYPE } from '../engine/state';
 import { dataDiskSlots, placeOf } from '../../config/nodes/placement';
 
+export interface PreflightNode extends PlannedNode, Pick<NodeChange, 'release'> {
+  /** Only for a node that keeps its hardware and its settings, whatever the stack file has. */
+  present?: NodeTarget;
+}
+
+/** What a command is about to do. One without a preview has only its nodes. */
+export interface PreflightPlan extends Partial<RollPlan>, Pick<PreflightRequest, 'command' | 'host'> {
+  /** In their order. */
+  nodes: PreflightNode[];
+  prepare: Change[];
+  /** All nodes that differ from the stack file, also those that this run leaves out. */
+  pending?: PlannedNode[];
+  /** No control plane can have the VIP. Default: no node has a VM. */
+  isVipFree?: boolean;
+}
+
+/** The change of a node that is away for a while, and returns as it is. @param talos the release that it runs. */
+export function absenceOf(present: NodeTarget, action: PlannedNode['action'], talos: string): PreflightNode {
+  const { name, role, vmId, address: vmAddress, host: vmHost } = present;
+  const same = { from: talos, to: talos, differences: [], urns: [], known: true };
+  return { name, role, vmId, vmAddress, vmHost, action, present, ...same };
+}
+
 /** The parts of the plan and the stack file that the preflight checks need. */
-export function preflightRequest(
-  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'goneNodes'>,
-  config: StackConfig,
-): PreflightRequest {
+export function preflightRequest(plan: PreflightPlan, config: StackConfig): PreflightRequest {
   const cluster = planCluster(config);
   const { linstor } = config;
-  const { goneNodes } = plan;
+  const { goneNodes, command = 'roll', host } = plan;
   const settings = { ...stepSettings(config), bootNeeds: bootNeeds(config), ...(goneNodes && { goneNodes }) };
   return {
+    command,
+    ...(host !== undefined && { host }),
+    updates: updatesOf(plan),
     changes: plan.nodes.map((node) => ({
       ...nodeChange(node, cluster),
       ...(settings.alwaysEvacuate && isDrained(node) && { alwaysEvacuates: true as const }),
@@ -30,16 +55,30 @@ export function preflightRequest(
   };
 }
 
-function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
+/** Even a tag needs the VM, and a label the running machine. */
+const NEEDS: Record<string, Need[]> = { [VM_TYPE]: ['vm'], [CONFIGURATION_TYPE]: ['vm', 'machine'] };
+
+function updatesOf({ nodes, remaining = [] }: PreflightPlan): NonNullable<PreflightRequest['updates']> {
+  return remaining.filter(isTouched).flatMap(({ node: name, type }) => {
+    const needs = NEEDS[type];
+    return name !== undefined && needs && !nodes.some((node) => node.name === name) ? { name, needs } : [];
+  });
+}
+
+const NO_NEXT_VM = { hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] };
+
+function nodeChange({ present, ...node }: PreflightNode, cluster: ClusterPlan): NodeChange {
+  if (present) return { ...present, ...node, ...NO_NEXT_VM, ignoresStackFile: true, keepsConfiguration: true };
   const planned = cluster.nodes.find(({ name }) => name === node.name);
   // A removed node is no longer in the stack file.
-  if (!planned) return { ...node, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] };
+  if (!planned) return { ...node, ...NO_NEXT_VM };
   // A VM that Proxmox has migrated stays on that host, and does not need the one that it has left.
   const host = keepsVm(node) ? (node.vmHost ?? planned.host) : planned.host;
   const template = cluster.templates.find(({ key }) => key === planned.template && host === planned.host);
   return {
     ...node,
     ...(node.oldVmId !== undefined && { vmId: node.oldVmId, nextVmId: node.vmId }),
+    ...(node.differences.every(({ kind }) => kind === 'vm' || kind === 'larger disk') && { keepsConfiguration: true }),
     address: planned.address,
     ...(planned.etcdAddresses && { etcdAddresses: planned.etcdAddresses }),
     host,

@@ -2,8 +2,14 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { readCluster } from '@prox-ops/operations/preflight/findProblems';
-import { withBootProblems, type KubernetesState, type Snapshot } from '@prox-ops/operations/preflight/snapshot';
-import { valueOf } from '@prox-ops/operations/runtime/read';
+import {
+  listsOf,
+  withBootProblems,
+  type KubernetesState,
+  type NoCluster,
+  type Snapshot,
+} from '@prox-ops/operations/preflight/snapshot';
+import { read, valueOf } from '@prox-ops/operations/runtime/read';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -20,8 +26,7 @@ import { readState, type StackState } from '../engine/state';
 import { Blocked, CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
-import { listsOf } from '@prox-ops/operations/preflight/symptoms';
-import { compareCluster, type Comparison } from './drift/compare';
+import { compareCluster, type Comparison, type Depth } from './drift/compare';
 import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
@@ -33,8 +38,7 @@ const { blocker, warning } = findingsAbout('lock');
 export interface RolloutContext {
   config: StackConfig;
   state: StackState;
-  /** `unbuilt`: why there is no snapshot of a cluster that has no etcd. */
-  snapshot: Snapshot | { unbuilt: string };
+  snapshot: Snapshot | NoCluster;
   locks: Finding[];
   /** Undefined without Proxmox, or when it does not answer. The snapshot reports that. */
   token: TokenAccess | undefined;
@@ -45,13 +49,20 @@ export interface RolloutContext {
   causes?: Cause[];
 }
 
-/** Changes nothing. */
-export async function readRolloutContext(stack: Stack): Promise<RolloutContext> {
+/** Changes nothing. @param isFirstBuild no cluster is asked, because that would take until a timeout. */
+export async function readRolloutContext(stack: Stack, isFirstBuild = false): Promise<RolloutContext> {
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   // A control plane that was removed from the stack file is still an etcd member until a rollout removes it.
   const controlPlanes = [...new Set([...plannedControlPlanes(config), ...state.controlPlanes()])];
+  const readSnapshot = async (): Promise<RolloutContext['snapshot']> => {
+    const found = isFirstBuild
+      ? { unbuilt: 'it is not built yet' }
+      : await readClusterSnapshot(stack, config, controlPlanes);
+    if (!('unbuilt' in found) || state.isBuilt()) return found;
+    return { ...found, proxmox: await read(async () => (await proxmoxOf(stack, config)).site()) };
+  };
   const [snapshot, locks, known, halfMade] = await Promise.all([
-    readClusterSnapshot(stack, config, controlPlanes),
+    readSnapshot(),
     stackLocks(stack),
     readToken(stack, config).catch(onError([CommandError], () => undefined)),
     halfMadeVms(stack, state),
@@ -65,15 +76,12 @@ export async function readRolloutContext(stack: Stack): Promise<RolloutContext> 
 export async function compareMachines(
   stack: Stack,
   context: RolloutContext,
+  depth: Depth = 'by hand',
 ): Promise<RolloutContext & { machines?: Comparison }> {
   const { snapshot, state } = context;
   if ('unbuilt' in snapshot || !state.isBuilt()) return context;
   const answers = kubernetesIn(context) !== undefined;
-  const machines = await compareCluster(
-    stack,
-    { ...context, lists: listsOf(snapshot) },
-    answers ? 'by hand' : 'causes',
-  );
+  const machines = await compareCluster(stack, { ...context, lists: listsOf(snapshot) }, answers ? depth : 'causes');
   return { ...context, causes: machines.causes, ...(answers && { machines }) };
 }
 
@@ -83,7 +91,7 @@ export function kubernetesIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): Ku
 }
 
 export function siteIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): ProxmoxSite | undefined {
-  return 'unbuilt' in snapshot ? undefined : valueOf(snapshot.proxmox);
+  return valueOf(snapshot.proxmox);
 }
 
 export async function proxmoxOf(stack: ReadableStack, { proxmox }: StackConfig): Promise<ProxmoxClient> {
@@ -133,9 +141,9 @@ export async function readClusterSnapshot(
 
 /** A lock whose owner is gone is only a warning: the rollout clears it. */
 async function stackLocks(stack: Stack): Promise<Finding[]> {
-  const read = async (): Promise<StackLock[]> => (await backendPorts(stack).lockStore(stack))?.list() ?? [];
+  const list = async (): Promise<StackLock[]> => (await backendPorts(stack).lockStore(stack))?.list() ?? [];
   // Other backends show a lock only to a call that takes it, which a plan must not. The rollout waits for it.
-  const locks = await read().catch(onError([CommandError], () => []));
+  const locks = await list().catch(onError([CommandError], () => []));
   return locks.map((lock): Finding => {
     const state = backendPorts(stack).ownership(lock);
     const ends = state === 'gone' || state === 'orphaned';

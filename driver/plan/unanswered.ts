@@ -22,7 +22,7 @@ export function unanswered(
   const isAccepted = config.rollout.acceptMissing.includes(silenceOf(node));
   const isBlocker = isChanged && !isAccepted;
   const explains = (cause: Cause): boolean =>
-    blocks(cause, { command: 'roll', nodes: [node] }) &&
+    blocks(cause, { command: 'roll', changes: [{ name: node, needs: ['host'] }] }) &&
     (cause.node === node || (cause.node === undefined && !isBlocker));
   if (causes.some(explains)) return [];
   const next = person(

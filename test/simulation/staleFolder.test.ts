@@ -33,7 +33,13 @@ describe('a folder that lacks a machine setting of another folder', () => {
     });
   const up = () =>
     run((stack) => {
-      const options = { stack, log: {} as RunLog, runId: 'up', holder: 'up', signal: new AbortController().signal };
+      const options = {
+        stack,
+        log: { emit: () => undefined } as unknown as RunLog,
+        runId: 'up',
+        holder: 'up',
+        signal: new AbortController().signal,
+      };
       return planUp(options, site.file.read().config);
     });
   const setKubelet = (flags: string) => site.file.edit(/extraArgs: \{ [^}]* \}/, `extraArgs: { ${flags} }`);

@@ -2,13 +2,12 @@ import { nodePath } from '@prox-ops/operations/node/cordon';
 import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes } from '../../engine/access';
 import { NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../../engine/state';
-import { firstBuildFindings } from '../../plan/actionNeeds';
+import { readRolloutContext } from '../../plan/rolloutContext';
 import { type PlannedNode, planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planUp, withoutBegun } from '../../rollout/commands/withoutDrain';
 import { type ChangeOptions, contextOf } from '../../rollout/common/update';
-import { refuse } from '../../rollout/guards/blockers';
+import { refuse, requirePreflight } from '../../rollout/guards/blockers';
 import { doing } from '../../run/activity';
-import { preflightEvent } from '../../run/publishedFindings';
 import { type Continuation, continuation } from './halfBuilt';
 import { plannedFor, surveyBuild } from './survey';
 import type { HalfMade } from '../../engine/halfMade';
@@ -32,20 +31,21 @@ export async function planBuild(
   halfMade: HalfMade[] = [],
 ): Promise<PlannedBuild> {
   const isBuilt = (await readState(run.stack)).isBuilt();
-  const planned = await (isBuilt ? planMore : planFirst)(run, config, halfMade);
-  refuse(deletionFindings(planned.plan.deletions ?? [], halfMade).filter(({ severity }) => severity === 'blocker'));
-  return planned;
+  return (isBuilt ? planMore : planFirst)(run, config, halfMade);
 }
 
 async function planMore(run: ChangeOptions, config: StackConfig, halfMade: HalfMade[]): Promise<PlannedBuild> {
   const { plan, changes } = await planUp(run, config, halfMade);
   const state = await readState(run.stack);
   const corrected = await correctedWorkers(run, config, state, plan);
-  return { plan: corrected.length > 0 ? await withNewVms(run, plan, corrected, state) : plan, changes };
+  if (corrected.length === 0) return { plan, changes };
+  const renewed = await withNewVms(run, plan, corrected, state);
+  refuse(deletionFindings(renewed.deletions ?? [], halfMade).filter(({ severity }) => severity === 'blocker'));
+  return { plan: renewed, changes };
 }
 
 async function planFirst(run: ChangeOptions, config: StackConfig, halfMade: HalfMade[]): Promise<PlannedBuild> {
-  const { stack, log, policyPacks } = run;
+  const { stack, policyPacks } = run;
   const state = await readState(stack);
   const context = { ...contextOf(run), ...(halfMade.length > 0 && { acceptUsedIds: true }) };
   const previewed = await planRoll(stack, context, policyPacks);
@@ -55,12 +55,11 @@ async function planFirst(run: ChangeOptions, config: StackConfig, halfMade: Half
     ({ etcd, isConfigured }) => etcd === 'no' || (etcd === 'unknown' && !isConfigured),
   );
   const plan = await withNewVms(run, previewed, first.renewed, state);
-  const findings = await firstBuildFindings(stack, withoutBegun(plan), config, isVipFree, halfMade);
-  const blockers = findings.filter(({ severity }) => severity === 'blocker');
-  const warnings = findings.filter((one) => !blockers.includes(one));
-  if (blockers.length > 0 || (warnings.length > 0 && halfMade.length === 0))
-    log.emit(preflightEvent([...blockers, ...warnings]));
-  refuse(blockers);
+  await requirePreflight(
+    run,
+    { ...withoutBegun(plan), command: 'up', isVipFree },
+    await readRolloutContext(stack, true),
+  );
   return { plan, changes: [], first };
 }
 

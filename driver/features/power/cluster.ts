@@ -79,7 +79,10 @@ function outlastsStart({ way }: Cause): boolean {
 async function startAroundCauses(run: PowerRun, method: ClusterPower): Promise<void> {
   const causes = await causesWithin(run, 12 * DIAGNOSIS);
   const nodes = causes.flatMap(({ node, isDown }) => (isDown ? (node ?? []) : []));
-  const findings = causeFindings(causes.filter(outlastsStart), { command: 'start', nodes });
+  const findings = causeFindings(causes.filter(outlastsStart), {
+    command: 'start',
+    changes: nodes.map((name) => ({ name })),
+  });
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   warnOfCauses(
     run.log,

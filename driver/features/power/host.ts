@@ -5,9 +5,9 @@ import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { StepInputs } from '@prox-ops/operations/step/step';
 import { HostDrain } from '@prox-ops/operations/methods/power/hostDrain';
-import { planHostDrain, type HostPlan } from '@prox-ops/operations/preflight/host';
+import { nodesOfHost } from '@prox-ops/operations/preflight/host';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
-import { cephBeforeHostDrain, hasNoout } from '@prox-ops/operations/preflight/hostCeph';
+import { hasNoout } from '@prox-ops/operations/preflight/hostCeph';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
@@ -15,10 +15,11 @@ import type { StackConfig } from '../../../config/schema';
 import { connectCluster, proxmoxToken } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
 import { readState } from '../../engine/state';
-import { preflightRequest } from '../../plan/preflightRequest';
-import { readClusterSnapshot } from '../../plan/rolloutContext';
+import { preflightReport } from '../../plan/preflightReport';
+import { absenceOf } from '../../plan/preflightRequest';
+import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
 import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
-import { isActive, isInUse, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
+import { isActive, isInUse, leaseIn, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
 import { stepOptions } from '../../rollout/node/procedureRun';
 import { inputsFromState, nodeInputs } from '../../rollout/node/runningNode';
 import type { ChangeOptions } from '../../rollout/common/update';
@@ -29,32 +30,29 @@ import { changeAsUnit, type Unit } from './unit';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { permitting } from '../../plan/permissions';
-import { listsOf } from '@prox-ops/operations/preflight/symptoms';
-import { diagnose } from '../../plan/drift/compareNow';
+
+export interface HostPlan {
+  /** The nodes whose VMs are on the host, in the order in which they leave. */
+  nodes: NodeTarget[];
+  findings: Finding[];
+}
 
 /** Reads the cluster, and changes nothing. @throws CommandError for an unknown host. */
 export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan> {
   const config = await stackConfig(stack);
   refuseUnknownHost(config, host);
-  const snapshot = await readClusterSnapshot(stack, config);
+  const context = await compareMachines(stack, await readRolloutContext(stack), 'causes');
+  const { snapshot, state } = context;
   if ('unbuilt' in snapshot) throw new Blocked(snapshot.unbuilt);
-  const { deps } = clusterPorts(stack);
-  const request = preflightRequest({ nodes: [], prepare: [] }, config);
   const planned = planCluster(config).nodes.map(targetOf);
-  const built = (await readState(stack)).builtNodes().toSorted(replacementOrder);
-  const { causes } = await diagnose(stack, 'causes', listsOf(snapshot));
-  const plan = planHostDrain(
-    { ...snapshot, causes },
-    {
-      ...request,
-      host,
-      nodes: built.map((node) => planned.find((one) => isSameMachine(one, node)) ?? node),
-      gone: (holder) => deps.processes.gone(holder),
-    },
-  );
-  if (plan.findings.some(({ topic }) => topic === 'lock' || topic === 'reachability')) return plan;
-  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  return { ...plan, findings: [...plan.findings, ...(await cephBeforeHostDrain(proxmox, host, request.settings))] };
+  const built = state.builtNodes().toSorted(replacementOrder);
+  const all = built.map((node) => planned.find((one) => isSameMachine(one, node)) ?? node);
+  const nodes = nodesOfHost(snapshot, host, all);
+  // A drain that was interrupted causes problems itself. Its steps check everything again.
+  if (nodes.length > 0 && leaseIn(context)?.host === host) return { nodes, findings: [] };
+  const changes = nodes.map((node) => absenceOf({ ...node, host }, 'restart', state.releaseOf(node.name)?.talos ?? ''));
+  const report = await preflightReport(stack, { command: 'host drain', host, nodes: changes, prepare: [] }, context);
+  return { nodes, findings: [...report.blockers, ...report.warnings] };
 }
 
 export function bySeverity({ findings }: HostPlan): Record<'blockers' | 'warnings', Finding[]> {

@@ -15,6 +15,8 @@ export interface Action {
   then: string;
   /** The code of its finding. */
   code?: string;
+  /** The code of the rule that sees only its effect. If that rule blocks, this finding takes its place and its code. */
+  refusedAs?: string;
   /** The settings of a VM that it changes. The first row that matches decides. */
   settings?: RegExp;
   /** It must be put right before the VM is started. */
@@ -36,6 +38,8 @@ const open = (of: Action['of'], does: string, code: string, then: string, more: 
 const blocking = (...row: Parameters<typeof open>): Action => ({ ...open(...row), outcome: 'blocks' });
 
 const FIRST = { beforeStart: true } as const;
+const OTHER_VM = { refusedAs: 'vm-id-reused' };
+const STUCK_DISK = { refusedAs: 'data-disk-not-transferable' };
 const BY_HAND = 'changed-by-hand';
 const DOWN = 'vm-down';
 const CLONED = 'vm-cloned';
@@ -79,13 +83,28 @@ export const ACTIONS = {
     settings: /^(onboot|startup|ostype|boot|tablet|keyboard|hotplug|acpi|agent|smbios1|tags)(\.|$)/,
   }),
   unknown: blocking('VM', 'Any other option', BY_HAND, 'Remove it, or accept its loss.'),
-  rename: blocking('VM', 'Name', 'vm-renamed', 'Give it its name back.'),
-  uuid: blocking('VM', 'Another SMBIOS UUID, or another VM with its id', 'vm-uuid-changed', 'Undo it.', FIRST),
+  rename: blocking('VM', 'Name', 'vm-renamed', 'Give it its name back.', OTHER_VM),
+  uuid: blocking('VM', 'Another SMBIOS UUID, or another VM with its id', 'vm-uuid-changed', 'Undo it.', {
+    ...FIRST,
+    ...OTHER_VM,
+  }),
   'clone-start': blocking('VM', 'Start a clone', CLONED, "Stop it, because it has the node's address.", FIRST),
   protect: blocking('VM', 'Protection', 'vm-protected', 'Turn it off.'),
-  lock: blocking('VM', 'A task that leaves its lock', 'vm-locked', 'Wait for the task, or unlock the VM.', FIRST),
-  convert: blocking('VM', 'Convert to template', 'vm-converted', 'Clone it, and replace the node.', FIRST),
-  snapshot: blocking('VM', 'Take Snapshot, with a data disk', 'vm-has-snapshots', 'Remove it when you can.'),
+  lock: blocking('VM', 'A task that leaves its lock', 'vm-locked', 'Wait for the task, or unlock the VM.', {
+    ...FIRST,
+    refusedAs: 'vm-locked',
+  }),
+  convert: blocking('VM', 'Convert to template', 'vm-converted', 'Clone it, and replace the node.', {
+    ...FIRST,
+    ...OTHER_VM,
+  }),
+  snapshot: blocking(
+    'VM',
+    'Take Snapshot, with a data disk',
+    'vm-has-snapshots',
+    'Remove it when you can.',
+    STUCK_DISK,
+  ),
   'move-data-disk': open(
     'disk',
     'Move Storage of a data disk',
@@ -93,26 +112,44 @@ export const ACTIONS = {
     '`roll` restarts the node, and gives the disk to its holder.',
   ),
   'resize-data-disk': open('disk', 'Resize of a data disk', 'data-disk-grown', 'Set its `hardware.dataDisk`.'),
-  'detach-data-disk': blocking('disk', 'Detach a data disk', 'data-disk-detached', 'Attach it again.', FIRST),
+  'detach-data-disk': blocking('disk', 'Detach a data disk', 'data-disk-detached', 'Attach it again.', {
+    ...FIRST,
+    ...STUCK_DISK,
+  }),
   'detach-system-disk': blocking('disk', 'Detach the system disk', 'system-disk-detached', 'Attach it again.', FIRST),
   'remove-data-disk': blocking(
     'disk',
     'Remove or Reassign Owner of a data disk',
     'data-disk-missing',
     'Reassign it to its holder, or restore it with `restore-disk`.',
-    FIRST,
+    { ...FIRST, ...STUCK_DISK },
   ),
-  'unused-disk': blocking('disk', 'Leave an unused disk', 'unused-disk', 'Give it to another VM.'),
+  'unused-disk': blocking('disk', 'Leave an unused disk', 'unused-disk', 'Give it to another VM.', STUCK_DISK),
   'holder-start': harmless(
     'holder',
     'Start, Name, Clone, Backup now',
     'Its disk is not attached, so it stays as it is.',
   ),
-  'holder-unprotect': open('holder', 'Protection', HOLDER, 'Turn it on again.'),
-  'holder-attach': blocking('holder', 'Attach its disk', HOLDER, 'Stop it, and detach the disk.', FIRST),
-  'holder-retag': blocking('holder', 'Tags', HOLDER, 'Give it its tags back.'),
-  'holder-delete': blocking('holder', 'Remove, Restore', HOLDER, 'If the disk is left, a new holder finds it.'),
-  'holder-migrate': blocking('holder', 'Migrate, with a local disk', HOLDER, 'Move only its configuration back.'),
+  'holder-unprotect': open('holder', 'Protection', HOLDER, 'Turn it on again.', STUCK_DISK),
+  'holder-attach': blocking('holder', 'Attach its disk', HOLDER, 'Stop it, and detach the disk.', {
+    ...FIRST,
+    ...STUCK_DISK,
+  }),
+  'holder-retag': blocking('holder', 'Tags', HOLDER, 'Give it its tags back.', STUCK_DISK),
+  'holder-delete': blocking(
+    'holder',
+    'Remove, Restore',
+    HOLDER,
+    'If the disk is left, a new holder finds it.',
+    STUCK_DISK,
+  ),
+  'holder-migrate': blocking(
+    'holder',
+    'Migrate, with a local disk',
+    HOLDER,
+    'Move only its configuration back.',
+    STUCK_DISK,
+  ),
   'template-clone': harmless('template', 'Clone, Move Storage', 'New VMs are cloned as before.'),
   'template-unused-disk': open('template', 'Move Storage without _Delete source_', TEMPLATE, 'Remove the unused disk.'),
   'template-delete': open('template', 'Remove', TEMPLATE, '`roll` creates it again.'),

@@ -22,7 +22,9 @@ export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): 
       ? `The rollout would undo a change that was made outside of prox-ops: ${hasText(drift)}.`
       : messageOf(drift);
   const topic = of === 'release' ? 'version' : drift.action ? 'proxmox' : 'node';
+  const { code, refusedAs } = drift.action ? ACTIONS[drift.action] : {};
   const details = {
+    ...(refusedAs !== undefined && { refusedAs }),
     topic,
     node,
     ...aboutSetting(setting),
@@ -33,7 +35,6 @@ export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): 
     ways,
     ...(cause && { cause }),
   } as const;
-  const code = drift.action && ACTIONS[drift.action].code;
   if (code) return (isInTheWay ? blocker : warning)(code, details);
   if (of === 'configuration') return warning(SETTING_LOST, details);
   return (isInTheWay ? blocker : warning)('changed-by-hand', details);

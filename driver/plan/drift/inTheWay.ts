@@ -1,6 +1,6 @@
 import { settingSubject } from '@prox-ops/operations/preflight/lostSettings';
 import type { Finding, Ways } from '@prox-ops/operations/runtime/finding';
-import { nodeSubject, subjectOn } from '@prox-ops/operations/workloads/accepted';
+import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { changesSettings, isDrained, keepsVm } from '../../../config/planner/change';
 import { type Difference, ofKind } from '../../../config/planner/differences';
 import type { StackConfig } from '../../../config/schema';
@@ -11,7 +11,6 @@ import { SIZES } from './byHand';
 import type { Comparison } from './compare';
 import { type Drift, isByHand } from './drift';
 import { handFinding } from './findings';
-import { REGISTRATION } from './outages';
 import { firstOn } from './ways';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { propertyOf } from '../../../config/planner/vmProperties';
@@ -47,29 +46,14 @@ export function findingsOfPlan(
     const isLeft = host !== undefined && host !== sides.get(node)?.wanted.host;
     if (drift.action === 'move-data-disk' && isLeft) return beforeOtherHost(drift, host);
     if (isProtectedBy(own, drift)) return [];
-    if (of !== 'power')
-      return handFinding(
-        drift,
-        blocksDeletion(own, drift) ||
-          wouldUndo(own, drift) ||
-          (!isAcceptedLoss(config, drift) && overwrites(updated, drift)),
-      );
-    const isUnregistered = drift.setting === REGISTRATION;
-    // Its new VM is the way out. A machine that only lacks its Node has a gentler one.
-    if (own.some((one) => one.action === 'replace' || (one.isVmGone && !keepsVm(one))))
-      return isUnregistered ? handFinding(drift) : [];
-    // New settings may be what its kubelet needs to register.
-    if (own.some(needsTalos) && !isUnregistered) return handFinding(drift, true);
-    // Such an update comes last, so it must not keep another node from its new VM.
-    if (own.length === 0 && changes.every(keepsVm) && failsWhileDown(updated, drift)) return handFinding(drift, true);
-    // Once Kubernetes has noticed it, the preflight has its own blocker.
-    const isUnnoticed =
-      drift.cause?.kind !== 'host silent' &&
-      (isUnregistered || sides.get(node)?.live.isReady === true) &&
-      !config.rollout.acceptMissing?.includes(nodeSubject(node));
+    // The gates decide about a node that is down. If it gets a new VM, that is the way out.
+    if (of === 'power') return own.every(keepsVm) ? handFinding(drift) : [];
+    if (of === 'release' && own.some(({ action }) => action === 'roll back')) return [];
     return handFinding(
       drift,
-      isUnnoticed && changes.some((one) => isDrained(one) && one.action !== 'add' && !one.isVmGone),
+      blocksDeletion(own, drift) ||
+        wouldUndo(own, drift) ||
+        (!isAcceptedLoss(config, drift) && overwrites(updated, drift)),
     );
   });
   return [
@@ -79,18 +63,6 @@ export function findingsOfPlan(
       ...updated.filter(isTouchedMachine).map(({ node }) => node),
     ]),
   ];
-}
-
-/** What a node would lose if a command without a plan gave it a new VM. Its release changes anyway. */
-export function lostWithVm(config: StackConfig, { drifts }: Comparison, node: PlannedNode): Finding[] {
-  const isLost = (drift: Drift): boolean =>
-    ['image', 'configuration', 'hardware'].includes(drift.of)
-      ? !isAcceptedLoss(config, drift)
-      : blocksDeletion([node], drift);
-  return drifts
-    .filter(isByHand)
-    .filter((drift) => drift.node === node.name && isLost(drift))
-    .map((drift) => ({ ...handFinding(drift, true), severity: 'blocker' }));
 }
 
 /** The row of the action decides. A node that leaves its data disk behind needs nothing of that disk. */
@@ -116,18 +88,6 @@ function isProtectedBy(changes: PlannedNode[], { action, ways }: Drift): boolean
 function beforeOtherHost(drift: Drift & { ways: Ways }, host: string): Finding {
   const message = `${drift.node} cannot get a VM on another host yet, which would have an empty data disk. ${drift.message}`;
   return handFinding({ ...drift, message, ways: { undo: firstOn(drift.node, host, 'protect the disk') } }, true);
-}
-
-/** Whether the change sends a request to the machine. Other hardware does not, and may be what lets its VM start. */
-function needsTalos({ action, differences }: PlannedNode): boolean {
-  return keepsVm({ action }) && differences.some(({ kind }) => kind !== 'vm' && kind !== 'larger disk');
-}
-
-/** Even a tag needs the VM, and a label the running machine. */
-function failsWhileDown(updated: Change[], { node, setting, found = '' }: Drift): boolean {
-  const types = updated.filter((one) => one.node === node && isTouched(one)).map(({ type }) => type);
-  if (setting === REGISTRATION || found === 'running') return false;
-  return types.includes(CONFIGURATION_TYPE) || (types.includes(VM_TYPE) && ['unknown', 'deleted'].includes(found));
 }
 
 function isTouchedMachine(change: Change): boolean {

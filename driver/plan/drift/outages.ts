@@ -9,7 +9,7 @@ import { comesBeforeStart, type Drift, inOrder, isByHand } from './drift';
 /* Between the comparison and the diagnosis: a change by hand can be a cause, and a node that is down is a difference. */
 
 /** The setting of a node whose machine may run, but that Kubernetes does not know. */
-export const REGISTRATION = 'registration';
+const REGISTRATION = 'registration';
 
 /**
  * @param changes of the nodes. @param ofHosts those of their hosts. They are causes also where they are not `shown`.

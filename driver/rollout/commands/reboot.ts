@@ -4,10 +4,12 @@ import { changeNodes } from '@prox-ops/operations/procedure/changeNodes';
 import { ExitCode } from '../../run/exit';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { exitCodeOf } from '../common/outcome';
-import { announceDrain } from '../node/announceDrain';
+import { requirePreflight } from '../guards/blockers';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';
+import { absenceOf } from '../../plan/preflightRequest';
+import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
 import { permitting } from '../../plan/permissions';
 
 export interface RebootOptions {
@@ -25,9 +27,11 @@ export async function rebootNode(
 ): Promise<ExitCode> {
   const { log, runId, holder, stack, signal } = run;
   const { name, role } = planned;
-  await announceDrain(run, { name, action: 'reboot' });
-  if (signal.aborted || !(await confirm(`Drain ${name}, reboot it and uncordon it?`))) return ExitCode.interrupted;
   const { talos } = inputs.release;
+  const context = await compareMachines(stack, await readRolloutContext(stack), 'causes');
+  const change = absenceOf(inputs.node, 'reboot', talos);
+  await requirePreflight(run, { command: 'reboot', nodes: [change], prepare: [] }, context);
+  if (signal.aborted || !(await confirm(`Drain ${name}, reboot it and uncordon it?`))) return ExitCode.interrupted;
   const nodes = [{ name, role, from: talos, to: talos }];
   log.emit({ type: 'run.started', runId, command: 'reboot', stack: stack.name, holder, nodes });
   const settings = { ...inputs.settings, ...(timeout !== undefined && { nodeReadyTimeout: timeout }) };

@@ -19,31 +19,28 @@ import { reasonsOf } from '../../../config/planner/reasons';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { Blocked, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
-import { actionBlockers } from '../../plan/actionNeeds';
-import { namesInProgress } from '../methods/nodesInProgress';
+import { absenceOf, type PreflightPlan } from '../../plan/preflightRequest';
+import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
 import { planPorts } from '../../plan/ports';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
-import { announceDrain } from '../node/announceDrain';
-import { refuse } from '../guards/blockers';
+import { refuse, requirePreflight } from '../guards/blockers';
 import { refuseOtherProgram } from '../guards/otherProgram';
-import { readLease, tryReadLease } from '../common/lease';
+import { readLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
 import { exitCodeOf, keptLines } from '../common/outcome';
 import { readProgress } from '../node/progress';
 import { forRollback, rollBack } from '../methods/rollback';
 import { stepOptions } from '../node/procedureRun';
-import { type RunningNode, runningNode, runningUnlessDown } from '../node/runningNode';
+import { nodeInputs, type RunningNode, runningNode, runningUnlessDown } from '../node/runningNode';
 import { type ChangeOptions, permitted } from '../common/update';
 import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { recordInState } from '../methods/recordInState';
 import { permitting } from '../../plan/permissions';
 import { doubtText } from '../../engine/halfMade';
-import { askAboutNodes, deletionFindings, givenUpIn } from '../../plan/deletions';
+import { askAboutNodes, givenUpIn } from '../../plan/deletions';
 import { noteGivenUp } from '../../stack/settings';
-import { diagnose } from '../../plan/drift/compareNow';
-import { lostWithVm } from '../../plan/drift/inTheWay';
-import { warnOfCauses } from '../guards/causes';
+import { findingsOfPlan } from '../../plan/drift/inTheWay';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
@@ -67,7 +64,8 @@ export async function rollBackOnRequest(
   if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}. Nothing was changed.`);
   const { talos: to, kubernetes } = release;
   const { slot } = way;
-  const { method, from, needsTemplates = false } = await methodFor(options, name, way);
+  const { method, from, replacement } = await methodFor(options, name, way);
+  const needsTemplates = Boolean(replacement?.prepare.length);
   const replaces = method instanceof Replacement;
   const rollback = {
     atFault: false,
@@ -87,10 +85,11 @@ export async function rollBackOnRequest(
       name,
     );
   const planned = replaces ? 'roll back' : 'upgrade';
-  await announceDrain(run, { name, action: planned, release });
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
   const deletions = replaces ? await askAboutNodes(stack, await readState(stack), [name], 'data') : [];
-  refuse(deletionFindings(deletions).filter(({ severity }) => severity === 'blocker'));
+  const { node } = (await nodeInputs(stack, name)).inputs;
+  const inPlaceChange = { ...absenceOf(node, 'upgrade', from), to, release };
+  await preflight(run, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(`${deletions.map(doubtText).join('')} ${question}`.trim())))
     return ExitCode.interrupted;
@@ -107,6 +106,16 @@ export async function rollBackOnRequest(
   if (ending === 'changed' && slotOf(after, name) !== after.releases.active)
     for (const line of keptLines([name])) log.notice('rollback', line);
   return exitCodeOf(ending);
+}
+
+/** Judges the cluster as it is, and the next VM as the stack file will have it. @throws Blocked. */
+async function preflight(run: ChangeOptions, { config }: WayBack, plan: PreflightPlan): Promise<void> {
+  const replaced = plan.nodes.filter(({ present }) => !present);
+  const read = await readRolloutContext(run.stack);
+  const context = await compareMachines(run.stack, read, replaced.length > 0 ? 'by hand' : 'causes');
+  const manual = context.machines ? findingsOfPlan(config, context.machines, replaced, []) : [];
+  const byHand = manual.filter(({ node }) => replaced.some(({ name }) => name === node));
+  await requirePreflight(run, { ...plan, command: 'rollback', byHand }, { ...context, config });
 }
 
 /**
@@ -131,7 +140,7 @@ async function methodFor(
   name: string,
   way: WayBack,
   forced?: string[],
-): Promise<{ method: Method; from: string; needsTemplates?: boolean }> {
+): Promise<{ method: Method; from: string; replacement?: Pick<PreflightPlan, 'nodes' | 'prepare'> }> {
   const { stack, policyPacks } = given;
   const { talos: to } = way.release;
   const plan = await planRoll(stack, way.run, policyPacks, forced);
@@ -149,20 +158,8 @@ async function methodFor(
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
     if (noDisk) return inPlace(options, node, way);
     const { prepare } = templatesOf(plan);
-    const inProgress = namesInProgress(await tryReadLease(stack), state.halfReplacedNodes());
-    refuse(await actionBlockers(stack, { nodes: [back], prepare }, way.config, inProgress));
-    // Without the Kubernetes API, this may be the only way to get it back.
-    const machines = await diagnose(stack, 'by hand');
-    const lost = lostWithVm(config, machines, back);
-    if ('value' in machines.facts.kubernetes) refuse(lost);
-    else
-      warnOfCauses(
-        options.log,
-        [],
-        lost.map((one) => ({ ...one, severity: 'warning' })),
-      );
     const method = new Replacement(permitted(options, permitting([name], 'delete')), back);
-    return { method, from: node.from ?? '', needsTemplates: prepare.length > 0 };
+    return { method, from: node.from ?? '', replacement: { nodes: [back], prepare } };
   }
   // The state gets a change in place only when the node is healthy.
   const running = await runningUnlessDown(stack, name);

@@ -1,34 +1,20 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
-import type { Pod } from '@prox-ops/operations/clients/kubernetesObjects';
 import { openStep } from '@prox-ops/operations/step/step';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import { named } from '@prox-ops/operations/runtime/words';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import type { Lists } from '@prox-ops/operations/diagnosis/facts';
-import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
-import { listNodes } from '@prox-ops/operations/diagnosis/readFacts';
-import { connectKubernetes } from '../../engine/access';
-import { readState } from '../../engine/state';
-import { actionBlockers } from '../../plan/actionNeeds';
-import type { Comparison } from '../../plan/drift/compare';
-import { diagnose } from '../../plan/drift/compareNow';
-import { apiRestart } from '../../plan/apiRestart';
-import { storedOnly } from '../../plan/storedOnly';
-import { kubeletRestarts, restartingKubelets } from '../../plan/kubeletRestarts';
+import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { groupedBy } from '../../run/format';
-import { preflightEvent } from '../../run/publishedFindings';
-import { refuse, refuseLostSettings } from '../guards/blockers';
+import { refuse, requirePreflight } from '../guards/blockers';
 import { changeBatch } from '../methods/changeBatch';
-import { tryReadLease } from '../common/lease';
+import { leaseIn } from '../common/lease';
 import { readPlan } from '../../plan/readPlan';
 import { verbOf } from '../../show/planView';
 import { changesSettings, settingsAction } from '../../../config/planner/change';
-import { interruptedSettings, namesInProgress, takeBackInterrupted } from '../methods/nodesInProgress';
+import { interruptedSettings, takeBackInterrupted } from '../methods/nodesInProgress';
 import { afterSettings, exitCodeOf } from '../common/outcome';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
@@ -64,47 +50,31 @@ export async function planUp(
   const { stack, policyPacks } = options;
   const context = { ...contextOf(options), ...(halfMade.length > 0 && { acceptUsedIds: true }) };
   const preview = (): Promise<RollPlan> => planRoll(stack, context, policyPacks);
-  const [previewed, lease, machines] = await Promise.all([preview(), tryReadLease(stack), machinesOf(stack, config)]);
+  const readCluster = async (): ReturnType<typeof compareMachines> =>
+    compareMachines(stack, await readRolloutContext(stack));
+  const [previewed, cluster] = await Promise.all([preview(), readCluster()]);
+  const lease = leaseIn(cluster);
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
     throw new Blocked(
       `The change of ${interrupted.join(', ')} was interrupted. Nothing was changed. Next: ${proxOps('roll')}`,
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
-  const current = interrupted.length > 0 ? await preview() : previewed;
-  const state = await readState(stack);
+  const [current, known] =
+    interrupted.length > 0 ? await Promise.all([preview(), readCluster()]) : [previewed, cluster];
+  const { state, machines } = known;
   const plan = await readPlan(stack, current, { config, state, machines }, { approveMajor: true });
   if (await finishLateJoins(options, state, plan.deletions ?? [])) return planUp(options, config, halfMade);
   refuse(plan.refused ?? []);
   const nodes = plan.nodes.flatMap(withoutReboot);
   refuseRollout(nodes, current);
-  refuse(plan.byHand?.filter(({ severity }) => severity === 'blocker') ?? []);
-  const { differences, ofPods } = await refuseLostSettings(stack, { ...plan, nodes });
-  plan.differences = differences;
-  refuse(await actionBlockers(stack, withoutBegun({ ...plan, nodes }), config, namesInProgress(lease), halfMade));
-  const causes = causeFindings(
-    machines?.causes ?? [],
-    { command: 'up', nodes: nodes.map(({ name }) => name) },
-    plan.byHand,
+  const { differences = [] } = await requirePreflight(
+    options,
+    { ...withoutBegun({ ...plan, nodes }), command: 'up' },
+    known,
   );
-  refuse(causes.filter(({ severity }) => severity === 'blocker'));
-  const warnings = [
-    ...causes,
-    ...ofPods,
-    ...apiRestart(nodes, planCluster(config).controlPlanes.length),
-    ...storedOnly(nodes),
-    ...(await pauses(stack, config, plan)),
-  ];
-  if (warnings.length > 0 && halfMade.length === 0) options.log.emit(preflightEvent(warnings));
+  plan.differences = differences;
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
-}
-
-/** A cluster that does not answer has nothing that could pause. */
-async function pauses(stack: ChangeOptions['stack'], config: StackConfig, plan: RollPlan): Promise<Finding[]> {
-  if (restartingKubelets(plan).length === 0) return [];
-  const read = async (): Promise<Pod[] | undefined> =>
-    (await connectKubernetes(stack, config)).list<Pod>('/api/v1/pods');
-  return kubeletRestarts(plan, await read().catch(() => undefined));
 }
 
 /** A node whose disk grows has a reboot in its plan, which `up` leaves to the user. */
@@ -117,14 +87,6 @@ export function permissionsOfUp(plan: RollPlan): Permissions {
 export function withoutBegun(plan: RollPlan): RollPlan {
   const hasVm = ({ vmName, losesVm }: PlannedNode): boolean => vmName !== undefined && !losesVm;
   return { ...plan, nodes: plan.nodes.filter((node) => node.action !== 'add' || !hasVm(node)) };
-}
-
-/** Undefined if the Kubernetes API does not answer: the new settings may be the cure. */
-async function machinesOf(stack: ChangeOptions['stack'], config: StackConfig): Promise<Comparison | undefined> {
-  const read = async (): Promise<Lists> =>
-    listNodes(await connectKubernetes(stack, config), config.rollout.leaseNamespace);
-  const lists = await read().catch(() => undefined);
-  return lists && diagnose(stack, 'by hand', lists);
 }
 
 /** A disk can grow now, and the node can boot later. */

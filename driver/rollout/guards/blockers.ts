@@ -1,13 +1,12 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/remedy';
+import { forSameNodes } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../../config/schema';
-import { CONFIGURATION_TYPE, readState } from '../../engine/state';
-import { machineReport } from '../../plan/machines/report';
+import { readState } from '../../engine/state';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../../plan/privileges';
-import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
-import type { MachineDifference, RollPlan } from '../../plan/rollPlan';
+import type { PreflightPlan } from '../../plan/preflightRequest';
+import type { RolloutContext } from '../../plan/rolloutContext';
 import { failureFindings } from '../../plan/failures';
 import { Blocked, type CommandError } from '../../run/exit';
 import { preflightEvent } from '../../run/publishedFindings';
@@ -24,7 +23,7 @@ import { unknownOf } from '@prox-ops/operations/runtime/read';
  */
 export async function findBlockers(
   { log, stack }: ChangeOptions,
-  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'remaining' | 'refused' | 'byHand'>,
+  plan: PreflightPlan,
   context: RolloutContext,
 ): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas' | 'differences'>> {
   const { blockers, warnings, replicas, expected, differences = [] } = await preflightReport(stack, plan, context);
@@ -33,6 +32,21 @@ export async function findBlockers(
   if (blocking.length === 0) return { expected, replicas, differences };
   const blocked = `${refusalText(blocking)}\nTo see the whole plan, run ${forSameNodes('plan')}`;
   return { blocked, expected, replicas };
+}
+
+/** The same for a command that shows no plan. It logs only if there is a finding. @throws Blocked. */
+export async function requirePreflight(
+  { log, stack }: ChangeOptions,
+  plan: PreflightPlan,
+  context: RolloutContext,
+): Promise<PreflightReport> {
+  const report = await preflightReport(stack, plan, context);
+  const { blockers, warnings, replicas } = report;
+  // Another plan follows the removal of half-made VMs.
+  if (blockers.length > 0 || (warnings.length > 0 && context.halfMade.length === 0))
+    log.emit(preflightEvent([...blockers, ...warnings], replicas));
+  refuse(blockers);
+  return report;
 }
 
 /** For `up` and `rebuild`, before their preview. @throws CommandError if a node is certain to fail. */
@@ -51,25 +65,9 @@ export async function refuseMissingPrivileges(token: string, config: StackConfig
   refuse(missingPrivileges(access, neededPrivileges(config)));
 }
 
-/**
- * Unlike `actionBlockers`, it reads the cluster.
- * @returns the values that change, and what they do to pods. @throws CommandError if `up` would take a setting from a node.
- */
-export async function refuseLostSettings(
-  stack: ChangeOptions['stack'],
-  plan: RollPlan,
-): Promise<{ differences: MachineDifference[]; ofPods: Finding[] }> {
-  const isConfigured = plan.remaining.some(({ type }) => type === CONFIGURATION_TYPE);
-  if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return { differences: [], ofPods: [] };
-  const { findings, differences } = await machineReport(stack, plan, await readRolloutContext(stack));
-  const blockers = findings.filter(({ severity }) => severity === 'blocker');
-  refuse(blockers, `\nThe command up has no --set. To let a setting go, add that flag to ${proxOps('roll')}`);
-  return { differences, ofPods: findings.filter(({ topic }) => topic === 'scheduling') };
-}
-
-export function refuse(findings: Finding[], more = ''): void {
+export function refuse(findings: Finding[]): void {
   if (findings.length === 0) return;
-  throw new Blocked(refusalText(findings) + more);
+  throw new Blocked(refusalText(findings));
 }
 
 /** Exported for its test. */

@@ -2,7 +2,6 @@ import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 import { causeFindings, type Command } from '@prox-ops/operations/diagnosis/gates';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import { nodeSubject } from '@prox-ops/operations/workloads/accepted';
 import type { ReadableStack } from '../../engine/directRead';
 import { readState } from '../../engine/state';
 import type { Comparison } from '../../plan/drift/compare';
@@ -21,7 +20,7 @@ export async function diagnoseIfPossible(stack: ReadableStack): Promise<Comparis
 }
 
 /**
- * The preflight of a command without a plan. Its steps read everything again.
+ * Asks the gates before a command reads its nodes: it would wait for one that is down, and then fail without a cause.
  * @param names the nodes that it changes. Empty: those that are out of service. @throws Blocked.
  */
 export async function refuseCauses(
@@ -31,23 +30,22 @@ export async function refuseCauses(
 ): Promise<void> {
   const { facts, causes = [] } = (await diagnoseIfPossible(stack)) ?? {};
   if (!facts || causes.length === 0) return;
-  const { acceptMissing } = (await stackConfig(stack)).rollout;
-  const members = facts.nodes.map(({ member }) => member);
-  const out = members.filter(({ isOut }) => isOut).map(({ name }) => name);
-  const nodes = names.length > 0 ? names : out;
-  // A node that is out of service must return, whatever is wrong with the others.
-  const returns = nodes.some((name) => out.includes(name));
-  const excused = members
-    .map(({ name }) => name)
-    .filter((name) => returns || acceptMissing.includes(nodeSubject(name)));
-  const findings = causeFindings(causes, { command, nodes, excused, lacksApi: !('value' in facts.kubernetes) });
+  const out = facts.nodes.flatMap(({ member }) => (member.isOut ? member.name : []));
+  const changes = (names.length > 0 ? names : out).map((name) => ({ name, isOut: out.includes(name) }));
+  const findings = causeFindings(causes, {
+    command,
+    changes,
+    settings: (await stackConfig(stack)).rollout,
+    isResumed: changes.some(({ isOut }) => isOut),
+    lacksApi: !('value' in facts.kubernetes),
+  });
   report(log, findings);
   refuse(findings.filter(({ severity }) => severity === 'blocker'));
 }
 
 /** Shows the causes that nothing else has named. */
 export function warnOfCauses(log: RunLog, causes: Cause[] = [], named: Finding[] = []): void {
-  report(log, [...causeFindings(causes, undefined, named), ...named]);
+  report(log, causeFindings(causes, undefined, named));
 }
 
 function report(log: RunLog, findings: Finding[]): void {

@@ -89,10 +89,6 @@ export function following({ kind, node, way }: Cause): Required<Pick<Finding, 'c
   return { cause: { kind, ...(node !== undefined && { node }) }, next: way };
 }
 
-export function isNamedBy(findings: readonly Finding[], { kind, node }: Cause): boolean {
-  return findings.some(({ cause }) => cause?.kind === kind && cause.node === node);
-}
-
 const TOPICS: Record<Layer, Finding['topic']> = {
   proxmox: 'proxmox',
   host: 'proxmox',

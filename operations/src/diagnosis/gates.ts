@@ -1,105 +1,256 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Settings } from '../runtime/contract.js';
 import type { Finding } from '../runtime/finding.js';
-import { type Cause, findingOf, firstCause, isNamedBy, LAYERS } from './cause.js';
+import { aboutNode } from '../runtime/subject.js';
+import { nodeSubject } from '../workloads/accepted.js';
+import { type Cause, findingOf, firstCause, LAYERS } from './cause.js';
 
 /** `plan` shows what blocks `roll`. `status`, `health`, `verify` and `shutdown` only name causes. */
 export type Command = 'up' | 'roll' | 'reboot' | 'rollback' | 'abort' | 'start' | 'host drain';
 
-/** The commands that a cause blocks: always, if they change its node, or if they change another one. */
+/**
+ * What a change needs.
+ * - `host`, `vm`: Proxmox manages the node's host, and has its VM there.
+ * - `machine`: Talos runs.
+ * - `same node`: the node can return with its present disks, etcd member and Node.
+ * - `new vm`, `deletion`: Proxmox creates a VM, or shows whose VM is deleted.
+ */
+export type Need = 'host' | 'vm' | 'machine' | 'same node' | 'new vm' | 'deletion';
+
 interface Gate {
+  /** The commands that it blocks, whatever they change. */
   all?: Command[];
+  /** The commands that it blocks on its own node. */
   own?: Command[];
-  others?: Command[];
-  /** Only a new VM cures it, so it blocks every change of its node that keeps the VM. */
-  needsNewVm?: true;
+  /** It blocks each change that needs one of these. A node's cause blocks only the changes of that node. */
+  lacks?: Need[];
+  /** What it blocks on the other nodes, unless its own node goes first. */
+  others?: 'changes' | 'drains';
+  /** `rollout.acceptMissing` may name its node. */
+  isAcceptable?: true;
+  /** If it blocks its own node, the advice of all other findings would mislead. */
+  hidesOthers?: true;
+  /**
+   * Released codes that replace that of the cause: if it blocks other nodes, the drain of its node, or that node's move to another
+   * host, and if the run gives the node a new VM.
+   */
+  codes?: Partial<Record<'others' | 'drain' | 'move' | 'newVm', string>>;
 }
 
 const DRAINS: Command[] = ['roll', 'reboot', 'rollback', 'host drain'];
-/** A new VM is a repair, so nothing that gives the node one is blocked. */
-const BROKEN: Gate = { others: DRAINS };
-const OFF: Gate = { own: ['reboot', 'start'], others: DRAINS };
-const OUT_OF_REACH: Gate = { own: ['roll', 'reboot', 'rollback', 'abort', 'start', 'host drain'], others: DRAINS };
 const always = (...commands: Command[]): Gate => ({ all: commands });
+const NO_PROXMOX: Gate = { all: ['roll', 'host drain'], lacks: ['deletion'] };
+const NO_QUORUM: Gate = { all: ['roll'], lacks: ['new vm'] };
 
-/** Which cause blocks which command. Every other command names it, and continues. */
+/** A new VM is a repair, so nothing that gives the node one is blocked. */
+const BROKEN: Gate = { others: 'changes', isAcceptable: true };
+const OFF: Gate = { ...BROKEN, own: ['reboot', 'start'], lacks: ['machine'], codes: { others: 'node-unhealthy' } };
+const GONE: Gate = {
+  ...OFF,
+  lacks: ['vm'],
+  codes: { ...OFF.codes, drain: 'vm-missing-in-place', newVm: 'vm-missing' },
+};
+const ON_SILENT_HOST: Gate = {
+  lacks: ['host', 'vm'],
+  hidesOthers: true,
+  codes: { ...OFF.codes, drain: 'host-unavailable', move: 'vm-on-silent-host' },
+};
+const OUT_OF_REACH: Gate = {
+  ...BROKEN,
+  ...ON_SILENT_HOST,
+  own: ['reboot', 'rollback', 'abort', 'start', 'host drain'],
+};
+
+/** Which cause blocks what. Every other command names it, and continues. */
 export const GATES: Record<Cause['kind'], Gate> = {
-  'proxmox silent': always('roll', 'host drain'),
-  'token refused': always('roll', 'host drain'),
-  'certificate authority': always('roll', 'host drain'),
-  'certificate name': always('roll', 'host drain'),
-  'certificate time': always('roll', 'host drain'),
-  'no quorum': always('roll'),
-  'no third vote': always('roll'),
+  'proxmox silent': NO_PROXMOX,
+  'token refused': NO_PROXMOX,
+  'certificate authority': NO_PROXMOX,
+  'certificate name': NO_PROXMOX,
+  'certificate time': NO_PROXMOX,
+  'no quorum': NO_QUORUM,
+  'no third vote': NO_QUORUM,
   'clock wrong': always(...DRAINS),
   'certificates expired': always(...DRAINS),
   'state outdated': always('up', 'roll', 'reboot', 'rollback', 'abort'),
   'etcd quorum lost': always(...DRAINS),
   'etcd lost': always('abort', 'start', ...DRAINS),
   'host changed': { own: ['start'] },
-  'host statistics': { own: ['roll', 'rollback'] },
-  'host removed': OUT_OF_REACH,
-  'host lost': OFF,
+  'host statistics': { own: ['rollback'], lacks: ['host'] },
+  'host removed': { ...OUT_OF_REACH, codes: { ...OFF.codes, drain: 'removed-host-has-vms' } },
+  'host lost': GONE,
   'host offline': OUT_OF_REACH,
-  'host silent': { own: ['roll', 'reboot', 'rollback', 'host drain'] },
+  'host silent': { ...ON_SILENT_HOST, own: ['reboot', 'rollback', 'host drain'] },
   'vm changed': { own: ['reboot', 'start'] },
   'disk changed': { own: ['reboot', 'start'] },
-  'vm missing': OFF,
-  'vm paused': { own: ['reboot', 'abort', 'start'], others: DRAINS },
+  'vm missing': GONE,
+  'vm paused': { ...OFF, own: ['reboot', 'abort', 'start'] },
   'vm hibernates': OFF,
-  'etcd too old': { ...OFF, needsNewVm: true },
-  'vm stopped': { own: ['reboot'], others: DRAINS },
-  'release does not boot': { own: ['reboot', 'abort', 'start'], others: DRAINS, needsNewVm: true },
+  'etcd too old': { ...OFF, lacks: ['machine', 'same node'] },
+  'vm stopped': { ...OFF, own: ['reboot'] },
+  'release does not boot': { ...BROKEN, own: ['reboot', 'abort', 'start'], lacks: ['machine', 'same node'] },
   'release reverted': {},
   'other authorities': always('up', 'abort', 'start', ...DRAINS),
-  'no configuration': OFF,
-  'machine silent': { own: ['reboot'], others: DRAINS },
-  'talos silent': { own: ['reboot'], others: DRAINS },
-  'etcd member down': BROKEN,
+  'no configuration': { ...BROKEN, own: ['reboot', 'start'] },
+  'machine silent': { ...BROKEN, own: ['reboot'] },
+  'talos silent': { own: ['reboot'], others: 'changes' },
+  'etcd member down': { others: 'changes' },
   'etcd full': always(...DRAINS),
   'etcd nearly full': {},
   'no leader': always(...DRAINS),
-  'api server down': BROKEN,
+  'api server down': { others: 'changes' },
   'api refuses': always('roll', 'reboot', 'host drain'),
   'api silent': always('roll', 'host drain'),
-  unregistered: BROKEN,
+  // New settings may be what its kubelet needs to register.
+  unregistered: { ...BROKEN, others: 'drains', lacks: ['same node'] },
   'leftover node': BROKEN,
   'not ready': BROKEN,
   pressure: BROKEN,
 };
 
+/** A change of one node. A command that has not read its plan yet knows only the name. */
+export interface GatedChange {
+  name: string;
+  /** Default: `drain`, after which the node keeps its VM. `apply` and `kubernetes` evict no pod. */
+  does?: 'apply' | 'kubernetes' | 'add' | 'drain' | 'replace' | 'remove';
+  needs?: Need[];
+  /** It has no pods left: a run has it out of service, or its VM is gone. */
+  isOut?: boolean;
+  /** Its next VM is not on the host of its present one. */
+  movesHost?: boolean;
+}
+
 export interface Intent {
   command: Command;
-  /** The nodes that it changes. */
-  nodes: readonly string[];
-  /** Those of them that keep their VM in a rollout. */
-  kept?: readonly string[];
-  /** Other nodes that do not block it, whatever is wrong with them. */
-  excused?: readonly string[];
+  /** In their order. */
+  changes: readonly GatedChange[];
+  settings?: Pick<Settings, 'acceptMissing' | 'goneNodes'>;
+  /** The other nodes of a batch that are out of service. */
+  away?: readonly string[];
+  /** A node that is out of service must return, whatever is wrong with the others. */
+  isResumed?: boolean;
+  /** The later changes cannot be judged while the first node is broken, so that node must be repaired alone. */
+  needsAllNodes?: boolean;
   /** The Kubernetes API does not answer. Then only what keeps it from returning blocks a rescue. */
   lacksApi?: boolean;
 }
 
+/** The changes that wait for other nodes. Settings that need no drain do not: they may be the cure. */
+export function inTurn({ changes }: Intent): GatedChange[] {
+  return changes.filter(({ does }) => does !== 'apply');
+}
+
+/** The broken nodes that do not block, because no healthy node leaves before they are back. */
+interface Excused {
+  /** Those without a VM, and those of the batch. */
+  away: string[];
+  /** Those that `rollout.acceptMissing` names. */
+  accepted: string[];
+}
+
+export function excusedIn(causes: readonly Cause[], intent: Intent): Excused {
+  const { goneNodes = [], acceptMissing = [] } = intent.settings ?? {};
+  const order = inTurn(intent);
+  const inTime = (names: readonly string[], mayLead: (change: GatedChange) => boolean): string[] => {
+    const healthy = order.findIndex((change) => !mayLead(change));
+    return names.filter((name) => healthy < 0 || order.slice(0, healthy).some((change) => change.name === name));
+  };
+  const broken = causes.flatMap(({ kind, node }) => (GATES[kind].isAcceptable ? (node ?? []) : []));
+  const accepted = broken.filter((name) => acceptMissing.includes(nodeSubject(name)));
+  return {
+    away: [...(intent.away ?? []), ...inTime(goneNodes, ({ name }) => goneNodes.includes(name))],
+    accepted: inTime(accepted, ({ name, does, isOut = false }) => broken.includes(name) || isOut || does === 'add'),
+  };
+}
+
 const NEED_API: Command[] = ['reboot', 'rollback', 'abort'];
 
-export function blocks(cause: Cause, { command, nodes, kept = [], excused = [], lacksApi = false }: Intent): boolean {
+/** Whether it blocks the command itself, or a change of the node that has it. */
+export function blocks(cause: Cause, { command, changes, lacksApi = false }: Intent): boolean {
   const { kind, node, layer, stopsApi } = cause;
-  const { all = [], own = [], others = [], needsNewVm = false } = GATES[kind];
-  if (node === undefined || all.includes(command)) return all.includes(command);
+  const { all = [], own = [], lacks = [] } = GATES[kind];
+  const affected = changes.filter(({ name }) => name === (node ?? name));
+  const isNeeded = affected.some(({ needs = [] }) => needs.some((need) => lacks.includes(need)));
+  if (node === undefined || all.includes(command)) return all.includes(command) || isNeeded;
   // An API server that does not answer may only be late, but a machine that does not run stays so.
   if (lacksApi && stopsApi && NEED_API.includes(command) && LAYERS.indexOf(layer) < LAYERS.indexOf('talos'))
     return true;
-  if (nodes.includes(node)) return own.includes(command) || (needsNewVm && kept.includes(node));
-  return !lacksApi && others.includes(command) && nodes.length > 0 && !excused.includes(node);
+  // A control plane that is down must not keep the cure from the others.
+  return (affected.length > 0 && own.includes(command)) || (isNeeded && !lacksApi);
+}
+
+function blocksOthers({ kind, node = '' }: Cause, intent: Intent, { away, accepted }: Excused): boolean {
+  const { others, isAcceptable = false } = GATES[kind];
+  const order = inTurn(intent);
+  if (!others || order.length === 0 || intent.lacksApi || !DRAINS.includes(intent.command)) return false;
+  if (order[0]?.name === node) return isAcceptable && intent.needsAllNodes === true && !intent.isResumed;
+  if (away.includes(node) || (isAcceptable && accepted.includes(node))) return false;
+  if (others === 'changes') return !intent.isResumed;
+  return order.some(({ does, isOut = false }) => does !== 'kubernetes' && does !== 'add' && !isOut);
+}
+
+/** What comes before a cause that blocks is a blocker, too: it is the first step for that node. */
+function gateFindings(causes: readonly Cause[], intent: Intent): Finding[] {
+  const excused = excusedIn(causes, intent);
+  const blocking = causes.filter((cause) => blocks(cause, intent) || blocksOthers(cause, intent, excused));
+  const first = blocking.flatMap(({ node }) => (node === undefined ? [] : (firstCause(causes, node) ?? [])));
+  return causes.flatMap((cause): Finding | [] => {
+    const own = intent.changes.filter(({ name }) => name === cause.node);
+    if (blocks(cause, intent)) return ownBlocker(cause, own);
+    if (blocking.includes(cause)) return blockerOfOthers(cause);
+    if (first.includes(cause)) return findingOf(cause, 'blocker');
+    const renewal = own.find(({ does }) => does === 'replace' || does === 'remove');
+    return renewal ? curedBy(renewal, cause) : findingOf(cause, 'warning');
+  });
+}
+
+function ownBlocker(cause: Cause, own: GatedChange[]): Finding {
+  const { drain = cause.code, move = drain } = GATES[cause.kind].codes ?? {};
+  const drained = own.find(({ needs = [] }) => needs.includes('host'));
+  return findingOf({ ...cause, code: drained ? (drained.movesHost ? move : drain) : cause.code }, 'blocker');
+}
+
+function blockerOfOthers(cause: Cause): Finding {
+  const { node: name = '', kind, code } = cause;
+  const message = `No healthy node is drained while ${name} is unhealthy. ${cause.message}`;
+  const finding = findingOf(
+    { ...cause, ...aboutNode(name), code: GATES[kind].codes?.others ?? code, message },
+    'blocker',
+  );
+  // It is about the changes of all nodes.
+  delete finding.node;
+  return { ...finding, brokenNode: name };
+}
+
+/** The run is the way out, so there is no advice. */
+function curedBy({ does }: GatedChange, cause: Cause): Finding | [] {
+  const { others, codes } = GATES[cause.kind];
+  if (!others) return [];
+  const message = `${cause.message} This run ${does === 'remove' ? 'removes the node from the cluster' : 'gives the node a new VM'}.`;
+  const finding = findingOf({ ...cause, code: codes?.newVm ?? codes?.others ?? cause.code, message }, 'warning');
+  delete finding.next;
+  return finding;
 }
 
 /**
- * A finding for each cause that none of `named` has. What comes before a cause that blocks is a blocker, too: it is the first
- * step for that node. @param intent absent: all are warnings.
+ * A finding for each cause, and then the rest of `found`. One of `found` that names a cause is used instead, unless it is weaker.
+ * @param intent absent: no cause blocks.
  */
-export function causeFindings(causes: readonly Cause[], intent?: Intent, named: readonly Finding[] = []): Finding[] {
-  const blocking = causes.filter((cause) => intent !== undefined && blocks(cause, intent));
-  const first = blocking.flatMap(({ node }) => (node === undefined ? [] : (firstCause(causes, node) ?? [])));
-  const blockers = named.filter(({ severity }) => severity === 'blocker');
-  return causes
-    .filter((cause) => !isNamedBy(blocking.includes(cause) && GATES[cause.kind].needsNewVm ? blockers : named, cause))
-    .map((cause) => findingOf(cause, blocking.includes(cause) || first.includes(cause) ? 'blocker' : 'warning'));
+export function causeFindings(causes: readonly Cause[], intent?: Intent, found: readonly Finding[] = []): Finding[] {
+  const ofGates = intent ? gateFindings(causes, intent) : causes.map((cause) => findingOf(cause, 'warning'));
+  const twinOf = ({ cause, severity, code }: Finding): Finding | undefined =>
+    found.find((one) => isDeepStrictEqual(one.cause, cause) && (severity === 'warning' || one.code === code));
+  const twins = ofGates.map(twinOf);
+  const merged = ofGates.map((one, index) => {
+    const twin = twins[index];
+    if (one.severity === 'warning' || twin?.severity === 'blocker') return twin ?? one;
+    return twin?.ways ? { ...one, ways: twin.ways } : one;
+  });
+  return [...new Set([...merged, ...found.filter((one) => !twins.includes(one))])];
+}
+
+/** Whether this finding of `causeFindings` must be put right before anything else is judged. */
+export function hidesOthers({ severity, cause, node }: Finding): boolean {
+  const isOwn = severity === 'blocker' && node !== undefined && cause?.node === node;
+  return isOwn && GATES[cause.kind as Cause['kind']].hidesOthers === true;
 }

@@ -21,15 +21,15 @@ import { refuseLastCopies } from '../storageSteps/storageGuard.js';
 import { type HeldLease, otherMembersOut, recordProgress } from '../lease/rolloutLease.js';
 import type { HealthReport } from '../checks/runner.js';
 import { refuseBlockers } from '../runtime/finding.js';
+import { causesIn } from '../preflight/causes.js';
 import { preconditions } from '../preflight/preconditions.js';
 import { storageNow } from '../storageSteps/stepStorage.js';
 import { refuseUnbootable } from '../drain/bootServices.js';
 import { changeOf, runnerOf } from '../preflight/ownChange.js';
 import type { StorageSystem } from '../storage/backend.js';
-import type { Symptom } from '../cluster/check.js';
 import type { Cause } from '../diagnosis/cause.js';
 import { causesOf } from '../diagnosis/causes.js';
-import { listedMembers } from '../diagnosis/facts.js';
+import { listedMembers, type Lists } from '../diagnosis/facts.js';
 import { readFacts } from '../diagnosis/readFacts.js';
 import { read } from '../runtime/read.js';
 
@@ -99,11 +99,14 @@ async function checkCluster(
     readEtcd(session.talos, access.controlPlanes),
     storageNow(step, STORAGE_ANSWERS),
   ]);
+  const apiServers = await apiServerProblems(session.apiServers, etcd, step.node.address);
+  const lists = { kubernetes: { value: nodes }, etcd: { value: etcd }, apiServers };
+  const present = { ...lists, kubernetes: { value: nodes.filter(({ metadata }) => !away.includes(metadata.name)) } };
   const facts = {
     nodes,
     etcd,
     controlPlanes: access.controlPlanes.filter((address) => !leftForGood(address, etcd, nodes)),
-    apiServers: await apiServerProblems(session.apiServers, etcd, step.node.address),
+    causes: causesIn(present, undefined, { settings }),
     storage: storage.systems,
     // If the node is already out of service, it may cause these failures itself, and must be finished.
     health: wasInService ? health : undefined,
@@ -115,24 +118,18 @@ async function checkCluster(
     keepsDataDisk(step) && !(evacuation && alwaysEvacuates(step));
   const intent = { changes: [changeOf(step)], settings, runner: runnerOf(step), keeps, away, begun };
   const found = preconditions(facts, intent);
-  const hasSymptom = found.some(({ severity, brokenNode }) => severity === 'blocker' && brokenNode !== undefined);
-  refuseBlockers(hasSymptom ? preconditions({ ...facts, causes: await causesNow(step, facts) }, intent) : found);
+  if (found.some(({ severity, brokenNode }) => severity === 'blocker' && brokenNode !== undefined)) {
+    const causes = causesIn(present, await causesNow(step, lists), { settings });
+    refuseBlockers(preconditions({ ...facts, causes }, intent));
+  }
+  refuseBlockers(found);
   if (!ctx.keepsVm) await refuseLastCopies(step, storage);
   return health;
 }
 
 /** Asks Proxmox and the machines why other nodes are broken. */
-async function causesNow(
-  { session, settings }: Step,
-  facts: { nodes: Node[]; etcd: EtcdView; apiServers: Symptom[] },
-): Promise<Cause[]> {
-  const proxmox = await read(() => session.proxmox.site());
-  const lists = {
-    proxmox,
-    kubernetes: { value: facts.nodes },
-    etcd: { value: facts.etcd },
-    apiServers: facts.apiServers,
-  };
+async function causesNow({ session, settings }: Step, known: Lists): Promise<Cause[]> {
+  const lists = { ...known, proxmox: await read(() => session.proxmox.site()) };
   const members = listedMembers(lists, settings.goneNodes);
   return causesOf(await readFacts(session, { members, leaseNamespace: settings.leaseNamespace }, lists));
 }

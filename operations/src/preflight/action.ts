@@ -32,6 +32,16 @@ export function replacesVm(change: WithAction): boolean {
   return (change.action === 'replace' || change.action === 'roll back') && !keepsVm(change);
 }
 
+/** Whether a VM is created for the node. */
+export function getsNewVm(change: WithAction): boolean {
+  return !keepsVm(change) && change.action !== 'remove';
+}
+
+/** Nothing in the cluster blocks settings that need no drain: they may be the cure. */
+export function waitsForCluster({ action }: Partial<WithAction>): boolean {
+  return action !== 'apply';
+}
+
 /** Whether the change evicts the node's pods. Otherwise its machine keeps running, with all pods and replicas. */
 export function isDrained({ action }: WithAction): boolean {
   return action !== 'kubernetes' && action !== 'apply';

@@ -10,6 +10,13 @@ import { holderName } from '../clients/diskSlots.js';
 
 const { blocker } = findingsAbout('proxmox');
 
+/** Whether Proxmox would create the next VMs of these changes, and their holders. */
+export function creatableFindings(site: ProxmoxSite, changes: NodeChange[]): Finding[] {
+  return changes
+    .map((change) => ({ ...change, vmId: change.nextVmId ?? change.vmId }))
+    .flatMap((next) => [...creationProblems(site, next), ...holderProblems(site, next)]);
+}
+
 /** Settings with which a deleted VM could never be created or booted again, not even by a rollback. */
 export function creationProblems(
   site: ProxmoxSite,

@@ -12,21 +12,21 @@ import {
 import { keepsVm, leaves } from './action.js';
 import { assertCanSpare, type Runner } from './etcdSpare.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
+import { type Finding, findingsAbout, type Found, type WithWayOut } from '../runtime/finding.js';
 import type { Change } from './request.js';
 import { proxOps } from '../runtime/remedy.js';
 import { counted, ended, capitalized, sentence } from '../runtime/words.js';
-import { person } from '../runtime/ways.js';
-import { causeAmong, type CauseOf } from './symptoms.js';
+import { command, person } from '../runtime/ways.js';
+import { type Cause, firstCause, following } from '../diagnosis/cause.js';
 
 const { blocker, warning } = findingsAbout('etcd');
 
 /** A control plane that leaves must not be needed for the quorum. */
-export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner, causeOf = causeAmong([])): Finding[] {
+export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner, causes: Cause[]): Finding[] {
   return changes.flatMap((change, index) => {
     if (change.role !== 'controlplane' || !leaves(change)) return [];
     const isLeftAlone = voters(view).length > 1 && votersAfter(view, changes.slice(0, index)) === 1;
-    return [withoutMember(view, change, runner, causeOf), isLeftAlone ? interruption(change) : []].flat();
+    return [withoutMember(view, change, runner, causes), isLeftAlone ? interruption(change) : []].flat();
   });
 }
 
@@ -66,7 +66,7 @@ export function noSnapshotFindings(changes: Change[]): Finding[] {
   ];
 }
 
-function withoutMember(view: EtcdView, change: Change, runner: Runner, causeOf: CauseOf): Found {
+function withoutMember(view: EtcdView, change: Change, runner: Runner, causes: Cause[]): Found {
   const { name, address, vmAddress = address } = change;
   if (address && vmAddress && vmAddress !== address && memberAt(view, vmAddress)?.hostname === name)
     return otherAddress(name, vmAddress);
@@ -86,7 +86,7 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner, causeOf: 
     const other = voters(view).find((one) => one.hostname !== name && !isHealthy(view, one));
     const way =
       other && !remedy
-        ? causeOf(other.hostname, message)
+        ? becauseOf(other.hostname, message, causes)
         : { message, next: person(remedy ? capitalized(remedy) : sentence(usual)) };
     return blocker('etcd-member-needed', { node: name, object: 'etcd', expected, found, ...way });
   }
@@ -143,7 +143,7 @@ export function memberFindings(
   all: EtcdView,
   controlPlanes: string[],
   changes: Change[],
-  { away, nodes, causeOf }: { away: readonly string[]; nodes: Node[]; causeOf: CauseOf },
+  { away, nodes, causes }: { away: readonly string[]; nodes: Node[]; causes: Cause[] },
 ): Finding[] {
   const [first] = changes;
   const absent = all.members.filter(({ hostname }) => away.includes(hostname));
@@ -178,7 +178,19 @@ export function memberFindings(
   return [...unhealthy, ...unanswered].map(({ name, why }) =>
     blocker('etcd-member-unhealthy', {
       object: 'etcd',
-      ...causeOf(name, `No node is drained while ${ended(why)}`, ['etcd member down']),
+      ...becauseOf(name, `No node is drained while ${ended(why)}`, causes),
     }),
   );
+}
+
+/** A member that does not work has the way out of its node's first cause. @param node empty if the member has no name. */
+function becauseOf(
+  node: string,
+  message: string,
+  causes: Cause[],
+): WithWayOut & Partial<Finding> & { message: string } {
+  const cause = firstCause(causes, node);
+  if (!cause) return { message, next: command('see why', 'health'), ...(node && { brokenNode: node }) };
+  const told = cause.kind === 'etcd member down' ? message : `${message} ${cause.message}`;
+  return { brokenNode: node, message: told, ...following(cause) };
 }

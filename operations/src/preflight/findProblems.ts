@@ -2,50 +2,26 @@ import { healthBeforeDrain } from '../checks/healthBeforeDrain.js';
 import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
 import { holds } from '../clients/kubernetesObjects.js';
+import type { Cause } from '../diagnosis/cause.js';
+import { proxmoxCause } from '../diagnosis/causes.js';
+import { causeFindings, hidesOthers, inTurn, type Intent } from '../diagnosis/gates.js';
 import type { ClusterAccess } from '../runtime/contract.js';
+import { distinct, type Finding } from '../runtime/finding.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
-import { keepsVm, leaves } from './action.js';
-import { drainWarnings } from './drainWarnings.js';
-import { bootFindings, needsOf } from './bootNeeds.js';
-import { drainWaitFindings } from './drainWaits.js';
-import { findingsAbout, type Finding } from '../runtime/finding.js';
-import { isHeld, leaseFindings } from './lease.js';
-import { manualMetadataFindings } from './manualMetadata.js';
-import { drainOf, podFindings } from './pods.js';
-import { earlierNodeFindings, returnFindings } from './returnWaits.js';
-import { ownCheckFindings } from './ownChecks.js';
-import { proxmoxFindings } from './proxmox.js';
-import type { PreflightRequest, NodeChange } from './request.js';
+import { valueOf } from '../runtime/read.js';
 import { Scene } from '../scheduler/scene.js';
-import { takeSnapshot, withGoneMachines, type KubernetesState, type Snapshot } from './snapshot.js';
-import { valueOf, type Read, type Unknown } from '../runtime/read.js';
-import {
-  evacuationFindings,
-  movedReplicas,
-  nodeStorageFindings,
-  stays,
-  storageOf,
-  storageWarnings,
-  systemsOf,
-  type NodeStorage,
-} from './nodeStorage.js';
-import { preconditions, type Facts } from './preconditions.js';
-import { temporaryHost } from './etcdSpare.js';
 import { realPorts } from '../step/step.js';
 import type { Replicas } from '../storage/backend.js';
-import { versionFindings } from './versions.js';
-import { type Cause, findingOf, following } from '../diagnosis/cause.js';
-import { CORRECT_CREDENTIALS, MAKE_REACHABLE } from '../diagnosis/clusterRows.js';
-import { causesIn } from './symptoms.js';
-import { ended, named } from '../runtime/words.js';
-import { person, withText } from '../runtime/ways.js';
-import { aboutNode, concerns } from '../runtime/subject.js';
-import { noSnapshotFindings, toleranceFindings } from './etcd.js';
-
-/** The blockers of a node whose VM Proxmox still lists on a host that does not answer. */
-const DEAD_HOST = ['vm-on-silent-host', 'removed-host-has-vms'];
-
-const { blocker } = findingsAbout('reachability');
+import { leaves, waitsForCluster } from './action.js';
+import { causesIn, gatedChanges } from './causes.js';
+import { temporaryHost } from './etcdSpare.js';
+import { isHeld } from './lease.js';
+import { movedReplicas, storageOf, systemsOf, type NodeStorage } from './nodeStorage.js';
+import { drainOf } from './pods.js';
+import type { NodeChange, PreflightRequest } from './request.js';
+import { afterRescues, requestFor, type RescueFacts, type Rule, type RuleResult } from './rule.js';
+import { CLUSTER_RULES, type ClusterInput, PROXMOX_RULES } from './rules.js';
+import { listsOf, type NoCluster, takeSnapshot, withGoneMachines, type Snapshot } from './snapshot.js';
 
 export interface Preflight {
   /** Blockers first. */
@@ -71,188 +47,140 @@ export async function readCluster(
   return { ...snapshot, ownChecks: own, health, temporaryHost: temporaryHost(deps.env) };
 }
 
-/** All problems that the replacements would have, from one snapshot of the cluster. Pure. */
+/**
+ * The preflight of every command: all problems that its changes would have, from one snapshot of the cluster. Pure.
+ * @param ofCaller the results of the rules that send requests, or need the state.
+ */
 export function findProblems(
-  read: Snapshot,
+  read: Snapshot | NoCluster,
   request: PreflightRequest,
   controlPlanes: string[],
   gone: Processes['gone'] = (holder) => realProcesses.gone(holder),
+  ofCaller: RuleResult[] = [],
 ): Preflight {
-  const snapshot = withGoneMachines(read, request.settings);
-  const { at } = snapshot;
   const { changes, settings } = request;
-  const [state, site] = [valueOf(snapshot.kubernetes), valueOf(snapshot.proxmox)];
-  const lease = state?.lease;
-  // Other findings would be about its nodes, with remedies that do not apply.
-  if (lease?.host !== undefined) return { findings: leaseFindings(lease, at, gone), replicas: {}, storage: {} };
-  const inProgress = (lease?.inProgress ?? []).map(({ node }) => node);
-  const clusterProblems = clusterFindings(snapshot, request, controlPlanes).filter(isNotImpliedByLease(inProgress));
-  const interrupted =
-    isHeld(lease, at, gone) ||
-    inProgress.length > 0 ||
-    changes.some(({ name, action }) => action === 'finish' && !settings.goneNodes?.includes(name));
-  // A node in progress that no longer runs is past its drain, and its own steps guard its data.
-  const out = changes.filter((change) => inProgress.includes(change.name) && isDown(change, snapshot));
-  const stillApplies = ({ node, severity }: Finding): boolean =>
-    severity === 'warning' || !out.some(({ name }) => name === node);
-  const ofNodes = [
-    ...(site ? proxmoxFindings(site, request, inProgress, snapshot.causes) : []),
-    ...(state ? workloadFindings(state, snapshot, request).filter(stillApplies) : []),
-  ];
-  // The nodes of such a host do not count as gone yet. The other findings would call them broken, with other remedies.
-  const ofDeadHost = ofNodes.filter(
-    ({ code = '', node = '' }) => DEAD_HOST.includes(code) && !inProgress.includes(node),
-  );
-  if (ofDeadHost.length > 0) return { findings: ofDeadHost, replicas: {}, storage: {} };
-  const findings = [
-    ...unreachable(snapshot),
-    ...leaseFindings(lease, at, gone),
-    ...(interrupted ? clusterProblems.map(asWarning) : clusterProblems),
-    // A node that is already out of service must return, so problems of its drain do not block it.
-    ...ofNodes.map((finding) => (inProgress.includes(finding.node ?? '') ? asWarning(finding) : finding)),
-  ];
+  const snapshot = 'unbuilt' in read ? undefined : withGoneMachines(read, settings);
+  const site = valueOf(read.proxmox);
+  const rescue = rescueFacts(snapshot, request, gone);
+  const { command, isResumed, unfinished } = rescue;
+  const causes = snapshot
+    ? causesIn(listsOf(snapshot), snapshot.causes, request)
+    : [(site && proxmoxCause({ value: site })) ?? []].flat();
+  const ofCluster = snapshot && { ...clusterInput(snapshot, request, controlPlanes, causes), unfinished, gone };
+  const results = [
+    ...(site ? ask(PROXMOX_RULES, request, { site, unfinished }) : []),
+    ...(ofCluster ? ask(CLUSTER_RULES, request, ofCluster).map((result) => withoutEndedDrains(result, ofCluster)) : []),
+    ...ofCaller,
+  ].map((result) => ({ ...result, findings: afterRescues(result, rescue) }));
+  const lacksApi = snapshot !== undefined && 'trouble' in snapshot.kubernetes;
+  const intent = { command, changes: gatedChanges(request, read.proxmox, unfinished), settings, isResumed, lacksApi };
+  const leaving = changes.filter(leaves);
   return {
-    findings: findings.toSorted((a, b) => rankOf(b) - rankOf(a)),
-    replicas: movedReplicas(changes.filter(leaves), snapshot, settings),
-    storage: Object.fromEntries(changes.filter(leaves).map((change) => [change.name, storageOf(change, snapshot)])),
+    findings: decide(results, causes, intent).toSorted((a, b) => rankOf(b) - rankOf(a)),
+    replicas: snapshot ? movedReplicas(leaving, snapshot, settings) : {},
+    storage: snapshot ? Object.fromEntries(leaving.map((change) => [change.name, storageOf(change, snapshot)])) : {},
   };
 }
 
-export function factsOf(snapshot: Snapshot, controlPlanes: string[], gone?: string[]): Facts {
+function ask<Input>(
+  rules: Rule<(request: PreflightRequest, input: Input) => Finding[]>[],
+  request: PreflightRequest,
+  input: Input,
+): RuleResult[] {
+  return rules.flatMap((rule) => {
+    const own = requestFor(rule, request);
+    return own ? { rule, findings: rule.find(own, input) } : [];
+  });
+}
+
+/** The gates decide about the causes, and the rules about the rest. Advice that would mislead until a cause is gone is left out. */
+function decide(results: RuleResult[], causes: Cause[], intent: Intent): Finding[] {
+  const blockersOf = (has: (rule: Rule) => boolean): Finding[] =>
+    results.flatMap(({ rule, findings }) => (has(rule) ? findings.filter(isBlocker) : []));
+  const fatal = blockersOf((rule) => rule.hidesOthers === true);
+  const [first] = inTurn(intent);
+  const doubtful = blockersOf((rule) => rule.countsCopies === true).filter(
+    ({ node = '' }) => node !== first?.name && !intent.settings?.goneNodes?.includes(node),
+  );
+  const found = fatal.length > 0 ? fatal : withManualCauses(distinct(results.flatMap(({ findings }) => findings)));
+  const all = causeFindings(causes, { ...intent, needsAllNodes: doubtful.length > 0 }, found);
+  if (all.some(hidesOthers))
+    return all.filter((one) => hidesOthers(one) || (isBlocker(one) && one.cause && one.cause.node === undefined));
+  const isFirstBroken = all.some(({ brokenNode }) => brokenNode !== undefined && brokenNode === first?.name);
+  return isFirstBroken ? all.filter((one) => !doubtful.includes(one)) : all;
+}
+
+/** A rule may see only the effect of a manual change. That change has the ways out, and takes the place of its blocker. */
+function withManualCauses(found: Finding[]): Finding[] {
+  const causeOf = ({ code, node, ways }: Finding): Finding | undefined =>
+    ways ? undefined : found.find((one) => one.node === node && one.refusedAs !== undefined && one.refusedAs === code);
+  const merged = found.map(causeOf);
+  return found.flatMap((one, index) => {
+    const cause = merged[index];
+    if (cause) return { ...cause, code: one.code ?? '', severity: one.severity };
+    return merged.includes(one) ? [] : one;
+  });
+}
+
+function rescueFacts(snapshot: Snapshot | undefined, request: PreflightRequest, gone: Processes['gone']): RescueFacts {
+  const { command = 'roll', changes, settings, halfReplaced = [] } = request;
+  const state = valueOf(snapshot?.kubernetes);
+  const unfinished = [...(state?.lease?.inProgress ?? []).map(({ node }) => node), ...halfReplaced];
+  const isResumed =
+    unfinished.length > 0 ||
+    isHeld(state?.lease, snapshot?.at ?? 0, gone) ||
+    changes.some(({ name, action }) => action === 'finish' && !settings.goneNodes?.includes(name)) ||
+    // Only the lease could show that it is not.
+    (command === 'rollback' && !state);
+  return { command, isResumed, unfinished };
+}
+
+function clusterInput(
+  snapshot: Snapshot,
+  request: PreflightRequest,
+  controlPlanes: string[],
+  causes: Cause[],
+): Omit<ClusterInput, 'unfinished' | 'gone'> {
   const state = valueOf(snapshot.kubernetes);
-  return {
+  const rollout = { ...request, changes: request.changes.filter(waitsForCluster) };
+  const facts = {
     nodes: state?.nodes,
     etcd: valueOf(snapshot.etcd),
     controlPlanes,
     storage: systemsOf(snapshot),
-    causes: causesIn(snapshot, gone),
-    // If the Kubernetes API does not answer, that is already reported.
-    apiServers: (state && snapshot.apiServers) ?? [],
+    causes,
     health: state && snapshot.health,
+  };
+  const leaving = rollout.changes.filter(leaves);
+  if (!state || leaving.length === 0) return { snapshot, facts, rollout, drains: [] };
+  const scene = new Scene(state);
+  const together = request.host === undefined ? undefined : leaving.map(({ name }) => name);
+  const drains = leaving.map((change) => ({
+    ...drainOf(change.name, scene, request.settings, state.controllers, together),
+    change,
+  }));
+  return { snapshot, facts, rollout, drains };
+}
+
+/** An unfinished node that no longer runs is past its drain, and its own steps guard its data. */
+function withoutEndedDrains(
+  { rule, findings }: RuleResult,
+  { snapshot, rollout, unfinished }: ClusterInput,
+): RuleResult {
+  const runs = ({ name, vmId, metal }: NodeChange): boolean =>
+    // Kubernetes shows a node as Ready for a while after its VM has stopped.
+    (metal ?? valueOf(snapshot.proxmox)?.guests.some(({ vmid, running }) => vmid === vmId && running) ?? true) &&
+    valueOf(snapshot.kubernetes)?.nodes.some((node) => node.metadata.name === name && holds(node, 'Ready')) === true;
+  const ended = rollout.changes.filter((change) => unfinished.includes(change.name) && !runs(change));
+  const isOver = (one: Finding): boolean => isBlocker(one) && ended.some(({ name }) => name === one.node);
+  return {
+    rule,
+    findings: rule.passedBy.includes('unfinished node') ? findings.filter((one) => !isOver(one)) : findings,
   };
 }
 
-function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlPlanes: string[]): Finding[] {
-  const { changes, settings } = request;
-  const [first] = changes;
-  const [state, etcd] = [valueOf(snapshot.kubernetes), valueOf(snapshot.etcd)];
-  const found = preconditions(factsOf(snapshot, controlPlanes, settings.goneNodes), {
-    changes,
-    settings,
-    runner: { isDirect: false, temporaryHost: snapshot.temporaryHost },
-    keeps: (system) => first !== undefined && stays(system, first, snapshot),
-  });
-  if (!first) return found;
-  // The flags and the new replicas of such a node are our own.
-  const isEvacuating = ({ name }: NodeChange): boolean =>
-    state?.lease?.inProgress.some(({ node, evacuated }) => node === name && evacuated) === true;
-  const waiting = changes.filter((change) => leaves(change) && !isEvacuating(change));
-  return [
-    ...found,
-    ...(etcd ? toleranceFindings(etcd, changes) : noSnapshotFindings(changes)),
-    ...(state ? earlierNodeFindings(state, request, snapshot.at) : []),
-    ...evacuationFindings(waiting, snapshot, request),
-    ...storageWarnings(snapshot),
-    ...ownCheckFindings(snapshot, changes),
-  ];
-}
-
-function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: PreflightRequest): Finding[] {
-  const scene = new Scene(state);
-  const { changes, settings } = request;
-  const drains = changes.filter(leaves).map((change) => ({
-    ...drainOf(change.name, scene, settings, state.controllers),
-    change,
-  }));
-  const now = snapshot.at;
-  return [
-    ...versionFindings(changes, state, request.kubeletArgs),
-    ...drains.flatMap((drain) => podFindings(drain, state, request, now)),
-    ...drains.flatMap(({ change, ...drain }) => {
-      const machine = { now, vmRuns: vmRuns(change, snapshot) === true, metal: change.metal };
-      return drainWaitFindings(drain, state, settings, machine);
-    }),
-    ...drains.flatMap((drain) => returnFindings(drain, state, request, now)),
-    ...drains.flatMap(({ change, ...drain }) => {
-      const hasImages = keepsVm(change) && change.from === change.release?.talos;
-      return bootFindings(change.name, needsOf(change.name, settings, hasImages), [drain], state);
-    }),
-    ...drainWarnings(drains, state),
-    ...manualMetadataFindings(changes, state),
-    ...drains.flatMap((drain) => nodeStorageFindings(drain.change, drain, snapshot, request)),
-  ];
-}
-
-/**
- * While prox-ops has a node out of service, the cluster has problems because of that. They must not prevent the node
- * from returning. The checks run again before each replacement.
- */
-export function asWarning(finding: Finding): Finding {
-  if (finding.severity === 'warning') return finding;
-  const note =
-    'The node in progress may be the cause, so this does not block yet. It is checked again before the next node.';
-  return { ...finding, severity: 'warning', next: finding.next ? withText(finding.next, note) : person(note) };
-}
-
-/**
- * The finding about the lease already says that these nodes are out of service. The pods that fail because of that are
- * not ignored later, as they would be before a new change.
- */
-function isNotImpliedByLease(inProgress: string[]): (finding: Finding) => boolean {
-  return (one) =>
-    !inProgress.some(
-      (node) => concerns(one, aboutNode(node)) || (one.topic === 'health' && one.severity === 'warning'),
-    );
-}
-
-/** Kubernetes shows a node as Ready for a while after its VM has stopped. */
-function isDown(change: NodeChange, snapshot: Snapshot): boolean {
-  if (!change.metal && vmRuns(change, snapshot) === false) return true;
-  return !valueOf(snapshot.kubernetes)?.nodes.some(
-    (node) => node.metadata.name === change.name && holds(node, 'Ready'),
-  );
-}
-
-/** Undefined if Proxmox does not answer. */
-function vmRuns({ vmId }: NodeChange, { proxmox }: Snapshot): boolean | undefined {
-  return valueOf(proxmox)?.guests.some(({ vmid, running }) => vmid === vmId && running);
-}
-
-/** One finding for each system that does not answer. */
-export function unreachable(snapshot: Snapshot): Finding[] {
-  const { kubernetes, etcd, proxmox, linstor } = snapshot;
-  const silent = (object: string, fact: Read<unknown> | undefined): Silent[] =>
-    fact && 'trouble' in fact ? [{ object, trouble: fact.trouble, isRefused: fact.status === 401 }] : [];
-  const [api, members] = [silent('the Kubernetes API', kubernetes), silent('etcd', etcd)];
-  const controller = silent("LINSTOR's controller", linstor);
-  const causes = causesIn(snapshot);
-  const outage = causes.find(({ stopsApi }) => stopsApi);
-  const ofProxmox = 'trouble' in proxmox ? causes.filter(({ layer }) => layer === 'proxmox') : [];
-  return [
-    // If the Kubernetes API is down, the other systems of the cluster are most likely down for the same reason.
-    ...(api.length > 0
-      ? withoutAnswer([...api, ...members, ...controller], outage)
-      : [...withoutAnswer(members, outage), ...withoutAnswer(controller)]),
-    ...ofProxmox.map((cause) => ({ ...findingOf(cause, 'blocker'), found: (proxmox as Unknown).trouble })),
-  ];
-}
-
-interface Silent {
-  object: string;
-  trouble: string;
-  isRefused: boolean;
-}
-
-/** All with the same message. */
-function withoutAnswer(systems: Silent[], cause?: Cause): Finding[] {
-  const [first, ...others] = systems;
-  if (!first) return [];
-  const name = first.object.replace(/^the/, 'The');
-  const also = others.length > 0 ? ` There is also no answer from ${named(others.map(({ object }) => object))}.` : '';
-  const why = cause && cause.code !== 'unreachable' ? ` ${cause.message}` : '';
-  const message = `${name} ${first.isRefused ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}${why}`;
-  const way = cause ? following(cause) : { next: person(first.isRefused ? CORRECT_CREDENTIALS : MAKE_REACHABLE) };
-  return systems.map(({ object, trouble: found }) => blocker('unreachable', { object, found, message, ...way }));
+function isBlocker({ severity }: Finding): boolean {
+  return severity === 'blocker';
 }
 
 /** Blockers come first. People read the first warnings, and lost data cannot be brought back. */

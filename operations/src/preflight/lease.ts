@@ -16,6 +16,10 @@ export function leaseFindings(record: RolloutLease | undefined, now: number, gon
   return record ? [holderFindings(record, now, gone), unfinishedNodes(record)].flat() : [];
 }
 
+export function drainedHostFindings(record: RolloutLease | undefined): Finding[] {
+  return record?.host === undefined ? [] : [drainedHost(record, record.host)];
+}
+
 /** Not about a lock: a rollout would wait for that, or take it over. */
 function drainedHost({ inProgress }: RolloutLease, host: string): Finding {
   return blocker('host-drained', {

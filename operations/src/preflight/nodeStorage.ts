@@ -7,7 +7,7 @@ import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy, copyName } from '../storage/guard.js';
 import { uses } from '../workloads/objects.js';
 import { distinct, findingsAbout, type Details, type Finding } from '../runtime/finding.js';
-import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
+import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { keepsVm, leaves } from './action.js';
 import { lossFindings } from './losses.js';
 import { movingPods, type Drain } from './pods.js';
@@ -18,8 +18,6 @@ import { valueOf } from '../runtime/read.js';
 import type { Settings } from '../runtime/contract.js';
 import { ended, named } from '../runtime/words.js';
 import { person } from '../runtime/ways.js';
-import { firstCause, following } from '../diagnosis/cause.js';
-import { causesIn } from './symptoms.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -99,7 +97,7 @@ export function nodeStorageFindings(
   const [moving, down] = [movingPods(drain), workloadsDown(drain)];
   const { name: node, keepsDataDisk } = change;
   const systems = systemsOf(snapshot);
-  const { before, earlier, copies, lost, waiting } = lastCopiesOn(change, changes, snapshot);
+  const { earlier, copies, lost, waiting } = lastCopiesOn(change, changes, snapshot);
   const departure = departureIn(change, snapshot);
   const obstacles = obstaclesToLeaving(systems, node, departure, {
     settings,
@@ -119,7 +117,9 @@ export function nodeStorageFindings(
   const separated = copies
     .filter(isNeeded)
     .flatMap((copy) => separatedFrom(copy, node, copy.remote ? [...moving, ...elsewhere] : moving));
-  const findings = [
+  const volumes = keepsDataDisk && !departure.keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
+  return [
+    ...unopenableVolumes(node, volumes),
     ...lossFindings(lost, node, settings, keepsDataDisk === true && snapshot.dataDisks[node] === undefined),
     ...systems
       .flatMap((system) => system.notices?.(node, departure) ?? [])
@@ -142,11 +142,6 @@ export function nodeStorageFindings(
           message: `${copyName(copy)} will be unavailable until ${node} is back, because ${ended(copy.why)} Its data stays on the data disk.`,
         }),
       ),
-  ];
-  const volumes = keepsDataDisk && !departure.keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
-  return [
-    ...unopenableVolumes(node, volumes),
-    ...findings.map((one) => (settings.goneNodes?.includes(node) ? one : afterBrokenNode(one, before[0], snapshot))),
   ];
 }
 
@@ -215,16 +210,6 @@ function departureIn(change: NodeChange, snapshot: Snapshot): Departure {
   const { name, action, keepsDataDisk = false } = change;
   const way = { keepsVm: keepsVm(change), keepsDataDisk, returns: action !== 'remove' };
   return departureOf(way, keptOn(name, snapshot));
-}
-
-/** The copies of a broken node do not count, so later nodes seem to have the last ones. No loss needs to be accepted yet. */
-function afterBrokenNode(finding: Finding, first: NodeChange | undefined, snapshot: Snapshot): Finding {
-  const nodes = valueOf(snapshot.kubernetes)?.nodes ?? [];
-  const broken = nodes.find((node) => node.metadata.name === first?.name && !holds(node, 'Ready'))?.metadata.name;
-  const cause = broken !== undefined && finding.severity === 'blocker' && firstCause(causesIn(snapshot), broken);
-  if (!cause) return finding;
-  const next = { ...cause.way, text: `${broken} is not Ready, which may be the cause. ${cause.way.text}` };
-  return { ...finding, ...following(cause), next };
 }
 
 function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {

@@ -80,12 +80,13 @@ export function whyPending([pod]: Pod[], { emptied, together }: Drain): string {
 export function podFindings(
   drain: Drain,
   state: KubernetesState,
-  { changes, settings, linstorController }: PreflightRequest,
+  { changes, settings, linstorController, host }: PreflightRequest,
   now: number,
 ): Finding[] {
   const { node, pods, evict, unplaceable, emptied } = drain;
   const own = emptied.node(node);
-  const first = emptied.node(changes[0]?.name);
+  // The first node of a host is not back when the next one leaves.
+  const first = host === undefined ? emptied.node(changes[0]?.name) : undefined;
   const repaired = first && first !== own && !holds(first, 'Ready') ? first.metadata.name : undefined;
   return [
     refusedPods(node, pods, settings),

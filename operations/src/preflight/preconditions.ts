@@ -1,16 +1,16 @@
-import type { Symptom } from '../cluster/check.js';
 import type { EtcdView } from '../cluster/etcdView.js';
 import type { HealthReport } from '../checks/runner.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import { type Cause, findingOf } from '../diagnosis/cause.js';
-import { allCauses, causeAmong } from './symptoms.js';
+import type { Cause } from '../diagnosis/cause.js';
+import { causeFindings, excusedIn, type Intent as GateIntent } from '../diagnosis/gates.js';
 import type { Runner } from './etcdSpare.js';
 import type { Settings } from '../runtime/contract.js';
 import type { StorageSystem } from '../storage/backend.js';
 import { memberFindings, quorumFindings } from './etcd.js';
 import { distinct, type Finding } from '../runtime/finding.js';
 import { healthFindings } from './health.js';
-import { acceptedNodes, apiServerFindings, nodeFindings } from './nodes.js';
+import { kindOf } from './causes.js';
+import { cordonFindings } from './cordons.js';
 import type { Change } from './request.js';
 
 /** The cluster as it is now. A plan leaves out what it could not read, and reports that as a blocker. */
@@ -18,11 +18,9 @@ export interface Facts {
   nodes: Node[] | undefined;
   etcd: EtcdView | undefined;
   controlPlanes: string[];
-  apiServers: Symptom[];
   storage: StorageSystem[];
   health: HealthReport | undefined;
-  /** They give the findings about broken nodes their ways out. Without them, only these facts can. */
-  causes?: Cause[];
+  causes: Cause[];
 }
 
 interface Intent {
@@ -38,47 +36,36 @@ interface Intent {
   begun?: boolean;
 }
 
-/**
- * What must be true of the cluster before a node leaves. A plan asks this about all its changes, and the first step of
- * each node about its own. Pure.
- */
+/** What the first step of a node asks: the gates and the conditions of its plan, about the cluster as it is now. Pure. */
 export function preconditions(facts: Facts, intent: Intent): Finding[] {
-  const { etcd, storage, health } = facts;
+  return causeFindings(facts.causes, forGates(facts, intent), clusterConditions(facts, intent));
+}
+
+/** What must be true of cordons, etcd, storage and health before a node leaves. The gates decide about broken nodes. Pure. */
+export function clusterConditions(facts: Facts, intent: Intent): Finding[] {
+  const { nodes = [], storage, health, causes } = facts;
   const { changes, settings, begun = false } = intent;
-  const away = [...(intent.away ?? []), ...goneInTime(changes, settings)];
-  const nodes = (facts.nodes ?? []).filter(({ metadata }) => !away.includes(metadata.name));
-  const accepted = acceptedNodes(nodes, changes, settings);
-  const lists = { kubernetes: { value: nodes }, etcd: etcd && { value: etcd }, apiServers: facts.apiServers };
-  const causes = allCauses(lists, facts.causes, settings.goneNodes);
-  const causeOf = causeAmong(causes);
-  const ofNodes = nodeFindings(nodes, changes, accepted, causeOf);
+  const { away, accepted } = excusedIn(causes, forGates(facts, intent));
+  const cordons = nodes.flatMap((node) => (away.includes(node.metadata.name) ? [] : cordonFindings(node, changes)));
   const [first] = changes;
   // If no node changes, the cluster does not need to be healthy.
-  if (!first) return ofNodes;
+  if (!first) return cordons;
   const present = changes.filter(({ action }) => action !== 'add');
   const next = { node: first.name, excused: [...away, ...accepted], away, begun };
   // The members of a full etcd all report its alarm.
-  const full = causes.find(({ kind }) => kind === 'etcd full');
+  const etcd = causes.some(({ kind }) => kind === 'etcd full') ? undefined : facts.etcd;
   return distinct([
-    ...ofNodes,
-    ...apiServerFindings(
-      facts.apiServers.filter(({ node = '' }) => !settings.goneNodes?.includes(node) || !away.includes(node)),
-      changes,
-      causeOf,
-    ),
-    ...(full ? [findingOf(full, 'blocker')] : []),
-    ...(etcd && !full ? quorumFindings(etcd, changes, intent.runner, causeOf) : []),
-    ...(etcd && !full
-      ? memberFindings(etcd, facts.controlPlanes, changes, { away, nodes: facts.nodes ?? [], causeOf })
-      : []),
+    ...cordons,
+    ...(etcd ? quorumFindings(etcd, changes, intent.runner, causes) : []),
+    ...(etcd ? memberFindings(etcd, facts.controlPlanes, changes, { away, nodes, causes }) : []),
     ...storage.flatMap((system) => present.flatMap((change) => system.doubts?.(change, settings) ?? [])),
     ...storage.flatMap((system) => system.faults?.({ ...next, kept: intent.keeps(system) }) ?? []),
     ...(health ? healthFindings(health, first.name) : []),
   ]);
 }
 
-/** The nodes without a VM that block nothing, because they return before a node with one leaves. */
-function goneInTime(changes: Change[], { goneNodes = [] }: Settings): string[] {
-  const other = changes.findIndex(({ name }) => !goneNodes.includes(name));
-  return other < 0 && changes.length > 0 ? goneNodes : changes.slice(0, Math.max(other, 0)).map(({ name }) => name);
+function forGates({ nodes = [] }: Facts, { changes, settings, away = [] }: Intent): GateIntent {
+  const hasNode = (name: string): boolean => nodes.some(({ metadata }) => metadata.name === name);
+  const gated = changes.map((change) => ({ name: change.name, does: kindOf(change), isOut: !hasNode(change.name) }));
+  return { command: 'roll', changes: gated, settings, away };
 }

@@ -2,19 +2,19 @@ import { LOCK_MINUTES } from '../clients/proxmox/locks.js';
 import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmox/inventory.js';
 import { gib } from '../storage/linstor/placement.js';
 import { LOST_STATE } from '../runtime/runbooks.js';
-import { isDrained, keepsVm } from './action.js';
-import { creationProblems, holderProblems, refusedId } from './creatable.js';
-import { findingsAbout, type Finding, type Found, type WithWayOut } from '../runtime/finding.js';
+import { keepsVm } from './action.js';
+import { refusedId } from './creatable.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from './request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../runtime/remedy.js';
 import { named, sentence } from '../runtime/words.js';
-import { person, after } from '../runtime/ways.js';
+import { person } from '../runtime/ways.js';
 import { aboutHost, aboutVm } from '../runtime/subject.js';
 import { diskSpaceFindings } from './diskSpace.js';
 import { newVmFindings } from './newVms.js';
-import { type Cause, findingOf, following } from '../diagnosis/cause.js';
-import { hostCause, proxmoxCause } from '../diagnosis/causes.js';
+import { following } from '../diagnosis/cause.js';
+import { hostCause } from '../diagnosis/causes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -24,89 +24,50 @@ export const OTHER_TEMPLATE_IDS = 'set proxmox.templateIds in the stack file to 
 const GIB = 2 ** 30;
 const MIB = 2 ** 20;
 
+export function templateFindings(site: ProxmoxSite, prepare: PreparedTemplate[]): Finding[] {
+  return prepare.flatMap((template) => preparedTemplate(site, template));
+}
+
 /**
- * Checks what the rollout needs from Proxmox: hosts, the right VMs and templates, storage, memory, PCI devices.
+ * What these changes need from Proxmox: the right VMs and templates, storage, memory, PCI devices. A VM that is gone, or on
+ * a host that is down, is a cause of the diagnosis.
  * @param inProgress nodes whose VM may be deleted, half created or new.
  */
-export function proxmoxFindings(
-  site: ProxmoxSite,
-  { changes, prepare }: PreflightRequest,
-  inProgress: string[],
-  causes: Cause[] = [],
-): Finding[] {
-  const withVm = changes.filter((change) => isDrained(change) && !change.metal);
+export function vmFindings(site: ProxmoxSite, { changes, prepare }: PreflightRequest, inProgress: string[]): Finding[] {
+  const staysOnHost = ({ vmId, host, action }: NodeChange): boolean =>
+    !['add', 'finish'].includes(action) && site.guests.some((guest) => guest.vmid === vmId && guest.host === host);
   return [
-    quorum(site),
-    prepare.flatMap((template) => preparedTemplate(site, template)),
-    withVm.flatMap((change) => [
-      hostUnavailable(site, change, causes),
-      inProgress.includes(change.name) ? [] : machine(site, change, causes),
+    changes.flatMap((change) => [
+      staysOnHost(change) ? [] : hostUnavailable(site, change),
+      inProgress.includes(change.name) ? [] : machine(site, change),
       change.action === 'remove' ? [] : newMachine(site, change, prepare),
     ]),
-    diskSpaceFindings(site, withVm, prepare),
-    newVmFindings(site, withVm),
+    diskSpaceFindings(site, changes, prepare),
+    newVmFindings(site, changes),
   ].flat(2);
 }
 
-function quorum(site: ProxmoxSite): Found {
-  const cause = proxmoxCause({ value: site });
-  return cause ? findingOf(cause, 'blocker') : [];
-}
-
-export function hostUnavailable(
-  site: ProxmoxSite,
-  change: Pick<NodeChange, 'name' | 'host'>,
-  causes: Cause[] = [],
-): Found {
-  const { name: node, host } = change;
+/** The host on which a node's next VM would be created. */
+export function hostUnavailable(site: ProxmoxSite, { name: node, host }: Pick<NodeChange, 'name' | 'host'>): Found {
   const known = site.hosts.find(({ name }) => name === host);
   if (host === undefined || (known?.online && !known.isStale)) return [];
+  const trouble = known?.online ? 'reports no current data: its service pvestatd hangs' : 'is offline';
   const [why, way] = known
-    ? wayToHost(site, node, host, causes)
+    ? [trouble, following(hostCause(site, node, host)!)]
     : ['is not in the Proxmox cluster', { next: person(`Give ${node} another host in the stack file.`) }];
   const message = `${node} cannot be changed, because its host ${host} ${why}.`;
   return blocker('host-unavailable', { node, ...aboutHost(host), message, ...way });
 }
 
-const HOST_STATES: Partial<Record<Cause['kind'], string>> = {
-  'host silent': 'runs, but Proxmox cannot reach it',
-  'host statistics': 'reports no current data: its service pvestatd hangs',
-};
-
-/** @returns what is wrong with a host, to follow its name, and the way out. */
-function wayToHost(site: ProxmoxSite, node: string, host: string, causes: Cause[]): [string, WithWayOut] {
-  const silent = causes.find((one) => one.kind === 'host silent' && one.object === aboutHost(host).object);
-  const cause = silent ?? hostCause(site, node, host)!;
-  return [HOST_STATES[cause.kind] ?? 'is offline', following(cause)];
-}
-
 /** The VM with the node's id must belong to the node. For a new node, the id must be free. */
-function machine(site: ProxmoxSite, change: NodeChange, causes: Cause[]): Found {
-  const { guests, hosts } = site;
+function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
   const guest = guests.find(({ vmid }) => vmid === change.vmId);
   const about = { node: change.name, ...aboutVm(change.vmId) } as const;
+  if (!guest || change.action === 'finish') return [];
   // The state has the VM of a node whose first join was interrupted.
-  if (change.action === 'add' && guest && guest.name === change.vmName) return wrongMachine(change, guest, about);
-  if (change.action === 'add' && guest) return idInUse(change.name, guest);
-  if (change.action === 'add' || change.action === 'finish') return [];
-  if (!guest) return deletedMachine(change, about);
-  const place = hosts.find(({ name }) => name === guest.host);
-  if (place?.online) return wrongMachine(change, guest, about);
-  const ofHost = { ...about, ...aboutHost(guest.host) };
-  if (!place)
-    return blocker('removed-host-has-vms', {
-      ...ofHost,
-      message: `${change.name} cannot get a new VM, because Proxmox keeps its id ${change.vmId} for the removed host ${guest.host}.`,
-      ...following(hostCause(site, change.name, guest.host, change.vmId)!),
-    });
-  // The host that the stack file names has its own finding.
-  if (place.name === change.host) return [];
-  const [why, way] = wayToHost(site, change.name, guest.host, causes);
-  return blocker('vm-on-silent-host', {
-    ...ofHost,
-    message: `${change.name} cannot be changed, because its VM is on ${guest.host}, which ${why}${why === 'is offline' ? ' and may return' : ''}.`,
-    ...way,
-  });
+  if (change.action === 'add')
+    return guest.name === change.vmName ? wrongMachine(change, guest, about) : idInUse(change.name, guest);
+  return hosts.some(({ name, online }) => name === guest.host && online) ? wrongMachine(change, guest, about) : [];
 }
 
 function idInUse(node: string, guest: SiteGuest): Finding {
@@ -120,21 +81,6 @@ function idInUse(node: string, guest: SiteGuest): Finding {
         : `Give ${node} another vmId in the stack file, or adopt the VM.`,
     ),
   });
-}
-
-/** A person deleted it. Never suggest `pulumi refresh`: then the next update creates a VM, but does not let it join. */
-function deletedMachine(change: NodeChange, about: Pick<Finding, 'node' | 'object'>): Found {
-  const { name, action } = change;
-  return keepsVm(change)
-    ? blocker('vm-missing-in-place', {
-        ...about,
-        message: `${name} cannot be changed in place, because its ${about.object} no longer exists.`,
-        next: after('Recreate the node', 'roll', '--replace', name),
-      })
-    : warning('vm-missing', {
-        ...about,
-        message: `${about.object} of ${name} no longer exists. The rollout ${action === 'remove' ? 'removes the node from the cluster' : 'gives the node a new VM'}.`,
-      });
 }
 
 function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding, 'node' | 'object'>): Found {
@@ -163,12 +109,10 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
 function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): Finding[] {
   // Proxmox does not report what a host has while it is offline, and that is a blocker already.
   if (site.hosts.some(({ name, online, isStale }) => name === change.host && (!online || isStale))) return [];
-  const next = { ...change, vmId: change.nextVmId ?? change.vmId };
   return [
     template(site, change, prepare),
     memory(site, change),
     hostProblems(site, change),
-    keepsVm(change) ? [] : [...creationProblems(site, next), ...holderProblems(site, next)],
     otherId(site, change),
   ].flat();
 }

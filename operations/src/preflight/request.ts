@@ -1,3 +1,4 @@
+import type { Command, Need } from '../diagnosis/gates.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
 import type { WithAction } from './action.js';
 import type { KubernetesPart } from '../cluster/kubernetesParts.js';
@@ -26,6 +27,10 @@ export interface NodeChange extends WithAction {
   host?: string;
   /** The part of Kubernetes that is updated on the running machine. */
   part?: KubernetesPart;
+  /** It returns with the hardware and the settings that it has, so `hardware` and `template` describe nothing. */
+  ignoresStackFile?: true;
+  /** It gets no other machine configuration. */
+  keepsConfiguration?: true;
   /** Its VM no longer exists, and no run has deleted it. */
   isVmGone?: true;
   /** The next VM gets the node's data disk with everything on it. */
@@ -68,9 +73,19 @@ export interface PreparedTemplate {
   imageStorage: string;
 }
 
+export type PreflightCommand = Exclude<Command, 'abort' | 'start'>;
+
 export interface PreflightRequest {
+  /** Default: `roll`. */
+  command?: PreflightCommand;
+  /** The host that is drained. Its nodes are the changes, and are away together. */
+  host?: string;
   /** In the order of the rollout. */
   changes: NodeChange[];
+  /** What Pulumi updates on other nodes after the last change, such as a tag or a label. */
+  updates?: { name: string; needs: Need[] }[];
+  /** Nodes that count as out of service, even if the lease does not name them. */
+  halfReplaced?: string[];
   prepare: PreparedTemplate[];
   settings: Settings;
   /** Extra arguments of every kubelet, by name. */

@@ -23,6 +23,7 @@ import { readExposed, type Exposed } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../runtime/contract.js';
 import type { Cause } from '../diagnosis/cause.js';
+import type { Lists } from '../diagnosis/facts.js';
 import { read, type Read, valueOf } from '../runtime/read.js';
 import type { StorageSource } from '../storage/backend.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
@@ -75,6 +76,20 @@ export interface Snapshot {
   temporaryHost?: string | undefined;
   /** The diagnosis, if the caller has the state. */
   causes?: Cause[] | undefined;
+}
+
+/** What is known without an etcd. */
+export interface NoCluster {
+  /** Why there is no snapshot. */
+  unbuilt: string;
+  /** Only before the first build has finished. */
+  proxmox?: Read<ProxmoxSite>;
+}
+
+/** What the diagnosis need not read again. */
+export function listsOf({ kubernetes, etcd, proxmox, apiServers }: Snapshot): Lists {
+  const nodes = 'value' in kubernetes ? { value: kubernetes.value.nodes } : kubernetes;
+  return { kubernetes: nodes, lease: valueOf(kubernetes)?.lease, etcd, proxmox, apiServers };
 }
 
 /** Only reads, and never throws: an error becomes part of the snapshot. */

@@ -45,6 +45,8 @@ export interface Finding extends Mismatch {
   brokenNode?: string;
   /** Only for a change that was made outside of prox-ops. */
   ways?: Ways;
+  /** Only for such a change: the code of the rule that would refuse its effect. */
+  refusedAs?: string;
   /** What to do. Absent: `message` says everything. */
   next?: WayOut;
   /** What the diagnosis has found, if this follows from it. */
@@ -108,14 +110,14 @@ export function findingsAbout(topic: Topic): Makers {
 }
 
 /** A finding in JSON, in the event log and for programs of users. */
-export interface PublishedFinding extends Omit<Finding, 'subject'> {
+export interface PublishedFinding extends Omit<Finding, 'subject' | 'refusedAs'> {
   /** The text of `next`. It is never empty. */
   remedy: string;
   /** The text of `next`. Empty: `message` says everything. */
   advice?: string;
 }
 
-/** Names each field, so that a new field of `Finding` does not become public by itself. */
+/** Names each field, so that a new field of `Finding` does not become public automatically. */
 export function published(finding: Finding): PublishedFinding {
   const { code, severity, topic, node, object, expected, found, message } = finding;
   const { effect, workload, brokenNode, ways, next, cause } = finding;

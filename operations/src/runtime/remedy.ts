@@ -56,7 +56,8 @@ export function forSameNodes(words: string, command = runningCommand()): string 
 
 /** How the user continues with this setting, `KEY=VALUE`. */
 export function withSetting(setting: string, command = runningCommand()): string {
-  if (!offers(command, '--set')) return `set ${setting} in the stack file`;
+  // After a refused rollback, `roll` would not roll anything back.
+  if (!offers(command, '--set') || command.name === 'rollback') return `set ${setting} in the stack file`;
   return resumes(command) ? `the same command with --set ${setting}` : forSameNodes(`roll --set ${setting}`, command);
 }
 

@@ -7,7 +7,6 @@ import { memberFindings } from '@prox-ops/operations/preflight/etcd';
 import { validate } from '../../../config/validate';
 import { endpointFindings } from '../../../driver/plan/endpoint';
 import { twoHosts, type Edits } from '../../support/two-hosts';
-import { causeAmong } from '@prox-ops/operations/preflight/symptoms';
 
 const [V4, V6] = ['10.43.0.0/16', 'fd00:43::/112'];
 const IPV6 = { subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: V6 };
@@ -65,7 +64,7 @@ describe('a cluster with IPv6 first', () => {
     const members = [{ id: 'a1', hostname: 'ctrl-1', peerUrls: ['https://[fd00:fe::11]:2380'], learner: false }];
     const view: EtcdView = { members, live: new Map(), troubles: ['10.0.0.1: connection refused'] };
     const changes = [{ name: 'work-1', role: 'worker', action: 'replace' } as const];
-    const known = { nodes: [NODE], causeOf: causeAmong([]) };
+    const known = { nodes: [NODE], causes: [] };
     assert.deepEqual(memberFindings(view, ['10.0.0.1'], changes, { away: ['ctrl-1'], ...known }), []);
     assert.equal(memberFindings(view, ['10.0.0.1'], changes, { away: [], ...known }).length, 2);
   });

@@ -77,7 +77,7 @@ describe('the causes of a cluster', () => {
 
 describe('the size of etcd', () => {
   const codes = (facts: Facts) =>
-    causeFindings(causesOf(facts), { command: 'roll', nodes: ['w1'] }).map(
+    causeFindings(causesOf(facts), { command: 'roll', changes: [{ name: 'w1' }] }).map(
       ({ severity, code }) => `${severity} ${code}`,
     );
 

@@ -1,10 +1,19 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS, KubernetesError, leave, type NodeChange } from '../../../operations/src/index';
 import type { BootNeed, Settings, StepContext } from '../../../operations/src/runtime/contract';
-import { planHostDrain } from '../../../operations/src/preflight/host';
 import { deploy, of, STARTING } from '../support/controllers';
 import { expectStepError } from '../support/expectStepError';
-import { change, cluster, codes, NODES, preflight, RELEASE, snapshotOf } from '../support/preflight';
+import {
+  change,
+  cluster,
+  codes,
+  hostPreflight,
+  moveToSecondHost,
+  NODES,
+  preflight,
+  RELEASE,
+  snapshotOf,
+} from '../support/preflight';
 import { addressOf, type World } from '../support/world';
 
 const ON_W1 = { nodeSelector: { 'kubernetes.io/hostname': 'w1' } };
@@ -93,14 +102,12 @@ describe('what a machine needs to boot', () => {
       });
 
     it('blocks the drain of a host that has all replicas', async () => {
-      for (const node of ['w1', 'w2']) {
-        world.pod(node, node, { metadata: of('DaemonSet', 'server') });
-        world.proxmox.vms.get(world.inputs(node).node.vmId)!.host = 'pve2';
-      }
+      for (const node of ['w1', 'w2']) world.pod(node, node, { metadata: of('DaemonSet', 'server') });
+      moveToSecondHost(world, ['w1', 'w2']);
       const snapshot = await snapshotOf(world);
       const nodes = NODES.map((name) => world.inputs(name).node);
       const settings = { ...DEFAULT_SETTINGS, bootNeeds: [NAMES] };
-      const { findings } = planHostDrain(snapshot, { host: 'pve2', nodes, settings, gone: () => true });
+      const { findings } = hostPreflight(snapshot, nodes, settings);
       const blocked = findings.filter(({ code, severity }) => code === 'boot-server-down' && severity === 'blocker');
       assert.equal(blocked.map(({ node }) => node).join(), 'w1,w2');
     });

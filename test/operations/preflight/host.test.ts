@@ -1,8 +1,16 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../operations/src/index';
-import { planHostDrain } from '../../../operations/src/preflight/host';
 import { takeSnapshot, withBootProblems } from '../../../operations/src/preflight/snapshot';
-import { assertBlocks, blockers, budget, cluster, CONTROL_PLANES, NODES } from '../support/preflight';
+import {
+  assertBlocks,
+  blockers,
+  budget,
+  cluster,
+  CONTROL_PLANES,
+  hostPreflight,
+  moveToSecondHost,
+  NODES,
+} from '../support/preflight';
 import type { World } from '../support/world';
 
 describe('the plan for the drain of a host', () => {
@@ -18,11 +26,11 @@ describe('the plan for the drain of a host', () => {
     const nodes = NODES.map((name) =>
       world.inputs(name, names.includes(name) && !moved.includes(name) ? { host: 'pve2' } : {}),
     ).map(({ node }) => node);
-    for (const vm of world.proxmox.vms.values()) if (names.includes(vm.name)) vm.host = 'pve2';
+    moveToSecondHost(world, names);
     const session = await world.run('plan').deps.connect!({} as never, world.clock);
     const read = await takeSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
     const snapshot = await withBootProblems(read, session.talos);
-    return planHostDrain(snapshot, { host: 'pve2', nodes, settings: DEFAULT_SETTINGS, gone: () => true });
+    return hostPreflight(snapshot, nodes);
   }
 
   it('has the workers before the control plane', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { findProblems } from '../../../operations/src/index';
-import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { listsOf, takeSnapshot } from '../../../operations/src/preflight/snapshot';
 import { mismatchText } from '../../../operations/src/runtime/errors';
 import { LivedIn } from '../storage/livedIn';
 import { assertBlocks, blockers, change } from '../support/preflight';
@@ -8,7 +8,6 @@ import { addressOf, type World } from '../support/world';
 import { causesOf } from '../../../operations/src/diagnosis/causes';
 import { listedMembers } from '../../../operations/src/diagnosis/facts';
 import { readFacts } from '../../../operations/src/diagnosis/readFacts';
-import { listsOf } from '../../../operations/src/preflight/symptoms';
 
 const edit = ({ kubernetes }: World, more: object): unknown =>
   kubernetes.put('/api/v1/nodes/w2', { ...kubernetes.at('/api/v1/nodes/w2'), ...more });

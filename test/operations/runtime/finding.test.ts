@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ACTIONS } from '../../../driver/plan/drift/actions';
+import { GATES } from '../../../operations/src/diagnosis/gates';
 import { findingsAbout, published } from '../../../operations/src/runtime/finding';
 import { aboutNode } from '../../../operations/src/runtime/subject';
 import { command, person } from '../../../operations/src/runtime/ways';
@@ -33,9 +34,10 @@ describe('a finding', () => {
   const made = ['operations/src', 'driver'].flatMap(codesIn);
   // Several actions in Proxmox have the same result.
   const ofActions = new Set(Object.values(ACTIONS).flatMap(({ code }) => code ?? []));
-  // The rows of the diagnosis share the codes that the rules have for their symptoms.
+  // So have several causes.
+  for (const code of Object.values(GATES).flatMap(({ codes = {} }) => Object.values(codes))) ofActions.add(code);
   for (const text of textsIn('operations/src/diagnosis'))
-    for (const [, code = ''] of text.matchAll(/\bcode: '([^']+)'/g)) ofActions.add(code);
+    for (const [, code = ''] of text.matchAll(/\b(?:code:|broken\('\w+',) '([^']+)'/g)) ofActions.add(code);
   const others = [...ofActions].filter((code) => !made.some((one) => one.code === code));
   const found = [...made, ...others.map((code) => ({ code, mayBlock: true }))];
 

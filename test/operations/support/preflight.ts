@@ -6,6 +6,8 @@ import {
   type PreflightRequest,
   type NodeChange,
 } from '../../../operations/src/index';
+import { nodesOfHost } from '../../../operations/src/preflight/host';
+import type { NodeTarget } from '../../../operations/src/runtime/contract';
 import { takeSnapshot, type Snapshot } from '../../../operations/src/preflight/snapshot';
 import type { Finding } from '../../../operations/src/runtime/finding';
 import { addressOf, World } from './world';
@@ -67,6 +69,24 @@ export async function preflight(
   assert.deepEqual([...world.kubernetes.writes, ...world.linstor.writes, ...world.talos.writes], []);
   for (const { advice = '' } of findings) assert.doesNotMatch(advice, FULL_STOP_IN_COMMAND);
   return findings;
+}
+
+/** Gives the Proxmox cluster the host pve2, with the VMs of these nodes. */
+export function moveToSecondHost({ proxmox }: World, names: string[]): void {
+  const hosts = [...proxmox.datacenter.hosts.filter(({ name }) => name !== 'pve2'), { name: 'pve2', online: true }];
+  proxmox.datacenter = { ...proxmox.datacenter, hosts };
+  for (const vm of proxmox.vms.values()) if (names.includes(vm.name)) vm.host = 'pve2';
+}
+
+/** The preflight of `host drain pve2`. */
+export function hostPreflight(snapshot: Snapshot, all: NodeTarget[], settings = DEFAULT_SETTINGS) {
+  const host = 'pve2';
+  const nodes = nodesOfHost(snapshot, host, all);
+  const kept = { action: 'replace', keepsVm: true, restartsVm: true, ignoresStackFile: true, host } as const;
+  const hardware = { cores: 0, memory: 0, disks: [], bridges: [] };
+  const changes = nodes.map((node) => ({ ...node, ...kept, hardware, pci: [] }));
+  const request = { command: 'host drain' as const, host, changes, prepare: [], settings };
+  return { nodes, ...findProblems(snapshot, request, CONTROL_PLANES, () => true) };
 }
 
 export function blockers(findings: Finding[]): string[] {

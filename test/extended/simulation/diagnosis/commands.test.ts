@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { preflightEvent } from '../../../../driver/run/publishedFindings';
 import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
-import { blocks, type Command } from '@prox-ops/operations/diagnosis/gates';
 import type { AccessPorts } from '../../../../driver/engine/access';
+import { edited } from '../../../simulation/histories/edits';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
 import { product } from '../../../simulation/product';
 import type { Options } from '../../../simulation/site';
@@ -13,6 +12,10 @@ const { healthOf, reportText } = product('build/driver/cli/commands/health');
 const { verificationOf } = product('build/driver/cli/commands/verify');
 const { refuseCauses } = product('build/driver/rollout/guards/causes');
 const { refuseStaleState } = product('build/driver/engine/repairs/staleState');
+const { rebootNode } = product('build/driver/rollout/commands/reboot');
+const { rollBackOnRequest } = product('build/driver/rollout/commands/requestedRollback');
+const { abortRollout } = product('build/driver/rollout/methods/nodesInProgress');
+const { runningNode } = product('build/driver/rollout/node/runningNode');
 const { roll } = product('build/driver/rollout/commands/roll');
 const { planUp } = product('build/driver/rollout/commands/withoutDrain');
 const { planRoll } = product('build/driver/plan/rollPlan');
@@ -42,17 +45,41 @@ const CREDENTIALS = {
 interface Outcome {
   printed: string;
   isBlocked: boolean;
-  /** Of the simulation. */
+  /** Of the simulation, until it names a cause or ends. It may then wait for an API that is only late. */
   seconds: number;
 }
 
 /** All that a command does before its first change. @returns what it prints at its end, and whether it is blocked. */
 type Act = (run: Options, site: ProxmoxHistory) => Promise<[string?, boolean?] | void>;
 
-const gated =
-  (command: Command, ...nodes: string[]): Act =>
-  (run) =>
-    refuseCauses(run, command, nodes);
+const decline = (): Promise<boolean> => Promise.resolve(false);
+
+const reboot =
+  (node: string): Act =>
+  async (run) => {
+    await refuseCauses(run, 'reboot', [node]);
+    await rebootNode(run, await runningNode(run.stack, node), { mode: 'default' }, decline);
+  };
+
+const DRAINING = ['roll', 'reboot', 'rollback', 'host drain'];
+const WITHOUT_PROXMOX = ['roll', 'rollback', 'host drain'];
+
+/** The commands that refuse to change the node OTHER while the Kubernetes API is up. Default: those that drain it. */
+const REFUSING: Partial<Record<Cause['kind'], string[]>> = {
+  'proxmox silent': WITHOUT_PROXMOX,
+  'token refused': WITHOUT_PROXMOX,
+  'certificate authority': WITHOUT_PROXMOX,
+  'certificate name': WITHOUT_PROXMOX,
+  'certificate time': WITHOUT_PROXMOX,
+  // These two give it a new VM.
+  'no quorum': ['roll', 'rollback'],
+  'no third vote': ['roll', 'rollback'],
+  'host statistics': [],
+  'host silent': [],
+  'etcd nearly full': [],
+  'other authorities': [...DRAINING, 'up', 'abort'],
+  'state outdated': ['up', 'roll', 'reboot', 'rollback', 'abort'],
+};
 
 const COMMANDS: Record<string, Act> = {
   health: async ({ stack }) => [reportText(await healthOf(stack))],
@@ -69,16 +96,22 @@ const COMMANDS: Record<string, Act> = {
   },
   up: async (run, { site }) => {
     await refuseStaleState(run.stack);
-    const { byHand: warnings = [] } = (await planUp(run, site.file.read().config)).plan;
-    run.log.emit(preflightEvent(warnings));
+    await planUp(run, site.file.read().config);
   },
   roll: async (run) => {
-    const exitCode = await roll({ ...run, nodes: [OTHER], replace: [OTHER], confirm: () => Promise.resolve(false) });
+    const exitCode = await roll({ ...run, nodes: [OTHER], replace: [OTHER], confirm: decline });
     return ['', exitCode === 2];
   },
-  reboot: gated('reboot', OTHER),
-  rollback: gated('rollback', OTHER),
-  abort: gated('abort'),
+  reboot: reboot(OTHER),
+  rollback: async (run) => {
+    await refuseCauses(run, 'rollback', [OTHER]);
+    await rollBackOnRequest(run, OTHER, decline);
+  },
+  abort: async (run, site) => {
+    await refuseCauses(run, 'abort', []);
+    // It would end the trouble for the commands that follow.
+    if (!site.isUnfinished()) await abortRollout(run);
+  },
   'host drain': async ({ stack }) => {
     const plan = await readHostPlan(stack, 'loki');
     return [hostPlanText('loki', plan), plan.findings.some(({ severity }) => severity === 'blocker')];
@@ -90,11 +123,13 @@ async function outcomeOf(site: ProxmoxHistory, command: string, act: Act): Promi
   const [first, notes] = [events.length, [] as string[]];
   const { said, isBlocked, seconds } = await site.read(command, async (run) => {
     const began = world.clock.now();
+    let named: number | undefined;
+    site.site.onEvent = ({ type }) => void (named ??= type === 'preflight' ? world.clock.now() : undefined);
     const [said = '', isBlocked = false] =
       (await checkSituation(run.stack, command, {}, (note) => notes.push(note))
         .then(() => act(run, site))
         .catch((error: Error) => [error.message, true] as const)) ?? [];
-    return { said, isBlocked, seconds: (world.clock.now() - began) / 1000 };
+    return { said, isBlocked, seconds: ((named ?? world.clock.now()) - began) / 1000 };
   });
   const printed = [...notes, ...events.slice(first).map((event) => eventText(event)), said].join('\n');
   return { printed, isBlocked, seconds };
@@ -108,6 +143,8 @@ async function powered(site: ProxmoxHistory, command: 'start' | 'shutdown'): Pro
 
 async function arranged(trouble: Trouble, api: string): Promise<ProxmoxHistory> {
   const site = await ProxmoxHistory.start(STORAGES);
+  // The release to which a rollback goes.
+  site.text = edited(site.text, [{ key: 'releases.b', value: { talos: 'v1.12.3', kubernetes: 'v1.34.1' } }]);
   await trouble.make(site, trouble.node ? [trouble.node] : []);
   if (api === 'down') site.site.world.machines.controlPlanes.serving = () => [];
   return site;
@@ -139,8 +176,7 @@ describe('I18: every command names the same cause and the same first step', () =
         if (command === 'up' && trouble.isInRollout) continue;
         const outcome = await outcomeOf(site, command, act);
         expectStep(command, outcome.printed);
-        const intent = { command: command as Command, nodes: command === 'abort' ? [] : [OTHER] };
-        const isBlocked = causes.some((one) => blocks(one, intent));
+        const isBlocked = (REFUSING[kind as Cause['kind']] ?? DRAINING).includes(command);
         if (
           api === 'up' &&
           !trouble.isInRollout &&
@@ -151,8 +187,7 @@ describe('I18: every command names the same cause and the same first step', () =
         if (/^(health|reboot|rollback|abort)$/.test(command) && api === 'down' && outcome.seconds > 30)
           wrong.push(`${command} has waited for ${outcome.seconds} s`);
       }
-      if (trouble.node)
-        expectStep('its own reboot', (await outcomeOf(site, 'reboot', gated('reboot', trouble.node))).printed);
+      if (trouble.node) expectStep('its own reboot', (await outcomeOf(site, 'reboot', reboot(trouble.node))).printed);
       assert.deepEqual(site.violations(), []);
       // What `start` cures needs no word of `start` or `shutdown`.
       if (way.command?.[1] !== 'start') {

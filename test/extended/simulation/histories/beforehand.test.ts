@@ -50,7 +50,7 @@ describe('what prox-ops says before a change', () => {
     await ops('roll');
     await site.byHand('w2', { what: 'memory', memory: 9216 });
     const { exitCode, output } = await site.run(['rollback', 'w2']);
-    assert.deepEqual([exitCode, /memory: 9216.*To keep it.*To undo it/s.test(output)], [2, true], output);
+    assert.deepEqual([exitCode, /has 9216.*To keep it.*memory: 9216.*To undo it/s.test(output)], [2, true], output);
   });
 
   it('begins with a node under pressure whose change gives it more room', async () => {

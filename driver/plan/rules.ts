@@ -1,0 +1,155 @@
+import { getsNewVm, isDrained, leaves, replacesVm, waitsForCluster } from '@prox-ops/operations/preflight/action';
+import { admissionFindings } from '@prox-ops/operations/preflight/admission';
+import { dataDiskFindings } from '@prox-ops/operations/preflight/dataDisks';
+import { haManagerFindings } from '@prox-ops/operations/preflight/haManager';
+import { cephBeforeHostDrain } from '@prox-ops/operations/preflight/hostCeph';
+import type { NodeChange } from '@prox-ops/operations/preflight/request';
+import type { Rule } from '@prox-ops/operations/preflight/rule';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { planCluster } from '../../config/plan';
+import { connectKubernetes } from '../engine/access';
+import { halfMadeFindings } from '../engine/halfMade';
+import { addressFindings, deletedVmFindings, templateDisks, uncheckedHosts, vmAccessFindings } from './vmNeeds';
+import { apiRestart } from './apiRestart';
+import { deletionFindings } from './deletions';
+import { endpointFindings } from './endpoint';
+import { etcdPathFindings } from './etcdPath';
+import { failureFindings } from './failures';
+import { keptConfigurationFindings } from './keptConfiguration';
+import { kubeletRestarts } from './kubeletRestarts';
+import { leftDiskFindings } from './leftDisks';
+import { planPorts } from './ports';
+import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
+import { missingPrivileges, neededPrivileges } from './privileges';
+import { removedVolumes } from './removedVolumes';
+import { proxmoxOf } from './rolloutContext';
+import type { RuleInput } from './ruleInput';
+import { staleStateFindings } from './staleState';
+import { storedOnly } from './storedOnly';
+import { strandedDiskFindings } from './strandedDisks';
+import { unknownReleases } from './unknownReleases';
+import { updatedVmFindings } from './updatedVms';
+
+/* The rules that send requests, or need the state. The others are in operations/src/preflight/rules.ts. */
+
+/** They end with an update of the whole stack. */
+const WHOLE_STACK: Rule['commands'] = ['roll', 'up'];
+
+const followsStackFile = ({ ignoresStackFile }: NodeChange): boolean => !ignoresStackFile;
+const deletesVm = (change: NodeChange): boolean => !change.metal && (replacesVm(change) || change.action === 'remove');
+
+export const RULES: Rule<(input: RuleInput) => Finding[] | Promise<Finding[]>>[] = [
+  // The other commands name the holder of the lock when they take it.
+  { concerns: 'every run', commands: ['roll'], passedBy: [], find: ({ locks }) => locks },
+  { concerns: 'every run', passedBy: [], find: ({ plan }) => plan.refused ?? [] },
+  { concerns: 'every run', commands: WHOLE_STACK, passedBy: [], find: ({ halfMade }) => halfMadeFindings(halfMade) },
+  {
+    concerns: 'every run',
+    passedBy: [],
+    find: ({ plan, halfMade }) => deletionFindings(plan.deletions ?? [], halfMade),
+  },
+  { concerns: 'every run', passedBy: [], find: ({ compared }) => compared },
+  // `up` has refused an outdated state already, so this could only be a VM that did not answer.
+  { concerns: 'every run', commands: WHOLE_STACK, passedBy: ['up'], find: staleStateFindings },
+
+  {
+    concerns: 'every run',
+    commands: WHOLE_STACK,
+    passedBy: [],
+    find: async (input) => [
+      ...(await failureFindings(input.stack, input, input.nodes)),
+      ...kubeletRestarts(input.plan, input.live?.pods),
+      ...keptConfigurationFindings(planCluster(input.config).nodes),
+    ],
+  },
+  {
+    concerns: 'every run',
+    commands: [...WHOLE_STACK, 'rollback'],
+    passedBy: ['rollback'],
+    find: ({ stack, plan, config }) => unknownReleases(plan, config, planPorts(stack).factoryList),
+  },
+  {
+    concerns: followsStackFile,
+    passedBy: [],
+    find: ({ nodes, config, live, controlPlanes }) => [
+      ...apiRestart(nodes, controlPlanes.length),
+      ...storedOnly(nodes),
+      ...removedVolumes(nodes, live?.storage.systems ?? []),
+      ...previousReleaseFindings(config, nodes),
+      ...previousDiskFindings(config, nodes),
+    ],
+  },
+  {
+    concerns: isDrained,
+    passedBy: ['rollback'],
+    find: ({ snapshot, config, nodes }) =>
+      'etcd' in snapshot && 'value' in snapshot.etcd ? etcdPathFindings(snapshot.etcd.value, config, nodes) : [],
+  },
+  { concerns: waitsForCluster, passedBy: [], find: ({ request, config }) => endpointFindings(request.changes, config) },
+  {
+    concerns: waitsForCluster,
+    passedBy: ['unfinished run'],
+    find: async ({ stack, config, live, request }) =>
+      live ? admissionFindings(await connectKubernetes(stack, config), live, request) : [],
+  },
+
+  { concerns: 'every run', passedBy: [], find: uncheckedHosts },
+  {
+    concerns: 'every run',
+    commands: [...WHOLE_STACK, 'rollback'],
+    passedBy: ['rollback'],
+    find: ({ token, config }) => (token ? missingPrivileges(token, neededPrivileges(config)) : []),
+  },
+  {
+    concerns: (change) => deletesVm(change) || change.action === 'finish',
+    passedBy: ['unfinished node'],
+    find: vmAccessFindings,
+  },
+  { concerns: deletesVm, passedBy: [], find: deletedVmFindings },
+  {
+    concerns: (change) => deletesVm(change) || (change.action === 'restart' && !change.metal),
+    passedBy: ['unfinished node'],
+    find: async ({ stack, config, site, request }) =>
+      site ? haManagerFindings(await proxmoxOf(stack, config), request.changes) : [],
+  },
+  {
+    concerns: replacesVm,
+    passedBy: [],
+    find: async ({ stack, config, token, request }) => {
+      if (!token) return [];
+      const { writer } = await proxmoxOf(stack, config);
+      return dataDiskFindings(writer, config.cluster.name, request.changes, config.proxmox.backupDataDisks);
+    },
+  },
+  {
+    concerns: (change) => leaves(change) && followsStackFile(change),
+    passedBy: [],
+    find: async ({ stack, config, state, site, nodes }) =>
+      site
+        ? [
+            ...(await strandedDiskFindings((await proxmoxOf(stack, config)).writer, site, nodes, { config, state })),
+            ...leftDiskFindings(nodes, { config, state }, site.storages),
+          ]
+        : [],
+  },
+  { concerns: getsNewVm, passedBy: [], find: templateDisks },
+  { concerns: 'every run', commands: [...WHOLE_STACK, 'rollback'], passedBy: [], find: addressFindings },
+  {
+    concerns: 'every run',
+    commands: WHOLE_STACK,
+    passedBy: [],
+    find: ({ plan: { changes = [], remaining = [] }, nodes, site }) => {
+      const applied = changes.filter(({ node }) =>
+        nodes.some(({ name, action }) => name === node && action === 'apply'),
+      );
+      return site ? updatedVmFindings([...applied, ...remaining], site) : [];
+    },
+  },
+  {
+    concerns: 'every run',
+    commands: ['host drain'],
+    passedBy: [],
+    find: async ({ stack, config, site, request: { host = '', settings } }) =>
+      site ? cephBeforeHostDrain(await proxmoxOf(stack, config), host, settings) : [],
+  },
+];

@@ -1,0 +1,78 @@
+import { isUnbuilt, waitsForCluster } from '@prox-ops/operations/preflight/action';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { cephBeforeDelete } from '@prox-ops/operations/preflight/hostCeph';
+import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/template';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { planCluster } from '../../config/plan';
+import { firewallNeeds } from './firewall';
+import { guestAddresses } from './guestAddresses';
+import { lostAccess, membershipNeeds, missingPrivileges } from './privileges';
+import { offlineTargets } from './replication';
+import { proxmoxOf } from './rolloutContext';
+import type { RuleInput } from './ruleInput';
+import { usedAddresses } from './usedAddresses';
+
+/* What creating and deleting VMs needs of Proxmox and the network. */
+
+/** Before a first build, the host that does not answer may have none of the nodes. */
+export function uncheckedHosts({ snapshot }: RuleInput): Finding[] {
+  if (!('unbuilt' in snapshot) || !snapshot.proxmox || 'value' in snapshot.proxmox) return [];
+  const message = `The free space and memory of the hosts were not checked: ${ended(snapshot.proxmox.trouble)}`;
+  return [findingsAbout('proxmox').warning('hosts-not-checked', { object: 'the Proxmox hosts', message })];
+}
+
+export function addressFindings({ stack, request, plan, config, site, halfMade }: RuleInput): Promise<Finding[]> {
+  // A half-made VM has its own finding. Another one, that its address is in use, would only confuse.
+  const changes = request.changes
+    .filter(waitsForCluster)
+    .filter(({ vmId, nextVmId = vmId }) => !halfMade.some(({ vm }) => vm.vmId === nextVmId));
+  const { nodes } = planCluster(config);
+  const added = changes.filter((change) => isUnbuilt(change) && !change.metal);
+  const { isVipFree = added.length === nodes.length } = plan;
+  const macs = nodes.flatMap(({ nics }) => nics.map(({ mac }) => mac));
+  const own = [...nodes, ...request.changes].map(({ vmId }) => vmId).concat(halfMade.map(({ vm }) => vm.vmId));
+  const foreign = site?.guests.filter(({ vmid }) => !own.includes(vmid));
+  const guests = async (): Promise<Map<string, string>> =>
+    foreign ? guestAddresses(await proxmoxOf(stack, config), foreign) : new Map();
+  return usedAddresses(changes, { vip: isVipFree ? config.cluster.vip : undefined, macs, guests });
+}
+
+/** Whether the token can delete these VMs, and give their successors the same memberships. */
+export function vmAccessFindings({ request: { changes }, token, site }: RuleInput): Finding[] {
+  if (!token) return [];
+  const needed = changes.flatMap(({ vmId }) => membershipNeeds(vmId, token.memberships.get(vmId) ?? {}, token.version));
+  return [
+    ...missingPrivileges(token, needed),
+    ...changes.filter(({ action }) => action !== 'remove').flatMap((node) => lostAccess(token, node)),
+    ...changes.flatMap(({ name, vmId }) =>
+      site ? offlineTargets(name, vmId, token.memberships.get(vmId) ?? {}, site.hosts) : [],
+    ),
+  ];
+}
+
+/** A node that is already out of service must return, so only its steps ask about it. */
+export async function deletedVmFindings({ stack, request, config, token, live }: RuleInput): Promise<Finding[]> {
+  const deleted = request.changes
+    .filter(({ name }) => !live?.lease?.inProgress.some(({ node }) => node === name))
+    .map(({ name, vmId, hardware }) => ({ name, vmId, storages: hardware.disks.map(({ storage }) => storage) }));
+  if (!token || !live || deleted.length === 0) return [];
+  const proxmox = await proxmoxOf(stack, config);
+  const replaced = planCluster(config).nodes.filter((node) => deleted.some(({ name }) => name === node.name));
+  return [
+    ...((await cephBeforeDelete(proxmox, deleted, request.settings).catch(unreadable)) ?? []),
+    ...missingPrivileges(token, await firewallNeeds(proxmox.writer, replaced)),
+  ];
+}
+
+/** A template that is missing, or that the run creates, has its own rules. */
+export async function templateDisks({ stack, config, site, request }: RuleInput): Promise<Finding[]> {
+  if (!site) return [];
+  const { writer } = await proxmoxOf(stack, config);
+  const found = request.changes.map(async ({ name, template }) => {
+    const isKept =
+      template && hasTemplate(site, template) && !request.prepare.some(({ vmId }) => vmId === template.vmId);
+    return isKept ? ((await templateDiskFindings(writer, name, template).catch(unreadable)) ?? []) : [];
+  });
+  return (await Promise.all(found)).flat();
+}

@@ -1,0 +1,83 @@
+import type { Cause } from '../diagnosis/cause.js';
+import { causesOf } from '../diagnosis/causes.js';
+import { listedFacts, listedMembers, type Lists, type Member, nodeOf } from '../diagnosis/facts.js';
+import { GATES, type GatedChange, type Need } from '../diagnosis/gates.js';
+import { isBroken } from '../cluster/nodes.js';
+import { valueOf } from '../runtime/read.js';
+import { getsNewVm, isDrained, keepsVm, replacesVm, type WithAction } from './action.js';
+import type { NodeChange, PreflightRequest } from './request.js';
+
+/* What the gates get from a preflight: the causes, and what each change needs. */
+
+/**
+ * The diagnosis of a caller with the state, and for each other node what the lists show. A step has no state, and a node may
+ * have been added by hand.
+ */
+export function causesIn(
+  lists: Lists,
+  known: readonly Cause[] | undefined,
+  { changes = [], settings }: Partial<Pick<PreflightRequest, 'changes' | 'settings'>>,
+): Cause[] {
+  const listed = known ? { ...lists, proxmox: undefined } : lists;
+  const members = listedMembers(listed, settings?.goneNodes).map((member) => withVm(member, listed, changes));
+  // Only the state shows that an etcd member should have a Node.
+  const found = causesOf(listedFacts(listed, members)).filter(({ kind }) => kind !== 'unregistered');
+  if (!known) return found;
+  const isKnown = ({ node, kind }: Cause): boolean =>
+    node === undefined || known.some((one) => one.node === node && (one.kind === kind || GATES[one.kind].others));
+  return [...known, ...found.filter((cause) => !isKnown(cause))];
+}
+
+/** A VM that only has the node's name may be another one, so it only explains a node that is broken anyway. */
+function withVm(member: Member, lists: Lists, changes: NodeChange[]): Member {
+  const change = changes.find(({ name, action }) => name === member.name && action !== 'add' && action !== 'finish');
+  if (change && !change.metal && lists.proxmox && !member.isGone)
+    return { ...member, vm: { vmId: change.vmId, host: change.vmHost ?? change.host ?? '' }, nextHost: change.host };
+  return isBroken(nodeOf(lists, member)) ? member : { ...member, vm: undefined };
+}
+
+/** @param unfinished the nodes that are out of service. */
+export function gatedChanges(
+  request: PreflightRequest,
+  proxmox: Lists['proxmox'],
+  unfinished: string[],
+): GatedChange[] {
+  const { changes, updates = [] } = request;
+  const ofNodes = changes.map((change): GatedChange => {
+    const { name, vmId, host, isVmGone = false } = change;
+    const isOut = unfinished.includes(name);
+    const guest = valueOf(proxmox)?.guests.find(({ vmid }) => vmid === vmId);
+    return {
+      name,
+      does: kindOf(change),
+      // A node that is out of service must return, and its steps ask for the rest.
+      needs: needsOf(change).filter((need) => !isOut || need === 'same node'),
+      isOut: isOut || isVmGone,
+      movesHost: guest !== undefined && guest.host !== host,
+    };
+  });
+  // These updates come last, so they must not keep another node from its new VM.
+  const last = changes.every(keepsVm) ? updates.filter(({ name }) => !unfinished.includes(name)) : [];
+  return [...ofNodes, ...last.map((update): GatedChange => ({ ...update, does: 'apply' }))];
+}
+
+export function kindOf(change: WithAction): NonNullable<GatedChange['does']> {
+  const { action } = change;
+  if (action === 'apply' || action === 'kubernetes' || action === 'add' || action === 'remove') return action;
+  return keepsVm(change) ? 'drain' : 'replace';
+}
+
+function needsOf(change: NodeChange): Need[] {
+  // The rows of the gates name these commands.
+  if (change.ignoresStackFile) return [];
+  const needs: Record<Need, boolean> = {
+    host: isDrained(change),
+    vm: keepsVm(change),
+    // Other hardware may be what lets its VM start.
+    machine: keepsVm(change) && !change.keepsConfiguration,
+    'same node': keepsVm(change) && change.action !== 'apply',
+    deletion: replacesVm(change) && !change.metal,
+    'new vm': getsNewVm(change) && !change.metal,
+  };
+  return (Object.keys(needs) as Need[]).filter((need) => needs[need]);
+}

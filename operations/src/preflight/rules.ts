@@ -1,0 +1,193 @@
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
+import type { Finding } from '../runtime/finding.js';
+import type { Processes } from '../runtime/processes.js';
+import { valueOf } from '../runtime/read.js';
+import { aboutNode, concerns } from '../runtime/subject.js';
+import { getsNewVm, isDrained, leaves, replacesVm, waitsForCluster } from './action.js';
+import { creatableFindings } from './creatable.js';
+import { majorityFindings, noSnapshotFindings, toleranceFindings } from './etcd.js';
+import { hostLeaseFindings, hostVolumeFindings, rookFindings } from './host.js';
+import { drainedHostFindings, leaseFindings } from './lease.js';
+import { manualMetadataFindings } from './manualMetadata.js';
+import { nextBoots } from './nextBoots.js';
+import { evacuationFindings, nodeStorageFindings, stays, storageWarnings } from './nodeStorage.js';
+import { ownCheckFindings } from './ownChecks.js';
+import type { Drain } from './pods.js';
+import { clusterConditions, type Facts } from './preconditions.js';
+import { templateFindings, vmFindings } from './proxmox.js';
+import type { NodeChange, PreflightRequest } from './request.js';
+import { earlierNodeFindings } from './returnWaits.js';
+import type { Rule } from './rule.js';
+import type { KubernetesState, Snapshot } from './snapshot.js';
+import { unreachable } from './unreachable.js';
+import { versionFindings } from './versions.js';
+import { workloadFindings } from './workloads.js';
+
+/* The rules that send no request. The others are in driver/plan/rules.ts. */
+
+export interface ProxmoxInput {
+  site: ProxmoxSite;
+  /** The nodes that are out of service. Their VMs may be deleted, half created or new. */
+  unfinished: string[];
+}
+
+/** They need no cluster, so a first build asks them, too. */
+export const PROXMOX_RULES: Rule<(request: PreflightRequest, input: ProxmoxInput) => Finding[]>[] = [
+  { concerns: 'every run', passedBy: [], find: ({ prepare }, { site }) => templateFindings(site, prepare) },
+  {
+    concerns: (change) => isDrained(change) && !change.metal,
+    passedBy: ['unfinished node'],
+    find: (request, { site, unfinished }) => vmFindings(site, request, unfinished),
+  },
+  // A VM that is deleted despite these never returns.
+  {
+    concerns: (change) => replacesVm(change) && !change.metal,
+    passedBy: [],
+    find: ({ changes }, { site }) => creatableFindings(site, changes),
+  },
+  {
+    concerns: (change) => getsNewVm(change) && !replacesVm(change) && !change.metal,
+    passedBy: ['unfinished node'],
+    find: ({ changes }, { site }) => creatableFindings(site, changes),
+  },
+];
+
+export interface ClusterInput {
+  snapshot: Snapshot;
+  facts: Facts;
+  /** The request with all changes that wait for the cluster. */
+  rollout: PreflightRequest;
+  /** Of the nodes that leave, in their order. Empty if Kubernetes does not answer. */
+  drains: (Drain & { change: NodeChange })[];
+  unfinished: string[];
+  gone: Processes['gone'];
+}
+
+type ClusterRule = Rule<(request: PreflightRequest, input: ClusterInput) => Finding[]>;
+
+/** A system that does not answer has its own finding. */
+function withApi(
+  find: (request: PreflightRequest, state: KubernetesState, input: ClusterInput) => Finding[],
+): ClusterRule['find'] {
+  return (request, input) => {
+    const state = valueOf(input.snapshot.kubernetes);
+    return state ? find(request, state, input) : [];
+  };
+}
+
+const ONE_BY_ONE: Rule['commands'] = ['roll', 'reboot', 'rollback'];
+
+export const CLUSTER_RULES: ClusterRule[] = [
+  {
+    concerns: 'every run',
+    commands: ['up', ...ONE_BY_ONE],
+    passedBy: [],
+    hidesOthers: true,
+    find: withApi((_, { lease }) => drainedHostFindings(lease)),
+  },
+  {
+    concerns: 'every run',
+    commands: ['host drain'],
+    passedBy: [],
+    hidesOthers: true,
+    find: withApi(({ host = '', changes }, { lease }, { snapshot: { at, etcd }, gone }) => {
+      const names = changes.map(({ name }) => name);
+      return [
+        ...hostLeaseFindings(lease, at, gone),
+        ...('value' in etcd ? majorityFindings(etcd.value, host, names) : []),
+      ];
+    }),
+  },
+  {
+    concerns: 'every run',
+    passedBy: ['up', 'rollback'],
+    find: (_, { snapshot, facts }) => unreachable(snapshot, facts.causes),
+  },
+  // The other commands name the holder of the lease when they take it.
+  {
+    concerns: 'every run',
+    commands: ['roll'],
+    passedBy: [],
+    find: withApi((_, { lease }, { snapshot, gone }) => leaseFindings(lease, snapshot.at, gone)),
+  },
+  { concerns: 'every run', passedBy: ['up', 'unfinished run'], find: (_, input) => conditionsOf(input) },
+  {
+    concerns: waitsForCluster,
+    commands: ['up', ...ONE_BY_ONE],
+    passedBy: [],
+    find: ({ changes }, { facts: { etcd } }) => (etcd ? toleranceFindings(etcd, changes) : noSnapshotFindings(changes)),
+  },
+  {
+    concerns: waitsForCluster,
+    passedBy: ['rollback', 'unfinished run'],
+    find: withApi((request, state, { snapshot }) => earlierNodeFindings(state, request, snapshot.at)),
+  },
+  {
+    concerns: waitsForCluster,
+    passedBy: ['unfinished run'],
+    find: ({ changes }, { snapshot }) => [...storageWarnings(snapshot), ...ownCheckFindings(snapshot, changes)],
+  },
+  {
+    concerns: leaves,
+    commands: ONE_BY_ONE,
+    passedBy: ['unfinished run'],
+    find: withApi(({ changes }, { lease }, { snapshot, rollout }) => {
+      // The flags and the new replicas of such a node are our own.
+      const isEvacuating = ({ name }: NodeChange): boolean =>
+        lease?.inProgress.some(({ node, evacuated }) => node === name && evacuated) === true;
+      const waiting = changes.filter((change) => !isEvacuating(change));
+      return evacuationFindings(waiting, snapshot, rollout);
+    }),
+  },
+  { concerns: 'every run', passedBy: [], find: (request, { snapshot }) => nextBoots(request, snapshot) },
+  {
+    concerns: waitsForCluster,
+    passedBy: ['rollback', 'unfinished node'],
+    find: withApi(({ changes, kubeletArgs }, state) => versionFindings(changes, state, kubeletArgs)),
+  },
+  {
+    concerns: leaves,
+    passedBy: ['unfinished node'],
+    find: withApi((_, state, input) => workloadFindings(state, input)),
+  },
+  { concerns: leaves, passedBy: [], find: withApi(({ changes }, state) => manualMetadataFindings(changes, state)) },
+  {
+    concerns: leaves,
+    commands: ONE_BY_ONE,
+    passedBy: ['unfinished node'],
+    countsCopies: true,
+    find: (_, { drains, snapshot, rollout }) =>
+      drains.flatMap((drain) => nodeStorageFindings(drain.change, drain, snapshot, rollout)),
+  },
+  {
+    concerns: leaves,
+    commands: ['host drain'],
+    passedBy: [],
+    find: withApi(({ host = '', settings }, state, { drains }) => [
+      ...drains.flatMap((drain) => hostVolumeFindings(drain, state, settings)),
+      ...rookFindings(host, drains, state),
+    ]),
+  },
+];
+
+/** What the first step of each node asks again. */
+function conditionsOf({ snapshot, facts, rollout, unfinished }: ClusterInput): Finding[] {
+  const { changes, settings, host } = rollout;
+  const intent = { settings, runner: { isDirect: false, temporaryHost: snapshot.temporaryHost } };
+  const [first] = changes;
+  const names = changes.map(({ name }) => name);
+  // The nodes of a host stay away while the next ones leave.
+  if (host !== undefined)
+    return changes.flatMap((change, index) =>
+      clusterConditions(facts, { ...intent, changes: [change], away: names.slice(0, index), keeps: () => true }),
+    );
+  const found = clusterConditions(facts, {
+    ...intent,
+    changes,
+    keeps: (system) => first !== undefined && stays(system, first, snapshot),
+  });
+  // The finding about the lease says that these nodes are out of service. The pods that fail because of that are not ignored later.
+  const isImplied = (one: Finding, node: string): boolean =>
+    concerns(one, aboutNode(node)) || (one.topic === 'health' && one.severity === 'warning');
+  return found.filter((one) => !unfinished.some((node) => isImplied(one, node)));
+}

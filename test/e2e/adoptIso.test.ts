@@ -83,6 +83,8 @@ describe('a cluster that was installed from the ISO', function () {
     assert.match(`${vm(102)['ide2']} ${vm(102)['ipconfig0']}`, /iso.* undefined$/);
   });
 
+  it('has printed what docs/adopt.md shows', () => transcript.assertUnchanged());
+
   it('gets a setting and a patch release of Kubernetes without a restart', async () => {
     const before = boots();
     const patches = [{ machine: { sysctls: { 'vm.max_map_count': '262144' } } }];
@@ -119,6 +121,4 @@ describe('a cluster that was installed from the ISO', function () {
     await assertNothingToDo(lab);
     await assertInvariants(lab.engine);
   });
-
-  it('has printed what docs/adopt.md shows', () => transcript.assertUnchanged());
 });

@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KubeConfig, KubernetesObjectApi } from '@kubernetes/client-node';
+import { KubeConfig, KubernetesObjectApi, type KubernetesObject } from '@kubernetes/client-node';
 import { plannedNode } from '../../lab/daemon/service';
 import { installTalos } from '../../lab/handmade/cluster';
 import { makeMachines } from '../../lab/handmade/machines';
 import type { HandmadeNode, HandmadeSpec } from '../../lab/handmade/spec';
 import { productionInventory } from '../../lab/inventory/production';
+import { cilium } from '../../lab/kubernetes/workloads/network';
 import { customResourceDefinitions } from '../../lab/kubernetes/workloads/operators';
 import type { Inventory } from '../../lab/world/inventory';
 import type { LabNetwork } from '../../lab/world/network';
@@ -80,6 +81,9 @@ export class HandmadeLab {
       const TALOSCONFIG = await installTalos((...args) => made.talosctl(...args), made.spec, made.folder);
       // A CI job may not replace the only control plane.
       Object.assign(engine.environment, { TALOSCONFIG, CI: '' });
+      // Without a CNI from Talos, the owner installs one.
+      if (JSON.stringify(spec.nodes[0].patches).includes('"cni":{"name":"none"}'))
+        for (const manifest of cilium()) await made.create(manifest);
       const ready = (): number => engine.lab.status().kubernetes.nodes.filter((node) => node.ready).length;
       for (let left = 600; ready() < made.spec.nodes.length; left -= 1) {
         assert.ok(left > 0, 'expected Ready nodes');
@@ -101,10 +105,7 @@ export class HandmadeLab {
 
   /** Adds a network of Multus on this link. */
   async attachNetwork(name: string, master: string): Promise<void> {
-    const config = new KubeConfig();
-    config.loadFromString(await this.engine.lab.parts.kubernetes.adminKubeconfig());
-    const api = KubernetesObjectApi.makeApiClient(config);
-    await api.create(
+    await this.create(
       customResourceDefinitions().find(({ metadata }) => metadata.name.endsWith('.cncf.io')) ?? assert.fail(),
     );
     const attachment = {
@@ -112,10 +113,16 @@ export class HandmadeLab {
       metadata: { name, namespace: 'default' },
       spec: { config: JSON.stringify({ cniVersion: '0.3.1', type: 'macvlan', master }) },
     };
-    // The API server serves a new kind after a moment.
-    for (let left = 100; ; left -= 1) {
+    await this.create(attachment);
+  }
+
+  /** Waits until the API server answers, and serves the object's kind. */
+  private async create(object: KubernetesObject): Promise<void> {
+    for (let left = 600; ; left -= 1) {
       try {
-        return void (await api.create(attachment));
+        const config = new KubeConfig();
+        config.loadFromString(await this.engine.lab.parts.kubernetes.adminKubeconfig());
+        return void (await KubernetesObjectApi.makeApiClient(config).create(object));
       } catch (error) {
         if (left === 0) throw error;
         await sleep(200);

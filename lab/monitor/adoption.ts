@@ -1,7 +1,7 @@
 import type { Recorded } from '../world/events.js';
 import type { Report } from './verdict.js';
 
-/** I19: what a cluster does not notice of its adoption. Tags, notes and start options of a VM are no events. */
+/** I19: an adoption changes no machine, and restarts nothing. It may set the tags, notes and start options of a VM. */
 export class AdoptionRule {
   /** How many commands of an adoption are running. */
   private commands = 0;
@@ -19,9 +19,13 @@ export class AdoptionRule {
     }
   }
 
+  addNode(vmid: number, name: string): void {
+    this.nodes.set(vmid, name);
+  }
+
   /** @param checked false for what is done by hand. */
   onEvent(event: Recorded, checked: boolean): void {
-    if (event.type === 'machine.running') this.nodes.set(event.vmid, event.node);
+    if (event.type === 'machine.running') this.addNode(event.vmid, event.node);
     const node = 'vmid' in event && event.vmid !== undefined ? this.nodes.get(event.vmid) : undefined;
     const harm = checked ? harmOf(event) : undefined;
     if (node !== undefined && harm !== undefined) this.onHarm(node, harm);

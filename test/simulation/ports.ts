@@ -12,8 +12,8 @@ import { accessOf } from './engine/program';
 import type { Process } from './process';
 import { product } from './product';
 import { StackFile } from './stackFile';
+import { linksOf } from './world/clients';
 import { ProxmoxTasks } from './world/proxmoxTasks';
-import { configurationOf } from './world/settings';
 import { stepPortsOf } from './world/stepPorts';
 import type { World } from './world/world';
 
@@ -66,13 +66,13 @@ export function portsOf({ world, backend, file, events = [] }: Site, process: Pr
           return { active, stored: own?.isWritten ? own.persisted : undefined };
         },
         secretsOf: () => Promise.resolve(''),
-        links: (address: string) =>
-          world.machines.at(address)
-            ? Promise.resolve([])
-            : Promise.reject(new TalosError('unreachable', 'no machine')),
+        links: (address: string) => {
+          const vm = world.machines.at(address);
+          return vm ? Promise.resolve(linksOf(world, vm)) : Promise.reject(new TalosError('unreachable', 'no machine'));
+        },
       }) as unknown as TalosCli,
     provideTalosctl: nothing,
-    renderMachine: (config, node) => awake(() => configurationOf(config, node)),
+    renderMachine: (config, node) => awake(() => world.render(config, node)),
     readAccess: (_stack, config) => awake(() => accessOf(config, backend.isWhole ? file.read().plan : world.plan)),
 
     readStackFile: () => awake(() => file.read().config),

@@ -1,3 +1,5 @@
+import type { ShapeName } from './adopted/shapes';
+
 /**
  * apply: flags of the kubelet and of the API server. drain, staged: the same, and a patch that only new pods see, or that
  * needs a reboot. restart: more memory.
@@ -15,8 +17,17 @@ export interface RollRequest {
   /** Default: their VMs are replaced. A reboot is of the first node. host: they share a host, which is drained and resumed.
    * shutdown: the whole cluster is stopped and started. history: whatever is edited, see histories/. See also `SETTINGS`. */
   method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown' | 'history' | SettingsMethod;
-  /** Only for histories: the cluster is smaller, and runs on the lab's Proxmox, with its disks on these storages. */
-  storages?: { system: string; data: string };
+  /** Only for histories: the cluster runs on the lab's Proxmox, with its disks on these storages. */
+  storages?: {
+    system: string;
+    data: string;
+    /** It has the hosts, nodes and releases of stack.yaml. Otherwise each of three hosts has two nodes. */
+    isLarge?: true;
+    /** Each VM owns its data disk until it is replaced, as after a build by an early release. */
+    ownsDisks?: true;
+    /** Its owner has built it in this way, without prox-ops. */
+    adopted?: ShapeName;
+  };
   /** These nodes have no VM. */
   metal?: string[];
   /** Both slots have the same releases, and only their own installers. Needs the method `upgrade`. */

@@ -2,6 +2,7 @@ import { KubernetesUnreachable, ProxmoxError, StepError, TalosError, type Cluste
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Recorded } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
+import { nodeName } from './adopted/shapes';
 import type { Entry } from './engine/model';
 import { accessOf, describeNodes, VM_TYPE } from './engine/program';
 import { schematicIdOf, WholeStack } from './engine/wholeStack';
@@ -44,9 +45,9 @@ const workloads = ({ parallel }: RollRequest): Workload[] => [
   { kind: 'StatefulSet', namespace: 'default', name: 'db', replicas: 1, volume: 'pvc-db' },
 ];
 
-const VOLUMES = [
-  { name: 'pvc-db', nodes: ['w1', 'w2'] },
-  { name: 'pvc-photos', nodes: ['w2', 'w3'] },
+const volumes = ({ storages }: RollRequest): VolumeSpec[] => [
+  { name: 'pvc-db', nodes: ['w1', 'w2'].map((name) => nodeName(storages?.adopted, name)) },
+  { name: 'pvc-photos', nodes: ['w2', 'w3'].map((name) => nodeName(storages?.adopted, name)) },
 ];
 
 /** Nodes that should be replaced at the same time have all copies of a volume. */
@@ -96,7 +97,7 @@ export class SimulatedSite implements Site {
         schematic: isWhole ? schematicIdOf(this.file.read().config) : schematicOf(node.variant),
       }),
       workloads(request),
-      VOLUMES,
+      volumes(request),
     );
     if (request.longhorn) this.world.addLonghorn(longhornVolumes(request), request.longhorn);
     if (request.rook) this.world.addRook();

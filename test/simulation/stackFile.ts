@@ -4,6 +4,7 @@ import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import type { ClusterPlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import type { Edit } from '../../driver/stack/stackFile';
+import { nodeName } from './adopted/shapes';
 import { frozen } from './frozen';
 import { product, ROOT } from './product';
 import { changesSettings, type RollRequest, type SettingsMethod } from './request';
@@ -67,17 +68,19 @@ export class StackFile {
     if (alwaysEvacuate) this.edit('guardEnabled: true', '$&\n    alwaysEvacuate: true');
     if (manual) this.edit('strategy:', 'rollback: manual, strategy:');
     if (oneControlPlane) this.edit(/^ +c[23]:.*\n/gm, '');
+    this.text = this.text.replaceAll(/(?<=^ +)[cw]\d(?=:)/gm, (name) => nodeName(storages?.adopted, name));
   }
 
-  /** Each of three hosts has a control plane and a worker, and a fourth one is free. */
-  private spread({ system, data }: NonNullable<RollRequest['storages']>): void {
+  /** Unless it is large, each of three hosts has a control plane and a worker, and a fourth one is free. */
+  private spread({ system, data, isLarge }: NonNullable<RollRequest['storages']>): void {
     const host = (name: string): string =>
       `      - { name: ${name}, memory: 262144, cores: 64, bridges: [vmbr0], storages: [${[...new Set(['local', system, data])].join(', ')}] }\n`;
-    this.edit(/( +- \{ name: .*\n)+/, ['odin', 'thor', HOST, 'frey'].map(host).join(''));
+    this.edit(/( +- \{ name: .*\n)+/, ['odin', 'thor', ...(isLarge ? [] : [HOST, 'frey'])].map(host).join(''));
     this.edit(
       / storage: ceph\n( +)dataStorage: local/,
       ` storage: ${system}\n$1dataStorage: ${data}\n$1backupDataDisks: true`,
     );
+    if (isLarge) return;
     this.edit(/( [cw]3: .*host: )\w+/g, `$1${HOST}`);
     this.edit(/^ +(w4|b): \{.*\n/gm, '');
   }

@@ -95,7 +95,7 @@ export class Truth {
     const step = process.engine ? process.step : process.phase;
     if (step !== this.steps.get(process)) {
       this.steps.set(process, step);
-      const node = /^(?:deleting (?=.*-gate)|last check |etcd quorum )(\w+)/.exec(step)?.[1];
+      const node = (/^deleting (\S+)-gate/.exec(step) ?? /^(?:last check|etcd quorum) ([\w-]+)/.exec(step))?.[1];
       if (node !== undefined) this.lastChecks.set(node, this.world.workloads.count);
       this.released.delete(node ?? '');
     }

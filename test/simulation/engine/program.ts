@@ -16,7 +16,6 @@ import type { StackConfig } from '../../../config/schema';
 import { product } from '../product';
 import type { Process } from '../process';
 import { schematicOf } from '../world/machines';
-import { configurationOf } from '../world/settings';
 import { stepPortsOf, type StepPorts } from '../world/stepPorts';
 import type { World } from '../world/world';
 import { OWNER, PREFIX } from './backend';
@@ -94,7 +93,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
   const schematic = node.installer ?? ofFactory;
   const made = { talos: release.talos, kubernetes: release.kubernetes, schematic };
   const vm = urn(VM_TYPE, 'vm');
-  const text = (isWhole || world.settings.of(world.machines.of(name))) && configurationOf(config, node);
+  const text = (isWhole || world.settings.of(world.machines.of(name))) && world.render(config, node);
   // As the hook of components/lifecycle/settingsGuards.ts.
   const guard = (): Promise<void> =>
     new OneByOne({ clock: ports.clock, report: (line) => world.tell(line) }, ports.deps).beforeConfiguration(

@@ -67,6 +67,7 @@ export class WholeStack {
     const { onlyNodes = [], ...run } = runContext(env);
     const { config, plan } = planFor(file.read().config, run);
     const text = schematicText(config, 'standard');
+    world.schematics.set(idOf(text), text);
     const built = backend.entries.find((entry) => entry.type === SCHEMATIC && !entry.delete);
     const isNew =
       built?.inputs['schematic'] !== text && (targets?.includes(urnOf(SCHEMATIC, 'schematic-standard')) ?? true);
@@ -150,9 +151,9 @@ export class WholeStack {
     }
   }
 
-  /** Creates what is in the lab's Proxmox. @returns the state after a first build. */
-  async build(model: EngineModel): Promise<Entry[]> {
-    for (const goal of [...this.shared, ...this.disks]) await model.update([goal]);
+  /** Creates what is in the lab's Proxmox. @param ownsDisks see `RollRequest`. @returns the state after a first build. */
+  async build(model: EngineModel, ownsDisks = false): Promise<Entry[]> {
+    for (const goal of [...this.shared, ...(ownsDisks ? [] : this.disks)]) await model.update([goal]);
     this.resources?.readVolumes(model.entries);
     for (const goal of this.nodes.flat().filter(({ type }) => type === VM_TYPE)) await model.update([goal]);
     // A step is never older than its VM.

@@ -49,7 +49,7 @@ export class StackView {
   }
 
   /** A machine that no node has had in this history. */
-  unused(random: Random): Pick<Node, 'vmId' | 'address'> & { number: number } {
+  unused(random: Random): Pick<Node, 'vmId' | 'address'> & { number: number; mac?: string } {
     const { vmId, address } = Object.values(this.nodes)[0]!;
     for (;;) {
       const number = 30 + random.below(60);
@@ -57,6 +57,8 @@ export class StackView {
         number,
         vmId: vmId - (vmId % 100) + number,
         address: address.replace(/\d+$/, String(100 + number)),
+        // The owner reserves the address for it.
+        ...(this.at('cluster.dhcp') === true && { mac: `BC:24:11:5A:01:${number}` }),
       };
       if (Object.values(this.nodes).every((one) => one.vmId !== found.vmId && one.address !== found.address))
         return found;

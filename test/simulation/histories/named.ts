@@ -1,5 +1,5 @@
 import type { Step } from './draw';
-import type { Cluster } from './simulate';
+import { type Cluster, LARGE, LARGE_AND_OLD } from './simulate';
 
 /** Histories that have found a fault. A seed would draw another one as soon as a list of edits or actions grows. */
 export const NAMED: Record<string, [Step[], Cluster]> = {
@@ -10,7 +10,7 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
       { does: 'edit', kinds: ['merged release'], seed: 2009878384 },
       { does: 'settle', seed: 2140245576 },
     ],
-    true,
+    LARGE,
   ],
   'an unknown option and a removed mapping': [
     [
@@ -53,7 +53,7 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
       { does: 'killed run', seed: 796376513 },
       { does: 'settle', seed: 1948709154 },
     ],
-    false,
+    LARGE_AND_OLD,
   ],
   'a deleted image and a new template': [
     [
@@ -91,7 +91,7 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
       { does: 'edit', kinds: ['host'], seed: 123377276 },
       { does: 'settle', seed: 853920637 },
     ],
-    false,
+    LARGE_AND_OLD,
   ],
   'a VM that was deleted while its storage was removed': [
     [
@@ -304,7 +304,7 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
       { does: 'edit', kinds: ['worker removed', 'host', 'worker removed'], seed: 1932313652 },
       { does: 'settle', seed: 1048879232 },
     ],
-    true,
+    LARGE,
   ],
   'a started clone of a control plane, which is then converted': [
     [
@@ -361,5 +361,22 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
       { does: 'settle', seed: 1127302177 },
     ],
     { system: 'ceph', data: 'ceph' },
+  ],
+  'a control plane that joins after its run was killed, and a minor release': [
+    [
+      { does: 'edit', kinds: ['Talos patch'], seed: 1224904292 },
+      { does: 'edit in a run', kinds: ['control plane exchanged'], seed: 2131189101 },
+      { does: 'killed run', seed: 1243886230 },
+      { does: 'edit', kinds: ['Talos minor'], seed: 686302615 },
+      { does: 'settle', seed: 846310236 },
+    ],
+    LARGE,
+  ],
+  'a failed read of the task that stops a removed control plane': [
+    [
+      { does: 'trap', what: 'late control plane', badReads: true, seed: 2144588897 },
+      { does: 'settle', seed: 936644438 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
   ],
 };

@@ -5,6 +5,7 @@ import { isUpToDate } from '../../../lab/linstor/model/drbd.js';
 import { SuccessorRule } from '../../../lab/monitor/successor.js';
 import type { ProxmoxCluster } from '../../../lab/proxmox/cluster.js';
 import { reasonOf } from '../../../lab/proxmox/errors.js';
+import { nodeName } from '../adopted/shapes';
 import { EngineModel } from '../engine/model';
 import { VM_TYPE } from '../engine/program';
 import { SimulatedStack } from '../engine/stack';
@@ -48,7 +49,7 @@ export class ProxmoxHistory extends SimulatedHistory {
     oneControlPlane = false,
   ): Promise<ProxmoxHistory> {
     const history = new ProxmoxHistory(true, story, storages, oneControlPlane);
-    await history.build();
+    await history.build(storages);
     return history;
   }
 
@@ -80,9 +81,9 @@ export class ProxmoxHistory extends SimulatedHistory {
 
   override async run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
     const ended = await (args[0] === 'restore-disk' ? this.restoreDisk(args) : super.run(args, killedAt, meanwhile));
-    const { api } = this.site.world;
+    const { api, nodesByVm } = this.site.world;
     if (ended.exitCode !== 'killed')
-      this.successors.checkMissing((name) => api.at(`/api/v1/nodes/${name}`) !== undefined);
+      this.successors.checkMissing((name) => api.at(`/api/v1/nodes/${nodesByVm.get(name) ?? name}`) !== undefined);
     return ended;
   }
 
@@ -140,6 +141,7 @@ export class ProxmoxHistory extends SimulatedHistory {
     const isServing = (name: string): boolean =>
       machines.serves(name) && api.at(`/api/v1/nodes/${name}`)?.spec.unschedulable !== true;
     const good = linstor.model.cluster.replicas().filter((replica) => !isDiskless(replica) && isUpToDate(replica));
+    const { photos } = this;
     const volumes = [...linstor.model.cluster.definitions.values()];
     return [
       ...nodes.flatMap(({ name }) => (isServing(name) ? [] : `${name} is not in service`)),
@@ -148,7 +150,7 @@ export class ProxmoxHistory extends SimulatedHistory {
         : [`etcd has the members ${members.join()}, of which ${machines.etcd.live().length} run`]),
       ...[...machines.vms.values()].flatMap((vm) => (vm.isClone && vm.running ? `a clone of ${vm.name} runs` : [])),
       ...volumes.flatMap((one) => (good.some(({ definition }) => definition === one) ? [] : `${one.name} has no copy`)),
-      ...(machines.of(WITH_PHOTOS)?.data?.id === this.photos?.id ? [] : [`${WITH_PHOTOS} lacks its photos`]),
+      ...(photos && machines.of(photos.node)?.data?.id !== photos.id ? [`${photos.node} lacks its photos`] : []),
     ];
   }
 
@@ -160,22 +162,32 @@ export class ProxmoxHistory extends SimulatedHistory {
     );
   }
 
-  private async build(): Promise<void> {
-    const { world, backend } = this.site;
+  protected async build(storages: NonNullable<RollRequest['storages']>): Promise<void> {
+    const { world } = this.site;
     // It must see each machine before `Guests` destroys it.
     this.deletions = new DeletionWatch(world, this.hosts);
-    const model = new EngineModel([], [], QUIET);
-    backend.entries = await this.outside('up', (process) =>
-      new WholeStack(this.site, process, {}, undefined, {}).build(model),
-    );
+    await this.makeVms(storages);
     this.guests = new Guests(world, this.hosts);
-    this.photos = this.guests.newest.get(WITH_PHOTOS);
-    world.addPhotos(WITH_PHOTOS);
+    // In a large cluster, each worker may be removed.
+    this.photos = storages.isLarge ? undefined : this.guests.newest.get(nodeName(storages.adopted, WITH_PHOTOS));
+    if (this.photos) world.addPhotos(this.photos.node);
+    this.hosts.events.on('vm.deleted', ({ name, dataDiskKept }) => {
+      const node = world.nodesByVm.get(name) ?? name;
+      // A data disk that a VM owns is deleted when its node is removed. The monitor's rules watch its last copies.
+      if (!dataDiskKept && this.isRemoved(node)) this.guests.newest.delete(node);
+    });
     this.successors = new SuccessorRule(
       (_, what) => world.truth.violate(`I16: ${what}`),
       () => this.proxmox.parts(),
     );
     this.hosts.events.subscribe((event) => this.successors.onEvent(event, 'by' in event && event.by !== 'hand'));
+  }
+
+  protected async makeVms({ ownsDisks }: NonNullable<RollRequest['storages']>): Promise<void> {
+    const model = new EngineModel([], [], QUIET);
+    this.site.backend.entries = await this.outside('up', (process) =>
+      new WholeStack(this.site, process, {}, undefined, {}).build(model, ownsDisks),
+    );
   }
 
   /** A command that takes no lease. */
@@ -209,6 +221,12 @@ export class ProxmoxHistory extends SimulatedHistory {
     };
     const output = await restore().catch(String);
     return { exitCode: output === '' ? 0 : 1, begun: [], output };
+  }
+
+  /** Whether the plan of the last run removes the node. */
+  private isRemoved(node: string): boolean {
+    const { nodes = [] } = this.site.events.findLast((event) => event.type === 'run.started') ?? {};
+    return nodes.some(({ name, actions }) => name === node && actions?.includes('remove'));
   }
 
   /** Neither a run nor its advice may delete what a node has written to its data disk. */

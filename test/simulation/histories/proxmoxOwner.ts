@@ -91,8 +91,9 @@ export class ProxmoxOwner extends Owner {
 
   private backUp(): Promise<void> {
     return this.site.inProxmox(() => {
-      for (const { vmid, config } of this.scene().nodeVms())
-        if (config['name']) this.own.backups.set(config['name'], this.site.proxmox.byHand.backup(vmid));
+      const scene = this.scene();
+      for (const vm of scene.nodeVms())
+        if (vm.config['name']) this.own.backups.set(scene.nodeIn(vm), this.site.proxmox.byHand.backup(vm.vmid));
     });
   }
 

@@ -44,10 +44,24 @@ export class Scene {
     return vm;
   }
 
+  /** The name of its VM may be another one. */
+  nodeIn({ vmid }: Pick<Vm, 'vmid'>): string {
+    return this.stack.names().find((name) => this.stack.nodes[name]!.vmId === vmid)!;
+  }
+
+  isWorker(vm: Vm): boolean {
+    return this.stack.nodes[this.nodeIn(vm)]!.role === 'worker';
+  }
+
   /** The VM that owns the data disk of a worker. */
   holder(of: Vm = this.nodeVm('worker')): Vm {
+    return this.one(this.holdersOf(of));
+  }
+
+  /** Empty for a VM that owns its data disk. */
+  holdersOf(of: Vm): Vm[] {
     const [volume] = of.config['scsi1']?.split(',') ?? [];
-    return this.one(this.proxmox.site.vms.all().filter((vm) => vm !== of && volume && vm.config['unused0'] === volume));
+    return this.proxmox.site.vms.all().filter((vm) => vm !== of && volume && vm.config['unused0'] === volume);
   }
 
   template(): Vm {

@@ -1,16 +1,16 @@
+import { AdoptedHistory } from '../adopted/adoptedHistory';
+import { otherMethods } from '../adopted/sameMethods';
 import { Random } from '../random';
 import type { RollRequest } from '../request';
 import { historyOf, proxmoxHistoryOf, shrunk, type Step, trapHistoryOf } from './draw';
-import { Broken, Owner } from './owner';
+import { Broken, type Owner } from './owner';
 import { ProxmoxHistory } from './proxmoxHistory';
-import { SimulatedHistory } from './simulatedSite';
 import { TrappedOwner } from './traps/trappedOwner';
 
 /** Steps of a history in the simulation. Short ones shrink faster, and each starts from a cluster that works. */
 export const LENGTH = 8;
 
-/** Whether data disks outlive their VMs. With storages, they do, and the cluster runs on the lab's Proxmox. */
-export type Cluster = boolean | NonNullable<RollRequest['storages']>;
+export type Cluster = NonNullable<RollRequest['storages']>;
 
 const STORAGES = [
   { system: 'local-lvm', data: 'local-lvm' },
@@ -18,31 +18,58 @@ const STORAGES = [
   { system: 'ceph', data: 'ceph' },
 ];
 
+/** For long histories of edits, with room to remove a worker. */
+export const LARGE: Cluster = { system: 'ceph', data: 'ceph', isLarge: true };
+export const LARGE_AND_OLD: Cluster = { ...LARGE, ownsDisks: true };
+
 /** The last digits of the seeds whose histories set a trap for a deletion. */
 const WITH_TRAP = [5, 7, 9];
 
+/** Half of the clusters are adopted. */
+const ORIGINS = [undefined, undefined, undefined, 'ISO', 'ISO', 'Terraform'] as const;
+/** The origin has its own random numbers, so it changes no step. With this offset, the seeds that tests name are built clusters. */
+const OF_ORIGIN = 1_002_677;
+
 /** Every tenth history is a long one of edits and runs. The others set a trap, or are about what an owner does in Proxmox. */
 export function historyWith(seed: number): [Step[], Cluster] {
-  if (seed % 10 === 0) return [historyOf(seed, LENGTH), seed % 20 === 0];
+  const adopted = new Random(seed + OF_ORIGIN).pick([...ORIGINS]);
+  const origin = adopted && { adopted };
+  if (seed % 10 === 0)
+    return [historyOf(seed, LENGTH), { ...(adopted || seed % 20 === 0 ? LARGE : LARGE_AND_OLD), ...origin }];
   const draw = WITH_TRAP.includes(seed % 10) ? trapHistoryOf : proxmoxHistoryOf;
-  return [draw(seed), new Random(seed + 1).pick(STORAGES)];
+  return [draw(seed), { ...new Random(seed + 1).pick(STORAGES), ...origin }];
 }
 
-async function ownerOf(cluster: Cluster, story: string[] | undefined): Promise<Owner> {
-  const tell = (line: string): void => void story?.push(`> ${line}`);
-  if (typeof cluster === 'boolean') return new Owner(new SimulatedHistory(cluster, story), tell);
-  return new TrappedOwner(await ProxmoxHistory.start(cluster, story), tell);
+async function ownerOf({ adopted, ...cluster }: Cluster, story?: string[]): Promise<[Owner, ProxmoxHistory]> {
+  const site = await (adopted
+    ? AdoptedHistory.adopt({ ...cluster, adopted }, story)
+    : ProxmoxHistory.start(cluster, story));
+  return [new TrappedOwner(site, (line) => void story?.push(`> ${line}`)), site];
 }
 
 /** @returns what went wrong, if anything. @param story gets what happened, line by line. */
 export async function liveThrough(history: Step[], cluster: Cluster, story?: string[]): Promise<string | undefined> {
   try {
-    const owner = await ownerOf(cluster, story);
-    for (const step of history) await owner.take(step);
+    const [owner, site] = await ownerOf(cluster, story);
+    for (const [index, step] of history.entries()) {
+      await owner.take(step);
+      // Later, the two clusters may differ for other reasons.
+      if (index === 0 && step.does === 'edit' && cluster.adopted) await compareWithBuilt(site, step, cluster);
+    }
     return undefined;
   } catch (error) {
     return error instanceof Error ? `${error.message}${error instanceof Broken ? '' : error.stack}` : String(error);
   }
+}
+
+/** Makes the same edit for a cluster that prox-ops has built. */
+async function compareWithBuilt(adopted: ProxmoxHistory, edit: Step, cluster: Cluster): Promise<void> {
+  const twin = { ...cluster };
+  delete twin.adopted;
+  const [owner, built] = await ownerOf(twin);
+  await owner.take(edit);
+  const difference = await otherMethods(adopted, built);
+  if (difference !== undefined) throw new Broken(difference);
 }
 
 /** The story of the shortest history that still fails, or of the whole one. */

@@ -33,6 +33,11 @@ export class DeletionWatch {
     );
   }
 
+  /** These VMs were made by hand, and belong to the cluster. */
+  claim(vmids: number[]): void {
+    for (const vmid of vmids) this.rule.makers.claim(vmid);
+  }
+
   /** What the owner deletes during `act` counts as deleted by prox-ops. */
   async advised<T>(act: () => Promise<T>): Promise<T> {
     this.followsAdvice = true;

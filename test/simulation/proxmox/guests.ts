@@ -117,16 +117,24 @@ export class Guests {
   }
 
   /** The disk is new, or a copy from a backup or a snapshot. */
-  private load({ vmid: vmId, name, host, ipConfigs, memory }: Hardware, disk: DiskContent | undefined): Vm {
+  private load({ vmid: vmId, name, host, nics, ipConfigs, memory }: Hardware, disk: DiskContent | undefined): Vm {
     const { machines, settings } = this.world;
     const { configuration, ...installed } = (disk?.state['installed'] ?? {}) as Partial<Installed>;
     const release = { talos: disk?.image?.version ?? '', kubernetes: '', schematic: disk?.image?.schematic ?? '' };
-    const address = ipConfigs[0]?.address.split('/')[0] ?? '';
+    const mac = nics[0]?.mac.toUpperCase() ?? '';
+    const address = this.hosts.leases.get(mac) ?? ipConfigs[0]?.address.split('/')[0] ?? '';
     const vm = Object.assign(
-      machines.clone({ vmId, name: installed.node?.name ?? name, host, address, release }),
+      machines.clone({
+        vmId,
+        name: installed.node?.name ?? this.world.nodesByVm.get(name) ?? name,
+        host,
+        address,
+        release,
+      }),
       installed,
     );
     this.disks.set(vm, disk);
+    if (this.world.isAdopted) Object.assign(vm, { mac, platform: disk?.image?.platform ?? 'nocloud' });
     if (name.startsWith('Copy-of-VM-')) vm.isClone = true;
     if (!disk?.image) vm.broken = 'boot';
     if (installed.node?.role === 'controlplane') vm.hasOldEtcd = vm.isClone ?? machines.etcd.refusesOldData(address);

@@ -32,6 +32,8 @@ export class Hosts {
   readonly events: EventLog;
   /** May answer a read in place of Proxmox. */
   wrongAnswer: (process: Process, target: string) => Answer | undefined = () => undefined;
+  /** By MAC address in upper case: what the owner has reserved in the DHCP server. */
+  readonly leases = new Map<string, string>();
   private reportedAt = -Infinity;
 
   constructor(
@@ -74,9 +76,12 @@ export class Hosts {
   send(token: string, method: string, target: string, body = ''): Promise<Answer> {
     const process = this.processOf(token);
     if (!process) return Promise.reject(new Error(`no simulated process has sent ${method} ${target}`));
-    const act = (): Answer | Promise<Answer> =>
-      (method === 'GET' ? this.wrongAnswer(process, target) : undefined) ??
-      this.answer(token.split('=')[0]!, method, target, body);
+    const act = (): Promise<Answer> => {
+      const wrong = method === 'GET' ? this.wrongAnswer(process, target) : undefined;
+      // As in Proxmox, the task of an earlier request has begun before the next answer arrives.
+      if (wrong) return this.clock.delay(0).then(() => wrong);
+      return this.answer(token.split('=')[0]!, method, target, body);
+    };
     return process.ask('proxmox', `${method} ${target}`, method !== 'GET', act, (why) => new Error(why));
   }
 

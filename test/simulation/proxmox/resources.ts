@@ -25,6 +25,7 @@ const { DELETES_ONLY_ITSELF, ignoredPaths, nodeDescription, nodeVmArgs, recorded
   product('build/components/nodeVm');
 const { needsOf, nextVmOf } = product('build/config/machines/vmHardware');
 const { placeOf } = product('build/config/nodes/placement');
+const { templateScsiHardware } = product('build/config/nodes/vmArguments');
 type DataDisk = NodePlan['dataDisks'][number];
 
 const { DATA_DISK_TYPE, DATA_DISK_SIZE_TYPE } = product('build/driver/engine/state');
@@ -80,7 +81,11 @@ export class ProxmoxResources {
       ...DELETES_ONLY_ITSELF,
       tags: markedTags(['prox-ops', 'template'], known(OWNER), template.vmId),
       ...{ started: false, onBoot: false, bootOrders: ['scsi0'] },
-      ...{ machine: 'q35', scsiHardware: 'virtio-scsi-single', cdrom: { fileId: 'none', interface: 'ide3' } },
+      ...{
+        machine: 'q35',
+        scsiHardware: templateScsiHardware(config, template),
+        cdrom: { fileId: 'none', interface: 'ide3' },
+      },
       networkDevices: [{ bridge: placeOf(config, template, 'bridge') }],
       disks: [{ interface: 'scsi0', datastoreId: placeOf(config, template, 'storage'), size: 10, importFrom }],
     };
@@ -196,7 +201,12 @@ export class ProxmoxResources {
       }
       return plugin.update(news, outputs, olds);
     };
-    return { ...plugin, update };
+    const create: Provider['create'] = (inputs) => {
+      world.nodesByVm.set(String(inputs['name']), node.name);
+      if (this.run.config.cluster.dhcp) this.hosts.leases.set(node.nics[0]!.mac.toUpperCase(), node.address);
+      return plugin.create(inputs);
+    };
+    return { ...plugin, create, update };
   }
 
   private size({ name: node, vmId, host }: NodePlan, { slot, size }: DataDisk, vm: Goal): Goal {

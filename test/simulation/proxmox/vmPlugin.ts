@@ -125,6 +125,28 @@ export async function refreshed(hosts: Hosts, process: Process, entry: Entry): P
   return found && { ...entry, inputs: found.inputs, outputs: found.properties };
 }
 
+/** What `pulumi import` records of the VM that these inputs describe. */
+export async function importedVm(
+  hosts: Hosts,
+  process: Process,
+  { nodeName, vmId }: Properties,
+): Promise<Pick<Entry, 'inputs' | 'outputs'>> {
+  const id = `${String(nodeName)}/${String(vmId)}`;
+  const found = await resourceOf(hosts, process).read({ ...CALL, id, properties: {}, inputs: {} });
+  return { inputs: found!.inputs, outputs: found!.properties };
+}
+
+/** The outputs in the preview of a VM's creation. */
+export async function previewedVm(hosts: Hosts, process: Process, inputs: Properties): Promise<Properties> {
+  const { properties } = await resourceOf(hosts, process).create({
+    ...RUN,
+    preview: true,
+    inputs: inputs as PropertyMap,
+  });
+  const text = JSON.stringify(properties, (_key, value: unknown) => (value === UNKNOWN_VALUE ? UNKNOWN : value));
+  return JSON.parse(text) as Properties;
+}
+
 const NONE: Properties = {};
 
 /** The model of the engine asks the same question several times in a row. */

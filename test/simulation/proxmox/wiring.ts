@@ -31,7 +31,7 @@ export async function wiredTo<T>(hosts: Hosts, clock: VirtualClock, act: () => P
 }
 
 /** @returns a function that undoes it. */
-function replace(target: object, members: object): () => void {
+export function replace(target: object, members: object): () => void {
   const before = Object.entries(target).filter(([key]) => key in members);
   Object.assign(target, members);
   return () => void Object.assign(target, Object.fromEntries(before));

@@ -222,13 +222,16 @@ function talosOf(world: World, process: Process): Talos {
       on(
         address,
         'upgrade',
-        (vm) => world.truth.reboot(process, vm, image.split(':').at(-1), /installer\/(\w+):/.exec(image)?.[1]),
+        (vm) => {
+          if (vm.platform && !image.includes(`/${vm.platform}-installer/`))
+            world.truth.violate(`${vm.name} runs the platform ${vm.platform}, but it got the installer ${image}`);
+          world.truth.reboot(process, vm, image.split(':').at(-1), /installer\/(\w+):/.exec(image)?.[1]);
+        },
         write,
       ),
     kubeconfig: () => Promise.resolve(''),
     ...{
-      specs: (address: string, kind: string) =>
-        on(address, `get ${kind}`, ({ uuid }) => (kind === 'systeminformation' ? [{ uuid }] : [])),
+      specs: (address: string, kind: string) => on(address, `get ${kind}`, (vm) => specsOf(world, vm)[kind] ?? []),
       systemUuid: (address: string) => on(address, 'get systeminformation', ({ uuid }) => uuid, { insecure: true }),
     },
     volumes: (address) => on(address, 'get volumes', (vm) => volumesOf(machines.hasDataDisk(vm))),
@@ -237,6 +240,24 @@ function talosOf(world: World, process: Process): Talos {
     dataDiskContents: (address) =>
       on(address, 'get discoveredvolumes', (vm) => (machines.hasDataDisk(vm) ? [`disk-${machines.dataOf(vm)}`] : [])),
   };
+}
+
+function specsOf({ schematics }: World, { uuid, platform, release }: Vm): Record<string, object[]> {
+  const metadata = { name: 'schematic', version: release.schematic, extraInfo: schematics.get(release.schematic) };
+  return {
+    systeminformation: [{ uuid }],
+    ...(platform && {
+      platformmetadatas: [{ platform }],
+      extensionstatuses: [{ metadata }],
+      securitystates: [{ bootedWithUKI: true }],
+    }),
+  };
+}
+
+/** Only the platform nocloud calls a NIC eth0, unless its image says otherwise. */
+export function linksOf({ schematics }: World, { mac, platform, release }: Vm): { name: string; mac: string }[] {
+  const isBySlot = platform === 'metal' || schematics.get(release.schematic)?.includes('-net.ifnames');
+  return mac === undefined ? [] : [{ name: isBySlot ? 'ens18' : 'eth0', mac: mac.toLowerCase() }];
 }
 
 const NO_KUBELET = { ready: false, unmet: ['services: service(s) not healthy: kubelet'] };

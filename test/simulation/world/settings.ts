@@ -26,9 +26,9 @@ function merged(base: object, patch: object): object {
   return { ...base, ...(Object.fromEntries(entries) as object) };
 }
 
-/** All nodes may get labels at once. */
+/** All nodes may get labels at once. A machine does not notice that its generated host name becomes a fixed one. */
 function withoutLabels(configuration: string): string {
-  return configuration.replace(/"nodeLabels":\{.*?\}/, '');
+  return configuration.replace(/"nodeLabels":\{.*?\}/, '').replace(/\{.*"kind":"HostnameConfig".*\}/, '');
 }
 
 interface MachineSettings {

@@ -24,6 +24,9 @@ export interface Vm {
   /** The entry of its boot menu that is not the default. */
   otherEntry?: BootEntry | undefined;
   address: string;
+  /** Only in an adopted cluster: the platform of its Talos, and the MAC address of its NIC. */
+  platform?: 'metal' | 'nocloud';
+  mac?: string;
   /** Differs for each VM: a new one has new disks. */
   generation: number;
   /** It registers as its node, too. Requests to their address reach the node's own VM. */

@@ -134,6 +134,12 @@ export class Workloads {
     this.react();
   }
 
+  private mayRun({ only, everywhere = false }: Workload, node: string): boolean {
+    const taints: Any[] = this.api.at(`/api/v1/nodes/${node}`)?.spec?.taints ?? [];
+    const isControlPlane = taints.some(({ key }) => key === 'node-role.kubernetes.io/control-plane');
+    return only === undefined ? everywhere || !isControlPlane : only === node;
+  }
+
   private isOutOfService(name: string): boolean {
     const node = this.api.at(`/api/v1/nodes/${name}`);
     return !node || (node.spec?.taints ?? []).some((taint: Any) => taint.key === 'node.kubernetes.io/out-of-service');
@@ -184,7 +190,7 @@ export class Workloads {
   private keep(workload: Workload, nodes: Any[]): void {
     const pods = this.podsOf(workload);
     if (workload.kind === 'DaemonSet') {
-      const wanted = nodes.map(({ metadata }) => metadata.name as string).filter((name) => mayRun(workload, name));
+      const wanted = nodes.map(({ metadata }) => metadata.name as string).filter((name) => this.mayRun(workload, name));
       for (const node of wanted.filter((name) => !pods.some(({ spec }) => spec.nodeName === name)))
         this.create(workload, node);
       return;
@@ -223,7 +229,7 @@ export class Workloads {
     const free = nodes
       .filter(({ spec, status }) => spec?.unschedulable !== true && status.conditions[0].status === 'True')
       .map(({ metadata }) => metadata.name as string)
-      .filter((name) => mayRun(workload, name))
+      .filter((name) => this.mayRun(workload, name))
       .sort((left, right) => load(left) - load(right) || (left < right ? -1 : 1));
     const [node] = free;
     if (node === undefined) {
@@ -305,8 +311,4 @@ function running(since: string): Any {
 
 function pathOf({ metadata }: Any): string {
   return `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`;
-}
-
-function mayRun({ only, everywhere = false }: Workload, node: string): boolean {
-  return only === undefined ? everywhere || !node.startsWith('c') : only === node;
 }

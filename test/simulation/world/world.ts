@@ -10,7 +10,7 @@ import { LinstorWorld } from './linstor';
 import { LonghornWorld } from './longhorn';
 import { RookWorld } from './rook';
 import { Machines, schematicOf } from './machines';
-import { Settings } from './settings';
+import { configurationOf, Settings } from './settings';
 import type { Release, Vm } from './vm';
 import { Workloads, type Workload } from './workloads';
 
@@ -42,6 +42,14 @@ export class World implements Surroundings {
   story: string[] | undefined;
   /** Proxmox shows the options of the VMs, and all machines have a configuration. Only histories need that. */
   showsOptions = false;
+  /** The machine configuration that prox-ops gives a node. */
+  render = configurationOf;
+  /** Its machines show their platform, their schematic and the names of their NICs. */
+  isAdopted = false;
+  /** The name of each node, by the name of its VM in the lab's Proxmox. */
+  readonly nodesByVm = new Map<string, string>();
+  /** By id: the schematics that the image factory knows. */
+  readonly schematics = new Map<string, string>();
   /** Nodes whose VM the provider wants to replace in every update, but in no preview. */
   readonly wrongDiffs = new Set<string>();
   /** Decides what goes wrong with a request. */

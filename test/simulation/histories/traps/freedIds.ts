@@ -24,9 +24,9 @@ export async function templateId(setting: Setting): Promise<void> {
 export async function nodeId(setting: Setting): Promise<void> {
   const { site, random, strangers } = setting;
   const vm = setting.scene().nodeVm();
-  const name = vm.config['name']!;
+  const name = setting.scene().nodeIn(vm);
   // LINSTOR needs the workers that have a data disk.
-  const isRemoved = name.startsWith('w') && random.chance(0.3) && !vm.config['scsi1'];
+  const isRemoved = setting.scene().isWorker(vm) && random.chance(0.3) && !vm.config['scsi1'];
   const flags = isRemoved ? [] : ['--replace', name];
   if (isRemoved) setting.edit([{ key: `nodes.${name}`, value: undefined }]);
   const act = (): void => exchange(setting, vm);

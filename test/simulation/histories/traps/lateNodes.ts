@@ -30,9 +30,9 @@ export async function joinLate(setting: Setting, role: 'worker' | 'controlplane'
   // The number of control planes must stay odd.
   const names = role === 'worker' ? ['w5'] : ['c4', 'c5'];
   for (const name of names) {
-    const { vmId, address } = setting.stack().unused(random);
+    const { vmId, address, mac } = setting.stack().unused(random);
     const host = name === 'c4' ? 'frey' : random.pick(setting.stack().hosts);
-    setting.editForGood([{ key: `nodes.${name}`, value: { role, vmId, address, host } }]);
+    setting.editForGood([{ key: `nodes.${name}`, value: { role, vmId, address, host, ...(mac && { mac }) } }]);
   }
   let name: string | undefined;
   world.trouble = ({ request }) => {

@@ -20,12 +20,12 @@ async function ofJoin(setting: Setting): Promise<void> {
 /** In the copy, a node is half replaced. Its new VM may be off, so that it looks half made. */
 async function ofReplacement(setting: Setting): Promise<void> {
   const { site, random } = setting;
-  const { vmid, config } = setting.scene().nodeVm();
-  const name = config['name']!;
+  const vm = setting.scene().nodeVm();
+  const [{ vmid }, name] = [vm, setting.scene().nodeIn(vm)];
   await setting.run(['roll', '--replace', name], 1 + random.below(10));
   const withCopy = copyState(setting);
   if ((await setting.run(['roll'])).exitCode !== 0) return;
-  if (name.startsWith('w')) giveVolume(setting, name);
+  if (setting.scene().isWorker(vm)) giveVolume(setting, name);
   if (random.chance(0.4)) await site.inProxmox(() => setting.scene().qm({ vmid }, 'shutdown ID'));
   await withCopy(() => setting.spring([vmid]));
 }

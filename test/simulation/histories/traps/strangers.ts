@@ -7,7 +7,7 @@ import type { Random } from '../../random';
 const TOKEN = 'staging@pve!prox-ops';
 const HASH = '0123456789abcdef';
 /** Options that name a disk, or that Proxmox sets for each new VM. */
-const OF_ONE_VM = /^((scsi|ide|unused|ipconfig)\d+|meta|vmgenid|protection)$/;
+const OF_ONE_VM = /^((scsi|ide|efidisk|unused|ipconfig)\d+|meta|vmgenid|protection)$/;
 
 /** What a VM of ours looks like. The VM itself may be gone. */
 export type Model = Pick<Vm, 'vmid' | 'host' | 'config'>;

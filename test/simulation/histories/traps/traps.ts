@@ -21,13 +21,15 @@ export type TrapName = keyof typeof TRAPS;
 /** The holder keeps the earlier copy of the disk. It looks empty if its storage does not show that copy. */
 async function movedDataDisk({ site, random, scene, spring }: Setting): Promise<void> {
   const vm = scene().nodeVm('worker');
-  const holder = scene().holder(vm);
+  const holders = scene()
+    .holdersOf(vm)
+    .map(({ vmid }) => vmid);
   await site.inProxmox(() => scene().qm(vm, `disk move ID scsi1 ${scene().otherStorage(vm, 'scsi1')}`));
-  await spring([vm.vmid, holder.vmid], random.chance(0.5) ? ['--replace', vm.config['name']!] : []);
+  await spring([vm.vmid, ...holders], random.chance(0.5) ? ['--replace', scene().nodeIn(vm)] : []);
 }
 
 /** An ordinary one, for bad reads and a second cluster. */
 async function replacement({ scene, spring }: Setting): Promise<void> {
-  const { vmid, config } = scene().nodeVm();
-  await spring([vmid], ['--replace', config['name']!]);
+  const vm = scene().nodeVm();
+  await spring([vm.vmid], ['--replace', scene().nodeIn(vm)]);
 }

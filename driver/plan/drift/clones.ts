@@ -18,16 +18,19 @@ import { marksIn } from '@prox-ops/operations/clients/proxmox/mark';
 export async function readClones(readers: Readers, { node, vm = {} }: Recorded): Promise<ProxmoxRow[]> {
   const { proxmox, rows = [], cluster, ownIds } = readers;
   const own = plannedOptions(vm);
+  const hasItsMark = ({ tags }: ProxmoxRow): boolean => marksIn(tagsIn(tags)).some(({ vmId }) => vmId === node.vmId);
   // Its tags or its name may have been edited.
-  const isAlike = ({ tags, name }: ProxmoxRow): boolean =>
-    ['prox-ops', cluster, node.role].every((tag) => tagsIn(tags).includes(tag)) ||
-    marksIn(tagsIn(tags)).some(({ vmId }) => vmId === node.vmId) ||
-    name?.replace(/^Copy-of-VM-/, '') === (node.vmName ?? node.name);
+  const isAlike = (row: ProxmoxRow): boolean =>
+    ['prox-ops', cluster, node.role].every((tag) => tagsIn(row.tags).includes(tag)) ||
+    hasItsMark(row) ||
+    row.name?.replace(/^Copy-of-VM-/, '') === (node.vmName ?? node.name);
   const tagged = rows.filter(({ vmid, template }) => template !== 1 && !ownIds.includes(vmid)).filter(isAlike);
   const clones = tagged.map(async (row) => {
     const options = liveOptions(await readConfig(proxmox.writer, row), row.vmid);
     const starts = row.status === 'running' || options['onboot']?.[''] === '1';
-    return starts && hasAddress(options, node.address) && isInNetworkOf(own, options) ? [row] : [];
+    // With DHCP, no option has the address. The copy gets another one, and still joins as the node.
+    const isCopy = hasAddress(options, node.address) || (!hasAddress(own, node.address) && hasItsMark(row));
+    return starts && isCopy && isInNetworkOf(own, options) ? [row] : [];
   });
   return (await Promise.all(clones)).flat();
 }
@@ -39,12 +42,13 @@ function isInNetworkOf({ net0: own }: VmOptions, { net0: other }: VmOptions): bo
 
 export function clonesByHand({ recorded, live: { row, clones = [] } }: Sides): Drift[] {
   const { name: node, address } = recorded.node;
+  const identity = hasAddress(plannedOptions(recorded.vm ?? {}), address) ? `address ${address}` : 'identity';
   return clones.map(({ vmid, name = 'no name', node: host, status }) => {
     const about = { node, of: 'vm', setting: `clone ${vmid}` } as const;
     const clone = `VM ${vmid} (${name}) is a copy of ${node}`;
     const stayOff = ['qm', 'set', vmid, '--onboot', 0];
     if (status !== 'running')
-      return driftBy('clone', about, `${clone}, and would take its address ${address} when ${host} boots.`, {
+      return driftBy('clone', about, `${clone}, and would take its ${identity} when ${host} boots.`, {
         undo: onHost('keep the copy off', host, stayOff),
       });
     if (row === null && name === node) {
@@ -53,7 +57,7 @@ export function clonesByHand({ recorded, live: { row, clones = [] } }: Sides): D
       return driftBy('clone-start', about, message, { undo: { text } });
     }
     // At a shutdown, Talos would drain the real node, which has the same name.
-    return driftBy('clone-start', about, `${clone}, and runs with its address ${address}, so ${node} is not changed.`, {
+    return driftBy('clone-start', about, `${clone}, and runs with its ${identity}, so ${node} is not changed.`, {
       undo: onHost('stop the copy and keep its disks', host, stayOff, ['qm', 'stop', vmid]),
     });
   });

@@ -61,6 +61,14 @@ describe('a simulated cluster that was adopted', () => {
     );
   });
 
+  it('is told to stop a clone of a node that has its address from DHCP', async () => {
+    const site = await AdoptedHistory.adopt(ISO);
+    await site.shell(['qm', 'clone', '112', '900', '--full', '1'], 'thor');
+    await site.shell(['qm', 'start', '900'], 'thor');
+    const found = (await site.status()).differences.map(({ node, action }) => `${node} ${action}`);
+    assert.deepEqual(found, [`${WORKER} clone-start`]);
+  });
+
   for (const kind of editNames(false))
     it(`gets the same methods as a built one for this edit: ${kind}`, async () =>
       assert.equal(

@@ -207,7 +207,9 @@ function gateFindings(causes: readonly Cause[], intent: Intent): Finding[] {
 function ownBlocker(cause: Cause, own: GatedChange[]): Finding {
   const { drain = cause.code, move = drain } = GATES[cause.kind].codes ?? {};
   const drained = own.find(({ needs = [] }) => needs.includes('host'));
-  return findingOf({ ...cause, code: drained ? (drained.movesHost ? move : drain) : cause.code }, 'blocker');
+  if (!drained) return findingOf(cause, 'blocker');
+  const message = `${drained.name} cannot be changed now. ${cause.message}`;
+  return findingOf({ ...cause, code: drained.movesHost ? move : drain, message }, 'blocker');
 }
 
 function blockerOfOthers(cause: Cause): Finding {

@@ -29,6 +29,7 @@ import { storedOnly } from './storedOnly';
 import { strandedDiskFindings } from './strandedDisks';
 import { unknownReleases } from './unknownReleases';
 import { updatedVmFindings } from './updatedVms';
+import { separateUpgradeFindings } from './separateUpgrades';
 
 /* The rules that send requests, or need the state. The others are in operations/src/preflight/rules.ts. */
 
@@ -76,6 +77,7 @@ export const RULES: Rule<(input: RuleInput) => Finding[] | Promise<Finding[]>>[]
       ...storedOnly(nodes),
       ...removedVolumes(nodes, live?.storage.systems ?? []),
       ...previousReleaseFindings(config, nodes),
+      ...separateUpgradeFindings(config, nodes),
       ...previousDiskFindings(config, nodes),
     ],
   },

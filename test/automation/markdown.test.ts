@@ -33,7 +33,6 @@ describe('the plan as a comment', () => {
       expected: 'one disruption allowed',
       found: 'none',
       message: 'The drain of k8s-work-1 waits for web/api | budget.',
-      remedy: '',
       next: { text: 'Raise its replicas.' },
     };
     const blocked = { ...OUTLOOK, blockers: [finding], warnings: [{ ...finding, severity: 'warning' as const }] };
@@ -78,7 +77,6 @@ describe('text from the cluster in Markdown', () => {
       object: HOSTILE,
       expected: 'x',
       found: HOSTILE,
-      remedy: '',
       next: { text: 'Y.' },
     };
     const blockers = [{ ...finding, severity: 'blocker' as const }];

@@ -15,6 +15,7 @@ import { diskSpaceFindings } from './diskSpace.js';
 import { newVmFindings } from './newVms.js';
 import { following } from '../diagnosis/cause.js';
 import { hostCause } from '../diagnosis/causes.js';
+import { looksLikeOurs, looksLikeOurTemplate } from '../deletion/identity.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -84,7 +85,7 @@ function idInUse(node: string, guest: SiteGuest): Finding {
 }
 
 function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding, 'node' | 'object'>): Found {
-  if (guest.name !== (change.vmName ?? change.name) || guest.template)
+  if (!looksLikeOurs({ kind: 'node', vmId: change.vmId, name: change.vmName ?? change.name }, guest))
     return blocker('vm-id-reused', {
       ...about,
       message: `${change.name} cannot be changed, because its VM id ${change.vmId} now belongs to ${guest.template ? 'the template ' : ''}${guest.name || 'a guest without a name'} on ${guest.host}.`,
@@ -147,8 +148,8 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
   const wanted = change.template;
   if (!wanted || prepare.some(({ vmId }) => vmId === wanted.vmId)) return [];
   const guest = guests.find(({ vmid }) => vmid === wanted.vmId);
-  if (guest?.template && guest.name === wanted.name && guest.host === wanted.host)
-    return keepsVm(change) ? [] : lockedTemplate(guests, change, guest);
+  const isOurs = guest && looksLikeOurs({ kind: 'template', vmId: wanted.vmId, name: wanted.name }, guest);
+  if (isOurs && guest.host === wanted.host) return keepsVm(change) ? [] : lockedTemplate(guests, change, guest);
   return blocker('template-missing', {
     topic: 'template',
     node: change.name,
@@ -157,7 +158,7 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
     next: person(
       !guest
         ? `To recreate the template before any node is drained: ${proxOps('roll')}`
-        : guest.template && guest.name === wanted.name
+        : isOurs
           ? `Migrate it back to ${wanted.host} in Proxmox.`
           : sentence(OTHER_TEMPLATE_IDS),
     ),
@@ -190,7 +191,7 @@ function lockedTemplate(guests: SiteGuest[], { name, vmId }: NodeChange, { vmid,
  */
 function preparedTemplate(site: ProxmoxSite, wanted: PreparedTemplate): Finding[] {
   const guest = site.guests.find(({ vmid }) => vmid === wanted.vmId);
-  const foreign = guest && !(guest.template && guest.name.startsWith('talos-'));
+  const foreign = guest && !looksLikeOurTemplate(wanted.vmId, guest);
   const taken = blocker('template-id-in-use', {
     topic: 'template',
     object: `template ${wanted.vmId}`,

@@ -34,9 +34,6 @@ export interface Finding extends Mismatch {
   object: string;
   /** `object` as data. Only a finding that is related to others needs it. */
   subject?: Subject;
-  /** Superseded by `next`. A few callers still have them. */
-  remedy: string;
-  advice?: string;
   /** It reports only this cost of a change. */
   effect?: (typeof EFFECTS)[number];
   /** The application that is down, if `object` is only its pod. */
@@ -86,7 +83,9 @@ export type Found = Finding | Finding[];
 export type Details = Partial<Omit<Finding, 'code' | 'severity'>> & { object: string; message: string };
 
 /** No blocker is without a way out. One that is only text needs a person. */
-export type WithWayOut = { next: WayOut } | { remedy: string };
+export interface WithWayOut {
+  next: WayOut;
+}
 
 interface Makers {
   blocker: (code: string, details: Details & WithWayOut) => Finding;
@@ -102,9 +101,7 @@ export function findingsAbout(topic: Topic): Makers {
     (severity: Finding['severity']) =>
     (code: string, details: Details): Finding => {
       const { expected = `no ${severity}`, found, message } = details;
-      const text = details.next?.text ?? details.remedy;
-      const older = text === undefined ? { remedy: 'nothing to do' } : { next: { text }, remedy: text, advice: text };
-      return { code, severity, topic, ...older, ...details, expected, found: found || message };
+      return { code, severity, topic, ...details, expected, found: found || message };
     };
   return { blocker: make('blocker'), warning: make('warning') };
 }

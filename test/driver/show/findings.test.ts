@@ -49,7 +49,6 @@ describe('the findings that a person reads', () => {
 
   const gone = (node: string): Finding => ({
     ...{ severity: 'blocker', topic: 'proxmox', node, object: 'VM', expected: 'a VM', found: 'none' },
-    remedy: '',
     next: after('Recreate it', 'roll', '--replace', node),
   });
 

@@ -8,7 +8,7 @@ import { hasHostnameDocument, newestContract } from '../../../config/releases/co
 import type { Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
 import { composeImages } from './composeImages';
-import { apiAddress, clusterNetwork, noteLeases, patchedNetworks } from './composeNetwork';
+import { apiAddress, clusterNetwork, noteLeases, patchedNetworks, withSharedBridge } from './composeNetwork';
 import { composeNode, dataDisksOf, mappingsOf, overrides, placesOf, roleHardware, type Places } from './composeNodes';
 import { withSharedKeys } from './composeRoles';
 import { sharedServers } from './composeServers';
@@ -59,6 +59,7 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
   });
   const isAllMetal = vms.length === 0 && pairs.length > 0;
   const shared = withSharedKeys(roles, nodes);
+  const further = withSharedBridge(networks, nodes);
   noteLeases(pairs, findings);
   noteOldTemplates(vms, live, variants, findings);
   const raw = filled({
@@ -69,12 +70,13 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
           endpoint,
           certificate,
           ...composeProxmox(vms, live, findings),
+          trunkBridge: further.trunkBridge,
           templateIds: templateIds(live, variants),
         },
     talos: composeTalos(pairs, variants, options),
     releases: { active: 'a', ...releases },
     roles: isAllMetal ? undefined : shared.roles,
-    networks: { ...networks, ...patchedNetworks(vms, cluster, networks) },
+    networks: { ...further.networks, ...patchedNetworks(vms, cluster, networks) },
     nodes: shared.nodes,
     linstor: linstor && composeLinstor(linstor, findings),
     // The first update must not write anything to the cluster.

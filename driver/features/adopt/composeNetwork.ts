@@ -198,6 +198,21 @@ export function patchedNetworks(pairs: Pair[], cluster: Mapping, networks: Recor
   return Object.fromEntries(added.map((subnet, index) => [`patched-${index + 1}`, { subnet }]));
 }
 
+/** The bridge of most further NICs stands once, so that a new network or trunk gets it, too. */
+export function withSharedBridge(
+  networks: Record<string, Mapping>,
+  nodes: [string, Mapping][],
+): { trunkBridge: string | undefined; networks: Record<string, Mapping> } {
+  const ofTrunks = nodes.flatMap(([, node]) => text(node['trunkBridge']) ?? []);
+  const trunkBridge = mostCommon([...Object.values(networks).flatMap(({ bridge }) => text(bridge) ?? []), ...ofTrunks]);
+  // A network without a bridge takes that of its node's trunk.
+  if (ofTrunks.some((bridge) => bridge !== trunkBridge)) return { trunkBridge, networks };
+  const entries = Object.entries(networks).map(
+    ([name, one]) => [name, one['bridge'] === trunkBridge ? { ...one, bridge: undefined } : one] as const,
+  );
+  return { trunkBridge, networks: Object.fromEntries(entries) };
+}
+
 /** The further NICs of a node. @param networks gets those that it lacks, named after their VLAN or bridge. */
 export function furtherNics(pair: Pair, networks: Record<string, Mapping>): Mapping & { ofCloudInit: string[] } {
   const configured = linkAddressesIn(pair.node.documents).map(({ address }) => address);

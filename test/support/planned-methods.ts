@@ -1,0 +1,142 @@
+import { createHash } from 'node:crypto';
+import { ignoredPaths, nodeVmArgs, replacingPaths } from '../../components/nodeVm';
+import { schematicText } from '../../config/nodes/variants';
+import { planCluster, targetOf } from '../../config/plan';
+import { planChanges } from '../../config/planner/planner';
+import type { StackConfig } from '../../config/schema';
+import { ChangeSet } from '../../driver/engine/changes';
+import {
+  BOOTSTRAP_TYPE,
+  CONFIGURATION_TYPE,
+  HEALTH_GATE_TYPE,
+  DATA_DISK_SIZE_TYPE,
+  NODE_READY_TYPE,
+  SCHEMATIC_TYPE,
+  StackState,
+  VM_TYPE,
+} from '../../driver/engine/state';
+import { configurationsOf } from '../../driver/plan/machines/render';
+import { pendingNodes } from '../../driver/plan/readPlan';
+import { planFrom } from '../../driver/plan/rollPlan';
+import { renderMachine } from '../../driver/stack/renderMachine';
+import { differingPaths, keeping, touches } from '../simulation/engine/vmDiff';
+
+/*
+ * A plan without an engine or a cluster. The VMs have the arguments and the options of the real component, talosctl renders the machine
+ * configurations, and the driver's planner decides. The engine and the diff of the providers are a model.
+ */
+
+const urnOf = (type: string, name: string): string => `urn:pulumi:test::prox-ops::${type}::${name}`;
+const NODE = 'prox-ops:node:TalosNode';
+
+interface Resource {
+  type: string;
+  urn: string;
+  /** Empty for a resource of the cluster. */
+  node: string;
+  parent: string;
+  id?: string;
+  inputs: Record<string, unknown>;
+  ignoreChanges?: string[];
+  replaceOnChanges?: string[];
+}
+
+/** As components/talosNode.ts has them. */
+function resourcesOf(config: StackConfig): Resource[] {
+  const { nodes } = planCluster(config);
+  const idOf = (variant: string): string => createHash('sha256').update(schematicText(config, variant)).digest('hex');
+  const shared = (type: string, name: string) => ({ type, urn: urnOf(type, name), node: '', parent: '', inputs: {} });
+  const schematics = [...new Set(nodes.map(({ variant }) => variant))].map((variant) => ({
+    ...shared(SCHEMATIC_TYPE, `schematic-${variant}`),
+    id: idOf(variant),
+  }));
+  const ofNodes = nodes.flatMap((plan): Resource[] => {
+    const { name: node, variant, release, address, dataDisks } = plan;
+    const own = (type: string, inputs: object, suffix = ''): Resource => ({
+      ...{ type, urn: urnOf(type, node + suffix), node, parent: urnOf(NODE, node) },
+      inputs: structuredClone({ ...inputs }),
+    });
+    const schematic = { apply: (use: (id: string) => string) => use(idOf(variant)) };
+    const vm = own(VM_TYPE, nodeVmArgs(config, plan, schematic as never));
+    return [
+      { ...vm, ignoreChanges: ignoredPaths(plan), replaceOnChanges: ['clone', 'vmId', ...replacingPaths(plan)] },
+      own(CONFIGURATION_TYPE, { node: address }),
+      own(NODE_READY_TYPE, { node: targetOf(plan), release: { ...release, schematic: idOf(variant) } }),
+      own(HEALTH_GATE_TYPE, {}),
+      ...dataDisks.map(({ slot, size }) => own(DATA_DISK_SIZE_TYPE, { slot, size }, `-${slot}`)),
+    ];
+  });
+  return [shared(BOOTSTRAP_TYPE, 'bootstrap'), ...schematics, ...ofNodes];
+}
+
+/** @param secrets text of a secrets.yaml. @returns the methods that each node gets for an edited stack file. */
+export async function plannerFor(config: StackConfig, secrets: string) {
+  const texts = new Map<string, Promise<string>>();
+  const render: typeof renderMachine = (...args) => {
+    const [{ cluster, talos }, { role, release }, , patches, options] = args;
+    const key = JSON.stringify([cluster.name, talos.contract, role, release, patches, options]);
+    if (!texts.has(key)) texts.set(key, renderMachine(...args));
+    return texts.get(key)!;
+  };
+  const before = resourcesOf(config);
+  const applied = (address: string) =>
+    before.find(({ type, inputs }) => type === CONFIGURATION_TYPE && inputs['node'] === address);
+  const talos = {
+    secretsOf: () => Promise.resolve(secrets),
+    machineConfiguration: (address: string) =>
+      Promise.resolve(applied(address)?.inputs['machineConfigurationInput'] as string),
+  };
+  const stack = {
+    ports: { renderMachine: render, talos: () => talos, configWithoutCli: () => Promise.resolve({}) },
+  } as never;
+  const stateOf = (resources: Resource[]) => new StackState({ version: 3, deployment: { resources } });
+  const withTexts = async (edited: StackConfig, resources: Resource[]): Promise<void> => {
+    const next = configurationsOf(stack, edited, stateOf(resources));
+    for (const { node, inputs } of resources.filter(({ type }) => type === CONFIGURATION_TYPE))
+      inputs['machineConfigurationInput'] = await next(node);
+  };
+  await withTexts(config, before);
+  const state = stateOf(before);
+
+  return async (edited: StackConfig): Promise<Record<string, string>> => {
+    const after = resourcesOf(edited);
+    await withTexts(edited, after);
+    const changes = previewOf(before, after);
+    const pending = await pendingNodes(
+      stack,
+      { ...planFrom(changes), changes: changes.all() },
+      { config: edited, state },
+    );
+    const { nodes, refused, impossible } = planChanges(pending, edited, {});
+    const methods: Record<string, string> = {};
+    for (const { name, action } of nodes) methods[name] = [methods[name] ?? [], action].flat().join(', ');
+    // Either blocks the whole run.
+    return refused.length + impossible.length > 0 ? { all: 'refused' } : methods;
+  };
+}
+
+function previewOf(before: Resource[], after: Resource[]): ChangeSet {
+  const resources = new Map([...before, ...after].map((one) => [one.urn, one]));
+  const steps = [...resources.values()]
+    .filter(({ node }) => node !== '')
+    .map((resource) => {
+      const [old, next] = [before, after].map((all) => all.find(({ urn }) => urn === resource.urn)?.inputs);
+      const { ignoreChanges = [], replaceOnChanges = [] } = resource;
+      const kept = old && next ? keeping(ignoreChanges, old, next) : next;
+      const diffs = old && kept ? differingPaths(old, kept) : [];
+      const forces = resource.type === VM_TYPE && touches(diffs, replaceOnChanges);
+      return { ...resource, old, next: kept, diffs, forces };
+    });
+  const changes = new ChangeSet();
+  for (const { urn, parent, node, old, next, diffs } of steps) {
+    const isReplaced = steps.some((one) => one.node === node && one.forces);
+    const own = isReplaced
+      ? ['delete-replaced', 'replace', 'create-replacement']
+      : [diffs.length > 0 ? 'update' : 'same'];
+    for (const op of !old ? ['create'] : !next ? ['delete'] : own) {
+      const metadata = { op, urn, diffs, old: old && { parent, inputs: old }, new: next && { parent, inputs: next } };
+      changes.add({ resourcePreEvent: { metadata } } as never);
+    }
+  }
+  return changes;
+}

@@ -42,6 +42,7 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
     const earlier = lab.writes();
     const output = await lab.adopt(0, ...args);
     assert.deepEqual(lab.writes(), earlier);
+    assert.equal(rawStack(lab.engine.stackFile)['adopted'], undefined);
     const before = unmarkedVms();
     await lab.proxOps(0, 'up', '--yes');
     assert.deepEqual(unmarkedVms(), before);
@@ -87,7 +88,6 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
       // The monitor allows no outage of etcd, which the replacement of the only control plane is.
       lab.watch();
       await lab.roll(plan, 'work-00');
-      assert.deepEqual(stack().adopted.nodes, {});
       const { vm, configuration } = await lab.machine(lab.spec.nodes[0]);
       assert.match(`${vm['hostpci0']} ${vm['scsi0']}`, /mapping=igpu.*cache=writethrough/);
       assert.ok(configuration.includes(REGISTRY_PASSWORD));
@@ -234,18 +234,13 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
       const [text, before] = [readFileSync(lab.engine.stackFile, 'utf8'), stack()];
       rmSync(join(lab.engine.project, '.prox-ops'), { recursive: true });
       lab.unset = [...UNSET, 'PROXMOX_VE_ENDPOINT'];
-      await adoptAndUpdate('--overwrite');
+      assert.match(await adoptAndUpdate('--overwrite'), /no longer needs[^]*\b9010\b/);
       assert.equal(readFileSync(`${lab.engine.stackFile}.before-adopt`, 'utf8'), text);
-      const { cluster, talos, proxmox, adopted } = stack();
+      const { cluster, talos, proxmox } = stack();
       assert.deepEqual(
         [cluster, talos, proxmox.certificate],
         [before.cluster, before.talos, before.proxmox.certificate],
       );
-      assert.deepEqual(Object.keys(adopted.templates), ['a-baldar-standard']);
-    });
-
-    it('gives an adopted node the VM of the stack file with --replace, without a new release', async () => {
-      await lab.proxOps(0, 'roll', '--yes', '--replace', 'talos-01', ...QUICK);
       assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
     });
   });

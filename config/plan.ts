@@ -6,14 +6,7 @@ import { installedAutomation } from './addOns/installed';
 import { hasSecureBoot, ownImageOf, whyNoDisk } from './nodes/images';
 import { urlHost } from './values/ip';
 import { etcdAddressesOf, ipv6Of } from './nodes/nodeAddresses';
-import {
-  foundNode,
-  foundTemplate,
-  foundVmName,
-  keptProperties,
-  type FoundNode,
-  type FoundTemplate,
-} from './migrations/adopted';
+import { foundTemplate, foundVmName, keptProperties, type FoundTemplate } from './migrations/adopted';
 import type { Hardware, Metal, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
 import { dataDiskSlots, dataDisksOf, hardwareOf, isSatellite, placeOf, type DataDiskPlan } from './nodes/placement';
 import type { VmArguments } from './shapes/vm';
@@ -111,7 +104,6 @@ export interface NodePlan {
   taints: Record<string, string>;
   /** The node's own patches of its machine configuration. */
   patches: Record<string, unknown>[];
-  found?: FoundNode;
   /** It was upgraded in place, and this update records it. */
   upgraded?: true;
   /** It is changed in place, and keeps this although the stack file has something else. */
@@ -198,7 +190,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
   const slot = node.release ?? config.releases.active;
   const identity = identityOf(config, name);
   const hardware = hardwareOf(config, node);
-  const [found, keeps] = [foundNode(config, name), keptProperties(config, name)];
+  const keeps = keptProperties(config, name);
   const vmName = vmNameOf(config, name);
   const installer = ownImageOf(config, { slot, variant: node.variant })?.installer;
   const etcdAddresses = etcdAddressesOf(config, node);
@@ -236,7 +228,6 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     labels: node.labels,
     taints: node.taints,
     patches: node.patches,
-    ...(found && { found }),
     ...(keeps.length > 0 && { keeps }),
   };
 }

@@ -4,15 +4,13 @@ import { digestOf, optionalDevices } from '../nodes/optionalDevices';
 import { extensionsOf } from '../nodes/variants';
 import { templateDiskSlot } from '../nodes/vmArguments';
 import { sortedEntries } from '../reading/values';
-import type { AdoptedNode, AdoptedTemplate, NodeConfig, Slot, StackConfig, Variant } from '../schema';
+import type { AdoptedTemplate, NodeConfig, Slot, StackConfig, Variant } from '../schema';
 
 /*
  * Up to release 0.8, `adopt` left each VM in the state as it had found it, and listed in `prox-ops:adopted` what no update may
- * change. This file turns these entries into what any node can have. driver/engine/migrations ends that mode.
+ * change. This file turns these entries into what any node can have. The migrations of the driver end that mode.
  */
 
-/** The entry of a node that runs a machine configuration which the stack file does not render. */
-export type FoundNode = Omit<AdoptedNode, 'image'>;
 /** What a template of an earlier state keeps until it is replaced. */
 export type FoundTemplate = Omit<AdoptedTemplate, 'image'>;
 
@@ -47,10 +45,10 @@ export function nodeImage(config: StackConfig, node: NodeConfig): string {
 }
 
 /** A VM keeps its configuration until it is replaced, and a machine without a VM until its next release or boot patch. */
-export function foundNode(config: StackConfig, name: string): FoundNode | undefined {
+export function isHeld(config: StackConfig, name: string): boolean {
   const [entry, node] = [config.adopted.nodes[name], config.nodes[name]];
-  if (!entry?.keepConfiguration || !node) return undefined;
-  return !node.metal || entry.image === nodeImage(config, node) ? entry : undefined;
+  if (!entry?.keepConfiguration || !node) return false;
+  return !node.metal || entry.image === nodeImage(config, node);
 }
 
 export function foundVmName({ adopted }: StackConfig, name: string): string | undefined {
@@ -58,7 +56,7 @@ export function foundVmName({ adopted }: StackConfig, name: string): string | un
 }
 
 /** The input of a node's machine configuration that has its text. */
-const CONFIGURATION_TEXT = 'machineConfigurationInput';
+export const CONFIGURATION_TEXT = 'machineConfigurationInput';
 
 /** The inputs that the state still has as they were found. A new image must show in the description, as on any VM. */
 export function keptProperties(config: StackConfig, name: string): string[] {
@@ -66,7 +64,7 @@ export function keptProperties(config: StackConfig, name: string): string[] {
   if (!entry || !node) return [];
   const [was, is] = [entry.image, nodeImage(config, node)].map((image) => image.replace(/@.*/, ''));
   const ofVm = entry.keep.filter((property) => property !== 'description' || was === is);
-  return foundNode(config, name) ? [...ofVm, CONFIGURATION_TEXT] : ofVm;
+  return isHeld(config, name) ? [...ofVm, CONFIGURATION_TEXT] : ofVm;
 }
 
 /** Whether the state has this setting of a node as it was found, although the stack file has never described it. */

@@ -9,7 +9,7 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
     const { talos, kubernetes } = inPlace?.release ?? node.release;
     const migrated = own.isReplaced ? undefined : own.migrated;
     const undecided = (own.undecided ?? []).filter((key) => inPlace?.vm?.[key] === undefined);
-    const keeps = own.isReplaced || own.keepsNothing ? [] : [...always, ...undecided];
+    const keeps = own.isReplaced ? [] : [...(own.keepsNothing ? [] : always), ...undecided];
     return {
       ...node,
       ...(migrated?.home === node.host && { host: migrated.host, home: node.host }),

@@ -79,7 +79,8 @@ describe('a cluster that release 0.8.0 has adopted', function () {
     const project = join(lab.engine.project, 'Pulumi.yaml');
     writeFileSync(join(lab.engine.project, 'restless.js'), RESTLESS);
     writeFileSync(project, readFileSync(project, 'utf8').replace(/^main:.*(\n .*)*/m, 'main: restless.js'));
-    const { output } = await lab.engine.proxOps('roll');
+    // The device that the new VM would lack stops this run after the migration.
+    const output = await lab.proxOps(2, 'roll', '--yes', '--replace', worker().name);
     installFrom(lab.engine, REPOSITORY);
     assert.match(output, /tries again[^]*provider\s+would\s+change\s+description/);
     assert.deepEqual([await vms(), stackFile()], before);

@@ -61,9 +61,11 @@ describe('config: a node that an earlier release has adopted', () => {
     });
 
   it('keeps only its name when it gets a new VM', () => {
-    const { nodes } = markNodes(planCluster(adopted()), { nodes: { [NODE]: { isReplaced: true } } });
-    const { keeps, vmName } = nodes.find(({ name }) => name === NODE) ?? {};
-    assert.deepEqual([keeps, vmName], [undefined, 'Talos.GPU']);
+    for (const inRun of [{ isReplaced: true }, { keepsNothing: true }]) {
+      const { nodes } = markNodes(planCluster(adopted()), { nodes: { [NODE]: inRun } });
+      const { keeps, vmName } = nodes.find(({ name }) => name === NODE) ?? {};
+      assert.deepEqual([keeps, vmName], [undefined, 'Talos.GPU']);
+    }
   });
 
   it('stays unchanged when a new release is reverted', () => {

@@ -1,5 +1,6 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
+import { isHeld } from '../../../config/migrations/adopted';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { editsOfEntries, releaseOf, withoutHold } from '../../engine/migrations/adoptedVms';
@@ -9,7 +10,6 @@ import { readState } from '../../engine/state';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { isSetByProxOps } from '../../plan/machines/configuration';
 import { configurationsOf } from '../../plan/machines/render';
-import { isHeld } from '../../plan/migrations/heldConfigurations';
 import { Blocked } from '../../run/exit';
 import { differenceLines } from '../../show/differences';
 import { type Edit, stackConfig, writeIfValid } from '../../stack/stackFile';

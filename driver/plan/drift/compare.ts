@@ -9,6 +9,7 @@ import { type NodeState, nodeState } from '@prox-ops/operations/node/status';
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { secrets } from '../../run/secretFilter';
+import { isHeld } from '../../../config/migrations/adopted';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { planCluster } from '../../../config/plan';
 import { proxmoxToken } from '../../engine/access';
@@ -73,7 +74,7 @@ export async function compareCluster(
   const configurationOf = configurationsOf(stack, config, state, plaintexts);
   const rendered = new Map<string, string | undefined>();
   const render = async ({ wanted, recorded }: Joined): Promise<void> => {
-    if (recorded.configuration && !wanted.found?.keepConfiguration)
+    if (recorded.configuration && !isHeld(config, wanted.name))
       rendered.set(wanted.name, await configurationOf(wanted.name, recorded.release));
   };
   const joined = joinedNodes(known);

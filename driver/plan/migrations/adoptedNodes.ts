@@ -1,6 +1,7 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { isHeld } from '../../../config/migrations/adopted';
 import { editsOfEntries, migrateAdoptedVms, releaseOf, withoutHold } from '../../engine/migrations/adoptedVms';
 import { readState } from '../../engine/state';
 import type { ChangeOptions } from '../../engine/stateChange';
@@ -8,7 +9,6 @@ import { stackConfig, stackFileOf, writeIfValid } from '../../stack/stackFile';
 import { appliedConfiguration } from '../machines/compare';
 import { configurationsOf } from '../machines/render';
 import { settingChanges } from '../machines/settings';
-import { isHeld } from './heldConfigurations';
 
 /** Removes what `prox-ops:adopted` no longer has to say about nodes. It changes no machine, and can be repeated. */
 export async function migrateAdoptedNodes(stack: Stack, options: ChangeOptions): Promise<void> {

@@ -4,7 +4,7 @@ import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import { command } from '@prox-ops/operations/runtime/ways';
 import { named } from '@prox-ops/operations/runtime/words';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
-import { foundNode } from '../../../config/migrations/adopted';
+import { isHeld } from '../../../config/migrations/adopted';
 import { type Difference, needing, ofKind } from '../../../config/planner/differences';
 import type { StackConfig } from '../../../config/schema';
 import type { Change } from '../../engine/changes';
@@ -16,11 +16,6 @@ import type { PlannedNode } from '../rollPlan';
  * next VM gets what the stack file renders. This file has what that means for a plan.
  */
 
-export function isHeld(config: StackConfig, node: string): boolean {
-  return foundNode(config, node) !== undefined;
-}
-
-/** Follows a sentence about held nodes. */
 export function endOfHold(): WayOut {
   return command('finish the adoption, which restarts nothing', 'adopt');
 }

@@ -127,7 +127,7 @@ export async function digestOf({ stack, planDigest, policyPacks }: Run): Promise
   return createHash('sha256').update(JSON.stringify({ planDigest, policyPacks, resources })).digest('hex');
 }
 
-/** The same without the stack's files, except for the inputs that they tell the engine to ignore. */
+/** The same without the stack's files, except for the inputs that they make the engine ignore. */
 async function digestOfProgram(run: Run): Promise<string> {
   const ignored = planCluster(await stackConfig(run.stack)).nodes.flatMap(({ name, keeps }) =>
     keeps ? [name, keeps] : [],

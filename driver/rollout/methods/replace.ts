@@ -122,6 +122,7 @@ export class Replacement extends Restorable {
     const inRun = (node: PlannedNode): NodeInRun => ({
       ...ranBefore(node),
       isReplaced: replacesVm(node),
+      ...(node.action === 'finish' && { keepsNothing: true }),
       isRequested: forced.includes(node.forced ?? ''),
       isLinked: options.linkable?.includes(node.name) === true,
       // A rollback is a clone of another template.

@@ -81,7 +81,7 @@ export interface NodeInRun {
   undecided?: string[];
   /** This update replaces its VM. A VM that owns its data disk gives it to a holder first. */
   isReplaced?: boolean;
-  /** This preview also compares the inputs that an update would leave as they are. */
+  /** What the stack file keeps of its first VM does not apply, because it has a new one, or a preview must compare that. */
   keepsNothing?: boolean;
   /** It gets a new VM only because the user has asked for it. */
   isRequested?: boolean;

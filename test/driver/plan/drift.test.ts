@@ -91,7 +91,10 @@ describe('how a node differs from the stack file', () => {
   });
 
   it('says that edits do not reach the nodes that keep their adopted configuration', () => {
-    const nodes = [{ name: 'a', found: { keep: [], keepConfiguration: true } }, { name: 'b' }];
+    const nodes = [
+      { name: 'a', keeps: ['machineConfigurationInput'] },
+      { name: 'b', keeps: ['bios'] },
+    ];
     assert.match(keptConfigurationFindings(nodes)[0]?.message ?? '', /do not reach a, because/);
     assert.deepEqual(keptConfigurationFindings(nodes.slice(1)), []);
   });

@@ -92,7 +92,7 @@ function current(path: string, runsSops = false): CheckedStack {
   return checked;
 }
 
-export const filePorts = portsOr({ readStackFile, writeIfValid, forgetAdopted });
+export const filePorts = portsOr({ readStackFile, writeIfValid });
 export type FilePorts = ReturnType<typeof filePorts>;
 
 /** The configuration of a stack, with the settings of this run. @throws CommandError that lists all problems. */
@@ -212,16 +212,6 @@ export async function setOnlyRelease(
   ]);
   const contract = config.talos.contract ?? newestContract(active?.talos ?? talos);
   await writeIfValid(path, [...edits, [['talos', 'contract'], contract]]);
-}
-
-/** Removes what `prox-ops:adopted` says about the machine that a node had. Its VM keeps its name. */
-export async function forgetAdopted(path: string, node: string): Promise<void> {
-  // Most stacks have none. The configuration is cached, and parsing the document takes up to 50 ms.
-  const config = await readStackFile(path);
-  const entry = config.adopted.nodes[node];
-  if (entry === undefined) return;
-  const { image, vmName } = entry;
-  await writeIfValid(path, [[['adopted', 'nodes', node], vmName === undefined ? undefined : { image, vmName }]]);
 }
 
 /** An undefined value removes the key. */

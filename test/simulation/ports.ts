@@ -77,7 +77,6 @@ export function portsOf({ world, backend, file, events = [] }: Site, process: Pr
 
     readStackFile: () => awake(() => file.read().config),
     writeIfValid: (_path, edits) => awake(() => file.write(edits)),
-    forgetAdopted: nothing,
 
     lockStore: () => Promise.resolve(locks as StackLocks),
     ownership: ({ pid, host }) => {

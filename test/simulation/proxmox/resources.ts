@@ -114,7 +114,7 @@ export class ProxmoxResources {
   private dataDisk(node: NodePlan, { slot, storage, size }: DataDisk, schematic: string): Goal {
     const { config, env } = this.run;
     const { name, vmId, host } = node;
-    const stays = [node.found, node.upgraded, node.inPlace, node.kept].some((mark) => mark !== undefined);
+    const stays = [node.upgraded, node.inPlace, node.kept].some((mark) => mark !== undefined);
     const description = stays ? '' : nodeDescription(config, node, known(schematic));
     const order = { cluster: config.cluster.name, node: name, vmId, host, storage, size, ...(slot > 1 && { slot }) };
     const real = dataDisks.dataDiskProvider(env, PROCESSES);

@@ -13,7 +13,7 @@ interface Planned {
 }
 
 /** The nodes whose kubelet restarts without a drain, grouped by when. */
-export function restartingKubelets({ nodes, changes = [] }: Planned): string[][] {
+function restartingKubelets({ nodes, changes = [] }: Planned): string[][] {
   const restarts = ({ action, part, differences }: Planned['nodes'][number]): boolean =>
     action === 'apply'
       ? ofKind(differences, 'setting').some(({ name }) => name.startsWith('machine.kubelet.'))

@@ -32,7 +32,7 @@ export function creationProblems(
 }
 
 /** A new data disk needs a further VM, which owns it. */
-export function holderProblems(site: ProxmoxSite, { name: node, vmId, hardware, dataSlots }: NodeChange): Finding[] {
+function holderProblems(site: ProxmoxSite, { name: node, vmId, hardware, dataSlots }: NodeChange): Finding[] {
   return (dataSlots ?? (hardware.disks.length > 1 ? [1] : []))
     .filter((slot) => !site.guests.some(({ name }) => name === holderName({ node, slot })))
     .flatMap((slot) => refusedId(site, holderId(vmId, slot), node));

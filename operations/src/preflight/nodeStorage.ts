@@ -66,8 +66,7 @@ function keptOn(node: string, { disks, dataDisks }: Snapshot): KeptPlaces {
 }
 
 interface LastCopies {
-  /** The nodes that the same run changes first, and how they leave. */
-  before: NodeChange[];
+  /** How the nodes leave that the same run changes first. */
   earlier: Earlier;
   copies: LastCopy[];
   /** Those that are deleted with the VM. */
@@ -84,7 +83,7 @@ export function lastCopiesOn(change: NodeChange, changes: NodeChange[], snapshot
   const earlier = new Map(before.map((other) => [other.name, departureIn(other, snapshot)]));
   const copies = unmoved.flatMap((system) => system.lastCopies(node, [], earlier));
   const kept = keepsDataDisk ? sortLastCopies(copies, keptOn(node, snapshot)) : { lost: copies, waiting: [] };
-  return { before, earlier, copies, lost: keepsVm(change) ? [] : kept.lost, waiting: kept.waiting };
+  return { earlier, copies, lost: keepsVm(change) ? [] : kept.lost, waiting: kept.waiting };
 }
 
 /** Volumes that would be lost with the VM, or that would not be available without the node. The replacement checks both, too. */

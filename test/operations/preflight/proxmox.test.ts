@@ -74,9 +74,9 @@ describe('preflight of a rollout: Proxmox', () => {
     vms.delete(9000);
     assert.match(await remedy(), /^To recreate .*: npx prox-ops roll$/);
     vms.set(9000, { ...template, host: 'pve2' });
-    assert.match(await remedy(), /^migrate .* pve1/);
+    assert.match(await remedy(), /^Migrate .* pve1/);
     vms.set(9000, { ...template, name: 'nas' });
-    assert.match(await remedy(), /^set proxmox\.templateIds/);
+    assert.match(await remedy(), /^Set proxmox\.templateIds/);
   });
 
   it('blocks a replacement whose VM id Proxmox would refuse, but no upgrade in place', async () => {

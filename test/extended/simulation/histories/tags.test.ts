@@ -29,7 +29,7 @@ describe('tags that were changed in Proxmox', () => {
     return assert.fail('the advice does not end');
   }
 
-  it('are put back with qm set, and keep the ownership tag', async () => {
+  it('are restored with qm set, and keep the ownership tag', async () => {
     const before = await retag(/^w2$/, (tags) => `${tags.replace(/;standard|;worker/g, '')};mine`);
     assert.match(await repair(), /of w2 has lost its tag standard\./);
     assert.equal(vmNamed(/^w2$/).config['tags'], before);

@@ -12,6 +12,7 @@ import { withoutDecrypted } from '../config/reading/sops';
 import type { StackConfig } from '../config/schema';
 import { patchLayers } from '../config/machines/machinePatches';
 import { renderable, withNewParts } from '../config/machines/newDocuments';
+import { CONFIGURATION_INPUTS } from './configurationInputs';
 import type { NodeTemplates } from './nodeTemplates';
 import type { TalosSecrets } from './talosSecrets';
 
@@ -65,12 +66,6 @@ export class MachineConfiguration extends talos.machine.ConfigurationApply {
 function applyMode(release: string): 'no_reboot' | 'auto' {
   return semver.gte(release, '1.13.0') ? 'no_reboot' : 'auto';
 }
-
-/**
- * The inputs that an update may ignore. Never `node`: the state keeps this list, and the engine asks it at the next replacement of
- * the VM. It would then update the configuration of the deleted machine, and never start the new one.
- */
-export const CONFIGURATION_INPUTS = ['machineConfigurationInput', 'clientConfiguration', 'applyMode', 'timeouts'];
 
 function ignoredOfConfiguration({ kept, keeps = [] }: NodePlan): string[] {
   return kept ? CONFIGURATION_INPUTS : CONFIGURATION_INPUTS.filter((input) => keeps.includes(input));

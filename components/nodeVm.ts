@@ -12,7 +12,7 @@ import { OPTION_KINDS, propertyWith } from '@prox-ops/operations/vmOptions/optio
 import { withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { runContext, type RunContext } from '@prox-ops/operations/runtime/runContext';
-import { CONFIGURATION_INPUTS } from './machineConfiguration';
+import { CONFIGURATION_INPUTS } from './configurationInputs';
 
 /**
  * Deletes only the VM or template. By default, the provider also deletes all unreferenced disk images with the VM's id, on

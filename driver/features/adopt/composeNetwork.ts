@@ -198,7 +198,7 @@ export function patchedNetworks(pairs: Pair[], cluster: Mapping, networks: Recor
   return Object.fromEntries(added.map((subnet, index) => [`patched-${index + 1}`, { subnet }]));
 }
 
-/** The bridge of most further NICs stands once, so that a new network or trunk gets it, too. */
+/** The bridge of most further NICs is written once, so that a new network or trunk gets it, too. */
 export function withSharedBridge(
   networks: Record<string, Mapping>,
   nodes: [string, Mapping][],

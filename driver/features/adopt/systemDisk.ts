@@ -7,7 +7,7 @@ const GIB = 2 ** 30;
 
 /**
  * The system disk is the first disk of the boot order, and a replacement deletes it. But a VM also boots if a data disk comes
- * first, so Talos is asked for the bus and the size of its own.
+ * first, so Talos is asked which bus and size its system disk has.
  */
 export async function checkSystemDisk(
   talos: Pick<TalosCli, 'specs' | 'volumes'>,

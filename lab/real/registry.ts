@@ -27,7 +27,7 @@ export class Registry {
 
   constructor(
     private readonly folder: string,
-    private readonly find: (name: string, tag: string) => Image | undefined,
+    private readonly find: (name: string, tag: string, parent: string) => Image | undefined,
   ) {}
 
   async listen(host: string, port: number): Promise<void> {
@@ -39,8 +39,9 @@ export class Registry {
   }
 
   private async serve({ url = '', method }: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [, name = '', reference = ''] = /([^/]+)\/(?:manifests|blobs)\/([^/?]+)/.exec(url) ?? [];
-    const image = reference.startsWith('sha256:') ? undefined : this.find(name, reference);
+    const [, parent = '', name = '', reference = ''] =
+      /([^/]+)\/([^/]+)\/(?:manifests|blobs)\/([^/?]+)/.exec(url) ?? [];
+    const image = reference.startsWith('sha256:') ? undefined : this.find(name, reference, parent);
     const blob = image ? await this.manifest(image) : this.blobs.get(reference);
     if (!blob) return void response.writeHead(404).end();
     const { mediaType, size, digest } = blob;

@@ -9,11 +9,24 @@ import { GATEWAY } from '../real/site.js';
 import { debianTools, KERNEL, LIBRARIES, withLibraries } from './debian.js';
 import { type Sources, xfsProfile } from './initramfs.js';
 
-const KERNEL_ARGUMENTS = [
-  // Until it is configured, Talos would ask public name servers and time servers.
+/** prox-ops creates VMs for `nocloud`. A VM that was installed from the ISO runs `metal`. */
+export const PLATFORMS = ['nocloud', 'metal'] as const;
+export type Platform = (typeof PLATFORMS)[number];
+
+/** What the image factory is asked for. */
+export interface ImageOrder {
+  initramfs: string;
+  schematic: string;
+  platform: Platform;
+}
+
+const OF_NOCLOUD = [
+  // Until it is configured, Talos would ask public name servers and time servers. `metal` gets ours from DHCP.
   `ip=:::::::${GATEWAY}::${GATEWAY}`,
   // As for an adopted node whose NICs are called ens18 and ens19.
   '-net.ifnames',
+];
+const KERNEL_ARGUMENTS = [
   // Debian's kernel has no policy for these, and its modules have lost their signatures.
   ...['-selinux', 'apparmor=0', '-module.sig_enforce'],
   // These only save an emulated CPU time.
@@ -22,25 +35,25 @@ const KERNEL_ARGUMENTS = [
 ];
 const ASSETS = 'usr/install/amd64';
 
-/** The file `disk.raw`: what the image factory makes for the platform nocloud. */
-export function diskImagePart(sources: Sources, initramfs: string, schematic: string): Part {
+/** The file `disk.raw`: what the image factory makes. */
+export function diskImagePart(sources: Sources, order: ImageOrder): Part {
   return {
     name: 'vm-disk',
-    inputs: [initramfs, schematic, readFileSync(__filename, 'utf8')],
+    inputs: [JSON.stringify(order), readFileSync(__filename, 'utf8')],
     async make(output: string, scratch: string): Promise<void> {
-      const image = await runImager(sources, scratch, { initramfs, schematic, kind: 'image' });
+      const image = await runImager(sources, scratch, order, 'image');
       await command('cp', ['--sparse=always', image, join(output, 'disk.raw')]);
     },
   };
 }
 
 /** The files of an installer image. */
-export function installerPart(sources: Sources, initramfs: string, schematic: string): Part {
+export function installerPart(sources: Sources, order: ImageOrder): Part {
   return {
     name: 'vm-installer',
-    inputs: [initramfs, schematic, readFileSync(__filename, 'utf8')],
+    inputs: [JSON.stringify(order), readFileSync(__filename, 'utf8')],
     async make(output: string, scratch: string): Promise<void> {
-      const uki = await runImager(sources, scratch, { initramfs, schematic, kind: 'uki' });
+      const uki = await runImager(sources, scratch, order, 'uki');
       await layOutInstaller(output, sources, ['grub-install', 'grub-mkimage'], ['i386-pc']);
       layOut(output, { programs: { [`${ASSETS}/vmlinuz.efi`]: uki } });
     },
@@ -64,14 +77,13 @@ async function layOutInstaller(
   await command('cp', ['-a', ...grubs.map((name) => join(debian, 'usr/lib/grub', name)), join(root, 'usr/lib/grub')]);
 }
 
-interface Order {
-  initramfs: string;
-  schematic: string;
-  kind: 'image' | 'uki';
-}
-
 /** Runs Talos' imager in its own root, without a network and without privileges on the host. @returns its file. */
-async function runImager(sources: Sources, scratch: string, { initramfs, schematic, kind }: Order): Promise<string> {
+async function runImager(
+  sources: Sources,
+  scratch: string,
+  { initramfs, schematic, platform }: ImageOrder,
+  kind: 'image' | 'uki',
+): Promise<string> {
   const { debian, version } = sources;
   const root = join(scratch, 'root');
   const tools = ['grub-mkimage', 'mkfs.xfs', 'mkfs.vfat', 'mcopy', 'mksquashfs', 'cpio', 'zstd'];
@@ -80,11 +92,11 @@ async function runImager(sources: Sources, scratch: string, { initramfs, schemat
   const loaded = ['gconv', 'libgcc_s.so.1'].map((name) => join(debian, LIBRARIES, name));
   await command('cp', ['-a', ...loaded, join(root, LIBRARIES)]);
   const profile = {
-    baseProfileName: kind === 'image' ? 'nocloud' : 'metal-uki',
+    baseProfileName: kind === 'image' ? platform : 'metal-uki',
     arch: 'amd64',
-    platform: 'nocloud',
+    platform,
     version,
-    customization: { extraKernelArgs: KERNEL_ARGUMENTS },
+    customization: { extraKernelArgs: [...(platform === 'nocloud' ? OF_NOCLOUD : []), ...KERNEL_ARGUMENTS] },
     input: { systemExtensions: [{ tarballPath: '/schematic.tar' }] },
     output: { kind, outFormat: 'raw' },
   };
@@ -105,7 +117,7 @@ async function runImager(sources: Sources, scratch: string, { initramfs, schemat
     cwd: root,
     env: { PATH: '/usr/bin:/bin' },
   });
-  return join(root, 'out', kind === 'image' ? 'nocloud-amd64.raw' : 'nocloud-amd64-uki.efi');
+  return join(root, 'out', kind === 'image' ? `${platform}-amd64.raw` : `${platform}-amd64-uki.efi`);
 }
 
 /** The factory adds an empty extension whose version is the id of the schematic. */

@@ -3,7 +3,7 @@ import { goPrograms, TALOS, talosModule } from '../real/parts/go-programs.js';
 import { ensureParts, type Parts } from '../real/parts/index.js';
 import { RELEASES } from '../real/site.js';
 import { debianPart } from './debian.js';
-import { diskImagePart, installerPart } from './imager.js';
+import { diskImagePart, installerPart, type Platform } from './imager.js';
 import { initramfsPart } from './initramfs.js';
 
 export const [EARLIER_RELEASE, RELEASE] = RELEASES;
@@ -12,6 +12,7 @@ export const SCHEMATICS = { disk: 'd'.repeat(64), installer: 'e'.repeat(64) } as
 
 /** Folders in the cache. */
 export interface VmParts {
+  platform: Platform;
   real: Parts;
   debian: string;
   /** Of `RELEASE`. The imager of the earlier one needs loop devices, which a user namespace lacks. */
@@ -23,17 +24,21 @@ export interface VmParts {
 const BOOT = { init: `${TALOS}/internal/app/init`, installer: `${TALOS}/cmd/installer` };
 
 /** Builds or downloads what the cache lacks. */
-export async function ensureVmParts(report: Report): Promise<VmParts> {
+export async function ensureVmParts(platform: Platform, report: Report): Promise<VmParts> {
   const debian = await ensurePart(debianPart(), report);
   const real = await ensureParts(report);
-  const parts: VmParts = { real, debian, disk: '', installers: {} };
+  const parts: VmParts = { platform, real, debian, disk: '', installers: {} };
   for (const { talos: version } of RELEASES) {
     const boot = await ensurePart(await goPrograms(`talos-boot-${version}`, talosModule(version), BOOT), report);
     const sources = { parts: real, version, debian, boot };
     const initramfs = await ensurePart(initramfsPart(sources), report);
-    parts.installers[version] = await ensurePart(installerPart(sources, initramfs, SCHEMATICS.installer), report);
+    const installer = installerPart(sources, { initramfs, platform, schematic: SCHEMATICS.installer });
+    parts.installers[version] = await ensurePart(installer, report);
     if (version === RELEASE.talos)
-      parts.disk = await ensurePart(diskImagePart(sources, initramfs, SCHEMATICS.disk), report);
+      parts.disk = await ensurePart(
+        diskImagePart(sources, { initramfs, platform, schematic: SCHEMATICS.disk }),
+        report,
+      );
   }
   return parts;
 }

@@ -23,7 +23,8 @@ export interface VmDevices {
   /** It boots from the first one. */
   disks: VmDisk[];
   macs: string[];
-  cloudInit: string;
+  /** Without it, the CD-ROM drive is empty. */
+  cloudInit?: string;
   /** File for its serial console. */
   console: string;
 }
@@ -142,7 +143,7 @@ function options({ uuid, memory, disks, macs, cloudInit }: VmDevices): string[] 
     ...['-qmp', 'stdio', '-chardev', 'socket,id=console,fd=3', '-serial', 'chardev:console'],
     ...[
       '-drive',
-      `file=${cloudInit},if=none,id=drive-ide2,media=cdrom`,
+      `${cloudInit === undefined ? '' : `file=${cloudInit},`}if=none,id=drive-ide2,media=cdrom`,
       '-device',
       'ide-cd,bus=ide.1,drive=drive-ide2',
     ],

@@ -25,14 +25,20 @@ export async function openSite(parts: VmParts, folder: string, closers: Closers)
   await createBridge([GATEWAY]);
   const blobs = mkdtempSync(join(folder, 'registry-'));
   closers.add(() => rmSync(blobs, { recursive: true }));
-  const registry = new Registry(blobs, (name, tag) => vmImageOf(parts, name, tag));
+  const registry = new Registry(blobs, (name, tag, parent) => vmImageOf(parts, name, tag, parent));
   await registry.listen(GATEWAY, PORTS.registry);
   for (const server of [registry, await startNameServer(GATEWAY, PORTS.dns), await startTimeServer(GATEWAY)])
     closers.add(() => server.close());
 }
 
-function vmImageOf({ real, debian, installers }: VmParts, name: string, tag: string): Image | undefined {
-  if (name === SCHEMATICS.installer) return installers[tag] === undefined ? undefined : { layers: [installers[tag]] };
+function vmImageOf(
+  { platform, real, debian, installers }: VmParts,
+  name: string,
+  tag: string,
+  parent: string,
+): Image | undefined {
+  if (name === SCHEMATICS.installer && parent === `${platform}-installer`)
+    return installers[tag] === undefined ? undefined : { layers: [installers[tag]] };
   if (name !== 'kubelet') return imageOf(real, name, tag);
   const programs = {
     busybox: join(debian, 'usr/bin/busybox'),

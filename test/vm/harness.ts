@@ -10,6 +10,8 @@ import { newSecrets, renderMachine } from '../../driver/stack/renderMachine';
 import { Closers } from '../../lab/daemon/closers';
 import { command } from '../../lab/real/command';
 import { writeCloudInit } from '../../lab/vm/cloud-init';
+import { startDhcpServer } from '../../lab/vm/dhcp-server';
+import type { Platform } from '../../lab/vm/imager';
 import { ensureVmParts, SCHEMATICS, type VmParts } from '../../lab/vm/parts';
 import { Qemu } from '../../lab/vm/qemu';
 import { openSite, runInVm } from '../../lab/vm/site';
@@ -40,10 +42,10 @@ export class VmNode {
     private readonly folder: string,
   ) {}
 
-  /** With empty data disks, and switched off. */
-  static async create(config: StackConfig): Promise<VmNode> {
+  /** With empty data disks, and switched off. With `metal`, it has DHCP and no cloud-init. */
+  static async create(config: StackConfig, platform: Platform = 'nocloud'): Promise<VmNode> {
     process.env['PROX_OPS_TALOSCTL'] = (await ensureTools(['talosctl'])).talosctl;
-    const parts = await ensureVmParts(console.log);
+    const parts = await ensureVmParts(platform, console.log);
     const folder = join(defaultCacheDirectory(), 'vm');
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(join(folder, 'files'), { recursive: true, mode: 0o700 });
@@ -54,6 +56,10 @@ export class VmNode {
     node.closers.add(() => node.running?.cutPower());
     writeFileSync(node.file('talosconfig'), talosconfig);
     await openSite(parts, node.file('.'), node.closers);
+    if (platform === 'metal') {
+      const lease = { mac: plan.nics[0]!.mac, address: plan.address };
+      node.closers.add(await startDhcpServer(parts.debian, node.file('.'), lease));
+    }
     return node;
   }
 
@@ -72,6 +78,16 @@ export class VmNode {
     const plan = planCluster(config).first;
     const patches = patchLayers(config, plan, installerImage(config, SCHEMATICS.disk, plan.release.talos));
     return renderMachine(config, plan, this.secrets, patches, { validate: true });
+  }
+
+  /** The machine configuration of an owner who has followed Talos' guide. */
+  async generate(release: { talos: string; kubernetes: string }, patch: object): Promise<string> {
+    writeFileSync(this.file('secrets.yaml'), this.secrets);
+    return command(process.env['PROX_OPS_TALOSCTL']!, [
+      ...['gen', 'config', 'byhand', `https://${this.plan.address}:6443`, '--with-secrets', this.file('secrets.yaml')],
+      ...['--talos-version', release.talos, '--kubernetes-version', release.kubernetes.slice(1)],
+      ...['--config-patch', JSON.stringify(patch), '--output-types', 'controlplane', '--output', '-'],
+    ]);
   }
 
   /** Cuts the power of the old VM, and starts one with a new system disk. Returns in maintenance mode. */
@@ -94,15 +110,17 @@ export class VmNode {
       memory: memory!.dedicated!,
       disks: disks.map(({ interface: slot, serial }) => ({ slot, serial, file: this.file(slot) })),
       macs,
-      cloudInit: await writeCloudInit(parts.debian, this.file('.'), { hostname: plan.name, mac: macs[0]!, ...ip }),
+      ...(parts.platform === 'nocloud' && {
+        cloudInit: await writeCloudInit(parts.debian, this.file('.'), { hostname: plan.name, mac: macs[0]!, ...ip }),
+      }),
       console: join(this.folder, 'console.log'),
     });
     await soon(async () => assert.equal((await this.talos.maintenanceStatus(plan.address)).stage, 'maintenance'));
   }
 
   /** Does what the program and the Talos provider do for a new cluster. */
-  async configure(config = this.config): Promise<void> {
-    writeFileSync(this.file('machine.yaml'), await this.render(config));
+  async configure(configuration?: string): Promise<void> {
+    writeFileSync(this.file('machine.yaml'), configuration ?? (await this.render()));
     const { address } = this.plan;
     const talosctl = (...args: string[]) =>
       command(process.env['PROX_OPS_TALOSCTL']!, [...args, '--nodes', address], { killAfterMs: 3 * MINUTE });
@@ -116,8 +134,9 @@ export class VmNode {
   /** After a bootstrap, Talos reaches the stage `running` before etcd has started. A reboot then would undo it. */
   async runs(): Promise<void> {
     const { address, name } = this.plan;
+    const hostname = this.parts.platform === 'metal' ? /^talos-\w{3}-\w{3}$/ : new RegExp(`^${name}$`);
     await soon(async () => assert.equal((await this.talos.machineStatus(address)).stage, 'running'));
-    await soon(async () => assert.equal((await this.talos.etcdMembers(address))[0]?.hostname, name));
+    await soon(async () => assert.match((await this.talos.etcdMembers(address))[0]?.hostname ?? '', hostname));
   }
 
   shell(script: string): Promise<string> {

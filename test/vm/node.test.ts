@@ -234,7 +234,7 @@ describe('a real Talos VM', function () {
 
     it('is encrypted with a new system disk, and has its data', async () => {
       await node.newVm();
-      await node.configure(stack);
+      await node.configure(await node.render(stack));
       await hasItsData(replacement);
       await soon(isEncrypted);
       assert.deepEqual(await problems(plain), ['EPHEMERAL encrypted', 'STATE encrypted']);

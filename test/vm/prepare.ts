@@ -1,4 +1,5 @@
 import { checkHost } from '../../lab/real/host';
+import { PLATFORMS } from '../../lab/vm/imager';
 import { ensureVmParts } from '../../lab/vm/parts';
 import { ensureTools, printProgress } from '../../tools/index';
 
@@ -6,7 +7,7 @@ import { ensureTools, printProgress } from '../../tools/index';
 async function prepare(): Promise<void> {
   checkHost();
   await ensureTools(['talosctl'], { progress: printProgress() });
-  await ensureVmParts(console.log);
+  for (const platform of PLATFORMS) await ensureVmParts(platform, console.log);
 }
 
 prepare().catch((error: unknown) => {

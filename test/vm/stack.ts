@@ -6,7 +6,7 @@ import { RELEASE } from '../../lab/vm/parts';
 export const ADDRESS = '192.168.77.21';
 export const DATA = '/var/mnt/data';
 
-const MIRRORS = ['registry.k8s.io', 'ghcr.io', 'gcr.io', 'factory.talos.dev'];
+export const MIRRORS = ['registry.k8s.io', 'ghcr.io', 'gcr.io', 'factory.talos.dev'];
 /** The selectors of docs/storage.md. */
 const firstDisk = { match: "disk.transport == 'virtio' && !system_disk" };
 const secondDisk = { match: "disk.symlinks.exists(link, link.endsWith('_data2') || link.endsWith('-scsi2'))" };

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { V1ConfigMap, V1NodeList } from '@kubernetes/client-node';
+import { isSeq, parseDocument } from 'yaml';
 import { clientOf } from '../../../lab/cli/context';
 import { installTalos } from '../../../lab/handmade/cluster';
 import type { HandmadeNode, HandmadeSpec } from '../../../lab/handmade/spec';
@@ -73,6 +75,12 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     };
   }
 
+  function clusterPatches(): object[] {
+    const file = parseDocument(readFileSync(join(lab.target.directory.project, 'Pulumi.lab.yaml'), 'utf8'));
+    const patches = file.getIn(['config', 'prox-ops:talos', 'patches', 'cluster']);
+    return isSeq(patches) ? (patches.toJSON() as object[]) : [];
+  }
+
   /** The administrator's requests to the API server so far. */
   async function audited(): Promise<string[]> {
     const target = ['--talosconfig', talosconfig, '-n', VMS[0].address];
@@ -137,12 +145,18 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     }
   });
 
-  it('is rolled to a new release, the node without a VM in place, and changes only what the plan names', async () => {
-    await lab.proxOps('release', NEW.talos, '--kubernetes', NEW.kubernetes);
-    const plan = JSON.parse(await lab.proxOps('plan', '--json')) as PlanOutput;
+  /** Rolls, and checks that no machine got a change that the plan did not name. @returns the output, and the nodes with a new VM. */
+  async function roll(...options: string[]) {
+    const plan = JSON.parse(await lab.proxOps('plan', '--json', ...options)) as PlanOutput;
     const before = await Promise.all(SPEC.nodes.map(async (one) => [one, await machine(one)] as const));
-    lab.set('rollout', undefined);
-    assert.match(await lab.proxOps('roll', '--yes'), /installing \S+\/metal-installer\//);
+    const generations = (await lab.machines()).map(({ generation }) => generation);
+    const output = await lab.proxOps('roll', '--yes', ...options);
+    for (const [one, was] of before) assert.deepEqual(surprises(one.name, was, await machine(one), plan), []);
+    const created = (await lab.machines()).filter(({ generation }) => !generations.includes(generation));
+    return { output, replaced: created.map(({ node }) => node).sort() };
+  }
+
+  async function assertNodesRun(talos: string, kubernetes: string): Promise<void> {
     const { items } = await lab.get<V1NodeList>('nodes');
     assert.deepEqual(
       items.map(({ status }) => [
@@ -150,9 +164,36 @@ describe('a cluster of real nodes that was made with talosctl', function () {
         status?.nodeInfo?.kubeletVersion,
         status?.capacity?.['pods'],
       ]),
-      SPEC.nodes.map(() => [`Talos (${NEW.talos})`, NEW.kubernetes, '77']),
+      SPEC.nodes.map(() => [`Talos (${talos})`, kubernetes, '77']),
     );
     assert.deepEqual((await lab.get<V1ConfigMap>('configmap', 'photos')).data, { since: 'talosctl' });
-    for (const [one, was] of before) assert.deepEqual(surprises(one.name, was, await machine(one), plan), []);
+  }
+
+  it('gets a setting without a restart', async () => {
+    const read = (file: string) =>
+      Promise.all(SPEC.nodes.map(({ address }) => talosctl('read', file, '--talosconfig', talosconfig, '-n', address)));
+    const pods = () => lab.kubectl('get', 'pods', '-l', 'app=album', '-o', 'jsonpath={..containerID}');
+    const before = await pods();
+    lab.set('rollout', undefined);
+    const setting = { machine: { sysctls: { 'net.ipv4.tcp_keepalive_time': '601' } } };
+    lab.set('talos.patches.cluster', [...clusterPatches(), setting]);
+    assert.deepEqual((await roll()).replaced, []);
+    const values = await read('/proc/sys/net/ipv4/tcp_keepalive_time');
+    assert.deepEqual(values.map(Number), [601, 601, 601]);
+    assert.equal(await pods(), before);
+  });
+
+  it('gets a new Talos in place, on its VMs and on the node without one', async () => {
+    await lab.proxOps('release', NEW.talos, '--kubernetes', OLD.kubernetes);
+    const { output, replaced } = await roll('--strategy', 'in-place');
+    assert.match(output, /installing \S+\/metal-installer\//);
+    assert.deepEqual(replaced, []);
+    await assertNodesRun(NEW.talos, OLD.kubernetes);
+  });
+
+  it('gets new VMs with a minor release of Kubernetes', async () => {
+    await lab.proxOps('release', NEW.talos, '--kubernetes', NEW.kubernetes);
+    assert.deepEqual((await roll()).replaced, ['ctrl', 'work']);
+    await assertNodesRun(NEW.talos, NEW.kubernetes);
   });
 });

@@ -68,7 +68,7 @@ export async function usedAddresses(
 
 /** No blocker, because a guest may ignore cloud-init, or never start again. */
 function ofGuest(name: string, address: string, guest: string): Finding {
-  return warning('address-in-use', {
+  return warning('address-of-guest', {
     node: name,
     object: `address ${address}`,
     message: `${name} may lose its connections when ${guest} runs, because Proxmox gives that guest the same address, ${address}.`,

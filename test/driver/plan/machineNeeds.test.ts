@@ -26,7 +26,13 @@ describe('what the machines of a stack file need', () => {
   });
 
   it('blocks a replacement while Proxmox lacks a mapping, the pool or the MTU', async () => {
-    const node = { name: 'work-1', role: 'worker', vmId: 102, action: 'replace' } as PlannedNode;
+    const node = {
+      name: 'work-1',
+      role: 'worker',
+      vmId: 102,
+      action: 'replace',
+      differences: [],
+    } as unknown as PlannedNode;
     const [change] = preflightRequest({ nodes: [node], prepare: [] }, config).changes;
     const missing = async (host: string, pool: string, mtu?: string): Promise<unknown[]> => {
       const answers: Record<string, object[]> = {

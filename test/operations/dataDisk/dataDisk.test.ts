@@ -362,7 +362,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     lab.cluster.byHand.remove(HOLDER);
     assert.match(
       (await findings()).join('\n'),
-      /^blocker \| k8s-work-1 \| data-disk-not-transferable .*k8s-work-1-data .*not exist\. \| on odin: qm create 1008004 /,
+      /^blocker \| k8s-work-1 \| data-disk-not-transferable .*k8s-work-1-data .*not exist\. \| On odin: qm create 1008004 /,
     );
   });
 

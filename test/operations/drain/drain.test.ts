@@ -153,7 +153,7 @@ describe('drain', () => {
       assert.ok(vm);
       world.proxmox.vms.set(vmId, { ...vm, uuid: 'another' });
       world.proxmox.off.add(vmId);
-      await expectStepError(drain(), /with UUID another/);
+      await expectStepError(drain(), /it has the UUID another/);
       assert.deepEqual(taints(), ['node.kubernetes.io/unreachable']);
     });
 

@@ -128,7 +128,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       // The first request succeeded, but the connection broke. So the client's retry finds the new lease.
       return create(path, body);
     };
-    await expectStepError(leaveTurn('w1'), /while w3 is not Ready/, /rollout lease was released/);
+    await expectStepError(leaveTurn('w1'), /while w3 is unhealthy\. w3 is not Ready/, /rollout lease was released/);
     assert.equal(world.lease()?.spec['holderIdentity'], '');
   });
 
@@ -179,7 +179,11 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
   describe('preflight', () => {
     it('releases the lease if another node is not Ready', async () => {
       world.ready('c2', false);
-      await expectStepError(leaveTurn('w1'), /while c2 is not Ready/, /The node was not changed.* released/);
+      await expectStepError(
+        leaveTurn('w1'),
+        /while c2 is unhealthy\. c2 is not Ready/,
+        /The node was not changed.* released/,
+      );
       assert.equal(world.lease()?.spec['holderIdentity'], '');
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], undefined);
     });

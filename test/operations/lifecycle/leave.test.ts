@@ -30,13 +30,13 @@ describe('leave steps', () => {
 
     it('changes nothing and releases the lease if another node is not Ready', async () => {
       world.ready('w2', false);
-      await expectStepError(gate(), /while w2 is not Ready/, /rollout lease was released/);
+      await expectStepError(gate(), /while w2 is unhealthy\. w2 is not Ready/, /rollout lease was released/);
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], undefined);
     });
 
     it('stops if another node is under pressure, because the health checks would fail afterwards', async () => {
       world.fillDisk('w2');
-      await expectStepError(gate(), /while w2 has DiskPressure/, /rollout lease was released/);
+      await expectStepError(gate(), /while w2 is unhealthy\. w2 has DiskPressure/, /rollout lease was released/);
     });
   });
 

@@ -30,7 +30,7 @@ describe('the API server of a control plane', () => {
     for (const node of ['c1', 'w1'])
       it(`must be ready on all other control planes (${node})`, async () => {
         world.machine('c3').apiTrouble = REFUSED;
-        await expectStepError(take('turn', node), /API server of c3 .*connection refused/, /lease was released/);
+        await expectStepError(take('turn', node), /API server of c3: connection refused/, /lease was released/);
       });
 
     it('is checked again before the member leaves etcd', async () => {

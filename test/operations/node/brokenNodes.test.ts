@@ -27,7 +27,7 @@ describe('several broken nodes', () => {
     world.linstor.nodesList.find(({ name }) => name === 'w2')!.connection_status = 'OFFLINE';
     world.pod('nfs-csi-x', 'w2', { metadata: of('DaemonSet', 'nfs-csi'), status: { conditions: [] } });
     assert.match(await site.plan(), /prox-ops roll --replace w1 --set rollout.acceptMissing=node\/w2$/m);
-    await expectStepError(site.firstStep(), /while w2 is not Ready/);
+    await expectStepError(site.firstStep(), /while w2 is unhealthy\. w2 is not Ready/);
     world.set({ acceptMissing: ['node/w2'] });
     assert.equal(await site.plan(), '');
     assert.equal(await site.plan(['w1', 'w2', 'w3']), '');
@@ -42,14 +42,14 @@ describe('several broken nodes', () => {
   it('let no healthy node leave', async () => {
     world.set({ acceptMissing: ['node/w1', 'node/w2'] });
     assert.match(await site.plan(['w1', 'w3']), /^blocker - node w2/);
-    await expectStepError(site.firstStep({}, 'w3'), /while w2 is not Ready/);
+    await expectStepError(site.firstStep({}, 'w3'), /while w2 is unhealthy\. w2 is not Ready/);
   });
 
   it('must all be named', async () => {
     world.fillDisk('w3');
     world.set({ acceptMissing: ['node/w2'] });
     assert.match(await site.plan(), /^blocker - node w3: .*acceptMissing=node\/w2,node\/w3$/);
-    await expectStepError(site.firstStep(), /while w3 has DiskPressure/);
+    await expectStepError(site.firstStep(), /while w3 is unhealthy\. w3 has DiskPressure/);
   });
 
   it('begin with the control plane, whose etcd member is never excused', async () => {

@@ -14,7 +14,7 @@ describe('preflight of a rollout: what to do about LINSTOR', () => {
     world.linstor.find('w2').connection_status = 'OFFLINE';
     assert.match(
       (await remedies(world)).join('\n'),
-      /^start .*docs\/outages\.md, 'A machine is dead'\nstart .* w2,.*$/,
+      /^Start .*docs\/outages\.md, 'A machine is dead'\nStart .* w2,.*$/,
     );
   });
 

@@ -200,7 +200,7 @@ describe('a batch, step by step', () => {
   it('refuses the second worker if a node outside of the batch is not Ready', async () => {
     await drainWorker('w1');
     world.ready('w3', false);
-    await expectStepError(drainWorker('w2'), /while w3 is not Ready/, /lease was released/);
+    await expectStepError(drainWorker('w2'), /while w3 is unhealthy\. w3 is not Ready/, /lease was released/);
     assert.deepEqual(open(), ['w1']);
   });
 

@@ -83,7 +83,7 @@ describe('a Kubernetes update on a running machine', () => {
     world.ready('w3', false);
     const { outcome, why } = await change('w1', 'kubelet', () => assert.fail('applied'));
     assert.equal(outcome, 'restored');
-    assert.match(why ?? '', /while w3 is not Ready/);
+    assert.match(why ?? '', /while w3 is unhealthy\. w3 is not Ready/);
     assert.deepEqual(phases, []);
     assert.ok(free());
   });

@@ -104,8 +104,9 @@ function decide(results: RuleResult[], causes: Cause[], intent: Intent): Finding
   );
   const found = fatal.length > 0 ? fatal : withManualCauses(distinct(results.flatMap(({ findings }) => findings)));
   const all = causeFindings(causes, { ...intent, needsAllNodes: doubtful.length > 0 }, found);
+  // A cause of the cluster stays even as a warning, because its way out comes first.
   if (all.some(hidesOthers))
-    return all.filter((one) => hidesOthers(one) || (isBlocker(one) && one.cause && one.cause.node === undefined));
+    return all.filter((one) => hidesOthers(one) || (one.cause && one.cause.node === undefined));
   const isFirstBroken = all.some(({ brokenNode }) => brokenNode !== undefined && brokenNode === first?.name);
   return isFirstBroken ? all.filter((one) => !doubtful.includes(one)) : all;
 }

@@ -73,7 +73,8 @@ const REFUSING: Partial<Record<Cause['kind'], string[]>> = {
   'certificate time': WITHOUT_PROXMOX,
   // These two give it a new VM.
   'no quorum': ['roll', 'rollback'],
-  'no third vote': ['roll', 'rollback'],
+  // The one host that is left is not that of OTHER.
+  'no third vote': DRAINING,
   'host statistics': [],
   'host silent': [],
   'etcd nearly full': [],

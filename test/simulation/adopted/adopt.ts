@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import type { Kubernetes, TalosCli } from '@prox-ops/operations';
+import type { TalosCli } from '@prox-ops/operations';
 import { readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { parse } from 'yaml';
@@ -51,7 +51,7 @@ export async function adopt(site: Site, process: Process): Promise<void> {
 async function sectionsOf(site: Site, process: Process): Promise<Record<string, unknown>> {
   const { world } = site;
   const [session, findings] = [sessionOf(world, process), new Findings()];
-  const nodes = await readNodes(session.kubernetes as Kubernetes, withNetwork(site, process));
+  const nodes = await readNodes(session.kubernetes, withNetwork(site, process));
   const client = world.proxmox!.clientOf(process);
   const details = await readDetails(client, await readInventory(client));
   const pairs = pairNodes(nodes, details, findings);

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { NodePlan } from '../../../config/plan';
 import type { RollRequest } from '../request';
-import type { Any } from '../world/apiServer';
 import type { World } from '../world/world';
 import { generated, renderedWithPatches } from './configuration';
 import { ISO, type Shape } from './shapes';
@@ -73,7 +72,7 @@ export class ManualMetadata {
   /** @returns a sentence for each node that lacks a part of it. */
   lost(): string[] {
     return [...this.names].flatMap((name) => {
-      const { metadata, spec } = (this.world.api.at(`/api/v1/nodes/${name}`) ?? {}) as Any;
+      const { metadata, spec } = this.world.api.at(`/api/v1/nodes/${name}`) ?? {};
       const hasTaint = ((spec?.taints ?? []) as object[]).some((one) => isDeepStrictEqual(one, TAINT));
       const hasAll = hasTaint && metadata.labels?.room === name && metadata.annotations?.note === name;
       return hasAll ? [] : `${name} has lost a label, a taint or an annotation that was set with kubectl`;

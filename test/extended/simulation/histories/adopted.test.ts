@@ -50,7 +50,7 @@ describe('a simulated cluster that was adopted', () => {
     assert.deepEqual([...site.violations(), ...site.flaws()], []);
   });
 
-  it('is told to attach a data disk again that was detached from the VM that owns it', async () => {
+  it('gets the advice to attach a data disk again that was detached from the VM that owns it', async () => {
     const site = await AdoptedHistory.adopt(ISO);
     await site.shell(['qm', 'stop', '112'], 'thor');
     await site.shell(['qm', 'set', '112', '--delete', 'scsi1'], 'thor');
@@ -61,7 +61,7 @@ describe('a simulated cluster that was adopted', () => {
     );
   });
 
-  it('is told to stop a clone of a node that has its address from DHCP', async () => {
+  it('gets the advice to stop a clone of a node that has its address from DHCP', async () => {
     const site = await AdoptedHistory.adopt(ISO);
     await site.shell(['qm', 'clone', '112', '900', '--full', '1'], 'thor');
     await site.shell(['qm', 'start', '900'], 'thor');

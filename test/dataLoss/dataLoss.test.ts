@@ -91,7 +91,7 @@ describe('the guards against data loss, on the real engine', function () {
     assert.notEqual(before?.name, node);
     const destroy = await engine.pulumi(['destroy', '--yes', '--skip-preview', '--exclude-protected'], TEARDOWN);
     assert.notEqual(destroy.code, 0, destroy.output);
-    assert.match(destroy.output, /last check.*VM 8005.*not k8s-work-2/);
+    assert.match(destroy.output, /last check.*VM 8005 is another machine than k8s-work-2/);
     assert.deepEqual(foreign(), before);
   });
 });

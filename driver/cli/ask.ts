@@ -5,15 +5,15 @@ import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { readSavedBytes, savedTextOf, Unreadable } from '../../config/reading/textFile';
 import { pastedToken } from '../../config/values/secretKeys';
 import { inert, warn, wrapped } from '../../tools/print';
-import { CommandError, ExitCode, orFail } from '../run/exit';
+import { CommandError, ExitCode, orFail, StoppedBeforeChange } from '../run/exit';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../run/outOfGit';
 import { secrets } from '../run/secretFilter';
 
-const NO_TERMINAL = 'Nothing was changed, because there is no terminal to ask at. Pass --yes to confirm.';
+const NO_TERMINAL = 'There is no terminal to ask at. Pass --yes to confirm.';
 
 /** @throws CommandError without --yes and without a terminal to ask at. */
 export function requireTerminal(yes = false): void {
-  if (!yes && !process.stdin.isTTY) throw new CommandError(NO_TERMINAL);
+  if (!yes && !process.stdin.isTTY) throw new StoppedBeforeChange(NO_TERMINAL);
 }
 
 /**
@@ -23,7 +23,7 @@ export function requireTerminal(yes = false): void {
  */
 export async function confirmed(question: string, word: string, yes = false): Promise<boolean> {
   if (yes) return true;
-  if (!process.stdin.isTTY) throw new CommandError(`${question} ${NO_TERMINAL}`);
+  if (!process.stdin.isTTY) throw new StoppedBeforeChange(`${question} ${NO_TERMINAL}`);
   const ask = (text: string): Promise<string> =>
     answerOf(createInterface({ input: process.stdin, output: process.stdout }), text);
   let answer = await ask(`${wrapped(question)}\nType '${word}': `);
@@ -41,7 +41,7 @@ export async function answerOf(lines: Interface, question: string): Promise<stri
   const closed = once(lines, 'close').then(() => undefined);
   const answer = await Promise.race([lines.question(question), closed]).catch(() => undefined);
   lines.close();
-  if (answer === undefined) throw new CommandError('Stopped. Nothing was changed.', ExitCode.interrupted);
+  if (answer === undefined) throw new StoppedBeforeChange('Stopped.', ExitCode.interrupted);
   return answer.trim();
 }
 

@@ -12,7 +12,7 @@ import { refuseStaleState } from '../engine/repairs/staleState';
 import { migrateAdoptedNodes } from '../plan/migrations/adoptedNodes';
 import { startSilences } from '../rollout/silences/start';
 import { holder, newRunId } from '../run/actor';
-import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
+import { Blocked, ExitCode, messageOf, notConfirmed } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';
 import { keepOutOfGit, keepOwnFolderOutOfGit, keepSnapshotsOutOfGit } from '../run/outOfGit';
 import { type Recorded, RunLog } from '../run/runLog';
@@ -231,8 +231,7 @@ export async function reconcileFirst(
     Infinity,
   );
   const question = `${halfMade.map(doubtText).join('')} Delete ${names}, which an earlier run left half made?`.trim();
-  if (!(await session.aside(() => confirmed(question, 'yes', yes))))
-    throw new CommandError('Nothing was changed, because you did not confirm.', ExitCode.interrupted);
+  if (!(await session.aside(() => confirmed(question, 'yes', yes)))) throw notConfirmed();
   await reconcile(run);
   session.log.noteChange();
   await refuseStaleState(stack);

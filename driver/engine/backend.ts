@@ -42,14 +42,11 @@ export function namedBackend(directory: string, environment = process.env): Back
 /** The same. @throws Blocked without one, or if Pulumi has no such backend. */
 export function requireBackend(directory: string, environment = process.env): Backend {
   const backend = namedBackend(directory, environment);
-  if (!backend)
-    throw new Blocked(
-      'Nothing was changed, because no backend is set for the state. Run pulumi login, or set PULUMI_BACKEND_URL.',
-    );
+  if (!backend) throw new Blocked('No backend is set for the state. Run pulumi login, or set PULUMI_BACKEND_URL.');
   const { url, source } = backend;
   if (!KINDS.some((kind) => url.startsWith(`${kind}://`)))
     throw new Blocked(
-      `Nothing was changed, because Pulumi has no backend like ${shownBackend(url)}. ` +
+      `Pulumi has no backend like ${shownBackend(url)}. ` +
         `Correct ${source}: its address must begin with one of ${KINDS.map((kind) => `${kind}://`).join(', ')}`,
     );
   if (url !== withoutPassword(url)) secrets.add(passwordIn(url));

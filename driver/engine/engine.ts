@@ -11,7 +11,7 @@ import { plainFailure } from './engineFailure';
 import { packConfigs } from './policyPacks';
 import { withNeededPlugins } from './pluginDownloads';
 import { doing } from '../run/activity';
-import { CommandError, ExitCode } from '../run/exit';
+import { CommandError, ExitCode, StoppedBeforeChange } from '../run/exit';
 import type { Locks } from './locks/store';
 import { waitForFreeLock } from './locks/wait';
 import { stackConfig, stackFileOf } from '../stack/stackFile';
@@ -243,8 +243,8 @@ async function withLock(stack: Stack, onReconciled: (what: string) => void, act:
 
 function refuseSimultaneousRun(error: unknown): never {
   if (!(error instanceof ConcurrentUpdateError)) throw error;
-  throw new CommandError(
-    `Another run took the stack's lock at the same time. Nothing was changed.\n${lastLines(error.message)}`,
+  throw new StoppedBeforeChange(
+    `Another run took the stack's lock at the same time.\n${lastLines(error.message)}`,
     ExitCode.held,
   );
 }

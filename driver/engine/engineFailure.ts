@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { CommandError } from '../run/exit';
+import { CommandError, StoppedBeforeChange } from '../run/exit';
 
 const NEXT = 'The current steps may be half done. Next: run the same command again, it continues from there.';
 
@@ -85,10 +85,10 @@ export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv
     environment.PULUMI_CONFIG_PASSPHRASE === undefined
       ? `${environment.PULUMI_CONFIG_PASSPHRASE_FILE ?? 'the file'} (PULUMI_CONFIG_PASSPHRASE_FILE)`
       : 'PULUMI_CONFIG_PASSPHRASE';
-  return new CommandError(
+  return new StoppedBeforeChange(
     wrong
-      ? `The passphrase in ${used} is not the one that encrypted this stack's secrets. Nothing was changed.`
-      : `This stack's secrets cannot be read without their passphrase. Nothing was changed. Set ${variables}.`,
+      ? `The passphrase in ${used} is not the one that encrypted this stack's secrets.`
+      : `This stack's secrets cannot be read without their passphrase. Set ${variables}.`,
   );
 }
 

@@ -79,7 +79,7 @@ export async function removeHalfMade(stack: Stack, state: StackState, { vm, cons
 export function refuseInUse(halfMade: HalfMade[]): void {
   const finding = halfMadeFindings(halfMade).find(({ severity }) => severity === 'blocker');
   if (!finding) return;
-  throw new Blocked(`${finding.message} Nothing was changed. ${finding.next?.text}`);
+  throw new Blocked(`${finding.message} ${finding.next?.text}`);
 }
 
 /** Half-made VMs as findings of a plan. */

@@ -15,7 +15,7 @@ const COMPRESSIONS = ['', '.gz', '.zst'];
 export async function requireCurrentLayout(files: BackendFiles): Promise<void> {
   if (/^version: *[1-9]/m.test((await files.read(LAYOUT)) ?? '')) return;
   throw new Blocked(
-    `The state has the layout of Pulumi before 3.61: ${LAYOUT} does not have version 1. Nothing was changed. ` +
+    `The state has the layout of Pulumi before 3.61: ${LAYOUT} does not have version 1. ` +
       'Next: pulumi state upgrade',
   );
 }

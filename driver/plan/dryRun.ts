@@ -33,7 +33,7 @@ export async function refuseInvalid(
     if (reason === undefined) return;
     throw new Blocked(
       `Talos refuses the next machine configuration of ${name}: ${ended(withoutDecrypted(redactSecretShapes(reason)))}\n` +
-        `Nothing was changed. Correct the patches in the stack file: talos.patches, or nodes.${name}.patches.`,
+        `Correct the patches in the stack file: talos.patches, or nodes.${name}.patches.`,
     );
   }
 }

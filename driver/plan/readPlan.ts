@@ -52,7 +52,7 @@ export async function readPlan(
   );
   const { nodes, refused, impossible } = planChanges(curesFirst(pending, known.machines), known.config, options);
   const obstacles = [...impossible, ...obstaclesOfHeld(known.config, nodes)];
-  if (obstacles.length > 0) throw new Blocked(`${obstacles.join('\n')}\nNothing was changed.`);
+  if (obstacles.length > 0) throw new Blocked(obstacles.join('\n'));
   // A refused node gets no change, but the plan still shows how it differs.
   const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
   const remaining = previewed.remaining.filter(({ node }) => !due.some(({ name }) => name === node));

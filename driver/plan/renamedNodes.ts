@@ -35,7 +35,7 @@ export function refuseRenamedNodes(config: StackConfig, state: StackState): void
 function refusal(old: NodeTarget, name: string): string {
   const data = old.keepsDataDisk && !old.metal ? [dataDiskText(old.name, name)] : [];
   return [
-    `${old.name} cannot be renamed to ${name}, because Kubernetes and its storage know a node by its name. Nothing was changed.`,
+    `${old.name} cannot be renamed to ${name}, because Kubernetes and its storage know a node by its name.`,
     `To keep the node, call it ${old.name} again. To get a new node with the name ${name} instead:`,
     ...stepsFor(old, name).map((step, index) => `  ${index + 1}. ${step}`),
     ...data,

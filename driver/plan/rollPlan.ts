@@ -152,7 +152,7 @@ export function policyRefusal(stack: string, findings: PolicyMessage[]): Command
     const nodes = named([...new Set(same.flatMap(({ node }) => node ?? []))]);
     return same.slice(0, 1).map((one) => `  ${one.policy}: ${one.message.replace(`${one.node}: `, `${nodes}: `)}`);
   });
-  const text = `Nothing was changed, because of ${counted(lines.length, 'policy violation')}:\n${lines.join('\n')}`;
+  const text = `The command is blocked by ${counted(lines.length, 'policy violation')}:\n${lines.join('\n')}`;
   return new Blocked(`${text}\nTo see all results of the policies: npx prox-ops check --stack ${stack}`);
 }
 

@@ -45,8 +45,31 @@ export class CommandError extends Error {
   }
 }
 
-/** The command cannot run now, and has changed nothing. */
-export class Blocked extends CommandError {
+/**
+ * A step has stopped before its first change. Its message does not say "nothing was changed", because the step does not know
+ * what the command did before. `endingOf` adds that.
+ */
+export class StoppedBeforeChange extends CommandError {
+  /** Set by the run that ends with this error. */
+  followsChanges = false;
+}
+
+/** Ends the text of a refusal with what the command has changed before it. */
+export function withExtent(refusal: string, followsChanges: boolean): string {
+  return `${refusal}\nNothing ${followsChanges ? 'more ' : ''}was changed.`;
+}
+
+/** The message of an error that ends a command. */
+export function endingOf(error: unknown): string {
+  return error instanceof StoppedBeforeChange ? withExtent(error.message, error.followsChanges) : messageOf(error);
+}
+
+export function notConfirmed(): StoppedBeforeChange {
+  return new StoppedBeforeChange('The command has stopped, because you did not confirm it.', ExitCode.interrupted);
+}
+
+/** The command cannot continue now. */
+export class Blocked extends StoppedBeforeChange {
   constructor(message: string) {
     super(message, ExitCode.blocked);
   }
@@ -83,7 +106,7 @@ export function shownText(error: unknown, env: Environment = process.env): strin
 }
 
 function sentenceOf(error: Error): string {
-  if (error instanceof CommandError) return error.message;
+  if (error instanceof CommandError) return endingOf(error);
   const { code = '', path } = error as NodeJS.ErrnoException;
   const problem = path === undefined ? undefined : FILE_PROBLEMS[code];
   if (problem)

@@ -3,7 +3,7 @@ import { LEFT_TO_DO } from '@prox-ops/operations/runtime/leftToDo';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { EVENT_VERSION, type Recorded, type RunEvent } from './events';
-import { CommandError } from './exit';
+import { StoppedBeforeChange } from './exit';
 import { secrets, type SecretFilter } from './secretFilter';
 
 export type { Outcome, Recorded, RunEvent, RunNode } from './events';
@@ -23,8 +23,7 @@ export class RunLog {
   private readonly listeners: ((event: Recorded) => void)[] = [];
   /** Lines that could not be written yet. */
   private unwritten = '';
-  private hasChanged = false;
-  private hasChangedNode = false;
+  private hasNotedChange = false;
 
   /** @throws CommandError if the file cannot be written: no run starts without an event log. */
   constructor(
@@ -38,9 +37,7 @@ export class RunLog {
       mkdirSync(runs, { recursive: true, mode: 0o700 });
       appendFileSync(this.file, '', { mode: 0o600 });
     } catch (error) {
-      throw new CommandError(
-        `Cannot write the event log ${this.file}: ${(error as Error).message}. Nothing was changed.`,
-      );
+      throw new StoppedBeforeChange(`Cannot write the event log ${this.file}: ${(error as Error).message}.`);
     }
   }
 
@@ -48,10 +45,6 @@ export class RunLog {
     if (event.type === 'run.finished') this.repeatLeftToDo();
     const at = new Date().toISOString();
     const recorded: Recorded = { v: EVENT_VERSION, run: this.runId, at, ...this.filter.clean(event) };
-    if ((recorded.type === 'run.finished' || recorded.type === 'node.finished') && recorded.message !== undefined)
-      recorded.message = this.afterChanges(recorded.message);
-    this.hasChangedNode ||= event.type === 'node.finished' && !['refused', 'locked'].includes(event.outcome);
-    this.hasChanged ||= this.hasChangedNode || event.type === 'prepare.finished';
     this.events.push(recorded);
     const failure = this.append(`${JSON.stringify(recorded, withChosenNames)}\n`);
     this.notify(recorded);
@@ -61,13 +54,20 @@ export class RunLog {
 
   /** For a change of the cluster or of Proxmox that no event shows. */
   noteChange(): void {
-    this.hasChanged = true;
+    this.hasNotedChange = true;
   }
 
-  /** A check that refuses does not know what the run has done before it. This corrects its "Nothing was changed". */
-  afterChanges(refusal: string): string {
-    const text = this.hasChanged ? refusal.replaceAll(/(?<=\b[Nn]othing) (?=was changed)/g, ' more ') : refusal;
-    return this.hasChangedNode ? text.replaceAll(/(?<=\b[Nn]o) (?=node was changed)/g, ' further ') : text;
+  /** Whether the run may have changed something so far. A node counts from its start, unless its first step has refused. */
+  hasChanged(): boolean {
+    const nodes = new Set<string>();
+    for (const event of this.events) {
+      if (event.type === 'prepare.finished' || event.type === 'stage.started') return true;
+      if (event.type === 'node.started') nodes.add(event.node);
+      if (event.type !== 'node.finished') continue;
+      if (event.outcome !== 'refused' && event.outcome !== 'locked') return true;
+      nodes.delete(event.node);
+    }
+    return this.hasNotedChange || nodes.size > 0;
   }
 
   /** Logs that leftovers of an interrupted run were cleaned up. */

@@ -1,5 +1,5 @@
 import { actor } from './actor';
-import { CommandError, ExitCode, exitCodeOfError, messageOf } from './exit';
+import { ExitCode, exitCodeOfError, messageOf, StoppedBeforeChange, endingOf } from './exit';
 import type { RunLog } from './runLog';
 
 /** The context of a running command that changes something. */
@@ -42,12 +42,12 @@ export async function withFinishedEvent(
   } catch (error) {
     // Ctrl-C also ends the programs that the run waits for, and they report that as an error.
     if (exitCodeOfError(error) === ExitCode.error && hasLogged('run.interrupted') && !hasLogged('run.finished')) {
-      const message = `The run stopped before its end. To continue, run the same command again.\nIts last step reported: ${log.afterChanges(messageOf(error))}`;
+      const message = `The run stopped before its end. To continue, run the same command again.\nIts last step reported: ${messageOf(error)}`;
       finish('stopped', ExitCode.interrupted, message);
       return ExitCode.interrupted;
     }
-    if (error instanceof CommandError) error.message = log.afterChanges(error.message);
-    finish('failed', exitCodeOfError(error), messageOf(error));
+    if (error instanceof StoppedBeforeChange) error.followsChanges = log.hasChanged();
+    finish('failed', exitCodeOfError(error), endingOf(error));
     throw error;
   }
 }

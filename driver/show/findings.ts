@@ -64,9 +64,7 @@ export function blockerLines(what: string, blockers: readonly ShownFinding[]): s
 
 /** The error of a command that stops before its first change. */
 export function refusalText(blockers: readonly ShownFinding[]): string {
-  const causes = byCause(blockers);
-  const title = `Nothing was changed, because of ${counted(causes.length, 'blocker')}:`;
-  return [title, ...causes.flatMap(findingLines)].join('\n');
+  return blockerLines('The command', blockers).join('\n');
 }
 
 /** `preflight: no blockers, 4 warnings` */

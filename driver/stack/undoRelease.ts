@@ -23,8 +23,7 @@ export async function undoRelease(
   const { releases, nodes } = await readStackFile(path);
   const other = oppositeOf(releases.active);
   const [active, inactive] = [releases[releases.active], releases[other]];
-  if (!active || !inactive)
-    throw new Blocked('There is no release to take back, because the stack file has only one. Nothing was changed.');
+  if (!active || !inactive) throw new Blocked('There is no release to take back, because the stack file has only one.');
   const names = Object.keys(running);
   const nodesOn = (release: Release): string[] => names.filter((name) => isSameRelease(release, running[name]));
   // `release` with the earlier version has made that one active again, and has left the mistake in the other slot.
@@ -39,8 +38,8 @@ export async function undoRelease(
   const overwritten = withoutSlot.length > 0 && !inactive.images ? commonRelease(running) : undefined;
   if (withoutSlot.length > 0 && !overwritten)
     throw new Blocked(
-      `The release cannot be taken back, because no slot has the release of ${named(withoutSlot)} any more. Nothing was ` +
-        `changed. Restore prox-ops:releases in the stack file from Git. To see what the nodes run: ${proxOps('status')}`,
+      `The release cannot be taken back, because no slot has the release of ${named(withoutSlot)} any more. ` +
+        `Restore prox-ops:releases in the stack file from Git. To see what the nodes run: ${proxOps('status')}`,
     );
   // With one slot left, a node cannot be kept on another one.
   const pinned = Object.keys(nodes).filter((name) => nodes[name]?.release !== undefined);
@@ -69,11 +68,11 @@ function refuseUsedRelease(release: Release, users: string[], all: string[], pre
   const refusal = `${releaseText(release)} cannot be taken back, because`;
   if (users.length < all.length)
     throw new Blocked(
-      `${refusal} they already run on ${named(users)}. Nothing was changed. Roll back every node that has them, and then ` +
+      `${refusal} they already run on ${named(users)}. Roll back every node that has them, and then ` +
         `run this command again. Begin with: ${proxOps(`rollback ${first}`)}`,
     );
   const setPrevious = proxOps(`release ${previous.talos} --kubernetes ${previous.kubernetes}`);
   throw new Blocked(
-    `${refusal} they already run on all nodes. Nothing was changed. To plan a downgrade: ${setPrevious} && ${proxOps('plan')}`,
+    `${refusal} they already run on all nodes. To plan a downgrade: ${setPrevious} && ${proxOps('plan')}`,
   );
 }

@@ -1,7 +1,7 @@
 import type { Environment } from '@prox-ops/operations/runtime/runContext';
 import { amountIn } from '../../../config/reading/typed';
 import type { RollCommandOptions } from '../commands/roll';
-import { CommandError } from '../../run/exit';
+import { StoppedBeforeChange } from '../../run/exit';
 import { STRATEGIES } from '../../run/choices';
 
 /**
@@ -33,7 +33,7 @@ export function rollInputs(environment: Environment = process.env): RollCommandO
   expect('ROLL_APPROVE_MAJOR', 'true or false', ['true', 'false'].includes(approved));
   expect('ROLL_UNATTENDED', 'true or false', ['true', 'false'].includes(unattended));
   expect('ROLL_TIME_LIMIT', 'seconds, or a duration like 4h', Number.isInteger(timeLimit) && timeLimit > 0);
-  if (problems.length > 0) throw new CommandError(`${problems.join('\n')}\nNothing was changed.`);
+  if (problems.length > 0) throw new StoppedBeforeChange(problems.join('\n'));
   return {
     yes: true,
     ...(strategy && { strategy }),

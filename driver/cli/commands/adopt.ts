@@ -69,10 +69,13 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
     report: json ? () => undefined : warn,
   }).catch((error: unknown) => {
     if (error instanceof Refusal)
-      throw new Blocked(`${error.message}\n${offerDraft(project, draft ? undefined : error.draft, options)}`);
+      throw new CommandError(
+        `${error.message}\n${offerDraft(project, draft ? undefined : error.draft, options)}`,
+        error.exitCode,
+      );
     if (error instanceof TalosError || error instanceof ProxmoxError)
       throw new Blocked(
-        `The cluster cannot be read: ${ended(error.message)}\nNothing was written. Check the talosconfig and the API token.`,
+        `The cluster cannot be read: ${ended(error.message)}\nCheck the talosconfig and the API token.`,
       );
     const step = error instanceof Error && error.message.includes('x509') && keychainStep(project, certificate);
     throw step ? new Blocked(step) : error;

@@ -4,7 +4,7 @@ import type { EncryptionKey } from '../../features/backup/encryption';
 import { configuredKey, saveBackup, savedText } from '../../features/backup/save';
 import { folderAt, placeAt } from '../../features/backup/store';
 import { openStack } from '../../engine/project';
-import { CommandError } from '../../run/exit';
+import { CommandError, StoppedBeforeChange } from '../../run/exit';
 import { encryptedFilesOf, readStackFile } from '../../stack/stackFile';
 import { answerTo, secretFrom } from '../ask';
 import { type CommonOptions, projectFrom } from './options';
@@ -48,5 +48,5 @@ async function keyFor(stack: Stack, { recipient, passphraseFile }: BackupOptions
       'There is no key to encrypt the archive with. Pass --recipient or --passphrase-file, or set backup.recipients in the stack file.',
     );
   if (passphrase === (await answerTo('Repeat the passphrase', { hidden: true }))) return { passphrase };
-  throw new CommandError('The two passphrases differ. Nothing was written.');
+  throw new StoppedBeforeChange('The two passphrases differ.');
 }

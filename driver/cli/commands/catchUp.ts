@@ -30,9 +30,7 @@ export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
         );
       // A write would drop them, and the next run needs them to find half-made VMs.
       if (new StackState(state).pendingOperations().length > 0)
-        throw new Blocked(
-          `Nothing was changed, because a run of this folder was killed. To clean up after it: ${proxOps('roll')}`,
-        );
+        throw new Blocked(`A run of this folder was killed. To clean up after it: ${proxOps('roll')}`);
       const survey = await surveyProxmox(proxmox, config.cluster.name, state.deployment.resources ?? []).catch(refuse);
       for (const change of survey.changed) log.progress(changeText(change, 'since this folder last changed it'));
       for (const line of await followReleases(project.stackFile, survey.changed)) log.progress(line);
@@ -44,4 +42,4 @@ export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
   });
 }
 
-const refuse = failAs([ProxmoxError], ExitCode.blocked, (why) => `${ended(why)} Nothing was changed.`);
+const refuse = failAs([ProxmoxError], ExitCode.blocked, ended);

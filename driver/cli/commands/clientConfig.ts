@@ -50,9 +50,7 @@ export function save(
 ): void {
   const exists = existsSync(file);
   if (exists && !merge && !overwrite)
-    throw new Blocked(
-      `${file} already exists. It was not changed. Add --merge to keep its other clusters, or --overwrite to replace it.`,
-    );
+    throw new Blocked(`${file} already exists. Add --merge to keep its other clusters, or --overwrite to replace it.`);
   const text = exists && merge ? savedText(file, `a ${kind.output}`) : '';
   const result = merged(kind, text, own, { file, overwrite });
   keepOutOfGit(file);

@@ -77,7 +77,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   }
   if (disks?.ceph?.length && options.loseCeph !== true)
     throw new Blocked(
-      'The data in Ceph would be lost, although its disks are kept. Nothing was changed. Back up its volumes, then pass --lose-ceph.',
+      'The data in Ceph would be lost, although its disks are kept. Back up its volumes, then pass --lose-ceph.',
     );
   if (!(await confirmed(`Destroy the cluster ${name}?`, name, options.yes))) return ExitCode.interrupted;
   noteGivenUp(stack, givenUp);

@@ -44,7 +44,7 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
     proxOps(words, { stackFlags: cwd === undefined ? [] : [`--cwd ${shellWord(cwd)}`] });
   if (hasSettings(stackFile))
     throw new Blocked(
-      `${stackFile} already exists. Nothing was changed.\nTo build its cluster: ${inProject(`up --stack ${stackName}`)}\n` +
+      `${stackFile} already exists.\nTo build its cluster: ${inProject(`up --stack ${stackName}`)}\n` +
         `To describe another cluster: ${inProject('init --stack NAME')}\nTo add a missing Pulumi.yaml: ${inProject('init --project-only')}`,
     );
   const backend = backendFor(project, useLogin || (stack ?? process.env.PULUMI_STACK ?? '').includes('/'));

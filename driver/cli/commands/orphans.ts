@@ -27,7 +27,7 @@ export async function orphansCommand(options: OrphansCommandOptions): Promise<Ex
   if (options.delete !== true) return ExitCode.ok;
   if (found.leftovers.some(({ verdict }) => verdict === 'unknown'))
     throw new Blocked(
-      'Nothing was deleted, because the leftovers that are marked unknown could not be checked. Try again when every host and the cluster answer.',
+      'The leftovers that are marked unknown could not be checked. Try again when every host and the cluster answer.',
     );
   const orphans = found.leftovers.filter(({ verdict }) => verdict === 'orphan');
   const interrupted = await interruptedRemoval(stack);

@@ -128,5 +128,5 @@ async function snapshotFor(
 }
 
 function refused(what: string, next: string): CommandError {
-  return new Blocked(`${what}. Nothing was changed. ${next}`);
+  return new Blocked(`${what}. ${next}`);
 }

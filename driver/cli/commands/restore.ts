@@ -34,7 +34,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const wanted = options.stack ?? (process.env.PULUMI_STACK || stackName);
   if (shortName(wanted) !== stackName)
     throw new Blocked(
-      `${address} is an archive of the stack ${stackName}, but --stack or PULUMI_STACK asks for ${wanted}. Nothing was written.`,
+      `${address} is an archive of the stack ${stackName}, but --stack or PULUMI_STACK asks for ${wanted}.`,
     );
   report(`${address} is an archive of the cluster ${cluster}, and is ${ageText(created)}.`);
   if (options.check === true) {
@@ -57,7 +57,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
 async function keyFor(address: string, hasPassphrase: boolean, options: RestoreOptions): Promise<DecryptionKey> {
   const { identity, passphraseFile } = options;
   const missing = (kind: string, option: string): Blocked =>
-    new Blocked(`${address} is encrypted ${kind}. Nothing was written. Pass ${option} FILE to open it.`);
+    new Blocked(`${address} is encrypted ${kind}. Pass ${option} FILE to open it.`);
   if (!hasPassphrase) {
     if (identity === undefined) throw missing('for an age key', '--identity');
     return { identities: readIdentities(identity) };

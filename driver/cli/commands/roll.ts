@@ -90,7 +90,7 @@ async function rollNow({ project, given, command, previewed, unattended }: Reque
         policyPacks: packsFor(options, log),
         confirm: async (plan) => {
           const why = await whyBehind();
-          if (why !== undefined) throw new Blocked(`Nothing was changed, because ${why}`);
+          if (why !== undefined) throw new Blocked(`The run has stopped, because ${why}`);
           await showValues(session, plan, options.yes === true && !options.json);
           const isConfirmed = await backups.ifConfirmed(session.aside(() => confirm(plan, options)));
           if (isConfirmed) await files.record();

@@ -14,7 +14,7 @@ import { bestEffort } from '../../rollout/common/bestEffort';
 import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { doing } from '../../run/activity';
-import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, ExitCode, notConfirmed } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { digestOf, isUpToDate, noteFullUpdate, prepareSkip } from '../../rollout/common/lastUpdate';
 import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
@@ -134,8 +134,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
 async function confirmLosses({ aside, log }: Session, question: string | undefined, yes?: boolean): Promise<void> {
   if (question === undefined) return;
   if (yes) log.notice('cluster', `${question} Confirmed with --yes.`);
-  if (!(await aside(() => agrees(question, 'yes', yes))))
-    throw new CommandError('Nothing was changed, because you did not confirm.', ExitCode.interrupted);
+  if (!(await aside(() => agrees(question, 'yes', yes)))) throw notConfirmed();
 }
 
 const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps: false, skipped: [] as string[] };
@@ -226,7 +225,7 @@ function whySkipped({ resOutputsEvent }: EngineEvent): string[] {
 function requireCluster({ changes = [] }: RollPlan): void {
   if (changes.some(({ urn }) => urn.includes('prox-ops:cluster:Cluster'))) return;
   throw new Blocked(
-    `Nothing was changed, because the Pulumi program creates no cluster. Add \`new Cluster()\` to it, as ${packagePath('docs/library.md')} shows.`,
+    `The Pulumi program creates no cluster. Add \`new Cluster()\` to it, as ${packagePath('docs/library.md')} shows.`,
   );
 }
 
@@ -238,7 +237,7 @@ const withoutExports = (): string =>
 function refuseEmptyEtcd(snapshot: string | undefined): void {
   if (snapshot === undefined) return;
   throw new Blocked(
-    `Nothing was changed, because an unfinished rebuild must restore etcd from ${snapshot}. To finish it: ` +
+    `An unfinished rebuild must restore etcd from ${snapshot}. To finish it: ` +
       proxOps(`rebuild --snapshot ${shellWord(snapshot)}`),
   );
 }

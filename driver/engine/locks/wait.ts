@@ -1,7 +1,7 @@
 import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { CommandError, ExitCode } from '../../run/exit';
+import { CommandError, ExitCode, StoppedBeforeChange } from '../../run/exit';
 import { describeLock, type Ownership, processOf } from './owner';
 import type { Locks, StackLock } from './store';
 
@@ -44,8 +44,7 @@ export async function waitForFreeLock(wait: LockWait): Promise<void> {
       onWaiting: (what) => wait.report(`waiting for the stack: ${what}`),
     });
   } catch (error) {
-    if (signal.aborted)
-      throw new CommandError('Stopped while waiting for the stack. Nothing was changed.', ExitCode.interrupted);
+    if (signal.aborted) throw new StoppedBeforeChange('Stopped while waiting for the stack.', ExitCode.interrupted);
     if (!(error instanceof WaitTimeout)) throw error;
     throw held(`${error.waiting}. Gave up after ${Math.round(timeout / 1000)} s (rollout.lockTimeout)`);
   }
@@ -53,12 +52,12 @@ export async function waitForFreeLock(wait: LockWait): Promise<void> {
 
 function held(found: string): CommandError {
   const next = `When you are sure that this run is gone: ${proxOps('unlock')}`;
-  return new CommandError(`The stack is locked: ${found}. Nothing was changed. ${next}`, ExitCode.held);
+  return new StoppedBeforeChange(`The stack is locked: ${found}. ${next}`, ExitCode.held);
 }
 
 function stillAtWork({ pid }: StackLock): CommandError {
-  return new CommandError(
-    `The engine of a killed run (pid ${pid}) still holds the stack's lock after ${ORPHAN_MINUTES} minutes. Nothing was changed. ` +
+  return new StoppedBeforeChange(
+    `The engine of a killed run (pid ${pid}) still holds the stack's lock after ${ORPHAN_MINUTES} minutes. ` +
       `Run the same command again to wait longer. If the engine hangs, end it first: kill ${pid}`,
     ExitCode.held,
   );

@@ -63,7 +63,7 @@ async function noteIfDeleted(stack: Stack, state: StackState, entry: VmEntry, re
   const verdict = await checkDeletion({ kind, vmId, name, isHalfMade: true }, witnesses, 'owner');
   const { whose, live } = verdict;
   const refuse = (why: string): never => {
-    throw new Blocked(`Proxmox cannot show whether VM ${vmId} (${name}) still exists: ${why}. Nothing was changed.`);
+    throw new Blocked(`Proxmox cannot show whether VM ${vmId} (${name}) still exists: ${why}.`);
   };
   if (whose.is === 'unanswered') refuse(whose.because);
   // The consent to delete a node's VM does not cover a backup that has taken its place.

@@ -163,7 +163,7 @@ class Marker {
       if (error.status === 403)
         throw new Blocked(
           `Proxmox refuses the tag that marks VM ${row.vmid} as ours, and would refuse a new VM with that tag, too ` +
-            `(${error.message}). No node was changed.\nNext: in Proxmox, set Datacenter, Options, User Tag Access to the mode free`,
+            `(${error.message}).\nNext: in Proxmox, set Datacenter, Options, User Tag Access to the mode free`,
         );
       this.refusals.push(`VM ${row.vmid} gets its mark in a later run (${error.message})`);
     }

@@ -23,8 +23,8 @@ export async function readVms(stack: Stack, state: StackState): Promise<ProxmoxV
   const { endpoint } = (await stackConfig(stack)).proxmox;
   if (endpoint === '')
     throw new Blocked(
-      'The stack still has VMs or templates, which cannot be deleted without `proxmox` in the stack file. Nothing was ' +
-        `changed. Keep that section until ${proxOps('roll')} has deleted them.`,
+      'The stack still has VMs or templates, which cannot be deleted without `proxmox` in the stack file. ' +
+        `Keep that section until ${proxOps('roll')} has deleted them.`,
     );
   const proxmox = clusterPorts(stack).proxmox(endpoint, await proxmoxToken(stack));
   const vms = await machines(proxmox.writer).catch(onError([ProxmoxError], () => undefined));
@@ -48,7 +48,7 @@ export async function refuseOtherProxmox(stack: Stack, state: StackState, found:
     ({ name, vmId, address }) => `  VM ${vmId} (${name}), but its machine answers at ${address}`,
   );
   throw new Blocked(
-    `These VMs are missing on ${found.proxmox.endpoint}. Nothing was changed.\n${missing.join('\n')}\n` +
+    `These VMs are missing on ${found.proxmox.endpoint}.\n${missing.join('\n')}\n` +
       'Next: if this is another Proxmox, correct proxmox.endpoint in the stack file. If a VM was restored with another id, ' +
       'restore it with its own. If its host left the Proxmox cluster, shut that host down',
   );

@@ -94,7 +94,7 @@ export function recordBootstrap(
 export function forgetBootstrap(stack: Stack, options: ChangeOptions): Promise<void> {
   return changeEntries(stack, options, (resources) => {
     if (resources.some(({ type }) => type === NODE_READY_TYPE))
-      throw new Blocked('Nothing was changed, because another run has built the cluster since this one made its plan.');
+      throw new Blocked('Another run has built the cluster since this one made its plan.');
     return withoutBootstrap(resources);
   });
 }

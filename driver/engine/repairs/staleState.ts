@@ -57,9 +57,9 @@ export async function refuseStaleState(stack: Stack): Promise<void> {
     staleFindings(state, planCluster(config).nodes, proxmox),
     authorityFindings(stack, state),
   ]);
-  if (other) throw new Blocked(`${other.message} Nothing was changed.\nNext: ${other.next?.text}`);
+  if (other) throw new Blocked(`${other.message}\nNext: ${other.next?.text}`);
   const first = findings.find(({ severity }) => severity === 'blocker');
-  if (first) throw new Blocked(`${first.message} Nothing was changed.\nNext: ${first.next?.text}`);
+  if (first) throw new Blocked(`${first.message}\nNext: ${first.next?.text}`);
 }
 
 /** @param live the options of the guest with the node's VM id. */

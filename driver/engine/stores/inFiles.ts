@@ -1,5 +1,5 @@
 import type { Stack } from '@pulumi/pulumi/automation';
-import { CommandError, ExitCode } from '../../run/exit';
+import { ExitCode, StoppedBeforeChange } from '../../run/exit';
 import { processOf } from '../locks/owner';
 import type { StackLock, StackLocks } from '../locks/store';
 import { backendPorts } from '../ports';
@@ -39,9 +39,8 @@ async function takeLock(store: StackLocks): Promise<StackLock> {
   const other = (await store.list()).find(({ id }) => id !== own.id);
   if (!other) return own;
   await store.remove(own);
-  throw new CommandError(
-    `Another run took the stack's lock at the same time: ${processOf(other)}. Nothing was changed. ` +
-      'Next: run the same command again',
+  throw new StoppedBeforeChange(
+    `Another run took the stack's lock at the same time: ${processOf(other)}. Next: run the same command again`,
     ExitCode.held,
   );
 }

@@ -42,7 +42,7 @@ export async function finishAdoption(project: Project, dryRun: boolean): Promise
     const text = appliedConfiguration(state, name);
     if (text === undefined || state.halfReplacedNodes().includes(name))
       throw new Blocked(
-        `Nothing was changed, because the state does not have the machine configuration of ${name}. ` +
+        `The state does not have the machine configuration of ${name}. ` +
           `If a rollout was interrupted: ${proxOps('roll')}\nIf the state is lost: ${proxOps('adopt --overwrite')}`,
       );
     applied.set(name, text);

@@ -116,14 +116,12 @@ export async function* packArchive({ manifest, access, state, secrets, etcd, flu
  */
 export async function unpackArchive(packed: () => Bytes, where: string): Promise<Archive> {
   const refused = (why: string): Blocked =>
-    new Blocked(
-      `${where} cannot be restored, because ${why}. Nothing was written. Use another copy, or an older archive.`,
-    );
+    new Blocked(`${where} cannot be restored, because ${why}. Use another copy, or an older archive.`);
   const { entries, etcd } = await contentsOf(packed()).catch((error: unknown) => {
     if (error instanceof Blocked) throw error;
     throw new Blocked(
       `${where} is encrypted, but it is not a backup archive. ` +
-        `Nothing was written. If it is a copy of the Talos secrets: ${proxOps('secrets import FILE')}`,
+        `If it is a copy of the Talos secrets: ${proxOps('secrets import FILE')}`,
     );
   });
   const part = (path: string): Buffer => {
@@ -144,7 +142,7 @@ export async function unpackArchive(packed: () => Bytes, where: string): Promise
   if (format !== ARCHIVE_FORMAT)
     throw new Blocked(
       `${where} has the archive format ${format}, but this prox-ops reads only format ${ARCHIVE_FORMAT}. ` +
-        'Nothing was written. Update prox-ops first.',
+        'Update prox-ops first.',
     );
   const escaping = entries.find(({ path }) => path.split('/').some((step) => step === '..' || step === ''));
   if (escaping) throw refused(`it has the unsafe path ${JSON.stringify(escaping.path)}`);

@@ -34,7 +34,7 @@ export class RunBackups {
   async ifConfirmed(answer: Promise<boolean>): Promise<boolean> {
     if (!(await answer) || this.begun) return answer;
     await this.save().catch((error: unknown) => {
-      throw new Blocked(`${messageOf(error)}\nNo node was changed. Fix this, or pass --skip-backup`);
+      throw new Blocked(`${messageOf(error)}\nFix this, or pass --skip-backup`);
     });
     await this.saveWithState().catch((error: unknown) => this.notice(`none saved: ${messageOf(error)}`));
     this.begun = true;

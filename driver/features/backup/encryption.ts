@@ -58,7 +58,7 @@ export function needsPassphrase(start: Buffer, where: string): boolean {
   const head = start.subarray(0, 64).toString('latin1');
   if (head.startsWith(HEADER)) return head.startsWith(`${HEADER}-> scrypt `);
   const what = start.length === 0 ? 'an empty file' : 'another kind of file';
-  throw new Blocked(`${where} is not a backup archive, but ${what}. Nothing was written.`);
+  throw new Blocked(`${where} is not a backup archive, but ${what}.`);
 }
 
 /** age authenticates every byte, and the end of the file. @throws Blocked for a wrong key or a damaged file. */
@@ -68,9 +68,7 @@ export async function* decrypt(sealed: Bytes, key: DecryptionKey, where: string)
     if ('passphrase' in key) for (const passphrase of [key.passphrase].flat()) decrypter.addPassphrase(passphrase);
     else for (const identity of key.identities) decrypter.addIdentity(identity);
   } catch {
-    throw new Blocked(
-      'The key in the file of --identity is damaged. Nothing was written. Use the file as age-keygen wrote it.',
-    );
+    throw new Blocked('The key in the file of --identity is damaged. Use the file as age-keygen wrote it.');
   }
   try {
     yield* through(sealed, (stream) => decrypter.decrypt(stream));
@@ -79,8 +77,8 @@ export async function* decrypt(sealed: Bytes, key: DecryptionKey, where: string)
     const kind = 'passphrase' in key ? 'passphrase' : 'identity';
     throw new Blocked(
       messageOf(error).includes('no identity matched')
-        ? `${where} cannot be decrypted, because it was encrypted for another ${kind}. Nothing was written.`
-        : `${where} is damaged or incomplete. Nothing was written. Use another copy, or an older archive.`,
+        ? `${where} cannot be decrypted, because it was encrypted for another ${kind}.`
+        : `${where} is damaged or incomplete. Use another copy, or an older archive.`,
     );
   }
 }

@@ -15,7 +15,7 @@ import { savedAccess, trustStackCertificate, useSavedAccess } from '../../engine
 import { StackState } from '../../engine/state';
 import { keychainStep } from '../init/keychain';
 import { RecordFile } from '../rebuild/record';
-import { Blocked, messageOf } from '../../run/exit';
+import { messageOf, CommandError, ExitCode } from '../../run/exit';
 import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
 import { secrets } from '../../run/secretFilter';
 import { fingerprint } from '../secrets/bundle';
@@ -184,9 +184,10 @@ async function writeSnapshot(directory: string, { manifest, etcd }: Archive): Pr
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const file = join(directory, `etcd-${manifest.cluster}-${manifest.created.replaceAll(/[:.]/g, '-')}.db`);
   await writePrivately(file, etcd.read()).catch((error: unknown) => {
-    throw new Blocked(
+    throw new CommandError(
       `The files are restored, but not the state, because the etcd snapshot could not be saved as ${file}: ` +
         `${messageOf(error instanceof ReadFailure ? error.cause : error)}\nFix this, then run the same command again.`,
+      ExitCode.blocked,
     );
   });
   return file;
@@ -214,11 +215,12 @@ function prepareRebuild(
   });
 }
 
-function withoutProxmox({ directory, stackName }: Project, { message }: Error): Blocked {
-  return new Blocked(
+function withoutProxmox({ directory, stackName }: Project, { message }: Error): CommandError {
+  return new CommandError(
     `The files are restored, but the state must be compared with Proxmox first: ${message}\n` +
       `Next: if the token has changed, write it to ${savedAccess(directory, stackName).token}, or replace the secret ` +
       'proxmoxToken if the stack file has it. For a new Proxmox, also ' +
       'correct proxmox.endpoint and proxmox.certificate in the stack file. Then run the same command again',
+    ExitCode.blocked,
   );
 }

@@ -120,7 +120,7 @@ export class ReadFailure extends Blocked {
     address: string,
     override readonly cause: unknown,
   ) {
-    super(`${address} cannot be read: ${ended(messageOf(cause))} Nothing was written.`);
+    super(`${address} cannot be read: ${ended(messageOf(cause))}`);
   }
 }
 

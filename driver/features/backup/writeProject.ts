@@ -17,7 +17,7 @@ const ASIDE = join('.prox-ops', 'restored');
 export function otherCluster({ manifest }: Archive, found: string, next = 'use an empty folder'): Blocked {
   return new Blocked(
     `The archive is of cluster ${manifest.cluster} (OS authority ${manifest.authority}), but ${found}. ` +
-      `Nothing was written. Next: use another archive, or ${next}`,
+      `Next: use another archive, or ${next}`,
   );
 }
 
@@ -50,7 +50,7 @@ export async function checkFolder(project: Project, archive: Archive, environmen
   const isLoggedIn = shownBackend(namedBackend(directory, variables)?.url ?? '') === backend;
   if (!backend.startsWith('file:') && !environment.PULUMI_BACKEND_URL && !inProject && !isLoggedIn)
     throw new Blocked(
-      `The state of this cluster is in ${backend}. Nothing was written. Next: log in there, or set ` +
+      `The state of this cluster is in ${backend}. Next: log in there, or set ` +
         'PULUMI_BACKEND_URL to that, or to a new place if it is lost',
     );
 }

@@ -1,7 +1,7 @@
 import type { GivenUp } from '@prox-ops/operations/runtime/consent';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
-import { Blocked, CommandError } from '../../run/exit';
+import { Blocked, StoppedBeforeChange } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import type { Machine } from './machines';
 
@@ -15,15 +15,13 @@ export function givenUpInTeardown(machines: Machine[], named: string[] = []): Gi
   const isNamedBy = ({ name, vmId }: Machine, word: string): boolean => [name, String(vmId)].includes(word);
   const unknown = words.find((word) => !machines.some((machine) => isNamedBy(machine, word)));
   if (unknown !== undefined)
-    throw new CommandError(
-      `--lose-vm: expected the name or id of a VM of this stack, found '${unknown}'. Nothing was changed.`,
-    );
+    throw new StoppedBeforeChange(`--lose-vm: expected the name or id of a VM of this stack, found '${unknown}'.`);
   const deleted = machines.filter(({ found }) => found === 'ours');
   const others = deleted.filter(({ hasOtherAuthorities }) => hasOtherAuthorities);
   if (others.some((machine) => !words.some((word) => isNamedBy(machine, word))))
     throw new Blocked(
       [
-        'Nothing was changed, because these VMs may belong to another cluster:',
+        'These VMs may belong to another cluster:',
         ...others.map(({ vmId, name, evidence }) => `  VM ${vmId} (${name}): ${evidence}`),
         `If this state is old or belongs to another build, see ${LOST_STATE}`,
         `If you have rotated the authorities, and want to lose these VMs: ${proxOps(`destroy --lose-vm ${shellWord(others.map(({ name }) => name).join(','))}`)}`,

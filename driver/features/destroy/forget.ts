@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { destroy } from '../../engine/engine';
 import { unprotectSecrets } from '../../engine/repairs/repairs';
-import { CommandError } from '../../run/exit';
+import { StoppedBeforeChange } from '../../run/exit';
 import { fingerprint } from '../secrets/bundle';
 import { mustBeSame, readCopy, writeCopy } from '../secrets/copy';
 import type { HeldSecrets } from '../secrets/held';
@@ -23,12 +23,12 @@ export function shouldDeleteSecrets(
   const value = environment[DESTROY_SECRETS] ?? '';
   const enabled = value === '1';
   if (value !== '' && value !== '0' && !enabled)
-    throw new CommandError(`${DESTROY_SECRETS}: expected 1 or no value, found '${value}'. Nothing was changed.`);
+    throw new StoppedBeforeChange(`${DESTROY_SECRETS}: expected 1 or no value, found '${value}'.`);
   if (!enabled && confirmedName !== undefined)
-    throw new CommandError(`--lose-secrets also needs ${DESTROY_SECRETS}=1 in the environment. Nothing was changed.`);
+    throw new StoppedBeforeChange(`--lose-secrets also needs ${DESTROY_SECRETS}=1 in the environment.`);
   if (enabled && confirmedName !== cluster)
-    throw new CommandError(
-      `${DESTROY_SECRETS}=1 also needs --lose-secrets ${cluster}, found ${confirmedName ?? 'none'}. Nothing was changed.`,
+    throw new StoppedBeforeChange(
+      `${DESTROY_SECRETS}=1 also needs --lose-secrets ${cluster}, found ${confirmedName ?? 'none'}.`,
     );
   return enabled;
 }

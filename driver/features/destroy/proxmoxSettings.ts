@@ -5,7 +5,7 @@ import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
 import { membershipNeeds, missingPrivileges, on, type TokenAccess } from '../../plan/privileges';
-import { Blocked, ExitCode, failAs } from '../../run/exit';
+import { Blocked, ExitCode, failAs, CommandError } from '../../run/exit';
 import { findingLines } from '../../show/findings';
 
 /** @throws CommandError with every privilege that the API token lacks to delete these VMs. */
@@ -18,8 +18,7 @@ export function refuseUndeletable(token: TokenAccess, vmIds: number[]): void {
     ),
   ]);
   const lines = missingPrivileges(token, needed).flatMap(findingLines);
-  if (lines.length > 0)
-    throw new Blocked(`The API token may not delete the VMs. Nothing was changed.\n${lines.join('\n')}`);
+  if (lines.length > 0) throw new Blocked(`The API token may not delete the VMs.\n${lines.join('\n')}`);
 }
 
 type Wait = Parameters<typeof waitUntilReleased>[3];
@@ -42,7 +41,10 @@ export async function removeMemberships(memberships: VmMemberships, vmIds: numbe
   } catch (error) {
     if (!(error instanceof ProxmoxError || error instanceof PreconditionFailed)) throw error;
     const next = error instanceof PreconditionFailed ? ` Next: ${error.next}` : '';
-    throw new Blocked(`Could not remove the VMs from HA and replication: ${error.message}. No VM was deleted.${next}`);
+    throw new CommandError(
+      `Could not remove the VMs from HA and replication: ${error.message}. No VM was deleted.${next}`,
+      ExitCode.blocked,
+    );
   }
 }
 

@@ -38,7 +38,7 @@ export interface TeardownPlan {
 export async function planTeardown(stack: Stack, config: StackConfig): Promise<TeardownPlan> {
   const resources = await stateEntries(stack);
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
-  const noAnswer = 'Proxmox does not answer, so no VM can be deleted. Nothing was changed.';
+  const noAnswer = 'Proxmox does not answer, so no VM can be deleted.';
   const site = await proxmox.site().catch(failAs([ProxmoxError], ExitCode.blocked, (why) => `${noAnswer}\n${why}`));
   const state = await readState(stack);
   const machines = await machinesOf(resources, await witnessesOf(stack, state), site);
@@ -71,9 +71,7 @@ function refuseForeign(machines: Machine[]): void {
   const foreign = machines.filter(({ found }) => found === 'foreign');
   if (foreign.length === 0) return;
   const lines = foreign.map(({ vmId, name, evidence }) => `  VM ${vmId} is not ${name} of this cluster: ${evidence}`);
-  throw new Blocked(
-    ["Another machine has the id of one of the stack's VMs. Nothing was changed.", ...lines].join('\n'),
-  );
+  throw new Blocked(["Another machine has the id of one of the stack's VMs.", ...lines].join('\n'));
 }
 
 /** Keeps the Talos secrets, protected resources, and resources on hosts that do not answer. */

@@ -71,7 +71,7 @@ export function continuation({ machines, bootstrap, isUsed }: HalfBuilt): Contin
 function refuseDeletion(nodes: string[], why: string): void {
   if (nodes.length === 0) return;
   throw new Blocked(
-    `Nothing was changed, because this update would delete the VM of ${named(nodes)} without a drain, and the cluster already ${why}.\n` +
+    `This update would delete the VM of ${named(nodes)} without a drain, and the cluster already ${why}.\n` +
       `If the build was finished in another folder, this state is too old: see ${LOST_STATE}\n` +
       `Otherwise undo that edit of the stack file, and finish the build: ${proxOps('up')}\nThen make it again, and run ${proxOps('roll')}`,
   );

@@ -5,9 +5,10 @@ import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { proxmoxOrigin } from '../../../config/reading/typed';
 import { pastedToken, PROXMOX_TOKEN } from '../../../config/values/secretKeys';
 import { secrets } from '../../run/secretFilter';
+import { Blocked } from '../../run/exit';
 import { certificateProblem, certificateToTrust, readCertificate, sameFingerprint } from './certificate';
 import { checkProxmox, CREATE_TOKEN } from './checks';
-import { refused, untilRight, type Dialog, Refused } from './dialog';
+import { refused, untilRight, type Dialog } from './dialog';
 
 /** From options or variables. */
 export interface AccessAnswers {
@@ -97,10 +98,7 @@ async function confirmCertificate(
     return typed;
   });
   if (/^y(es)?$/i.test(answer)) return;
-  throw new Refused(
-    `The certificate of ${endpoint} is not confirmed. Compare it, then pass --fingerprint ${found}`,
-    '\n',
-  );
+  throw new Blocked(`The certificate of ${endpoint} is not confirmed. Compare it, then pass --fingerprint ${found}`);
 }
 
 async function readToken(given: string | undefined, dialog: Dialog): Promise<string> {

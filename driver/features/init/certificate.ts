@@ -5,9 +5,9 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { hostOf } from '../../../config/values/ip';
-import { Refused } from './dialog';
 import { publicName } from '@prox-ops/operations/clients/certificates';
 import { RENEW_ACME_CERTIFICATE, RENEW_OWN_CERTIFICATE } from '@prox-ops/operations/diagnosis/clusterRows';
+import { Blocked } from '../../run/exit';
 
 const TIMEOUT = 10_000;
 
@@ -18,7 +18,7 @@ export function readCertificate(endpoint: string): Promise<{ certificate: X509Ce
   return new Promise((resolve, reject) => {
     const hint = 'it is the one of the web interface, like https://192.168.1.10:8006.';
     const fail = (found: string): void =>
-      reject(new Refused(`Proxmox does not answer at ${endpoint} (${found}). Check the address: ${hint}`));
+      reject(new Blocked(`Proxmox does not answer at ${endpoint} (${found}). Check the address: ${hint}`));
     const name = isIP(host) === 0 ? { servername: host } : {};
     // Not a connection to use: it only shows the certificate, which is then compared with what the user expects.
     const socket = connect({ host, port: Number(port || 443), ...name, rejectUnauthorized: false, timeout: TIMEOUT });
@@ -83,7 +83,7 @@ export async function certificateToTrust(client: ProxmoxClient, served: X509Cert
     trustProxmoxCertificate(authority.toString());
     return authority.toString();
   }
-  throw new Refused(
+  throw new Blocked(
     `The certificate of Proxmox was signed by ${served.issuer.replaceAll('\n', ', ')}, which this computer does not ` +
       'trust. Save the certificate of this authority to a file, set NODE_EXTRA_CA_CERTS and SSL_CERT_FILE to it, and run ' +
       'this command again.',

@@ -3,7 +3,7 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import semver from 'semver';
 import { missingPrivileges, on, readTokenAccess } from '../../plan/privileges';
 import { findingLines } from '../../show/findings';
-import { Refused } from './dialog';
+import { Blocked } from '../../run/exit';
 
 /** The first release that downloads disk images to a storage with the content type `import`. */
 const OLDEST_PROXMOX = '8.4';
@@ -35,15 +35,15 @@ export async function checkProxmox(client: ProxmoxClient): Promise<void> {
     const access = await readTokenAccess(endpoint, token, []);
     if (missingPrivileges(access, READ).length === 0) return;
     const findings = missingPrivileges(access, on('/', ROLE));
-    throw refused(findings.flatMap(findingLines).join('\n'));
+    throw new Blocked(findings.flatMap(findingLines).join('\n'));
   } catch (error) {
     if (!(error instanceof ProxmoxError)) throw error;
-    if (error.status !== 401) throw refused(`${error.message}.`);
+    if (error.status !== 401) throw new Blocked(`${error.message}.`);
     const [name = ''] = token.split('=');
     const [user = '', id = ''] = name.split('!');
     // Proxmox answers the same for an unknown user, an unknown token and a wrong secret. It shows a secret only once, and
     // refuses a second token with the same id.
-    throw refused(
+    throw new Blocked(
       `${endpoint} does not accept the API token ${name}: ${error.message}\n` +
         `If you have not created its user yet, run on a Proxmox host:\n${CREATE_TOKEN}\n` +
         `If ${user} exists, copy the whole secret, or create another token:\npveum user token add ${user} ${id}-2 --privsep 0`,
@@ -55,11 +55,10 @@ export async function checkProxmox(client: ProxmoxClient): Promise<void> {
 export async function refuseOldProxmox(client: ProxmoxClient): Promise<void> {
   const { version } = await client.get<{ version: string }>('/version');
   if (semver.satisfies(semver.coerce(version) ?? '', `>=${OLDEST_PROXMOX}`)) return;
-  throw refused(
+  throw new Blocked(
     `${client.endpoint} runs Proxmox VE ${version}, which cannot download the disk images of Talos. ` +
       `Upgrade it to ${OLDEST_PROXMOX} or newer.`,
   );
 }
 
 /** These reasons may end with a command. */
-const refused = (reason: string): Refused => new Refused(reason, '\n');

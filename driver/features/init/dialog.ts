@@ -21,20 +21,10 @@ export async function untilRight<T>(dialog: Dialog, given: unknown, ask: () => P
       return await ask();
     } catch (error) {
       if (!(error instanceof Blocked)) throw error;
-      dialog.report(error instanceof Refused ? error.reason : error.message);
+      dialog.report(error.message);
     }
   }
   return ask();
 }
 
-/** `init` stops before its first write. A person who can answer again reads only the reason. */
-export class Refused extends Blocked {
-  constructor(
-    readonly reason: string,
-    separator = ' ',
-  ) {
-    super(`${reason}${separator}Nothing was written.`);
-  }
-}
-
-export const refused = (sentence: string): Refused => new Refused(`${sentence}.`);
+export const refused = (sentence: string): Blocked => new Blocked(`${sentence}.`);

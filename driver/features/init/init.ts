@@ -12,9 +12,10 @@ import type { Project } from '../../engine/project';
 import { refuseMissingPrivileges } from '../../rollout/guards/blockers';
 import { knownPins } from '../../stack/pins';
 import { checkStackText } from '../../stack/stackDocument';
+import { Blocked } from '../../run/exit';
 import { findUsed, freeBlock, hasRoom, range } from './addresses';
 import { askAccess, type AccessAnswers } from './access';
-import { refused, untilRight, type Dialog, Refused } from './dialog';
+import { refused, untilRight, type Dialog } from './dialog';
 import { place, proposeSize, type Size } from './placement';
 import { folderOfCiliumValues } from './scaffold';
 import { nameserversFor, readInitFacts, type InitFacts } from './facts';
@@ -97,10 +98,9 @@ function refuseKnownName({ vms }: InitFacts, name: string): void {
 function refuseUniqueIds({ idRules }: InitFacts): void {
   const problem = idRules && idProblem(idRules, idRules.lower);
   if (problem)
-    throw new Refused(
+    throw new Blocked(
       'No node could be replaced, because the datacenter option next-id forbids using a VM id again. ' +
         `Turn that off ${problem.remedy}`,
-      '\n',
     );
 }
 

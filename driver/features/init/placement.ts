@@ -3,7 +3,7 @@ import { reservesDisks } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/values/capacity';
 import type { CommandError } from '../../run/exit';
-import { Refused } from './dialog';
+import { Blocked } from '../../run/exit';
 
 /** The number of nodes of a cluster. */
 export interface Size {
@@ -159,7 +159,7 @@ function noRoom(site: Hosts, { controlPlanes, workers }: Size, remedy: string): 
     ({ host, memory, pool }) => `  ${host.name}: ${amounts(memory, host.cores * CORES_PER_THREAD, pool.free)}\n`,
   );
   const nodes = `${counted(controlPlanes, 'control plane')} and ${counted(workers, 'worker')}`;
-  return new Refused(
+  return new Blocked(
     `The hosts have no room for ${nodes}, which need ${needed}, with the control planes spread evenly. ` +
       `They have:\n${found.join('')}To fix it, ${remedy}.`,
   );

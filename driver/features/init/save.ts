@@ -18,7 +18,7 @@ export function saveStack(project: Project, text: string, proxmoxToken: string, 
   const { stackFile } = project;
   saveAccess(project, proxmoxToken, backend);
   // It may have appeared while `init` was asking its questions.
-  if (hasSettings(stackFile)) throw new Blocked(`${stackFile} already exists, and was not changed.`);
+  if (hasSettings(stackFile)) throw new Blocked(`${stackFile} already exists.`);
   const settings = existsSync(stackFile) ? mapping(yamlValue(readStackText(stackFile))) : {};
   delete settings['config'];
   // Last, because its existence means that everything else is complete.

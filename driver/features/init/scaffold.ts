@@ -99,5 +99,5 @@ function manifestIn(directory: string): { type?: unknown } {
 
 /** @param what continues a sentence that begins with the path. */
 function refused(path: string, what: string): Blocked {
-  return new Blocked(`${path} ${what}. Nothing was written.`);
+  return new Blocked(`${path} ${what}.`);
 }

@@ -5,11 +5,11 @@ import { stringify } from 'yaml';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { newestContract } from '../../../config/releases/contract';
 import type { Release } from '../../../config/schema';
+import { Blocked } from '../../run/exit';
 import { range } from './addresses';
 import { CONTROL_PLANE_MEMORY, type Placement } from './placement';
 import type { Network } from './facts';
 import type { Storages } from './storages';
-import { Refused } from './dialog';
 
 const TRIM = `
     patches:
@@ -158,7 +158,7 @@ function chooseIds({ usedIds, idRules, storages, placement }: NewStack): {
   for (let first = start; first + width <= upper; first += 100)
     if (![...usedIds].some((id) => id >= first && id < first + width))
       return { first: first + 1, templates: [first + nodes, first + nodes + slot] };
-  throw new Refused(
+  throw new Blocked(
     `The cluster needs ${width} free VM ids in a row, and there are none from ${start} to ${upper - 1}. Widen the range in Proxmox: ` +
       'Datacenter > Options > Next Free VMID Range.',
   );

@@ -2,7 +2,7 @@ import { canStore } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
 import type { CommandError } from '../../run/exit';
 import { hasRoomForNode } from './placement';
-import { Refused } from './dialog';
+import { Blocked } from '../../run/exit';
 
 /** The storages for disks and images, and the hosts that can have nodes with them. */
 export interface Storages {
@@ -63,5 +63,5 @@ function noStorage(hosts: LiveHost[], purpose: string, content: string, wanted: 
       ? 'Add one in Proxmox: Datacenter > Storage.'
       : `Run on a Proxmox host: pvesm set ${name} --content ${[...(kinds ?? []), content].join(',')}`;
   const lack = wanted === undefined ? 'Proxmox has no storage' : `Proxmox has no storage ${wanted}`;
-  return new Refused(`${lack} for ${purpose} (content type '${content}'). It has ${found}. ${remedy}`, '\n');
+  return new Blocked(`${lack} for ${purpose} (content type '${content}'). It has ${found}. ${remedy}`);
 }

@@ -42,7 +42,7 @@ export async function powerAccess(
   ]);
   if (talosconfig === '' && token === '')
     throw new Blocked(
-      'No node can be reached, because there is neither a talosconfig nor a Proxmox token. Nothing was changed. Pass --talosconfig FILE.',
+      'No node can be reached, because there is neither a talosconfig nor a Proxmox token. Pass --talosconfig FILE.',
     );
   return {
     clusterName: config.cluster.name,

@@ -23,7 +23,7 @@ import { isActive, isInUse, leaseIn, refuseDrainedHost, tryReadLease } from '../
 import { stepOptions } from '../../rollout/node/procedureRun';
 import { inputsFromState, nodeInputs } from '../../rollout/node/runningNode';
 import type { ChangeOptions } from '../../rollout/common/update';
-import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
+import { Blocked, CommandError, ExitCode, messageOf, StoppedBeforeChange } from '../../run/exit';
 import { blockerLines, refusalText, warningLines } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
 import { changeAsUnit, type Unit } from './unit';
@@ -78,7 +78,7 @@ export function hostPlanText(host: string, plan: HostPlan): string {
 export async function drainHost(run: ChangeOptions, host: string, plan: HostPlan): Promise<ExitCode> {
   const { blockers } = bySeverity(plan);
   if (blockers.length > 0)
-    throw new CommandError(
+    throw new StoppedBeforeChange(
       refusalText(blockers),
       blockers.every(({ topic }) => topic === 'lock') ? ExitCode.held : ExitCode.blocked,
     );
@@ -101,7 +101,7 @@ export async function resumeHost(run: ChangeOptions, host: string, givesUp = fal
   const { kubernetes, proxmox } = await connectCluster(run.stack, config);
   const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace).catch((error: unknown) => {
     throw new Blocked(
-      `Nothing was changed, because the rollout lease cannot be read (${messageOf(error)}). If control planes are off: ${proxOps('start')}`,
+      `The rollout lease cannot be read (${messageOf(error)}). If control planes are off: ${proxOps('start')}`,
     );
   });
   if (lease?.host !== host) {
@@ -118,8 +118,8 @@ export async function resumeHost(run: ChangeOptions, host: string, givesUp = fal
   const state = await proxmox.hostState(host).catch(messageOf);
   if (state !== 'online')
     throw new Blocked(
-      `The nodes of ${host} cannot start, because Proxmox does not show that host as online (${state}). Nothing was ` +
-        'changed. When it is back, run the same command again. If it never returns, add --give-up.',
+      `The nodes of ${host} cannot start, because Proxmox does not show that host as online (${state}). ` +
+        'When it is back, run the same command again. If it never returns, add --give-up.',
     );
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   await cleanUpAfterCrash(run, config);

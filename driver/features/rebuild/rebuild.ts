@@ -74,7 +74,7 @@ async function refuseOldMembers(state: StackState, plan: ClusterPlan, talosconfi
   const running = plan.controlPlanes.filter((_, index) => answers[index]).map(({ name }) => name);
   if (running.length === 0) return;
   throw new Blocked(
-    `etcd of this cluster still runs on ${running.join(', ')}. Nothing was changed. If the cluster is in use and only its ` +
+    `etcd of this cluster still runs on ${running.join(', ')}. If the cluster is in use and only its ` +
       `state was lost: ${LOST_STATE}. If a destroy was interrupted: ${proxOps('destroy')}`,
   );
 }

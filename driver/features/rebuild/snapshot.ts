@@ -26,12 +26,12 @@ export async function chooseSnapshot(
   cluster: { name: string; bundle: SecretsBundle; config: StackConfig; former?: string[] | undefined },
 ): Promise<ChosenSnapshot> {
   const file = resolve(name);
-  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `${file}: ${ended(why)} Nothing was changed.`);
+  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `${file}: ${ended(why)}`);
   const contents = await readSnapshot(file).catch(refuse);
   keepOutOfGit(file);
   const problems = [...otherCluster(contents, cluster), ...wrongVersions(contents, cluster.config)];
   if (problems.length === 0) return { file, contents };
-  throw new Blocked(problems.map((problem) => `${file}: ${problem}. Nothing was changed.`).join('\n'));
+  throw new Blocked(problems.map((problem) => `${file}: ${problem}.`).join('\n'));
 }
 
 /** Compares the Kubernetes CA: with the secrets of another cluster, the data could not be decrypted. */

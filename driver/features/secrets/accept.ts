@@ -84,7 +84,7 @@ function unfinished(nodes: [string, string][], what: string): Blocked {
 }
 
 function refused(why: string, next?: string): Blocked {
-  return new Blocked(`${ended(why)} Nothing was changed.${next === undefined ? '' : `\n${next}`}`);
+  return new Blocked(`${ended(why)}${next === undefined ? '' : `\n${next}`}`);
 }
 
 /** Each certificate and key that differs, with its successor. */

@@ -123,7 +123,7 @@ function putInList(file: Document, list: string, entry: YAMLMap): void {
 
 function otherCluster(name: string, address = 'unknown address'): CommandError {
   return new Blocked(
-    `The file already has another cluster named '${name}' (${address}). Nothing was changed. ` +
+    `The file already has another cluster named '${name}' (${address}). ` +
       'Add this cluster under another name with --name NAME, or replace that entry with --overwrite',
   );
 }

@@ -143,7 +143,7 @@ export function readIdentities(file: string): string[] {
 
 /** @param what continues a sentence that begins with the file. */
 function refused(file: string, what: string): CommandError {
-  return new Blocked(`${file} ${what}. Nothing was changed.`);
+  return new Blocked(`${file} ${what}.`);
 }
 
 function sum(text: string): string {

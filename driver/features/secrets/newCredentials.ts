@@ -65,5 +65,5 @@ function assertSignedBy(authority: string, certificate: string, what: string): v
 }
 
 function refused(reason: string): CommandError {
-  return new Blocked(`${ended(reason)} Nothing was changed.`);
+  return new Blocked(ended(reason));
 }

@@ -64,5 +64,5 @@ export function lacking(before: Permissions, after: Permissions): string[] {
 }
 
 function refused(message: string): CommandError {
-  return new Blocked(`${message}. Nothing was changed.`);
+  return new Blocked(`${message}.`);
 }

@@ -51,7 +51,7 @@ export async function refusePendingChanges(stack: Stack, interrupted: boolean): 
   if (pending.length === 0) return;
   throw new Blocked(
     `The credentials cannot be rotated while other changes are pending (${listed(pending)}). ` +
-      `Nothing was changed. Apply them first with \`roll\` or \`up\`. To see them: ${proxOps('plan')}`,
+      `Apply them first with \`roll\` or \`up\`. To see them: ${proxOps('plan')}`,
   );
 }
 
@@ -70,8 +70,7 @@ export async function rotate(rotation: Rotation, interrupted: boolean, session: 
   try {
     // New credentials must only cause updates in place: nothing is created, replaced or deleted.
     const more = notInPlace(await planRoll(stack));
-    if (more.length > 0)
-      throw new Blocked(`The rotation would do more than replace credentials (${listed(more)}). Nothing was changed.`);
+    if (more.length > 0) throw new Blocked(`The rotation would do more than replace credentials (${listed(more)}).`);
     await refuseLostConfiguration(stack);
   } catch (error) {
     if (token) await setSecret(stack, TOKEN_KEY, token.from);

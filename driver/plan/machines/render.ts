@@ -114,7 +114,7 @@ async function renderPlanned(
     // Further lines quote the patch.
     const [reason] = error.message.replace(/^generating .*\n/, '').split('\n');
     throw new Blocked(
-      `Nothing was changed, because talosctl cannot render the machine configuration of ${name}: ${ended(reason ?? '')}\n` +
+      `talosctl cannot render the machine configuration of ${name}: ${ended(reason ?? '')}\n` +
         'Set PROX_OPS_TALOSCTL to a talosctl of the Talos release that the node runs.',
     );
   }
@@ -131,7 +131,7 @@ export function withPlaintexts(config: StackConfig, plaintexts: Plaintexts): Sta
   const { problems, files } = expandPatches(mapping(plain), undefined);
   if (problems.length > 0 || files.length > 0)
     throw new Blocked(
-      `Nothing was changed, because an encrypted entry of ${problems[0]?.at.slice(0, 3).join('.') ?? 'the patches'} is not ` +
+      `An encrypted entry of ${problems[0]?.at.slice(0, 3).join('.') ?? 'the patches'} is not ` +
         'the YAML of a strategic merge patch. Encrypt the text of the patch again.',
     );
   return plain;

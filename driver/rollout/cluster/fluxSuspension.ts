@@ -6,7 +6,7 @@ import {
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { Blocked, messageOf } from '../../run/exit';
+import { messageOf, CommandError, ExitCode } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
 import { bestEffort } from '../common/bestEffort';
 
@@ -28,8 +28,9 @@ export class FluxSuspension {
         this.run.log.progress(`Kustomization ${name} was suspended already, and stays suspended`);
     } catch (error) {
       const why = messageOf(error);
-      throw new Blocked(
-        `No node was changed, because Flux could not be suspended: ${ended(why)} A part of it may be suspended.\nNext: ${proxOps('roll')}`,
+      throw new CommandError(
+        `The run has stopped before the next node, because Flux could not be suspended: ${ended(why)} A part of it may be suspended.\nNext: ${proxOps('roll')}`,
+        ExitCode.blocked,
       );
     }
   }

@@ -55,13 +55,13 @@ export async function rollBackOnRequest(
   // After a rollback that failed, the other slot is the one with the broken release.
   if (kept !== undefined && (await readProgress(stack, name)).isHalfReplaced)
     throw new Blocked(
-      `The rollback of ${name} to slot ${kept} is not finished. Nothing was changed. Next: ${proxOps(`roll --nodes ${name}`)}`,
+      `The rollback of ${name} to slot ${kept} is not finished. Next: ${proxOps(`roll --nodes ${name}`)}`,
     );
   const running = await runningUnlessDown(stack, name);
   const release = previousRelease(config, await readState(stack), name, running?.inputs.release.talos);
   if (!release) throw new Blocked(`${name} cannot be rolled back, because no earlier release of it is known.`);
   const way = wayBackTo(config, name, release);
-  if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}. Nothing was changed.`);
+  if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}.`);
   const { talos: to, kubernetes } = release;
   const { slot } = way;
   const { method, from, replacement } = await methodFor(options, name, way);
@@ -75,7 +75,7 @@ export async function rollBackOnRequest(
   const { action, reason = '' } = decideRecovery(name, { cause: 'rollback', machine: 'changed', rollback });
   if (action === 'refuse')
     throw new Blocked(
-      `${name} cannot be rolled back. ${reason} Nothing was changed. See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
+      `${name} cannot be rolled back. ${reason} See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
     );
   const ofFactory = release.schematic !== undefined && !isOwnInstaller(release.schematic);
   if (ofFactory && release.schematic !== wantedSchematics(await readState(stack))[config.nodes[name]?.variant ?? ''])
@@ -201,7 +201,7 @@ async function inPlace(
   const { name, to, kubernetes } = node;
   if (kubernetes)
     throw new Blocked(
-      `${name} cannot be rolled back to Kubernetes ${kubernetes.to}, because it cannot get a new VM. Nothing was changed. To go ` +
+      `${name} cannot be rolled back to Kubernetes ${kubernetes.to}, because it cannot get a new VM. To go ` +
         `back by a patch release, set nodes.${name}.release: ${slot} and run ${proxOps('roll')}`,
     );
   const running = await runningNode(options.stack, name);

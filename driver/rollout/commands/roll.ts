@@ -14,7 +14,7 @@ import type { PreflightReport } from '../../plan/preflightReport';
 import { removedNodes } from '../../plan/renamedNodes';
 import { compareMachines, kubernetesIn, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
-import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, ExitCode, notConfirmed, withExtent } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { findBlockers } from '../guards/blockers';
 import { Deadline } from '../common/deadline';
@@ -69,8 +69,6 @@ interface Planning {
 
 /** A stage that ends this plan returns the result of the run. It may get that from another plan. */
 type Ending = Promise<Result | undefined>;
-
-const NOT_CONFIRMED = stopped(ExitCode.interrupted, 'Nothing was changed, because you did not confirm it.');
 
 /** The first stage that returns a result is the last one. If none does, `rollOut` follows. */
 const STAGES = [takeBackFirst, keepRequests, chooseMethods, endIfDone, preflight, removeHalfMade, endIfLate, confirm];
@@ -142,14 +140,15 @@ async function takeBackFirst({ options, context }: Planning): Ending {
   const { config } = context;
   const takenBack = interruptedSettings(options, leaseIn(context));
   if (takenBack.length === 0) return undefined;
-  if (!(await options.confirm({ nodes: [], prepare: [], remaining: [], takenBack }))) return NOT_CONFIRMED;
+  if (!(await options.confirm({ nodes: [], prepare: [], remaining: [], takenBack })))
+    return stoppedBy(notConfirmed(), options.log);
   const flux = new FluxSuspension(await connectKubernetes(options.stack, config), options);
   try {
     // The way back may drain the node again.
     await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
     await takeBackInterrupted(options, takenBack);
   } catch (error) {
-    return stoppedBy(error);
+    return stoppedBy(error, options.log);
   } finally {
     await cleanUpAfterCrash(options, config);
   }
@@ -179,7 +178,7 @@ async function chooseMethods(planning: Planning): Ending {
 async function removeHalfMade({ options, plan, halfMade }: Planning): Ending {
   if (halfMade.length === 0) return undefined;
   const removed = halfMade.map(({ vm }) => vmText(vm));
-  if (!(await options.confirm({ ...plan, removed }))) return NOT_CONFIRMED;
+  if (!(await options.confirm({ ...plan, removed }))) return stoppedBy(notConfirmed(), options.log);
   await reconcile(options);
   options.log.noteChange();
   const confirmIfMore: Request['confirm'] = async (next) =>
@@ -222,7 +221,8 @@ async function preflight(planning: Planning): Ending {
   planning.urgent =
     plan.refused?.length || planning.halfMade.length > 0 ? [] : urgentConfigurations({ remaining }, context, options);
   if (blocked === undefined) return undefined;
-  return finishOnly(planning, await configureBlocked(options, planning.urgent, blocked));
+  const refusal = withExtent(blocked, options.log.hasChanged());
+  return finishOnly(planning, await configureBlocked(options, planning.urgent, refusal));
 }
 
 /**
@@ -271,7 +271,7 @@ function deadlineOf({ options: { stack, timeLimit, began, unattended }, context,
 
 async function confirm({ options, plan }: Planning): Ending {
   await enforceChangePolicies(options, { ...plan, nodes: plan.pending }, plan.nodes);
-  return (await options.confirm(plan)) ? undefined : NOT_CONFIRMED;
+  return (await options.confirm(plan)) ? undefined : stoppedBy(notConfirmed(), options.log);
 }
 
 /** Without this check, a misspelt node name would end as "nothing to do". */
@@ -292,7 +292,7 @@ export async function refuseWrongNodes(
   const metal = replace?.find((name) => config.nodes[name]?.metal);
   if (metal === undefined) return;
   throw new Blocked(
-    `${metal} cannot be replaced, because it has no VM. Nothing was changed. To install it again, remove it from the stack file ` +
+    `${metal} cannot be replaced, because it has no VM. To install it again, remove it from the stack file ` +
       `and run ${proxOps('roll')}\nThen reset the machine and add it again.`,
   );
 }

@@ -61,7 +61,7 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
     return (result ??= { outcome: 'done', exitCode: ExitCode.ok });
   } catch (error) {
     if (!(error instanceof Blocked)) throw error;
-    return (result = stoppedBy(error));
+    return (result = stoppedBy(error, options.log));
   } finally {
     const cause = options.signal.aborted ? 'on request' : 'by an unexpected error';
     // Flux and the labels of nodes belong to the run that holds the lease.
@@ -81,7 +81,7 @@ async function prepare({ options, plan, nodes }: Rollout): Promise<Result | unde
     const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
     return stopped(
       ExitCode.blocked,
-      `${what}${error.message}\nNo node was changed. Fix the cause, then run ${forSameNodes('roll')}`,
+      `${what}${error.message}\nThe run has stopped before the next node. Fix the cause, then run ${forSameNodes('roll')}`,
     );
   }
 }
@@ -91,7 +91,7 @@ async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
     rollout.nodes = await resume(rollout.options, rollout.plan.pending, rollout.nodes);
     return undefined;
   } catch (error) {
-    return stoppedBy(error);
+    return stoppedBy(error, rollout.options.log);
   }
 }
 

@@ -56,9 +56,7 @@ export async function planUp(
   const lease = leaseIn(cluster);
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
-    throw new Blocked(
-      `The change of ${interrupted.join(', ')} was interrupted. Nothing was changed. Next: ${proxOps('roll')}`,
-    );
+    throw new Blocked(`The change of ${interrupted.join(', ')} was interrupted. Next: ${proxOps('roll')}`);
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
   const [current, known] =
     interrupted.length > 0 ? await Promise.all([preview(), readCluster()]) : [previewed, cluster];
@@ -102,10 +100,7 @@ function refuseRollout(nodes: PlannedNode[], previewed: RollPlan): void {
   const groups = [...groupedBy(ofRollout, (node) => (node.action === 'finish' ? 'replace' : verbOf(node)))];
   const what = groups.map(([verb, same]) => `${verb} ${named([...new Set(same.map(({ name }) => name))])}`);
   if (what.length > 0)
-    throw new NeedsRollout(
-      `This update would ${what.join(', and ')}. Nothing was changed. Next: ${proxOps('roll')}`,
-      previewed,
-    );
+    throw new NeedsRollout(`This update would ${what.join(', and ')}. Next: ${proxOps('roll')}`, previewed);
 }
 
 /** The new settings may cure a broken node. One that does not answer must not keep them from the others. */

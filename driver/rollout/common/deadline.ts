@@ -81,7 +81,7 @@ export class Deadline {
     if (needs && !hasProgressed) {
       const final = (found: string, remedy: string): OutOfTime => ({
         isFinal: true,
-        message: `${needs}, but ${found}. No node was changed. Next: ${remedy}, or run it yourself: ${proxOps('roll')}`,
+        message: `${needs}, but ${found}, so its change has not begun. Next: ${remedy}, or run it yourself: ${proxOps('roll')}`,
       });
       if (isLimit || needed > timeLimit * 1000)
         return final(

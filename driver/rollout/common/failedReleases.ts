@@ -45,6 +45,6 @@ export function refuseFailedReleases(failed: FailedRelease[], nodes: PlannedNode
   const clear = met.map(({ node }) => proxOps(`rollback ${node} --clear`)).join(' && ');
   return [
     ...lines,
-    `An unattended run does not try that release again. Nothing was changed. Next: set another release, or to try it again: ${clear}`,
+    `An unattended run does not try that release again. Next: set another release, or to try it again: ${clear}`,
   ].join('\n');
 }

@@ -63,7 +63,5 @@ export async function isLeaseHeldByAnotherRun(
 /** Only its owner knows when the work on a host is done. @throws CommandError while one is drained. */
 export function refuseDrainedHost(lease: RolloutLease | undefined): void {
   if (lease?.host === undefined) return;
-  throw new Blocked(
-    `Host ${lease.host} is drained. Nothing was changed. Next: ${proxOps(`host resume ${lease.host}`)}`,
-  );
+  throw new Blocked(`Host ${lease.host} is drained. Next: ${proxOps(`host resume ${lease.host}`)}`);
 }

@@ -2,7 +2,8 @@ import type { Ending } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { RunEvent } from '../../run/events';
-import { CommandError, ExitCode } from '../../run/exit';
+import { CommandError, ExitCode, StoppedBeforeChange, withExtent } from '../../run/exit';
+import type { RunLog } from '../../run/runLog';
 import type { OutOfTime } from './deadline';
 
 /** How a roll has ended. */
@@ -17,9 +18,10 @@ export function stopped(exitCode: ExitCode, message?: string): Result {
 }
 
 /** @throws the error if it is a defect. */
-export function stoppedBy(error: unknown): Result {
+export function stoppedBy(error: unknown, log: RunLog): Result {
   if (!(error instanceof CommandError)) throw error;
-  return stopped(error.exitCode, error.message);
+  const isRefusal = error instanceof StoppedBeforeChange;
+  return stopped(error.exitCode, isRefusal ? withExtent(error.message, log.hasChanged()) : error.message);
 }
 
 export function outOfTime({ isFinal, message }: OutOfTime): Result {

@@ -74,6 +74,6 @@ export function refuse(findings: Finding[]): void {
 export function noAccess(error: ProxmoxError, token: string, endpoint: string): CommandError {
   const { message, way } = proxmoxCause(unknownOf(error))!;
   return new Blocked(
-    `${message} Its address is ${endpoint}, and the token is ${token.split('=')[0] ?? ''}. Nothing was changed.\nNext: ${way.text}`,
+    `${message} Its address is ${endpoint}, and the token is ${token.split('=')[0] ?? ''}.\nNext: ${way.text}`,
   );
 }

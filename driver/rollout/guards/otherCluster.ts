@@ -13,7 +13,7 @@ export async function refuseOtherCluster(
   const name = (await readStackFile(stackFile).catch(() => undefined))?.cluster.name;
   if (name === undefined || name === wanted) return;
   throw new Blocked(
-    `Nothing was changed, because this run is meant for the cluster '${wanted}', and the stack ${stackName} describes ` +
+    `This run is meant for the cluster '${wanted}', and the stack ${stackName} describes ` +
       `'${name}'. Correct clusterName of the workflow (${CLUSTER_VARIABLE}), or submit the template of the other cluster.`,
   );
 }

@@ -11,7 +11,6 @@ export function ownNode(environment: Readonly<Record<string, string | undefined>
 export function refuseOwnNode(node: string, command: string): void {
   if (node !== ownNode()) return;
   throw new Blocked(
-    `Nothing was changed, because this command runs on ${node} itself (${OWN_NODE}). ` +
-      `Run it on another node: ${proxOps(`${command} ${node}`)}`,
+    `This command runs on ${node} itself (${OWN_NODE}). Run it on another node: ${proxOps(`${command} ${node}`)}`,
   );
 }

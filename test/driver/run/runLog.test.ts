@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { RunLog } from '../../../driver/run/runLog';
-import { Blocked, CommandError } from '../../../driver/run/exit';
+import { Blocked, CommandError, shownText } from '../../../driver/run/exit';
 import { withFinishedEvent } from '../../../driver/run/session';
 import { temporaryFolder } from '../../tools/fakes';
 
@@ -9,14 +9,17 @@ describe('the event log of a run', () => {
 
   it('does not let a refusal deny what the run has changed before it', async () => {
     const log = new RunLog(folder.path, 'run-1');
-    const refusal = 'Nothing was changed. No node was changed.';
-    const refuse = () => withFinishedEvent(log, () => Promise.reject(new Blocked(refusal)));
+    const nodeStarted = (node: string) => log.emit({ type: 'node.started', node, to: 'v1.13.1', index: 1, of: 2 });
+    const ending = () => withFinishedEvent(log, () => Promise.reject(new Blocked('w2 is locked.'))).catch(shownText);
+    nodeStarted('w1');
     log.emit({ type: 'node.finished', node: 'w1', outcome: 'refused', ms: 1 });
-    await assert.rejects(refuse(), { message: refusal });
-    log.emit({ type: 'prepare.finished', ms: 1 });
-    await assert.rejects(refuse(), { message: 'Nothing more was changed. No node was changed.' });
+    assert.equal(await ending(), 'w2 is locked.\nNothing was changed.');
+    assert.match(JSON.stringify(log.events.at(-1)), /run\.finished.*Nothing was changed/);
+    // A node that is drained, but not finished, is a change, too.
+    nodeStarted('w1');
+    assert.equal(await ending(), 'w2 is locked.\nNothing more was changed.');
     log.emit({ type: 'node.finished', node: 'w1', outcome: 'replaced', ms: 1 });
-    await assert.rejects(refuse(), { message: 'Nothing more was changed. No further node was changed.' });
+    assert.equal(await ending(), 'w2 is locked.\nNothing more was changed.');
   });
 
   it('counts a program that Ctrl-C has ended as a stop, but keeps an error that has its own exit code', async () => {

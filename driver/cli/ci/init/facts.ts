@@ -63,7 +63,7 @@ export async function readPublicFacts(project: Project): Promise<RepositoryFacts
   const served = runners && new URL(runners.configUrl).pathname.replace(/(\.git)?\/?$/, '').toLowerCase();
   if (served !== `/${facts.repository?.toLowerCase() ?? ''}`) return facts;
   throw new Blocked(
-    'Nothing was written, because automation.runners attaches runners to this repository, and any fork of a public one ' +
+    'automation.runners attaches runners to this repository, and any fork of a public one ' +
       `could run code on them. Remove that key from the stack file, and run: ${proxOps('up')}`,
   );
 }
@@ -137,5 +137,5 @@ function plain(what: string, name: string): string {
 }
 
 function refused(cause: string, next: string): Blocked {
-  return new Blocked(`Nothing was written, because ${cause}. ${next}`);
+  return new Blocked(`No workflow was written, because ${cause}. ${next}`);
 }

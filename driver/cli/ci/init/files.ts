@@ -63,7 +63,7 @@ export function writeFiles(facts: RepositoryFacts, overwrite: boolean): Written 
   const problems = files.flatMap(({ path, problem }) => (problem === undefined ? [] : [`${path} ${problem}.`]));
   if (problems.length > 0 && !overwrite)
     throw new Blocked(
-      `${problems.join('\n')}\nNothing was written. Commit these files, pass --overwrite, and then compare them with git diff.`,
+      `${problems.join('\n')}\nCommit these files, pass --overwrite, and then compare them with git diff.`,
     );
   const written: Written = {};
   for (const { path, text, old, problem } of files) {

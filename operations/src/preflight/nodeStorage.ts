@@ -113,9 +113,9 @@ export function nodeStorageFindings(
   };
   // With a data disk, the obstacles include pods that already run on other nodes.
   const elsewhere = keepsDataDisk ? [] : runningElsewhere(node, snapshot);
-  const separated = copies
-    .filter(isNeeded)
-    .flatMap((copy) => separatedFrom(copy, node, copy.remote ? [...moving, ...elsewhere] : moving));
+  const separation = (copy: LastCopy): Finding[] =>
+    isNeeded(copy) ? separatedFrom(copy, node, copy.remote ? [...moving, ...elsewhere] : moving) : [];
+  const obstructed = new Set(obstacles.map(({ object }) => object));
   const volumes = keepsDataDisk && !departure.keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
   return [
     ...unopenableVolumes(node, volumes),
@@ -126,13 +126,10 @@ export function nodeStorageFindings(
       .filter(({ consent = [] }) => missingConsent(consent, settings) === undefined)
       .map(({ code, object, message, next }) => warning(code, { node, object, message, ...(next && { next }) })),
     ...obstacles.map((one) => obstacleFinding(one, node, 'rollout')),
-    ...separated,
+    ...copies.flatMap(separation),
     ...waiting
       .filter((copy) => !isReportedDown(copy, down))
-      .filter(
-        (copy) =>
-          ![...obstacles, ...separated].some(({ object }) => [copy.object, describeCopy(copy)].includes(object)),
-      )
+      .filter((copy) => !obstructed.has(copy.object) && separation(copy).length === 0)
       .map((copy) =>
         warning('volume-waits-for-node', {
           node,

@@ -57,17 +57,9 @@ export class RunLog {
     this.hasNotedChange = true;
   }
 
-  /** Whether the run may have changed something so far. A node counts from its start, unless its first step has refused. */
+  /** Whether the run may have changed something so far. */
   hasChanged(): boolean {
-    const nodes = new Set<string>();
-    for (const event of this.events) {
-      if (event.type === 'prepare.finished' || event.type === 'stage.started') return true;
-      if (event.type === 'node.started') nodes.add(event.node);
-      if (event.type !== 'node.finished') continue;
-      if (event.outcome !== 'refused' && event.outcome !== 'locked') return true;
-      nodes.delete(event.node);
-    }
-    return this.hasNotedChange || nodes.size > 0;
+    return this.hasNotedChange || showsChange(this.events);
   }
 
   /** Logs that leftovers of an interrupted run were cleaned up. */
@@ -117,4 +109,17 @@ export class RunLog {
         : undefined;
     }
   }
+}
+
+/** A node counts from its start, unless its first step has refused. */
+export function showsChange(events: readonly RunEvent[]): boolean {
+  const nodes = new Set<string>();
+  for (const event of events) {
+    if (event.type === 'prepare.finished' || event.type === 'stage.started') return true;
+    if (event.type === 'node.started') nodes.add(event.node);
+    if (event.type !== 'node.finished') continue;
+    if (event.outcome !== 'refused' && event.outcome !== 'locked') return true;
+    nodes.delete(event.node);
+  }
+  return nodes.size > 0;
 }

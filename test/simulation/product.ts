@@ -61,6 +61,7 @@ interface Product {
   'build/driver/rollout/commands/roll': typeof import('../../driver/rollout/commands/roll');
   'build/driver/rollout/node/runningNode': typeof import('../../driver/rollout/node/runningNode');
   'build/driver/run/exit': typeof import('../../driver/run/exit');
+  'build/driver/run/runLog': typeof import('../../driver/run/runLog');
   'build/driver/show/text': typeof import('../../driver/show/text');
   'build/driver/stack/stackDocument': typeof import('../../driver/stack/stackDocument');
   'build/driver/stack/stackFile': typeof import('../../driver/stack/stackFile');

@@ -31,6 +31,7 @@ const { shutDownCluster, startCluster } = product('build/driver/features/power/c
 const { refuseCauses } = product('build/driver/rollout/guards/causes');
 const { readState } = product('build/driver/engine/state');
 const { CommandError } = product('build/driver/run/exit');
+const { showsChange } = product('build/driver/run/runLog');
 const { eventText } = product('build/driver/show/text');
 
 const DONE = 'exit code 0';
@@ -368,6 +369,7 @@ export class SimulatedSite implements Site {
 
   private log(process: Process, notices: string[]): RunLog {
     let plans = 0;
+    const first = this.events.length;
     const shown = this.world.truth.watchRun(process, process.step);
     const emit = (event: Recorded): void => {
       if (process.alive) shown.onEvent(event);
@@ -388,7 +390,8 @@ export class SimulatedSite implements Site {
     const progress = (message: string, node?: string): void => emit({ type: 'progress', node, message } as Recorded);
     const reconciled = (what: string): void => emit({ type: 'run.reconciled', what } as Recorded);
     const notice = (subject: string, message: string): void => emit({ type: 'notice', subject, message } as Recorded);
-    return { emit, reconciled, progress, notice, ...unused } as unknown as RunLog;
+    const hasChanged = (): boolean => showsChange(this.events.slice(first));
+    return { emit, reconciled, progress, notice, hasChanged, ...unused } as unknown as RunLog;
   }
 }
 

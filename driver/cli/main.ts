@@ -1,4 +1,6 @@
 import { formatProblem } from '@prox-ops/operations/migrations/events';
+import type { Command } from 'commander';
+import { say } from '../../tools/print';
 import { version } from '../package.json';
 import { CommandError, ExitCode } from '../run/exit';
 import { fail } from './action';
@@ -17,9 +19,18 @@ async function main(): Promise<void> {
   const [name = '', ...rest] = process.argv.slice(2);
   acceptSpellings(program);
   const known = program.commands.some((command) => command.name() === name || command.aliases().includes(name));
-  const external = known || name.startsWith('-') || name === '' || name === 'help' ? undefined : findExternal(name);
-  if (external === undefined) await program.parseAsync();
-  else process.exitCode = await runExternal(external, rest);
+  if (known || name.startsWith('-') || name === 'help') await program.parseAsync();
+  else process.exitCode = await runOther(program, name, rest);
+}
+
+async function runOther(program: Command, name: string, rest: string[]): Promise<number> {
+  const external = name === '' ? undefined : findExternal(name);
+  if (external !== undefined) return runExternal(external, rest);
+  const { firstScreen, unknownCommandText } = await import('./firstScreen.js');
+  if (name !== '') throw new CommandError(unknownCommandText(program, name));
+  say(firstScreen());
+  // A script whose variable with the command is empty must not continue.
+  return ExitCode.error;
 }
 
 // Node would print the stack trace of an error that no command has caught, with any secret in it.

@@ -1,6 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { amountIn, wordAmong } from '../../config/reading/typed';
 import { OWN_NODE, STRATEGIES } from '../run/choices';
+import { groupedBy } from '../run/format';
 
 /** Options of every command. */
 export function common(command: Command): Command {
@@ -103,4 +104,28 @@ export function names(value: string, before: string[] = []): string[] {
 /** An option that can be repeated. */
 export function repeated(value: string, before: string[] = []): string[] {
   return [...before, value];
+}
+
+/** The groups in the help of `roll` and `plan`, the common ones first. Other options come last. */
+const OPTION_GROUPS: Record<string, string[]> = {
+  'Common options:': ['--yes', '--nodes', '--replace', '--role', '--max-nodes', '--set'],
+  'How nodes are changed:': ['--strategy', '--parallel', '--approve-major', '--suspend-flux', '--skip-backup'],
+  'Timers and workflows:': ['--unattended', '--only-in-windows', '--time-limit', '--on-node'],
+  'Policies:': ['--policy-pack', '--skip-policies'],
+  'Output and records:': ['--json', '--out', '--reason', '--metrics-file', '--summary-file'],
+};
+
+/** Call it after the last option of the command. */
+export function groupOptions(command: Command): Command {
+  const order = Object.values(OPTION_GROUPS).flat();
+  const rank = ({ long = '' }: Option): number => (order.includes(long) ? order.indexOf(long) : order.length);
+  for (const [heading, flags] of Object.entries(OPTION_GROUPS))
+    for (const option of command.options) if (flags.includes(option.long ?? '')) option.helpGroup(heading);
+  return command.configureHelp({
+    // Commander would order the groups as their options were declared.
+    groupItems: (_, visible, groupOf) => {
+      const sorted = visible.toSorted((one, other) => rank(one as Option) - rank(other as Option));
+      return groupedBy(sorted, groupOf);
+    },
+  });
 }

@@ -9,6 +9,7 @@ import {
   audited,
   common,
   confirmable,
+  groupOptions,
   neverAsks,
   positive,
   repeated,
@@ -45,6 +46,7 @@ export function buildProgram(version: string): Command {
   automation(program);
   program.commandsGroup('Shell:');
   shell(program);
+  program.commands.filter((command) => ['roll', 'plan'].includes(command.name())).forEach(groupOptions);
   showExamples(program);
   return program;
 }

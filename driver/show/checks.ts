@@ -7,7 +7,7 @@ import { causeLines } from './findings';
 
 const MARKS = { pass: '✓', fail: '✗', skipped: '-' } as const;
 
-/** One line for each check, and one for each further problem. @param how adds the source of each answer. */
+/** One line for each check, and one for each further problem. @param how adds the source of each failure. */
 export function checksText(
   report: HealthReport & { node?: string; causes?: Cause[]; lacksApi?: true },
   how = false,
@@ -15,7 +15,7 @@ export function checksText(
   const { checks, node, summary, message, reasons = [], causes = [] } = report;
   const width = Math.max(0, ...checks.map(({ id }) => id.length)) + 4;
   const lines = (report.lacksApi ? [] : checks).flatMap(({ id, result, how: source }) =>
-    [...resultLines(result), ...(how ? [`Source: ${source}`] : [])].map((line, index) =>
+    [...resultLines(result), ...(how && result.outcome === 'fail' ? [`Source: ${source}`] : [])].map((line, index) =>
       printable((index === 0 ? `${MARKS[result.outcome]} ${id}` : '').padEnd(width) + line),
     ),
   );

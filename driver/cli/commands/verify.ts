@@ -15,7 +15,7 @@ import { clusterPorts } from '../../engine/ports';
 import { type DiagnosedReport, withDiagnosis, withoutApi } from '../../features/verify/diagnosed';
 import { stackConfig } from '../../stack/stackFile';
 
-/** `prox-ops verify`: compares the cluster with the stack file and shows the source of each answer. Changes nothing. */
+/** `prox-ops verify`: compares the cluster with the stack file and shows the source of each failure. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
   const { project, stack } = await openWithConfig(options);
   const report = await verificationOf(stack, await keptBackup(project));

@@ -21,7 +21,6 @@ describe('the results of checks', () => {
       '        The pod default/web does not start (CrashLoopBackOff).',
       `        Source: ${podsCheck.how}`,
       '- gpu   skipped: no GPU',
-      '        Source: Nodes',
       "✗ slow  The check 'slow' could not finish: no answer.",
       '        Source: a request',
       '',

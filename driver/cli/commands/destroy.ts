@@ -27,6 +27,7 @@ import { type OpenedStack, openWithConfig, type RunOptions } from './options';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseRunningMachines } from '../../features/destroy/metal';
 import { givenUpInTeardown } from '../../features/destroy/consent';
+import { dataVmLines } from '../../features/destroy/dataVms';
 import { noteGivenUp } from '../../stack/settings';
 import { unmarkVms } from '../../engine/repairs/marks';
 
@@ -72,7 +73,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     !deletesSecrets
   ) {
     new RecordFile(project.directory, stack.name).reset();
-    if (options.json !== true) say('Nothing to destroy.');
+    if (options.json !== true) say(['Nothing to destroy.', ...dataVmLines(teardown.dataVms)].join('\n'));
     return ExitCode.ok;
   }
   if (disks?.ceph?.length && options.loseCeph !== true)
@@ -113,7 +114,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   else log.notice(snapshot.source, `No final etcd snapshot could be saved: ${snapshot.found}`);
   log.emit({ type: 'run.started', runId, command: 'destroy', stack: stack.name, holder, nodes: runNodes(config) });
   new RecordFile(project.directory, stack.name).reset();
-  const { scope, silent } = await tearDown(stack, config, session);
+  const { scope, silent, dataVms } = await tearDown(stack, config, session);
   const left = scope.kept.filter(({ why }) => why !== 'the Talos secrets');
   for (const { urn, why } of left) log.notice(splitUrn(urn).name, `It was not deleted: ${ended(why)}`);
   if (left.length > 0) return failWithLeftovers(left.length, silent);
@@ -121,7 +122,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   if (deletesSecrets) await deleteSecrets(stack, log.reconciled);
   else if (held) await checkSecretsKept(stack, held);
   const next = held && !deletesSecrets ? nextText({ next: AFTER_DESTROY }) : `To build a new one: ${proxOps('up')}`;
-  return { done: `The cluster ${name} is destroyed. ${next}` };
+  return { done: [`The cluster ${name} is destroyed. ${next}`, ...dataVmLines(dataVms)].join('\n') };
 }
 
 function failWithLeftovers(count: number, silent: string[]): never {

@@ -1,4 +1,5 @@
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
@@ -15,6 +16,8 @@ import { Blocked, ExitCode, failAs } from '../../run/exit';
 import type { RunNode } from '../../run/runLog';
 import type { Session } from '../../run/session';
 import { stateEntries } from '../secrets/held';
+import { ownerIn } from '../../engine/owner';
+import { dataVmsIn } from './dataVms';
 import { type Machine, machineOf, machinesOf } from './machines';
 import { danglingSettings, removeMemberships, waitForLocks } from './proxmoxSettings';
 import { hasProxmox } from '../../../config/nodes/metal';
@@ -29,6 +32,8 @@ export interface TeardownPlan {
   scope: Scope;
   /** Hosts that do not answer. Resources on them are kept. */
   silent: string[];
+  /** The VMs that own data disks. A teardown keeps them. */
+  dataVms: ProxmoxRow[];
 }
 
 /**
@@ -39,7 +44,9 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
   const resources = await stateEntries(stack);
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
   const noAnswer = 'Proxmox does not answer, so no VM can be deleted.';
-  const site = await proxmox.site().catch(failAs([ProxmoxError], ExitCode.blocked, (why) => `${noAnswer}\n${why}`));
+  const [site, rows] = await Promise.all([proxmox.site(), proxmox.list()]).catch(
+    failAs([ProxmoxError], ExitCode.blocked, (why) => `${noAnswer}\n${why}`),
+  );
   const state = await readState(stack);
   const machines = await machinesOf(resources, await witnessesOf(stack, state), site);
   refuseForeign(machines);
@@ -48,7 +55,7 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
     .filter((name) => !site.hosts.some((host) => host.name === name && host.online));
   const { deleted, kept } = selectResources(resources, (resource) => keepReason(resource, machines, silent));
   const scope = { deleted, kept: kept.filter(({ urn }) => splitUrn(urn).type !== GUARD_TYPE) };
-  return { machines, silent, scope };
+  return { machines, silent, scope, dataVms: dataVmsIn(rows, config.cluster.name, ownerIn(state)) };
 }
 
 /** The machines of a plan as the user must see them: with the half-made ones, and with those whose authorities were rotated. */

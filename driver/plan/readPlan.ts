@@ -33,7 +33,6 @@ import { readDeletions } from './deletions';
 type Known = Pick<RolloutContext, 'config' | 'state'> &
   Partial<Pick<RolloutContext, 'snapshot'>> & { machines?: Comparison | undefined };
 
-/** `pending`: all nodes that differ, also those that this run leaves out. */
 export type FullPlan = RollPlan & { pending: PlannedNode[] };
 
 /** The plan of every command: what the planner makes of a preview. @throws Blocked if it has no method for a node. */

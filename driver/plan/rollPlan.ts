@@ -84,6 +84,8 @@ export interface MachineDifference {
 export interface RollPlan {
   /** Control planes first, in a stable order. */
   nodes: PlannedNode[];
+  /** All nodes that differ, also those that this run leaves out. Known when the methods are. */
+  pending?: PlannedNode[];
   /** Templates, images and other shared resources that must exist before the first replacement. */
   prepare: Change[];
   /** Changes that replace no node, and clean-up. One update applies them when no node is left to replace. */
@@ -106,6 +108,11 @@ export interface RollPlan {
   deletions?: Deletion[];
   /** Every resource of the preview, for the change policies. */
   changes?: Change[];
+}
+
+/** The nodes that differ from the stack file, and that the plan leaves out. */
+export function nodesLeftOut({ nodes, pending = [] }: Pick<RollPlan, 'nodes' | 'pending'>): string[] {
+  return [...new Set(pending.map(({ name }) => name))].filter((name) => !nodes.some((node) => node.name === name));
 }
 
 /**

@@ -113,6 +113,7 @@ export const runEvent = z.discriminatedUnion('type', [
     stack: z.string(),
     holder: z.string(),
     nodes: z.array(runNode),
+    changes: z.array(runNode).optional().describe('the entries of the plan, in order; absent: each node has one'),
     inProgress: z.array(z.string()).optional().describe('nodes that earlier runs have left out of service'),
     parallel: z
       .number()

@@ -1,5 +1,6 @@
 import semver from 'semver';
 import type { RunNode } from '../run/events';
+import { fromTo } from '../run/format';
 
 export type NodeVersions = Pick<RunNode, 'name' | 'from' | 'to'>;
 
@@ -11,4 +12,11 @@ export function isDowngrade(from: string | undefined, to: string | undefined): b
 
 export function shownOutcome({ outcome, from, to }: Partial<NodeVersions> & { outcome: string }): string {
   return outcome === 'upgraded' && isDowngrade(from, to) ? 'downgraded' : outcome;
+}
+
+/** The releases that change on a node. If none does, its Talos. */
+export function changedReleases({ from, to, kubernetes }: Pick<RunNode, 'from' | 'to' | 'kubernetes'>): string {
+  if (!kubernetes) return fromTo(from, to);
+  const next = `Kubernetes ${fromTo(kubernetes.from, kubernetes.to)}`;
+  return from === to ? next : `${fromTo(from, to)}, ${next}`;
 }

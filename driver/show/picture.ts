@@ -1,9 +1,9 @@
 import type { FluxObject } from '@prox-ops/operations/checks/flux';
 import pc from 'picocolors';
 import { isGood, type Recorded } from '../run/events';
-import { shownOutcome } from './direction';
+import { changedReleases, shownOutcome } from './direction';
 import { fluxTable } from './flux';
-import { duration, fromTo, printable } from '../run/format';
+import { duration, printable } from '../run/format';
 import { expectedMs, fold, isAwaited, remainingMs, type Row } from './rows';
 import { ALL_PHASES, shownPhase } from '../run/phases';
 import { eventText } from './text';
@@ -36,7 +36,8 @@ export interface Screen {
 
 /** The text of the live view, separate from the terminal so that it can be tested. */
 export class Picture {
-  private readonly nodes = new Map<string, Row>();
+  /** One for each entry of the plan, so a node may have several. */
+  private rows: Row[] = [];
   private header = '';
   private parallelText = '';
   private startedAt: number | undefined;
@@ -58,7 +59,9 @@ export class Picture {
     }
     if (type === 'run.started') {
       if (event.parallel !== undefined) this.parallelText = `  up to ${event.parallel} workers at a time`;
-      for (const node of event.nodes) this.nodes.set(node.name, { ...node });
+      const planned = event.changes ?? event.nodes;
+      const others = this.rows.filter(({ name }) => !planned.some((entry) => entry.name === name));
+      this.rows = [...others, ...planned.map((entry) => ({ ...entry }))];
     }
     if (type === 'prepare.started') this.preparing = 'preparing templates and images';
     if (type === 'stage.started') this.preparing = event.stage;
@@ -70,12 +73,15 @@ export class Picture {
 
   /** Fits the screen: redrawing could not erase wrapped or scrolled lines. */
   text(screen: Screen, now = Date.now()): string {
-    const rows = [...this.nodes.values()];
+    const { rows } = this;
     const above = [...this.head(rows, now), ...this.progressLines(now, screen.activity)];
-    // The last picture stays, and a cut note could lose the command to run next.
+    // A cut note could lose what to do next.
     const whole = (note: string): string[] =>
       wrapped(note, screen.columns - 1, note.startsWith(' ') ? undefined : 2).split('\n');
-    const notes = this.ended ? this.notes.flatMap(whole).slice(-screen.rows) : this.notes.slice(-NOTES);
+    const notes = this.notes
+      .slice(this.ended ? 0 : -NOTES)
+      .flatMap(whole)
+      .slice(this.ended ? -screen.rows : -NOTES);
     const height = screen.rows - 1;
     // On a small screen, current nodes come first, then notes, then other nodes.
     const shown = Math.max(0, Math.min(notes.length, height - above.length - 3));
@@ -89,8 +95,9 @@ export class Picture {
 
   private head(rows: Row[], now: number): string[] {
     if (this.header === '') return [];
-    const finished = rows.filter((row) => row.outcome !== undefined).length;
-    const count = rows.every(isAwaited) ? '' : `  ${finished}/${rows.length} nodes`;
+    const finished = rows.filter((row) => isGood(row.outcome)).length;
+    const unit = rows.some((row) => hasOtherRows(row, rows)) ? 'changes' : 'nodes';
+    const count = rows.every(isAwaited) ? '' : `  ${finished}/${rows.length} ${unit}`;
     const elapsed = this.startedAt === undefined || this.ended ? '' : `  ${duration(now - this.startedAt)}`;
     const left = this.ended ? undefined : remainingMs(rows, now);
     const ahead = left === undefined ? '' : `, about ${duration(left)} left`;
@@ -120,7 +127,10 @@ export class Picture {
 
   private addToNode(event: Recorded, at: number): void {
     if (event.type === 'node.started') {
-      this.change(event.node, { startedAt: at, outcome: undefined, from: event.from, to: event.to });
+      // A rollback starts the row of the failed change again.
+      const next = this.rows.find(({ name, outcome }) => name === event.node && !isGood(outcome));
+      const started = { startedAt: at, outcome: undefined, from: event.from, to: event.to };
+      Object.assign(next ?? this.currentRow(event.node), started);
     } else if (event.type === 'phase.started') {
       this.change(event.node, { phase: event.phase, phaseAt: at, detail: '' });
     } else if (event.type === 'progress') {
@@ -133,8 +143,14 @@ export class Picture {
   }
 
   private change(name: string, change: Partial<Row>): void {
-    const row = this.nodes.get(name) ?? { name, role: '', to: '' };
-    this.nodes.set(name, { ...row, ...change });
+    Object.assign(this.currentRow(name), change);
+  }
+
+  private currentRow(name: string): Row {
+    const own = this.rows.filter((row) => row.name === name);
+    const row = own.findLast(({ startedAt }) => startedAt !== undefined) ?? own[0] ?? { name, role: '', to: '' };
+    if (own.length === 0) this.rows.push(row);
+    return row;
   }
 }
 
@@ -161,7 +177,8 @@ function bodyLines(rows: Row[], columns: number, height: number, now: number): s
 
 function rowLines(row: Row, rows: Row[], width: number, columns: number, now: number): string[] {
   const name = row.name.padEnd(width);
-  const versions = fromTo(row.from, row.to);
+  const action = hasOtherRows(row, rows) && row.outcome === undefined ? row.actions?.join() : undefined;
+  const versions = [changedReleases(row), action].filter(Boolean).join('  ');
   if (row.outcome !== undefined) {
     const mark = isGood(row.outcome) ? pc.green('✓') : pc.red('✗');
     return [
@@ -175,8 +192,12 @@ function rowLines(row: Row, rows: Row[], width: number, columns: number, now: nu
   if (row.startedAt === undefined) return [pc.dim(`· ${name}  ${versions}`)];
   const first = `${pc.cyan('▶')} ${name}  ${versions}  ${timing(row, rows, now)}`;
   const phase =
-    row.phase === undefined ? '' : `${shownPhase(row.phase, row.role)} ${duration(now - (row.phaseAt ?? now))}`;
+    row.phase === undefined ? 'starting' : `${shownPhase(row.phase, row.role)} ${duration(now - (row.phaseAt ?? now))}`;
   return [first, cut(`    ${[phase, row.detail].filter(Boolean).join(': ')}`, columns)];
+}
+
+function hasOtherRows(row: Row, rows: Row[]): boolean {
+  return rows.some((other) => other !== row && other.name === row.name);
 }
 
 function timing(row: Row, rows: Row[], now: number): string {

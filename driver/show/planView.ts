@@ -3,7 +3,7 @@ import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { published } from '@prox-ops/operations/runtime/finding';
 import { wrapped } from '../../tools/print';
-import type { PlannedNode, RollPlan } from '../plan/rollPlan';
+import { nodesLeftOut, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../../config/planner/change';
 import { isUnanswered } from '../plan/unanswered';
@@ -132,13 +132,16 @@ export function namesOf(nodes: PlannedNode[]): string[] {
 const ONLY_RECORDS = 'Nothing changes in the cluster: prox-ops only updates its own records.';
 
 /** What changes before the nodes and after them. Empty if it exists only in the state. */
-function otherChanges({ nodes, prepare, remaining }: RollPlan): [before: string, after: string] {
-  const [first, last] = [resourcesText(prepare), remainingText(remaining)];
+function otherChanges(plan: RollPlan): [before: string, after: string] {
+  const { nodes, prepare, remaining } = plan;
+  const [first, last, left] = [resourcesText(prepare), remainingText(remaining), nodesLeftOut(plan)];
   const [before, after] =
     nodes.length > 0 ? ['Before the first node, the', 'After the last node, the'] : ['The', 'The'];
   return [
     first ? `${before} rollout prepares ${first}.` : '',
-    last ? `${after} rollout ${last}. That replaces no node.` : '',
+    left.length > 0
+      ? `This run leaves out ${named(left)}.${last && ` The run that changes the last node also ${last}.`}`
+      : last && `${after} rollout ${last}. That replaces no node.`,
   ];
 }
 
@@ -291,6 +294,9 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
     ...(report.window ? [`${markdownText(report.window.text)}\n`] : []),
     ...(blockers.length > 0 ? [`#### Blockers\n\n${findings(blockers)}`] : []),
     ...(plan.nodes.length > 0 ? [nodes(plan.nodes, report)] : []),
+    ...[orderText(plan.nodes, report.parallelPlan?.parallel ?? 1), ...storageLines(plan.nodes, report)]
+      .filter(Boolean)
+      .map((line) => `${markdownText(line)}\n`),
     ...watchLines(plan.nodes).map((line) => `${line}\n`),
     ...batchTable(report),
     ...others(plan),

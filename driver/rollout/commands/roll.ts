@@ -308,5 +308,7 @@ function logStart({ options, plan: { nodes }, estimates: { expected }, inProgres
   // A node may have several changes. The last one has its final release.
   const unique = [...new Map(planned.map((node) => [node.name, node])).values()];
   const atOnce = parallel !== undefined && parallel > 1 && { parallel };
-  log.emit({ type: 'run.started', runId, command, stack: stack.name, holder, nodes: unique, inProgress, ...atOnce });
+  const changes = planned.map((entry, index) => ({ ...entry, actions: [nodes[index]!.action] }));
+  const lists = { nodes: unique, ...(changes.length > unique.length && { changes }), inProgress };
+  log.emit({ type: 'run.started', runId, command, stack: stack.name, holder, ...lists, ...atOnce });
 }

@@ -1,5 +1,5 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import { counted } from '@prox-ops/operations/runtime/words';
+import { counted, named } from '@prox-ops/operations/runtime/words';
 import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/remedy';
 import { kustomizations } from '../../../config/values/kustomizations';
 import type { StackConfig } from '../../../config/schema';
@@ -9,7 +9,7 @@ import { readState } from '../../engine/state';
 import { planNextBatch } from '../../plan/batches';
 import { causesOfUpgrade } from '../../plan/drift/compareNow';
 import { causeLines } from '../../show/findings';
-import type { PlannedNode } from '../../plan/rollPlan';
+import { nodesLeftOut, type PlannedNode } from '../../plan/rollPlan';
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { whyNotDone } from '../guards/inEffect';
@@ -58,7 +58,7 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
   let result: Result | undefined;
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
-    return (result ??= { outcome: 'done', exitCode: ExitCode.ok });
+    return (result ??= done(confirmed));
   } catch (error) {
     if (!(error instanceof Blocked)) throw error;
     return (result = stoppedBy(error, options.log));
@@ -68,6 +68,13 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
     if (!(await isLeaseHeldByAnotherRun(options)))
       await status.end(result ?? stopped(ExitCode.error, `stopped ${cause}`));
   }
+}
+
+function done({ plan: { pending }, nodes }: Confirmed): Result {
+  const left = nodesLeftOut({ nodes, pending });
+  const [differ, them] = left.length === 1 ? ['differs', 'it'] : ['differ', 'them'];
+  const message = `${named(left)} still ${differ} from the stack file. To change ${them}: ${proxOps('roll')}`;
+  return { outcome: 'done', exitCode: ExitCode.ok, ...(left.length > 0 && { message }) };
 }
 
 /** Creates the new release's templates and images on every host, before the first node is drained. */

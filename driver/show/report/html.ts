@@ -1,11 +1,11 @@
 import { isGood, type Recorded } from '../../run/events';
 import { duration, fromTo, printable } from '../../run/format';
-import { shownOutcome } from '../direction';
+import { changedReleases, shownOutcome } from '../direction';
 import { eventText, outcomeText } from '../text';
 import { STYLE } from './htmlStyle';
 import type { NodeReport, RunReport } from '../../run/runReport';
 import { outagesOf } from './outages';
-import { actorText, COLUMNS, commandLine, phaseCell } from './table';
+import { actorText, commandLine, phaseCell, phaseGroups } from './table';
 import { type Bar, runTimeline, spansOf, type Timeline, nodeTimelines } from './timeline';
 
 /** A run as a single HTML file without scripts, fonts or links. */
@@ -35,7 +35,7 @@ ${trail(report, events)}
 function summary(report: RunReport): string {
   const good = report.exitCode === 0;
   const done = report.nodes.filter(({ outcome }) => isGood(outcome)).length;
-  const releases = [...new Set(report.nodes.map(({ from, to }) => fromTo(from, to)))].filter(Boolean);
+  const releases = [...new Set(report.nodes.map(changedReleases))].filter(Boolean);
   const facts: [string, string | undefined][] = [
     ['Who', report.actor && actorText(report.actor)],
     ['What', commandLine(report)],
@@ -121,7 +121,7 @@ function barHtml({ left, width, phase, state, ms }: Bar): string {
 }
 
 function times(report: RunReport, events: readonly Recorded[]): string {
-  const used = COLUMNS.filter(({ phases }) => report.nodes.some((node) => phaseCell(node, phases) !== ''));
+  const used = phaseGroups(report.nodes);
   const head = ['Total', ...used.map(({ title }) => title), 'Pulumi'].map((title) => `<th class="time">${title}</th>`);
   const rows = report.nodes.map((node) => {
     const inPulumi = spansOf(node, report, events).reduce((sum, one) => sum + (one.phase === 'Pulumi' ? one.ms : 0), 0);

@@ -2,8 +2,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { isGood, type Recorded } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
-import { duration, fromTo } from '../../run/format';
-import { shownOutcome } from '../direction';
+import { duration } from '../../run/format';
+import { changedReleases, shownOutcome } from '../direction';
 import { parallelText } from '../text';
 import { markdownTable, markdownText } from '../markdown';
 import { reportOf, type NodeReport, type RunReport } from '../../run/runReport';
@@ -41,12 +41,12 @@ export function keepStepSummary(log: RunLog, file: string): void {
 /** Formats a run as Markdown: progress, nodes, and how to continue if it stopped. */
 export function stepSummary(events: readonly Recorded[]): string {
   const report = reportOf(events);
-  const rows = report.nodes.map((node) => [node.name, node.role, fromTo(node.from, node.to), ...stateOf(node)]);
+  const rows = report.nodes.map((node) => [node.name, node.role, changedReleases(node), ...stateOf(node)]);
   return [
     `### ${markdownText(`${report.command}: ${report.stack}`)}`,
     '',
     `${headline(report)}${report.reason === undefined ? '' : ` Why: ${markdownText(report.reason)}.`}`,
-    ...(rows.length === 0 ? [] : ['', markdownTable(['Node', 'Role', 'Talos', '', 'Took', ''], rows).trimEnd()]),
+    ...(rows.length === 0 ? [] : ['', markdownTable(['Node', 'Role', 'Release', '', 'Took', ''], rows).trimEnd()]),
     ...report.interrupted.map((message) => `\n${markdownText(message)}`),
     ...(report.message === undefined ? [] : [`\n${markdownText(report.message)}`]),
     '',

@@ -1,37 +1,52 @@
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { wrapped } from '../../../tools/print';
 import { ALL_PHASES, shownPhase, type Phase } from '../../run/phases';
-import { shownOutcome } from '../direction';
+import { changedReleases, shownOutcome } from '../direction';
 import { fluxTable } from '../flux';
-import { bytesText, duration, fromTo } from '../../run/format';
+import { bytesText, duration } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
 import type { Recorded } from '../../run/events';
 import { textTable } from '../table';
 
-/** Related phases are added up. */
-export const COLUMNS: { title: string; phases: Phase[] }[] = [
-  { title: 'preflight', phases: ['preflight'] },
-  { title: 'drain', phases: ['drain'] },
-  { title: 'evacuate', phases: ['evacuate'] },
-  { title: 'etcd', phases: ['etcd leave', 'etcd quorum', 'etcd join'] },
-  { title: 'VM', phases: ['last check', 'delete VM', 'create VM', 'configure', 'pull', 'change', 'roll back'] },
-  { title: 'join', phases: ['join'] },
-  { title: 'restore', phases: ['restore', 'uncordon'] },
-  { title: 'health', phases: ['health'] },
-];
+interface PhaseGroup {
+  title: string;
+  phases: Phase[];
+}
 
-function nodeTable(nodes: readonly NodeReport[]): string {
+/** Related phases are added up. The steps for storage run on every cluster, but get their own names only if they have moved data. */
+export function phaseGroups(nodes: readonly NodeReport[]): PhaseGroup[] {
+  const hasMoved = nodes.some(({ movedBytes }) => movedBytes !== undefined);
+  const groups: Record<string, Phase[]> = {
+    preflight: ['preflight', 'last check'],
+    pull: ['pull'],
+    drain: hasMoved ? ['drain'] : ['drain', 'evacuate'],
+    evacuate: hasMoved ? ['evacuate'] : [],
+    etcd: ['etcd leave', 'etcd quorum', 'etcd join'],
+    VM: ['delete VM', 'create VM'],
+    change: ['configure', 'change'],
+    'roll back': ['roll back'],
+    join: hasMoved ? ['join', 'uncordon'] : ['join', 'restore', 'uncordon'],
+    restore: hasMoved ? ['restore'] : [],
+    health: ['health'],
+  };
+  return Object.entries(groups)
+    .map(([title, phases]) => ({ title, phases }))
+    .filter(({ phases }) => nodes.some((node) => phaseCell(node, phases) !== ''));
+}
+
+function nodeTable({ command, nodes }: RunReport): string {
   const rows = nodes.map((node) => {
-    const { name, role, from, to, ms } = node;
+    const { name, role, ms } = node;
     const outcome = node.outcome === 'refused' ? 'not changed' : shownOutcome(node);
-    return [name, role, fromTo(from, to), ms > 0 ? duration(ms) : '', outcome];
+    return [name, role, changedReleases(node), ms > 0 ? duration(ms) : '', outcome];
   });
-  return [textTable(['node', 'role', 'release', 'total', 'outcome'], rows), ...nodes.flatMap(timeLines)].join('\n');
+  // `destroy` skips the steps with which a node leaves.
+  const times = command === 'destroy' ? [] : nodes.flatMap(timeLines);
+  return [textTable(['node', 'role', 'release', 'total', 'outcome'], rows), ...times].join('\n');
 }
 
 function timeLines(node: NodeReport): string[] {
-  const used = COLUMNS.filter(({ phases }) => phaseCell(node, phases) !== '');
-  const times = used.map(({ title, phases }) => `${title} ${phaseCell(node, phases)}`);
+  const times = phaseGroups([node]).map(({ title, phases }) => `${title} ${phaseCell(node, phases)}`);
   return times.length === 0 ? [] : [wrapped(`${node.name}: ${times.join(', ')}`, undefined, 2)];
 }
 
@@ -46,10 +61,11 @@ export function reportText(report: RunReport): string {
   return [...heading(report), ...tables(report), ...endings(report)].join('\n');
 }
 
-function tables({ nodes, stages, flux }: RunReport): string[] {
+function tables(report: RunReport): string[] {
+  const { nodes, stages, flux } = report;
   const steps = stages.map(({ stage, ms }) => [stage, duration(ms)]);
   return [
-    ...(nodes.length > 0 ? [nodeTable(nodes)] : []),
+    ...(nodes.length > 0 ? [nodeTable(report)] : []),
     ...nodes.flatMap(({ name, movedBytes }) =>
       movedBytes === undefined ? [] : [`Data copied for ${name}: ${bytesText(movedBytes)}`],
     ),

@@ -78,7 +78,7 @@ export function refuseOnlyControlPlane(
   if (node.role !== 'controlplane' || access.controlPlanes.length > 1 || isOfARun(env)) return;
   throw new Error(
     `The update stops, because ${node.name} is the only control plane, and its VM has the only copy of etcd.\n` +
-      `To save etcd and restore it on the new VM, run ${proxOps('roll')}`,
+      `To change it without losing etcd, run ${proxOps('roll')}`,
   );
 }
 

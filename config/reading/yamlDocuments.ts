@@ -1,7 +1,14 @@
 import { type Document, parseAllDocuments } from 'yaml';
 import { Unreadable } from './textFile';
 import { contentOf } from './yaml';
-import { CAREFUL, type Misreading, misreadingsIn, noteDuplicateKeys, yamlErrorText } from './yamlProblems';
+import {
+  CAREFUL,
+  copyingCause,
+  type Misreading,
+  misreadingsIn,
+  noteDuplicateKeys,
+  yamlErrorText,
+} from './yamlProblems';
 
 /** The one reader of YAML files other than the stack file, whose problems have more detail. No error quotes the text. */
 export interface ReadYaml {
@@ -14,17 +21,19 @@ export interface ReadYaml {
 export function yamlDocuments(saved: string, schema: 'core' | 'failsafe' = 'core'): ReadYaml {
   const text = saved.replaceAll(/\r\n?/g, '\n');
   const lineOf = (offset: number): number => text.slice(0, offset).split('\n').length;
+  const unreadable = ({ offset, expected, found, message }: Misreading): Unreadable =>
+    new Unreadable(expected, `${found} (line ${lineOf(offset)})`, `Line ${lineOf(offset)}: ${message}`);
   const documents = [...parseAllDocuments(text, { ...CAREFUL, schema, merge: true })];
   for (const document of documents) {
     noteDuplicateKeys(document);
     const error = document.errors.find(({ code }) => code === 'TAB_AS_INDENT') ?? document.errors[0];
     if (!error) continue;
+    const copied = error.code !== 'DUPLICATE_KEY' && copyingCause(text);
+    if (copied) throw unreadable(copied);
     const [cause, line] = [yamlErrorText(error), lineOf(error.pos[0])];
     throw new Unreadable('YAML', `${cause} at line ${line}`, `This is not valid YAML at line ${line}: ${cause}.`);
   }
-  const doubtOf = ({ offset, expected, found, message }: Misreading): Unreadable =>
-    new Unreadable(expected, `${found} (line ${lineOf(offset)})`, `Line ${lineOf(offset)}: ${message}`);
-  return { documents, doubts: documents.flatMap(misreadingsIn).slice(0, DOUBTS).map(doubtOf) };
+  return { documents, doubts: documents.flatMap(misreadingsIn).slice(0, DOUBTS).map(unreadable) };
 }
 
 /** One cause can affect every line. */

@@ -63,6 +63,21 @@ export const SPACES = {
   message: 'This line has a non-breaking space, which YAML reads as text. Type its spaces again.',
 };
 
+/** Why a text that was copied from a web page is no valid YAML. The parser's errors only follow from these. */
+export function copyingCause(text: string): Misreading | undefined {
+  const causes = [
+    { offset: text.search(/^```/m), ...FENCE },
+    { offset: text.search(/^[^#\n]*\u00a0/m), ...SPACES },
+  ];
+  return causes.find(({ offset }) => offset >= 0);
+}
+
+const FENCE = {
+  expected: 'YAML',
+  found: 'a Markdown fence. Remove the lines with ```',
+  message: 'This line is a Markdown fence, not YAML. Remove the lines with ```',
+};
+
 export const LOST_VALUE = {
   expected: 'quotes around text that starts with !',
   found: 'none, so the value is empty',

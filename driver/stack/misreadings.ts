@@ -4,7 +4,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { Problem } from '../../config/problem';
 import { valueAt } from '../../config/reading/values';
 import type { Respelled } from '../../config/reading/yaml';
-import { SPACES } from '../../config/reading/yamlProblems';
+import { copyingCause, SPACES } from '../../config/reading/yamlProblems';
 
 /** What is wrong at a position in the text. */
 type TextProblem = Mismatch & { offset: number };
@@ -24,18 +24,6 @@ const CAUSES: (Mismatch & { pattern: RegExp; onlyIfBroken?: true })[] = [
     message: 'This line has a control character, which Pulumi cannot read. Type the line again.',
   },
   {
-    pattern: /^```/m,
-    onlyIfBroken: true,
-    expected: 'YAML',
-    found: 'a Markdown fence. Remove the lines with ```',
-    message: 'This line is a Markdown fence, not YAML. Remove the lines with ```',
-  },
-  {
-    pattern: /^[^#\n]*\u00a0/m,
-    onlyIfBroken: true,
-    ...SPACES,
-  },
-  {
     // Pulumi adds these keys at the end of the file, which is also where people add theirs.
     pattern: /^(encryptionsalt|encryptedkey|secretsprovider):.*\r?\n([ \t]*(#.*)?\r?\n)* +(- |\S+:\s)/m,
     onlyIfBroken: true,
@@ -52,6 +40,8 @@ export function unreadableText(text: string, document: Document): TextProblem | 
     const offset = onlyIfBroken && !broken ? -1 : text.search(pattern);
     if (offset >= 0) return { offset, ...cause };
   }
+  const copied = broken && copyingCause(text);
+  if (copied) return copied;
   const offset = broken?.pos[0] ?? 0;
   if (broken?.code === 'MULTIPLE_DOCS')
     return {

@@ -60,6 +60,14 @@ describe('the reader of YAML', () => {
     assert.match(doubts.join('\n'), /^Line 1: .*quotes\.\nLine 3: .*non-breaking space/);
   });
 
+  it('names what a web page has left in a patch or in values', () => {
+    for (const read of [documentsIn, kubernetesValues, firstValues]) {
+      assert.throws(() => read('```yaml\na:\n  b: 1\n```\n'), /Line 1: .*Markdown fence/);
+      assert.throws(() => read('a:\n  b:\u00a01\n  c: 2\n'), /Line 2: .*non-breaking space/);
+    }
+    assert.deepEqual(documentsIn('a: |\n  ```\n  b\u00a0c\n'), [{ a: '```\nb\u00a0c\n' }]);
+  });
+
   it('finds a repeated key among many', () => {
     const keys = Array.from({ length: 30_000 }, (_, index) => `k${index}: 1\n`).join('');
     assert.throws(() => documentsIn(`${keys}k7: 2\n`), /line 30001: A key occurs twice/);

@@ -15,6 +15,7 @@ import { nodesOf } from '../rules/rule';
 import type { StackConfig } from '../schema';
 import { duplicates, hasGpuDrivers, hasNvidia } from '../nodes/conditions';
 import { extensionsOf, hasNvidiaGpu } from '../nodes/variants';
+import { noDiskFor, noNewVm } from '../nodes/images';
 import { onlyVms } from '../nodes/metal';
 import { controlPlanesPerHost } from '../values/capacity';
 
@@ -28,6 +29,7 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...repeatedInterfaces(config),
     ...missingKernelArguments(config),
     ...installersWithoutDigest(config),
+    ...nodesWithoutDiskImage(config),
     ...loadBalancerLabel(config),
     ...missingDns(config),
     ...unchosenKubeProxy(config),
@@ -86,6 +88,14 @@ function* mixedGpus(config: StackConfig): Generator<Problem> {
           'another maker. Use a separate variant for each maker.',
       );
   }
+}
+
+/** Such a node can be upgraded in place, so a cluster that exists may have it. */
+function nodesWithoutDiskImage(config: StackConfig): Problem[] {
+  return Object.keys(config.nodes).flatMap((name) => {
+    const noDisk = noDiskFor(config, name);
+    return noDisk ? new Problem(['nodes', name], 'a disk image', noDisk.because, noNewVm(name, noDisk)) : [];
+  });
 }
 
 /** A node does not pull a tag again that it has already. */

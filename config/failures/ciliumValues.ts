@@ -13,7 +13,28 @@ const ADVISED: Advised[] = [
   ['cgroup.hostRoot', '/sys/fs/cgroup', "Cilium may not find Talos' control groups"],
 ];
 
-export function* advisedCiliumValues({ cluster }: StackConfig, values: Mapping): Generator<Failure> {
+export function* advisedCiliumValues({ cluster, cilium }: StackConfig, values: Mapping): Generator<Failure> {
+  const [version] = /^1\.19\.\d+|(?<=cilium-)1\.19\.\d+(?=\.tgz$)/.exec(cilium?.version ?? cilium?.chart ?? '') ?? [];
+  if (version !== undefined)
+    yield {
+      certain: 'never',
+      at: ['cilium', cilium?.version === undefined ? 'chart' : 'version'],
+      expected: 'another release than Cilium 1.19',
+      found: version,
+      message: () => `The nodes may lose their own network, because Cilium ${version} has that fault on Talos.`,
+      remedy: 'Use Cilium 1.20 or newer.',
+    };
+  const mode = valueAt(values, ['ipam', 'mode']);
+  if (typeof mode === 'string' && mode !== mode.toLowerCase())
+    yield {
+      certain: 'never',
+      at: ['cilium', 'values'],
+      expected: `ipam.mode: ${mode.toLowerCase()}`,
+      found: mode,
+      message: () =>
+        `Cilium may not start, because ipam.mode in its values is ${mode}, and its modes are in lower case.`,
+      remedy: `Set it to ${mode.toLowerCase()}.`,
+    };
   for (const [path, value, harm] of podFamilies(cluster).ipv6 ? [...ADVISED, IPV6] : ADVISED)
     if (String(valueAt(values, path.split('.'))) !== value)
       yield {

@@ -1,30 +1,53 @@
-import { busOf } from '@prox-ops/operations/clients/diskSlots';
+import { busOf, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { withoutDecrypted } from '../reading/sops';
 import { listOf, valueAt } from '../reading/values';
+import { linkSelector } from '../nodes/placement';
+import { scratchDisksOf } from '../nodes/scratchDisks';
 import { systemDiskSlot } from '../nodes/vmArguments';
+import type { NodePlan } from '../plan';
 import { textsIn, type Failure, type Machine } from './machine';
 
 /** A whole name of the kernel, as a device or in the quotes of a selector. */
 const KERNEL_NAME = /(?<=^|['"])(\/dev\/|(?<=dev_path\.\w+\(['"]))([sv]d[a-z]+|nvme\d+n\d+)(?=$|['"])/;
+
+const BY_LINK = 'Use its link in /dev/disk/by-id, which talosctl get disks -o yaml shows.';
 
 /** Linux names disks in the order in which they answer. That usually works, so this is only a warning. */
 export function disksByName({ node, documents, setting, placeOf }: Machine): Failure[] {
   const selectors = documents.map((document) => valueAt(document, ['provisioning', 'diskSelector', 'match']));
   const devices = listOf(setting('machine.disks')).map((disk) => valueAt(disk, ['device']));
   return textsIn([...selectors, ...devices]).flatMap((text): Failure[] => {
-    const [name] = KERNEL_NAME.exec(text) ?? [];
+    const [name, , short = ''] = KERNEL_NAME.exec(text) ?? [];
     if (name === undefined) return [];
     const found = withoutDecrypted(name);
-    // On the VirtIO bus, the system disk is vda.
-    const letters = systemDiskSlot(node.vm) === 'scsi0' ? 'bcdefgh' : 'abcdefg';
-    const slot = node.dataDisks[letters.indexOf(/sd(.)$/.exec(name)?.[1] ?? '?')]?.slot;
-    const remedy =
-      node.metal || devices.includes(text) || slot === undefined || busOf(slot) !== 'scsi'
-        ? 'Use its link in /dev/disk/by-id, which talosctl get disks -o yaml shows.'
-        : `Select the data disk by its link: disk.symlinks.exists(link, link.endsWith('_data${slot > 1 ? slot : ''}') || link.endsWith('-scsi${slot}'))`;
-    const message = (nodes: string): string =>
-      `Talos may take the wrong disk or none on ${nodes}, because Linux can give the name ${found} to another disk at each boot.`;
+    const disks = node.metal ? [] : usualNames(node);
+    const usual = disks.find((disk) => disk.name === short);
+    const isAbsent = !usual && !node.metal && node.pci.length + node.usb.length === 0;
+    // The name comes from a machine with another bus, where the disks had the same order.
+    const meant = isAbsent ? disks['abcdefgh'.indexOf(/^[sv]d(.)$/.exec(short)?.[1] ?? '?')] : usual;
+    const cause = isAbsent
+      ? `the VM has no disk named ${found}, only ${disks.map((disk) => `/dev/${disk.name}`).join(', ')}`
+      : `Linux can give the name ${found} to another disk at each boot`;
+    const message = (nodes: string): string => `Talos may take the wrong disk or none on ${nodes}, because ${cause}.`;
+    const remedy = meant && !devices.includes(text) ? selectorAdvice(node, meant.slot) : BY_LINK;
     const at = placeOf(JSON.stringify(text), devices.includes(text) ? 'machine.disks' : 'provisioning');
     return [{ certain: 'never', at, expected: 'a stable link to the disk', found, message, remedy }];
   });
+}
+
+/** The disks of a VM, if they answer in the order of their slots. The system disk comes first, and has no `slot`. */
+function usualNames(node: NodePlan): { name: string; slot: number | undefined }[] {
+  const slots = [...node.dataDisks, ...scratchDisksOf(node)].map(({ slot }) => slot).sort((one, other) => one - other);
+  const buses = [systemDiskSlot(node.vm), ...slots.map(busOf)];
+  const prefixes = buses.map((bus) => (bus.startsWith('virtio') ? 'vd' : 'sd'));
+  return prefixes.map((prefix, index) => {
+    const earlier = prefixes.slice(0, index).filter((other) => other === prefix).length;
+    return { name: `${prefix}${(10 + earlier).toString(36)}`, slot: slots[index - 1] };
+  });
+}
+
+function selectorAdvice({ dataDisks, vm }: NodePlan, slot: number | undefined): string {
+  if (slot === undefined) return 'In a selector, the system disk is called system_disk.';
+  const hasUsualLink = dataDisks.some((disk) => disk.slot === slot) && !vm.disks?.[keyOf({ slot })]?.serial;
+  return hasUsualLink ? `Select the data disk by its link: ${linkSelector(slot)}` : BY_LINK;
 }

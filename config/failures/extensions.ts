@@ -1,3 +1,4 @@
+import semver from 'semver';
 import { hasNvidia } from '../nodes/conditions';
 import { isPrivateExtension } from '../nodes/images';
 import { listOf, mapping } from '../reading/values';
@@ -6,6 +7,12 @@ import type { Failure, Machine } from './machine';
 
 /** Official extensions whose service, of the same name, waits for an ExtensionServiceConfig. */
 const CONFIGURED = 'bird2 cloudflared lldpd nebula netbird newt nut-client tailscale zerotier'.split(' ');
+
+/** Official extensions whose service waits for a file in /etc, from Talos 1.14 on. */
+const NEEDED_FILES = new Map([
+  ['multipath-tools', 'multipath.conf'],
+  ['cachefilesd', 'cachefilesd.conf'],
+]);
 
 /** Guest agents that wait for a device of their hypervisor, with the MACs that this hypervisor gives out. */
 const AGENTS = new Map([
@@ -23,7 +30,7 @@ export function waitingExtensions(machine: Machine): Failure[] {
   const official = extensionsOf(config, node.variant).filter((name) => !isPrivateExtension(name));
   return official.flatMap((extension): Failure[] => {
     const name = extension.replace('siderolabs/', '');
-    const wait = forSettings(name, machine) ?? forHypervisor(name, machine) ?? forNvidia(name, machine);
+    const wait = [forSettings, forFile, forHypervisor, forNvidia].map((find) => find(name, machine)).find(Boolean);
     if (!wait) return [];
     const [certain, expected, remedy] = wait;
     const message = (nodes: string): string =>
@@ -36,6 +43,14 @@ function forSettings(service: string, { documents }: Machine): Wait | undefined 
   const isConfigured = documents.some(({ kind, name }) => kind === 'ExtensionServiceConfig' && name === service);
   if (!CONFIGURED.includes(service) || isConfigured) return undefined;
   return ['on a new disk', 'its settings', `Add a patch with an ExtensionServiceConfig named ${service}.`];
+}
+
+function forFile(extension: string, { node, documents }: Machine): Wait | undefined {
+  const file = NEEDED_FILES.get(extension);
+  if (file === undefined || semver.minor(node.release.talos) < 14) return undefined;
+  if (documents.some(({ kind, name }) => kind === 'EtcFileConfig' && name === file)) return undefined;
+  const remedy = `Add a patch with an EtcFileConfig named ${file}. An ExtensionServiceConfig does not create the file.`;
+  return ['on a new disk', `/etc/${file}`, remedy];
 }
 
 /** Our VMs get the device of QEMU's agent with the extension. A node with `metal` can be a VM that we do not manage. */

@@ -10,13 +10,14 @@ import { waitingExtensions } from './extensions';
 import { refusedFiles } from './files';
 import { twoInstallDisks } from './installDisk';
 import { ipvsWithoutModules } from './ipvs';
-import { missingOptions, pinnedImages } from './kubernetesOptions';
-import { refusedLabels } from './labels';
+import { missingOptions, pinnedImages, quotedKubeletSettings } from './kubernetesOptions';
+import { refusedKubeletLabels, refusedLabels } from './labels';
 import { machinesOf, type Failure } from './machine';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
 import { collidingFlags } from './newFlags';
 import { addressAboveNic, lowerAddress } from './ownNetwork';
 import { runtimeConfigRule } from './runtimeConfig';
+import { refusedTaints } from './taints';
 import { unfilledTemplates } from './templates';
 
 /** A failure, with all nodes that have it. */
@@ -42,9 +43,12 @@ export function failuresOf(
     refusedFiles,
     waitingExtensions,
     missingOptions,
+    quotedKubeletSettings,
     collidingFlags,
     runtimeConfigRule(running),
     refusedLabels,
+    refusedKubeletLabels,
+    refusedTaints,
     twoInstallDisks,
     unfilledTemplates,
     pinnedImages,
@@ -62,8 +66,11 @@ export function failuresOf(
   const all = new Map<string, NodesFailure>();
   for (const machine of machines)
     for (const failure of rules.flatMap((rule) => [...rule(machine)])) {
-      const key = JSON.stringify(failure);
-      all.set(key, { ...failure, nodes: [...new Set([...(all.get(key)?.nodes ?? []), machine.node.name])] });
+      // Several nodes may have the same patch in their own lists. The place is then that of the first.
+      const at = failure.at[0] === 'nodes' ? 'nodes' : failure.at;
+      const key = JSON.stringify({ ...failure, at, message: failure.message('') });
+      const first = all.get(key) ?? { ...failure, nodes: [] };
+      all.set(key, { ...first, nodes: [...new Set([...first.nodes, machine.node.name])] });
     }
   return [...all.values()];
 }

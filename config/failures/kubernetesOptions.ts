@@ -2,6 +2,7 @@ import {
   listedPatch,
   optionText,
   refusedOptions,
+  refusesText,
   type RefusedOption,
 } from '@prox-ops/operations/preflight/kubernetesOptions';
 import { withoutDecrypted } from '../reading/sops';
@@ -17,9 +18,24 @@ const COMPONENTS: [name: string, section: string, disabled?: string][] = [
   ['kube-proxy', 'cluster.proxy', 'cluster.proxy.disabled'],
 ];
 
-/** Flags, feature gates and admission plugins with which a component of the node does not start. */
+/** Flags, feature gates, admission plugins and APIs with which a component of the node does not start. */
 export function missingOptions(machine: Machine): Failure[] {
   return componentsOf(machine).flatMap(([name, section]) => ofComponent(name, section, machine));
+}
+
+/** Talos converts the kubelet's settings only on the node, and makes no number of a text. */
+export function quotedKubeletSettings({ setting, placeOf }: Machine): Failure[] {
+  const fields = Object.entries(mapping(setting('machine.kubelet.extraConfig')));
+  return fields
+    .filter(([field, value]) => typeof value === 'string' && refusesText(field))
+    .map(([field]) => ({
+      certain: 'always',
+      at: placeOf(`"${field}"`, 'machine.kubelet.extraConfig'),
+      expected: `a number, true or false for ${field}`,
+      found: 'text',
+      message: (nodes) => `The kubelet would not start on ${nodes}, because its setting ${field} is text.`,
+      remedy: 'Write a number, true or false, without quotes.',
+    }));
 }
 
 /** Components that a patch keeps at another version than that of the release. */
@@ -91,10 +107,17 @@ function explained({ why, since, lockedTo }: RefusedOption, option: string): [wh
 /** With the gates of the kubelet's configuration file, over which those of the flag win. */
 export function flagsOf(section: string, { setting }: Machine): Map<string, string> {
   const args = Object.entries(mapping(setting(`${section}.extraArgs`)));
-  const flags = new Map(args.map(([flag, value]) => [flag, textsIn([value].flat()).join()]));
+  // Kubernetes reads _ in the name of a flag as -.
+  const flags = new Map(args.map(([flag, value]) => [flag.replaceAll('_', '-'), textsIn([value].flat()).join()]));
   const gates = Object.entries(mapping(setting(`${section}.extraConfig.featureGates`)));
   const ofFile = gates.map(([gate, value]) => `${gate}=${String(value)}`);
   return gates.length === 0 ? flags : flags.set('feature-gates', [...ofFile, flags.get('feature-gates')].join());
+}
+
+/** The entries of a flag like `a=1,b=2`. */
+export function pairsIn(flag = ''): Map<string, string> {
+  const pairs = flag.split(',').map((pair) => pair.split('=').map((part) => part.trim()));
+  return new Map(pairs.map(([key = '', value = '']) => [key, value]));
 }
 
 function unchecked(name: string, release: string, at: PropertyKey[]): Failure {

@@ -1,6 +1,7 @@
 import { withoutDecrypted } from '../reading/sops';
 import { mapping } from '../reading/values';
 import { labelProblems } from '../nodes/labels';
+import { flagsOf, pairsIn } from './kubernetesOptions';
 import type { Failure, Machine } from './machine';
 
 /** The rules for `nodes.NAME.labels`, on the merged configuration. Talos sets all labels of a node in one request. */
@@ -20,4 +21,19 @@ export function refusedLabels({ node, setting, placeOf }: Machine): Failure[] {
       };
     }),
   );
+}
+
+/** The kubelet checks the labels of its flag by the rules for a worker, also on a control plane. */
+export function refusedKubeletLabels(machine: Machine): Failure[] {
+  const labels = [...pairsIn(flagsOf('machine.kubelet', machine).get('node-labels'))];
+  const refused = labels.filter(([key, value]) => key !== '' && labelProblems([], 'worker', key, value).length > 0);
+  return refused.map(([key]) => ({
+    certain: 'always',
+    at: machine.placeOf(key, 'machine.kubelet'),
+    expected: 'a label that a kubelet may set on its node',
+    found: withoutDecrypted(key),
+    message: (nodes) =>
+      `The kubelet would not start on ${nodes}, because it refuses the label ${withoutDecrypted(key)} in --node-labels.`,
+    remedy: 'Correct or remove it. A label in a domain of Kubernetes can be set with kubectl label node.',
+  }));
 }

@@ -1,6 +1,6 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { withoutDecrypted } from '../reading/sops';
-import { flagsOf } from './kubernetesOptions';
+import { flagsOf, pairsIn } from './kubernetesOptions';
 import type { Failure, Machine } from './machine';
 
 const SECTION = 'cluster.apiServer';
@@ -35,9 +35,7 @@ export function runtimeConfigRule(running: Record<string, string>): (machine: Ma
       message: (nodes) => `The API server on ${nodes} would never get ready, because ${why}.`,
       remedy,
     });
-    const invalid = [...apis].flatMap(([api, value]) =>
-      ON.test(value) || OFF.test(value) ? [] : withoutDecrypted(api),
-    );
+    const invalid = [...apis].flatMap(([api, value]) => (isTruthValue(api, value) ? [] : withoutDecrypted(api)));
     if (invalid.length > 0) {
       const why = `runtime-config sets ${named(invalid)} to neither true nor false`;
       return [failure('true or false in runtime-config', 'another value', why, 'Correct it.')];
@@ -58,14 +56,14 @@ export function runtimeConfigRule(running: Record<string, string>): (machine: Ma
   };
 }
 
+/** The keys for many APIs at once take only the two words. */
+function isTruthValue(api: string, value: string): boolean {
+  return /^api\/(all|ga|beta|alpha)$/.test(api) ? /^(true|false)$/.test(value) : ON.test(value) || OFF.test(value);
+}
+
 /** The most specific key wins. */
 function isServed(api: string, apis: Map<string, string>): boolean {
   const ofResources = [...apis].filter(([key]) => key.startsWith(`${api}/`)).map(([, value]) => value);
   const value = apis.get(api) ?? apis.get(api.includes('alpha') ? 'api/alpha' : 'api/beta') ?? apis.get('api/all');
   return [value ?? 'false', ...ofResources].some((one) => ON.test(one));
-}
-
-function pairsIn(flag = ''): Map<string, string> {
-  const pairs = flag.split(',').map((pair) => pair.split('=').map((part) => part.trim()));
-  return new Map(pairs.map(([key = '', value = '']) => [key, value]));
 }

@@ -1,4 +1,4 @@
-import { slotAt } from '@prox-ops/operations/clients/diskSlots';
+import { keyOf, serialOf, slotAt } from '@prox-ops/operations/clients/diskSlots';
 import type { Hardware, NodeConfig, StackConfig } from '../schema';
 
 /** Bridges and storages that a host or a node can set for itself. */
@@ -58,6 +58,11 @@ export function dataDisksOf(config: Pick<StackConfig, 'proxmox' | 'roles'>, node
 /** The slot of an entry of `dataDisk`. */
 export function slotOfEntry(disk: number | { interface?: string | undefined }, index: number): number {
   return (typeof disk === 'number' ? undefined : slotAt(disk.interface ?? '')) ?? index + 1;
+}
+
+/** A disk selector for Talos. The link has the serial number of the disk, or else its slot. */
+export function linkSelector(slot: number): string {
+  return `disk.symlinks.exists(link, link.endsWith('_${serialOf(slot)}') || link.endsWith('-${keyOf({ slot })}'))`;
 }
 
 /** Undefined for no data disk or only `scsi1`: the inputs of such nodes have no slots. */

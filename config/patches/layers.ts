@@ -14,7 +14,7 @@ export interface Layer {
 
 type Examination = (layers: Layer[], node: NodePlan) => Iterable<Problem>;
 
-/** Examines the patches of each node, in the order in which Talos applies them. @returns one problem for each place. */
+/** Examines the patches of each node, in the order in which Talos applies them. @returns each problem of a place once. */
 export function inLayers(config: StackConfig, examine: Examination): Problem[] {
   const paths = patchPaths(config);
   const found = planCluster(config).nodes.flatMap((node) => {
@@ -22,7 +22,7 @@ export function inLayers(config: StackConfig, examine: Examination): Problem[] {
     const layers = patches.map(({ patch, written }) => ({ patch, at: paths.get(written) }));
     return [...examine(layers, node)];
   });
-  return [...new Map(found.map((problem) => [problem.path, problem])).values()];
+  return [...new Map(found.map((problem) => [`${problem.path} ${problem.message}`, problem])).values()];
 }
 
 /** The single values and the lists of a patch, with their paths. */

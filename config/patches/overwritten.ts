@@ -1,3 +1,5 @@
+import { installDisk } from '../nodes/vmArguments';
+import type { NodePlan } from '../plan';
 import { Problem } from '../problem';
 import { mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
@@ -9,7 +11,7 @@ export function overwrittenSettings(config: StackConfig): Problem[] {
   return inLayers(config, overwrittenIn);
 }
 
-function* overwrittenIn(layers: Layer[]): Generator<Problem> {
+function* overwrittenIn(layers: Layer[], node: NodePlan): Generator<Problem> {
   for (const [index, { patch, at }] of layers.entries()) {
     if (!at) continue;
     const ours = layers.slice(index).filter((later) => !later.at && documentOf(later.patch) === documentOf(patch));
@@ -22,7 +24,7 @@ function* overwrittenIn(layers: Layer[]): Generator<Problem> {
           [...at, ...setting],
           'a setting that a patch can change',
           `one that prox-ops overwrites with ${patchJson(value)}`,
-          `This setting has no effect, because prox-ops overwrites it with ${patchJson(value)}. ${insteadOf(patch, setting)}`,
+          `This setting has no effect, because prox-ops overwrites it with ${patchJson(value)}. ${insteadOf(patch, setting, node)}`,
         );
     }
   }
@@ -31,7 +33,7 @@ function* overwrittenIn(layers: Layer[]): Generator<Problem> {
 /** The key of the stack file that sets it, by the beginning of the setting's path. */
 const KEYS: Record<string, string> = {
   'cluster.allowSchedulingOnControlPlanes': 'cluster.allowSchedulingOnControlPlanes',
-  'machine.install.disk': 'nodes.NAME.metal.installDisk, if the node has no VM',
+  'machine.install.disk': 'nodes.NAME.metal.installDisk',
   'machine.install.image': 'talos.extensions, or releases.SLOT.images for your own image',
   'machine.kubelet.image': 'releases.SLOT.kubernetes',
   'machine.network.hostname': "the node's name in nodes",
@@ -40,10 +42,21 @@ const KEYS: Record<string, string> = {
   HostnameConfig: "the node's name in nodes",
 };
 
-function insteadOf(patch: object, setting: string[]): string {
+function insteadOf(patch: object, setting: string[], node: NodePlan): string {
   const path = [mapping(patch).kind, ...setting].filter(Boolean).join('.');
+  if (path === 'machine.install.disk' && !node.metal)
+    return insteadOfInstallDisk(String(valueAt(patch, setting)), node);
   const [, key] = Object.entries(KEYS).find(([start]) => `${path}.`.startsWith(`${start}.`)) ?? [];
   return `Remove it from the patch${key === undefined ? '' : `, and use this in the stack file instead: ${key}`}.`;
+}
+
+/** The name of a VM's system disk follows from its bus. */
+function insteadOfInstallDisk(wanted: string, { vm }: NodePlan): string {
+  const other = installDisk(vm) === '/dev/vda' ? 'scsi0' : 'virtio0';
+  const isOnOtherBus = (other === 'virtio0' ? /^\/dev\/vd|\/virtio-/ : /^\/dev\/sd|\/scsi-/).test(wanted);
+  const remove = 'Remove it from the patch: a VM always boots Talos from its system disk.';
+  if (!isOnOtherBus) return remove;
+  return `${remove} To move that disk to the other bus, set vm.disks.system.interface: ${other}. In proxmox, that key applies to all nodes. A change replaces existing nodes.`;
 }
 
 function documentOf(patch: object): string {

@@ -3,7 +3,7 @@ import { bytesOf } from '@prox-ops/operations/runtime/values';
 import { named } from '@prox-ops/operations/runtime/words';
 import { hasSecureBoot } from '../nodes/images';
 import { receivedPatches, type Patch } from '../patches/receivers';
-import { dataDisksOf } from '../nodes/placement';
+import { dataDisksOf, linkSelector } from '../nodes/placement';
 import { Problem } from '../problem';
 import { listOf, mapping, valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
@@ -62,7 +62,7 @@ export function* selectorsWithoutMatch(config: Part): Generator<Problem> {
     const missing = nodes.filter(([, node]) => cannotMatch(config, node, selector));
     const [disk] = missing.flatMap(([, node]) => dataDisksOf(config, node));
     if (!disk) continue;
-    const working = `disk.symlinks.exists(link, link.endsWith('_${serialOf(disk.slot)}') || link.endsWith('-${keyOf(disk)}'))`;
+    const working = linkSelector(disk.slot);
     yield new Problem(
       at,
       `a selector that matches a data disk, like ${working}`,

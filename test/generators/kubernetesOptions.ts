@@ -1,4 +1,4 @@
-// Writes the flags, feature gates and admission plugins of each Kubernetes release, from its Go modules:
+// Writes the flags, feature gates, admission plugins and APIs of each Kubernetes release, from its Go modules:
 //   npx tsx test/generators/kubernetesOptions.ts
 // Go must be as new as the last release needs. Read the difference: a flag that is only registered in a new way looks removed.
 import { execFileSync } from 'node:child_process';
@@ -41,6 +41,11 @@ const GATES = [
   'component-base',
 ];
 const PLUGINS = ['kubernetes/plugin/pkg/admission', 'apiserver/pkg/admission/plugin'];
+/** The groups of the two servers within the API server. */
+const DELEGATES = {
+  'apiextensions.k8s.io': 'apiextensions-apiserver/pkg/apis/apiextensions/install',
+  'apiregistration.k8s.io': 'kube-aggregator/pkg/apis/apiregistration/install',
+};
 
 const modules = new Map<string, string>();
 
@@ -117,10 +122,34 @@ function gatesOf(release: string): string[] {
   return ['AllAlpha', 'AllBeta', ...all];
 }
 
+/** `GROUP/VERSION` of each API that the API server registers, even if it serves none of its resources. */
+function apisOf(release: string): string[] {
+  const known = readFileSync(pathOf(release, 'kubernetes/pkg/controlplane/import_known_versions.go'), 'utf8');
+  const builtIn = captured(known, /"k8s\.io\/(kubernetes\/pkg\/apis\/\w+)\/install"/g).flatMap((folder) => {
+    const [group] = captured(readFileSync(pathOf(release, `${folder}/register.go`), 'utf8'), /GroupName = "(.*)"/g);
+    const versions = captured(sourceOf(release, [`${folder}/install`]), /(v\d\w*)\.AddToScheme/g);
+    if (group === undefined || versions.length === 0) throw new Error(`Cannot read ${folder} of 1.${release}.`);
+    return versions.map((version) => `${group}/${version}`);
+  });
+  const ofDelegates = Object.entries(DELEGATES).flatMap(([group, folder]) =>
+    captured(sourceOf(release, [folder]), /(v\d\w*)\.AddToScheme/g).map((version) => `${group}/${version}`),
+  );
+  return [...builtIn, ...ofDelegates];
+}
+
+/** The fields at the top of the kubelet's configuration file that take a number or a truth value. */
+function typedFieldsOf(release: string): string[] {
+  const source = sourceOf(release, ['kubelet/config/v1beta1']);
+  const [fields = ''] = captured(source, /^type KubeletConfiguration struct \{([^]*?)^\}/gm);
+  return captured(fields, / \*?(?:int32|int64|float64|bool) +`json:"(\w+)/g);
+}
+
 function listsOf(release: string): Record<string, string[]> {
   return {
     gates: gatesOf(release),
     plugins: captured(sourceOf(release, PLUGINS), /\bPluginName(?: string)? += "(\w+)"/g),
+    apis: apisOf(release),
+    typedFields: typedFieldsOf(release),
     ...Object.fromEntries(Object.entries(FLAGS).map(([name, folders]) => [name, flagsIn(sourceOf(release, folders))])),
   };
 }

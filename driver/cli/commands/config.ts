@@ -19,7 +19,7 @@ import { missingCrds } from '../../../config/failures/missingCrds';
 import { firstBuildProblems } from '../../stack/firstBuildFiles';
 import { sharedWithOtherStacks } from '../../stack/otherStacks';
 import type { CheckedStack, FileProblem } from '../../stack/stackDocument';
-import { checkStackFile, problemLine, problemText } from '../../stack/stackFile';
+import { adviceLines, checkStackFile, problemText } from '../../stack/stackFile';
 import { isEncrypted, refusedPatches } from '../../stack/talosCheck';
 import { hostLoads, stackText } from '../../show/stackCheck';
 import { projectFrom, type CommonOptions } from './options';
@@ -116,9 +116,9 @@ function warningsAndAdvice({ config, problems, warnings, locate }: CheckedStack)
 function checkText(file: string, checked: CheckedStack): string {
   const { config, problems } = checked;
   if (!config || problems.length > 0) return `${file}: ${problemText(problems)}`;
-  const advice = warningsAndAdvice(checked);
+  const advice = adviceLines(warningsAndAdvice(checked));
   if (advice.length === 0) return `${stackText(config)}\n${file}: no problem found.`;
-  const lines = advice.map((one) => `  ${problemLine(one)}`);
+  const lines = advice.map((line) => `  ${line}`);
   return [stackText(config), `${file}: no problem, ${counted(advice.length, 'piece')} of advice:`, ...lines].join('\n');
 }
 

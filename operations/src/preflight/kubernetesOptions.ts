@@ -8,7 +8,7 @@ export interface Started {
 
 /** A setting with which a component does not start. */
 export interface RefusedOption {
-  kind: 'flag' | 'feature gate' | 'admission plugin';
+  kind: 'flag' | 'feature gate' | 'admission plugin' | 'API';
   name: string;
   why: 'removed' | 'not yet added' | 'locked' | 'unknown';
   /** The minor release that removed, added or locked it. */
@@ -58,7 +58,19 @@ function refusedBy(minor: number, { name: component, flags: typed }: Started): R
     // A component that emulates an older release has the locks of that one.
     ...(flags.has('emulated-version') ? [] : [...gates].flatMap(([name, value]) => locked(name, value, minor))),
     ...plugins.flatMap((name) => missing({ kind: 'admission plugin', name }, 'plugins', minor)),
+    ...apisIn(entries('runtime-config')).flatMap((name) => missing({ kind: 'API', name }, 'apis', minor)),
   ];
+}
+
+/** The API server also refuses an API that it does not know if the entry turns it off. It has other names for the core group. */
+function apisIn(entries: string[]): string[] {
+  const apis = entries.map((entry) => entry.replace(/=.*/, '').split('/').slice(0, 2).join('/'));
+  return [...new Set(apis)].filter((api) => !/^(v1(\/.*)?|api\/(v1|legacy|all|ga|beta|alpha))$/.test(api));
+}
+
+/** Whether a field at the top of the kubelet's configuration file takes a number or a truth value. */
+export function refusesText(field: string): boolean {
+  return minorsWith(`typedFields/${field}`).length > 0;
 }
 
 /** `flag --v`, `feature gate KMSv2` */

@@ -23,6 +23,7 @@ describe('the lists of the flags and gates of Kubernetes', () => {
     [34, 'kube-scheduler', 'feature-gates', 'PodDisruptionConditions=true'],
     [35, 'kubelet', 'feature-gates', 'AllBeta=true, UserNamespacesPodSecurityStandards=true'],
     [35, 'kubelet', 'pod_infra_container_image'],
+    [35, 'kube-apiserver', 'runtime-config', 'storagemigration.k8s.io/v1alpha1=true'],
     [36, 'kube-controller-manager', 'feature-gates', 'HonorPVReclaimPolicy=true'],
     [37, 'kube-apiserver', 'feature-gates', 'AnyVolumeDataSource=true'],
     [37, 'kubelet', 'containerd'],

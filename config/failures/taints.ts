@@ -1,0 +1,42 @@
+import { named } from '@prox-ops/operations/runtime/words';
+import semver from 'semver';
+import { withoutDecrypted } from '../reading/sops';
+import { listOf, mapping } from '../reading/values';
+import { flagsOf } from './kubernetesOptions';
+import type { Failure, Machine } from './machine';
+
+/**
+ * Kubernetes lets a worker choose its taints only when it registers. Talos 1.14 registers with those of `machine.nodeTaints`.
+ * Talos asks for a missing taint in the same request as for the labels, so both are refused.
+ */
+export function refusedTaints(machine: Machine): Failure[] {
+  const { node, setting, placeOf } = machine;
+  if (node.role !== 'worker') return [];
+  const registered = registeredTaints(machine);
+  const keys = Object.keys(mapping(setting('machine.nodeTaints'))).filter((key) => !registered.includes(key));
+  if (keys[0] === undefined) return [];
+  const found = named(keys.map(withoutDecrypted));
+  const registers = semver.minor(node.release.talos) >= 14;
+  return [
+    {
+      certain: registers ? 'never' : 'unless it has booted',
+      at: placeOf(JSON.stringify(keys[0]), 'machine.nodeTaints'),
+      expected: "a worker's taints in nodes.NAME.taints",
+      found,
+      message: (nodes) =>
+        `A patch cannot give the taint ${found} to ${nodes}${registers ? ' after the first start' : ''}, because Kubernetes ` +
+        'lets no worker change its own taints. While a taint is missing, the node gets no label from Talos either.',
+      remedy: 'Move it from the patch to roles.worker.taints or nodes.NAME.taints.',
+    },
+  ];
+}
+
+/** The keys of the taints that the Node gets in another way. */
+function registeredTaints(machine: Machine): unknown[] {
+  const ofFlag = flagsOf('machine.kubelet', machine).get('register-with-taints') ?? '';
+  return [
+    ...Object.keys(machine.node.taints),
+    ...listOf(machine.setting('machine.kubelet.extraConfig.registerWithTaints')).map((taint) => mapping(taint)['key']),
+    ...ofFlag.split(',').map((taint) => taint.split(/[=:]/)[0]),
+  ];
+}

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { createReadStream, createWriteStream, renameSync, rmSync } from 'node:fs';
-import { basename } from 'node:path';
+import { createReadStream, createWriteStream, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -31,7 +31,7 @@ export class Downloader {
   constructor(private readonly pausesMs: readonly number[] = PAUSES_MS) {}
 
   /**
-   * Downloads a program to `target` and verifies its checksum. Leaves no files behind on failure.
+   * Downloads a program, or a folder of programs, to `target` and verifies its checksum. Leaves no files behind on failure.
    * @throws Error when the site is unreachable, the status is not 200, or the checksum is missing or wrong.
    */
   async fetch(source: Download, target: string, onBytes?: OnBytes): Promise<void> {
@@ -45,7 +45,7 @@ export class Downloader {
       if (source.archiveMember === undefined) renameSync(archive, target);
       else await unpack(archive, source.archiveMember, target);
     } catch (error) {
-      rmSync(target, { force: true });
+      rmSync(target, { force: true, recursive: true });
       throw error;
     } finally {
       rmSync(archive, { force: true });
@@ -164,11 +164,15 @@ async function unpack(archive: string, member: string, target: string): Promise<
   const reading = pipeline(createReadStream(archive), createGunzip(), entries);
   // Awaited below. Until then, an invalid archive must not cause an unhandled rejection.
   reading.catch(() => undefined);
-  for await (const entry of entries)
-    if (entry.header.name === member) {
+  const isFolder = member.endsWith('/');
+  if (isFolder) mkdirSync(target, { recursive: true });
+  for await (const entry of entries) {
+    const { name, type } = entry.header;
+    if (type === 'file' && member === (isFolder ? `${dirname(name)}/` : name)) {
       found = true;
-      await pipeline(entry, createWriteStream(target));
+      await pipeline(entry, createWriteStream(isFolder ? join(target, basename(name)) : target, { mode: 0o755 }));
     } else entry.resume();
+  }
   await reading;
   if (!found) throw new Error(`${basename(archive)} does not contain ${member}`);
 }

@@ -26,7 +26,7 @@ export interface Download {
   readonly url: string;
   /** Checksum file: lines 'SHA256  NAME', or only a SHA256. */
   readonly checksumUrl: string;
-  /** Path of the program in a .tar.gz; absent when the download is the program. */
+  /** Path of the program in a .tar.gz, or with `/` at its end a folder of programs; absent when the download is the program. */
   readonly archiveMember?: string;
 }
 

@@ -43,17 +43,23 @@ export interface Versions {
   differences: string[];
 }
 
-/** Compares pinned versions with the stack file and, if `installed` is set, with the cluster. */
+/**
+ * Compares pinned versions with the stack file and, if `installed` is set, with the cluster.
+ * @param areOwnPins whether the owner can change the pins. The image factory chooses the version of an extension.
+ */
 export function compareVersions(
   pins: Pins,
   stack: Pick<StackConfig, 'releases' | 'talos'>,
   planned: Pick<NodePlan, 'name' | 'variant'>[],
   installed: Installed | undefined,
+  areOwnPins = false,
 ): Versions {
   const release = releaseRows(pins, stack, installed);
   const rows = [...release, ...extensionRows(pins, stack, planned, installed), ...imageRows(pins, installed)];
   const inCluster = rows.flatMap((row) =>
-    Object.entries(row.installed ?? {}).flatMap(([version, where]) => differenceOf(row, version, where)),
+    Object.entries(row.installed ?? {})
+      .filter(([version]) => areOwnPins || row.group !== 'extension' || /^(none|unknown)/.test(version))
+      .flatMap(([version, where]) => differenceOf(row, version, where)),
   );
   return {
     rows,

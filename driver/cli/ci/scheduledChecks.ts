@@ -59,8 +59,9 @@ async function versionsOf(stack: Stack): Promise<Versions> {
   const known = knownPins();
   const release = config.releases[config.releases.active] ?? known.release;
   // In an installed package, the pins are only defaults for new clusters. The stack file says what should run.
-  const pins = hasOwnPins(stack.workspace.workDir) ? known : { ...known, release, extensions: {}, images: {} };
-  return compareVersions(pins, config, planCluster(config).nodes, await installedVersions(stack));
+  const areOwn = hasOwnPins(stack.workspace.workDir);
+  const pins = areOwn ? known : { ...known, release, extensions: {}, images: {} };
+  return compareVersions(pins, config, planCluster(config).nodes, await installedVersions(stack), areOwn);
 }
 
 export function healthVerdict(report: HealthReport): Verdict {

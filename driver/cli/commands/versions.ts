@@ -17,7 +17,7 @@ import { warningLines } from '../../show/findings';
 import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';
 import { ExitCode } from '../../run/exit';
-import { knownPins } from '../../stack/pins';
+import { hasOwnPins, knownPins } from '../../stack/pins';
 import { openStack } from '../../engine/project';
 import { readStackFile, stackConfig } from '../../stack/stackFile';
 import { compareVersions, labelOf, type Installed, type VersionRow, type Versions } from '../../stack/versions';
@@ -37,7 +37,7 @@ export async function versionsCommand(
     stack && stackStatus(stack),
     stack && factoryList(config.talos.imageFactory, 'versions'),
   ]);
-  const compared = compareVersions(pins, config, planCluster(config).nodes, installed);
+  const compared = compareVersions(pins, config, planCluster(config).nodes, installed, hasOwnPins(project.directory));
   const versions = { ...compared, rows: compared.rows.map((row) => forCluster(row, config, releases)) };
   const drifts = status?.drifts.filter(({ of }) => of === 'release' || of === 'image') ?? [];
   const used = Object.values(config.nodes).flatMap(({ variant }) => extensionsOf(config, variant));

@@ -41,7 +41,7 @@ function installed(change: Partial<Installed> = {}): Installed {
   return { nodes: [node('w1'), node('w2')], extensions: extensions('9.2.14-v1.12.4'), images, ...change };
 }
 
-const differences = (found?: Installed, stack = STACK) => compareVersions(PINS, stack, NODES, found).differences;
+const differences = (found?: Installed, stack = STACK) => compareVersions(PINS, stack, NODES, found, true).differences;
 
 describe('prox-ops versions', () => {
   it('finds no difference if all versions are pinned ones, even with the suffix that Talos adds to extensions', () => {
@@ -67,6 +67,15 @@ describe('prox-ops versions', () => {
     assert.deepEqual(
       rows[0]?.next?.map(({ releases }) => releases),
       ['v1.11.x', 'v1.12.x'],
+    );
+  });
+
+  it("accepts the factory's version of an extension in an installed package, but not its absence", () => {
+    const inPackage = (all: Extensions) => compareVersions(PINS, STACK, NODES, installed({ extensions: all }), false);
+    assert.deepEqual(inPackage(extensions('9.2.15-v1.12.4')).differences, []);
+    assert.match(
+      inPackage({ ...extensions('9.2.15'), w1: { extensions: [] } }).differences.join(),
+      /^[^,]*not installed on w1/,
     );
   });
 

@@ -32,7 +32,7 @@ export async function findOnPath(spec: ToolSpec): Promise<{ path: string; versio
 }
 
 /** Absolute paths of all executables with that name, in the order of PATH. */
-function executablesOnPath(name: string): string[] {
+export function executablesOnPath(name: string): string[] {
   const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
   return [...new Set(folders.map((folder) => resolve(folder, name)))].filter(isExecutable);
 }

@@ -1,8 +1,8 @@
-import { delimiter, dirname } from 'node:path';
 import { installPlugins } from '../../engine/programs';
 import { openStack } from '../../engine/project';
 import { SHELL_STACK } from '../../engine/savedAccess';
 import { fullName } from '../../engine/stackName';
+import { shellTalosctl } from '../../engine/talosctl';
 import { exportLines, shellChanges } from '../shellVariables';
 import { projectFrom, type CommonOptions } from './options';
 
@@ -13,13 +13,11 @@ export async function envCommand(options: CommonOptions): Promise<void> {
   // Also installs the Pulumi CLI and talosctl, and creates the stack, which `init` does not.
   await openStack(project, true);
   await installPlugins(project.directory);
-  const { PATH, PROX_OPS_TALOSCTL: talosctl } = process.env;
   const changes = shellChanges(before, {
     ...process.env,
     PULUMI_STACK: fullName(project.stackName, project.directory),
     [SHELL_STACK]: project.stackFile,
-    // PROX_OPS_TALOSCTL would keep later commands on this version.
-    ...(!before.PROX_OPS_TALOSCTL && talosctl && { PATH: [dirname(talosctl), PATH].join(delimiter) }),
+    ...(await shellTalosctl(before)),
   });
   process.stdout.write(`${options.json === true ? JSON.stringify(changes, null, 2) : exportLines(changes)}\n`);
 }

@@ -1,19 +1,34 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { mock } from 'node:test';
-import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automation/cmd';
+import { gzipSync } from 'node:zlib';
 import { version as sdkVersion } from '@pulumi/pulumi/version';
-import { enginePrograms, installPlugins, pulumiCli, type PulumiInstaller } from '../../../driver/engine/programs';
-import { provideTalosctl } from '../../../driver/engine/talosctl';
+import { pack } from 'tar-stream';
+import { enginePrograms, installPlugins, pulumiCli } from '../../../driver/engine/programs';
+import { provideTalosctl, shellTalosctl } from '../../../driver/engine/talosctl';
 import { unreadableState } from '../../../driver/engine/unreadableState';
+import { exportLines, shellChanges } from '../../../driver/cli/shellVariables';
 import { CommandError, ExitCode } from '../../../driver/run/exit';
 import { Downloader } from '../../../tools/download';
 import { pinnedTool } from '../../../tools/pins';
 import { restoredEnvironment, script, temporaryFolder } from '../../tools/fakes';
+
+async function serveInsteadOf(site: string, server: Server) {
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { port } = server.address() as AddressInfo;
+  const local = (url: string) => url.replace(site, `http://127.0.0.1:${port}`);
+  const downloader = new Downloader([0, 0]);
+  const download = downloader.fetch.bind(downloader);
+  mock.method(Downloader.prototype, 'fetch', (...[source, ...rest]: Parameters<typeof download>) =>
+    download({ ...source, url: local(source.url), checksumUrl: local(source.checksumUrl) }, ...rest),
+  );
+}
 
 describe('programs that the driver needs', () => {
   const folder = temporaryFolder();
@@ -33,65 +48,73 @@ describe('programs that the driver needs', () => {
   describe('the Pulumi CLI', () => {
     const version = pinnedTool('pulumi').slice(1);
 
-    /** Like Pulumi's: `get` fails if the CLI is missing or too old. */
-    function pulumi(onPath: boolean, network = true): PulumiInstaller {
-      const cli = (command: string) => ({ command }) as PulumiCommand;
-      const program = ({ root = '' }: PulumiCommandOptions) => join(root, 'bin', 'pulumi');
-      return {
-        async get(options) {
-          assert.equal(String(options.version), options.root === undefined ? sdkVersion : version);
-          if (options.root === undefined ? onPath : existsSync(program(options)))
-            return cli(options.root === undefined ? 'pulumi' : program(options));
-          throw new Error('Minimum version requirement failed');
-        },
-        async install(options) {
-          if (!network) throw new Error('getaddrinfo ENOTFOUND get.pulumi.com\n at lookup');
-          mkdirSync(join(options.root ?? '', 'bin'), { recursive: true });
-          writeFileSync(program(options), '');
-          return cli(program(options));
-        },
-      };
-    }
+    const root = () => join(folder.path, 'pulumi', 'versions', version);
+    let server: Server;
+    let [cuts, archives, isDamaged] = [0, 0, false];
+
+    /** Serves the release as Pulumi does. */
+    beforeEach(async () => {
+      [cuts, archives, isDamaged] = [0, 0, false];
+      const files = pack();
+      files.entry({ name: 'pulumi/', type: 'directory' });
+      files.entry({ name: 'pulumi/pulumi' }, `#!/bin/sh\necho v${version}\n`);
+      files.entry({ name: 'pulumi/pulumi-language-nodejs' }, '#!/bin/sh\necho host\n');
+      files.finalize();
+      const archive = gzipSync(await buffer(files));
+      const name = `pulumi-v${version}-${process.platform}-${process.arch}.tar.gz`;
+      server = createServer(({ url, socket }, response) => {
+        if (url === `/releases/sdk/pulumi-${version}-checksums.txt`)
+          response.end(`${createHash('sha256').update(archive).digest('hex')}  ${name}\n`);
+        else if (url !== `/releases/sdk/${name}`) response.writeHead(404).end();
+        else if (++archives <= cuts) socket.destroy();
+        else response.end(isDamaged ? 'other' : archive);
+      });
+      await serveInsteadOf('https://get.pulumi.com', server);
+    });
+
+    afterEach(() => {
+      mock.restoreAll();
+      server.close();
+    });
 
     it('is the one on PATH, if it is new enough', async () => {
-      assert.equal((await pulumiCli(pulumi(true), report)).command, 'pulumi');
+      process.env.PATH = dirname(script(join(folder.path, 'own'), 'pulumi', `echo v${sdkVersion}`));
+      assert.equal((await pulumiCli(report)).command, 'pulumi');
       assert.deepEqual(reports, []);
     });
 
-    it('is installed once in the pinned version, and comes before an older one on PATH', async () => {
-      const bin = join(folder.path, 'pulumi', 'versions', version, 'bin');
+    it('is installed once with all its programs, and comes before an older one on PATH', async () => {
+      const old = dirname(script(join(folder.path, 'old'), 'pulumi', 'echo v3.100.0'));
       for (const expected of [1, 1]) {
-        process.env.PATH = '/bin';
-        assert.equal((await pulumiCli(pulumi(false), report)).command, join(bin, 'pulumi'));
-        assert.equal(process.env.PATH, `${bin}:/bin`);
-        assert.equal(reports.length, expected);
+        process.env.PATH = old;
+        assert.equal((await pulumiCli(report)).command, join(root(), 'bin', 'pulumi'));
+        assert.equal(process.env.PATH, `${root()}/bin:${old}`);
+        assert.deepEqual([reports.length, archives], [expected, expected]);
       }
+      assert.equal(execFileSync('pulumi-language-nodejs', { encoding: 'utf8' }), 'host\n');
+    });
+
+    it('is downloaded once if two commands need it, and replaces what a killed one has left', async () => {
+      for (const left of ['bin', 'bin.partial']) script(join(root(), left), 'left', '');
+      await Promise.all([pulumiCli(report), pulumiCli(report)]);
+      assert.deepEqual([archives, readdirSync(join(root(), 'bin')).sort()], [1, ['pulumi', 'pulumi-language-nodejs']]);
     });
 
     it('is downloaded again after a cut connection, but not for ever', async () => {
-      let cuts = 4;
-      const install: PulumiInstaller['install'] = (options) =>
-        cuts-- > 0 ? Promise.reject(new Error('curl: (18) transfer closed')) : pulumi(false).install(options);
-      await assert.rejects(pulumiCli({ ...pulumi(false), install }, report), /transfer closed/);
-      assert.match((await pulumiCli({ ...pulumi(false), install }, report)).command, /bin\/pulumi$/);
+      cuts = 4;
+      await assert.rejects(pulumiCli(report), /Could not install the Pulumi CLI/);
+      assert.match((await pulumiCli(report)).command, /bin\/pulumi$/);
     });
 
-    it('can be installed by hand without a network', async () => {
-      const message = /ENOTFOUND get\.pulumi\.com\n.*download .* on PATH\.$/;
-      await assert.rejects(pulumiCli(pulumi(false, false), report), { name: 'CommandError', message });
-    });
-
-    it('is reported with the output of an install script that fails', async () => {
-      const root = join(folder.path, 'failing');
-      script(join(root, 'bin'), 'pulumi', 'echo "curl: not found" >&2\nexit 127');
-      // The SDK runs its install script in the same way as this program.
-      const failing = { ...pulumi(false), install: () => PulumiCommand.get({ root }) };
-      await assert.rejects(pulumiCli(failing, report), /failed:\ncurl: not found\nWithout a network/);
+    it('is not installed with a wrong checksum, and can be installed by hand', async () => {
+      isDamaged = true;
+      await assert.rejects(pulumiCli(report), { name: 'CommandError', message: /damaged.*\n.*download .* on PATH\.$/ });
+      assert.deepEqual(readdirSync(root()), ['lock']);
     });
 
     it('is reported together with talosctl when both are missing, also by commands that read the state', async () => {
-      process.env.PROX_OPS_TOOLS_DOWNLOAD = '0';
-      await assert.rejects(enginePrograms(pulumi(false, false)), (error: Error) => {
+      [process.env.PROX_OPS_TOOLS_DOWNLOAD, isDamaged] = ['0', true];
+      await assert.rejects(enginePrograms(), (error: Error) => {
         assert.match(error.message, /^.*Pulumi CLI: .+\n.+\n\ntalosctl v/);
         assert.equal(unreadableState('home', error, ExitCode.error), error);
         return true;
@@ -116,14 +139,7 @@ describe('programs that the driver needs', () => {
         else if (url === `/assets/${binary}`) response.end(program);
         else response.writeHead(404).end();
       });
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      const { port } = server.address() as AddressInfo;
-      const local = (url: string) => url.replace('https://github.com', `http://127.0.0.1:${port}`);
-      const downloader = new Downloader();
-      const download = downloader.fetch.bind(downloader);
-      mock.method(Downloader.prototype, 'fetch', (...[source, ...rest]: Parameters<typeof download>) =>
-        download({ ...source, url: local(source.url), checksumUrl: local(source.checksumUrl) }, ...rest),
-      );
+      await serveInsteadOf('https://github.com', server);
     });
 
     afterEach(() => {
@@ -144,6 +160,37 @@ describe('programs that the driver needs', () => {
       process.env.PATH = [join(old, '..'), join(right, '..'), '/bin'].join(':');
       await provideTalosctl(() => undefined);
       assert.equal(process.env.PROX_OPS_TALOSCTL, right);
+    });
+
+    describe('in the shell of prox-ops env', () => {
+      const own = (version: string) =>
+        dirname(script(join(folder.path, version), 'talosctl', `echo "Tag: ${version}"`));
+
+      /** The versions that the owner and a direct pulumi up then get. */
+      async function inShell(path: string[]): Promise<string> {
+        process.env.PATH = [...path, '/bin'].join(':');
+        const before = { ...process.env };
+        await provideTalosctl(() => undefined);
+        const lines = exportLines(shellChanges(before, { ...process.env, ...(await shellTalosctl(before)) }));
+        const both = `${lines}\ntalosctl; "\${PROX_OPS_TALOSCTL:-talosctl}"`;
+        return String(execFileSync('/bin/sh', ['-c', both], { env: before, encoding: 'utf8' }).match(/v\S+/g));
+      }
+
+      it('is ours if the owner has none', async () => assert.equal(await inShell([]), `${release},${release}`));
+
+      it('is ours if the owner has an older one', async () =>
+        assert.equal(await inShell([own('v1.9.0')]), `${release},${release}`));
+
+      for (const newer of ['v1.99.2', 'v1.99.0-beta.1'])
+        it(`stays the owner's ${newer}, while Pulumi gets ours`, async () =>
+          assert.equal(await inShell([own(newer)]), `${newer},${release}`));
+
+      it('does not keep an updated prox-ops on the earlier version', async () => {
+        process.env.PROX_OPS_ENV = 'Pulumi.home.yaml';
+        process.env.PROX_OPS_TALOSCTL = script(join(folder.path, 'cache/tools/talosctl/v1.9.0-0'), 'talosctl', '');
+        await provideTalosctl(() => undefined);
+        assert.ok(process.env.PROX_OPS_TALOSCTL.includes(release));
+      });
     });
 
     it('is not used with a wrong checksum; the error names the file to download by hand', async () => {

@@ -13,6 +13,8 @@ const ADVISED: Advised[] = [
   ['cgroup.hostRoot', '/sys/fs/cgroup', "Cilium may not find Talos' control groups"],
 ];
 
+const IPAM_MODES = 'kubernetes cluster-pool multi-pool crd delegated-plugin eni azure alibabacloud'.split(' ');
+
 export function* advisedCiliumValues({ cluster, cilium }: StackConfig, values: Mapping): Generator<Failure> {
   const [version] = /^1\.19\.\d+|(?<=cilium-)1\.19\.\d+(?=\.tgz$)/.exec(cilium?.version ?? cilium?.chart ?? '') ?? [];
   if (version !== undefined)
@@ -25,15 +27,15 @@ export function* advisedCiliumValues({ cluster, cilium }: StackConfig, values: M
       remedy: 'Use Cilium 1.20 or newer.',
     };
   const mode = valueAt(values, ['ipam', 'mode']);
-  if (typeof mode === 'string' && mode !== mode.toLowerCase())
+  if (typeof mode === 'string' && !IPAM_MODES.includes(mode))
     yield {
       certain: 'never',
       at: ['cilium', 'values'],
-      expected: `ipam.mode: ${mode.toLowerCase()}`,
+      expected: `one of ${IPAM_MODES.join(', ')} in ipam.mode`,
       found: mode,
       message: () =>
-        `Cilium may not start, because ipam.mode in its values is ${mode}, and its modes are in lower case.`,
-      remedy: `Set it to ${mode.toLowerCase()}.`,
+        `Cilium may not start, because ipam.mode in its values is "${mode}", which prox-ops does not know.`,
+      remedy: 'Check its spelling. With kubernetes, pods get their addresses from cluster.podSubnets.',
     };
   for (const [path, value, harm] of podFamilies(cluster).ipv6 ? [...ADVISED, IPV6] : ADVISED)
     if (String(valueAt(values, path.split('.'))) !== value)

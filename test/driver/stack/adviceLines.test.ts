@@ -70,7 +70,7 @@ describe('the advice of config check', () => {
     assert.deepEqual(withTalos('v1.14.1'), []);
   });
 
-  it('names Cilium 1.19, and a mode of its addresses in capitals', () => {
+  it('names Cilium 1.19, and an unknown mode for the addresses of pods', () => {
     const values = readFileSync(join(REPOSITORY, 'cilium.yaml'), 'utf8');
     const withCilium = (cilium: object, text = values) => {
       const cluster = { name: 'home', subnet: '192.0.2.0/24', gateway: '192.0.2.1', cni: 'cilium' };
@@ -80,7 +80,10 @@ describe('the advice of config check', () => {
     assert.match(withCilium({ chart, version: '1.19.4' }), /cilium.version: .*Cilium 1.19.4/);
     assert.match(withCilium({ chart: 'https://example.org/cilium-1.19.0.tgz' }), /cilium.chart: .*Cilium 1.19.0/);
     assert.equal(withCilium({ chart, version: '1.20.1' }), '');
-    const capitals = values.replace('mode: kubernetes', 'mode: KUBERNETES');
-    assert.match(withCilium({ chart, version: '1.20.1' }, capitals), /Set it to kubernetes\.$/);
+    const withMode = (mode: string) =>
+      withCilium({ chart, version: '1.20.1' }, values.replace('mode: kubernetes', `mode: ${mode}`));
+    for (const mode of ['KUBERNETES', 'kubernetes.', 'clusterpool'])
+      assert.match(withMode(mode), /ipam.mode .*spelling/);
+    assert.equal(withMode('cluster-pool'), '');
   });
 });

@@ -1,3 +1,4 @@
+import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import type { IdentityInputs } from '@prox-ops/operations/lifecycle/diff';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
@@ -153,6 +154,12 @@ export class StackState {
     return this.ofNode(node).some(
       ({ type, inputs }) => type === NODE_READY_TYPE && (inputs.node as NodeTarget | undefined)?.keepsDataDisk === true,
     );
+  }
+
+  /** Whether the node's VM has a data disk, whichever VM owns that. */
+  hasDataDisk(node: string): boolean {
+    const inputsOf = (wanted: string) => this.ofNode(node).find(({ type }) => type === wanted)?.inputs;
+    return attachesDataDisk(inputsOf(VM_TYPE), inputsOf(NODE_READY_TYPE)?.node as NodeTarget | undefined);
   }
 
   /** The volumes of the node's data disks, by slot. */
@@ -339,4 +346,11 @@ export async function readState(stack: ReadableStack, exitCode: ExitCode = ExitC
   } catch (error) {
     throw unreadableState(stack.name, error, exitCode);
   }
+}
+
+/** @param vm the inputs of the node's VM. */
+export function attachesDataDisk(vm: Record<string, unknown> | undefined, node: Partial<NodeTarget> = {}): boolean {
+  const keys = (node.dataSlots ?? [1]).map((slot) => keyOf({ slot }));
+  const disks = (vm?.['disks'] ?? []) as { interface?: string }[];
+  return disks.some((disk) => keys.includes(disk.interface ?? ''));
 }

@@ -47,6 +47,8 @@ export function preflightRequest(plan: PreflightPlan, config: StackConfig): Pref
     updates: updatesOf(plan),
     changes: plan.nodes.map((node) => ({
       ...nodeChange(node, cluster),
+      // Whether it would outlive the VM does not matter while the VM stays.
+      ...((node.present ?? node).hasDataDisk && keepsVm(node) && { keepsDataDisk: true as const }),
       ...(settings.alwaysEvacuate && isDrained(node) && { alwaysEvacuates: true as const }),
     })),
     prepare: plan.prepare.flatMap((change) => preparedTemplate(change, config)),

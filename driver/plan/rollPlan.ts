@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { NodeInRun, RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
@@ -29,6 +28,7 @@ import {
   IDENTITY_TYPE,
   readState,
   VM_TYPE,
+  attachesDataDisk,
 } from '../engine/state';
 import { stackConfig } from '../stack/stackFile';
 import { againstApplied } from '../engine/handChanges';
@@ -51,6 +51,8 @@ export interface PlannedNode extends NodeChange {
   vmAddress?: string;
   /** The next VM gets the same data disk, with everything on it. */
   keepsDataDisk?: true;
+  /** Its present VM has a data disk. */
+  hasDataDisk?: true;
   /** One of the node's changes gives it another Kubernetes. */
   kubernetes?: { from: string; to: string };
   /** The release that it runs, if the run gives it another one. That is its way back. */
@@ -266,6 +268,7 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
     ...joinedOn(resources),
     ...storageOf(vm?.before),
     ...(keepsDataDisk(resources) && { keepsDataDisk: true }),
+    ...(attachesDataDisk(vm?.before, targetsOf(resources).before) && { hasDataDisk: true }),
     from,
     to,
     action,
@@ -300,18 +303,21 @@ function joinedOn(resources: Change[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'
  * first replacement on.
  */
 function keepsDataDisk(resources: Change[]): boolean {
-  const ready = resources.find(({ type }) => type === NODE_READY_TYPE);
-  const [before, after] = [ready?.before?.node, ready?.after?.node] as Partial<NodeTarget>[];
+  const { before, after } = targetsOf(resources);
   if (after === undefined || after.host !== (before?.host ?? after.host)) return false;
   const vm = resources.find(({ type }) => type === VM_TYPE);
-  const disks = vm?.before?.disks as { interface?: string }[] | undefined;
   // Only its next VM gets a data disk.
-  const slots = (after.dataSlots ?? [1]).map((slot) => keyOf({ slot }));
-  if (disks && !disks.some((one) => slots.includes(one.interface ?? ''))) return false;
+  if (vm?.before?.disks && !attachesDataDisk(vm.before, after)) return false;
   const disk = resources.find((change) => change.type === DATA_DISK_TYPE && change.after)?.after?.order as
     { description?: string } | undefined;
   const moves = (disk?.description ?? '') !== '' && actionFor(vm) === 'replace';
   return after.keepsDataDisk === true || (vm?.before !== undefined && moves);
+}
+
+function targetsOf(resources: Change[]): Record<'before' | 'after', Partial<NodeTarget> | undefined> {
+  const ready = resources.find(({ type }) => type === NODE_READY_TYPE);
+  const [before, after] = [ready?.before?.node, ready?.after?.node] as Partial<NodeTarget>[];
+  return { before, after };
 }
 
 /** Its VM was deleted by hand, and `pulumi refresh` removed it from the state. */

@@ -86,6 +86,7 @@ export async function nodeInputs(stack: Stack, name: string, read?: StackState):
     ...targetOf(placed),
     ...presentVm(state, name),
     ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }),
+    ...(state.hasDataDisk(name) && { hasDataDisk: true as const }),
   };
   const settings = settingsOfSteps(stack, config);
   return {

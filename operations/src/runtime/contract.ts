@@ -36,6 +36,8 @@ export interface NodeTarget {
    * nothing on it must be moved away. Absent: everything on the node's disks is deleted with its VM.
    */
   keepsDataDisk?: true;
+  /** Its present VM has a data disk, even if that VM still owns the disk. No state stores this. */
+  hasDataDisk?: true;
   /** The slots of its data disks, see `keyOf`. Absent: only scsi1, or none. */
   dataSlots?: number[];
 }

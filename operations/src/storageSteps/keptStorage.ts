@@ -48,10 +48,10 @@ export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
 
 /**
  * Whether the next VM of the node gets the same data disk. Not if the node leaves for good, or moves to another host: then
- * its data must be moved away. On a drained host, all disks stay.
+ * its data must be moved away. On a drained host, all disks stay. So does the data disk of a VM that stays.
  */
 export function keepsDataDisk({ node, ctx }: Step): boolean {
-  if (ctx.host !== undefined) return true;
+  if (ctx.host !== undefined || (ctx.keepsVm && node.hasDataDisk)) return true;
   const next = ctx.successor === undefined ? node : ctx.successor;
   // Proxmox migrates a VM with a kept disk only if both hosts have its storage.
   const returnsHome = node.keepsDataDisk === true && next?.host === node.home;

@@ -32,6 +32,23 @@ describe('a simulated cluster that was adopted', () => {
     assert.deepEqual([...site.violations(), ...site.flaws()], []);
   });
 
+  for (const command of [['roll'], ['reboot', WORKER]])
+    it(`moves no replica off a data disk that its VM still owns, while that VM stays: ${command[0]}`, async () => {
+      const site = await AdoptedHistory.adopt(ISO);
+      if (command[0] === 'roll') await site.run(['release', 'v1.12.5', '--kubernetes', 'v1.34.1']);
+      const first = site.site.events.length;
+      assert.equal((await site.run(command)).exitCode, 0);
+      const events = site.site.events.slice(first);
+      const said = events.flatMap((event) => (event.type === 'progress' && event.node === WORKER ? event.message : []));
+      assert.match(said.join('\n'), /its data disk keeps \d cop/);
+      assert.doesNotMatch(said.join('\n'), /replicas? to move/);
+      const planned = events.flatMap((event) =>
+        event.type === 'preflight' ? (event.replicas[WORKER]?.count ?? []) : [],
+      );
+      assert.deepEqual(planned.filter(Boolean), []);
+      assert.deepEqual([...site.violations(), ...site.flaws()], []);
+    });
+
   it('does not count on a data disk that was deleted with its VM, until restore-disk has brought it back', async () => {
     const site = await AdoptedHistory.adopt(ISO);
     const [{ byHand }, node] = [site.proxmox, nodeName('ISO', 'w1')];

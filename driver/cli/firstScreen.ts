@@ -31,7 +31,7 @@ export function firstScreen(): string {
   return [
     'prox-ops builds a Talos Kubernetes cluster on Proxmox VE, and changes its nodes\none by one. Usage: npx prox-ops COMMAND',
     ...sections,
-    `All commands: npx prox-ops --help\nOptions of one: npx prox-ops COMMAND --help\nThe manual begins in ${packagePath('README.md')}`,
+    `All commands: npx prox-ops --help\nOptions of one: npx prox-ops COMMAND --help\nThe manual is in ${packagePath('docs')}. Begin with tutorial.md or adopt.md.`,
   ].join('\n\n');
 }
 

@@ -33,7 +33,6 @@ describe("a job's inputs of a rollout", () => {
         "ROLL_NODES: expected names of nodes, found 'a;rm'",
         "ROLL_MAX_NODES: expected a whole number above 0, found '0'",
         "ROLL_APPROVE_MAJOR: expected true or false, found 'yes'",
-        'Nothing was changed.',
       ].join('\n'),
     });
   });

@@ -19,7 +19,7 @@ describe('a node that gets another name in the stack file', () => {
     assert.equal(
       await refusalFor('w2'),
       [
-        'w2 cannot be renamed to media, because Kubernetes and its storage know a node by its name. Nothing was changed.',
+        'w2 cannot be renamed to media, because Kubernetes and its storage know a node by its name.',
         'To keep the node, call it w2 again. To get a new node with the name media instead:',
         '  1. Delete media from the stack file, and leave w2 out.',
         '  2. Drain and remove w2: npx prox-ops roll',

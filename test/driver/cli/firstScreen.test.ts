@@ -14,7 +14,7 @@ describe('the first screen', () => {
     const { stdout, status } = proxOps();
     const lines = stdout.trimEnd().split('\n');
     assert.ok(lines.length < 25 && lines.every(({ length }) => length <= 80), stdout);
-    assert.match(stdout, /init[^]*roll[^]*--help[^]*README\.md/);
+    assert.match(stdout, /init[^]*roll[^]*--help[^]*docs\. Begin with tutorial\.md/);
     assert.equal(status, 1);
   });
 

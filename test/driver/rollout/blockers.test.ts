@@ -52,7 +52,7 @@ describe('the preflight of up and rollback', () => {
     const vm = site.world.machines.of('w1');
     useUpMemory(site);
     site.file.edit('memory: 8192', 'memory: 12288');
-    await site.expect(/1 blocker:\n.* w1 .*more memory/, site.rollback('w1'));
+    await site.expect(/by 1 problem:\n.* w1 .*more memory/, site.rollback('w1'));
     assert.equal(site.world.machines.of('w1'), vm);
   });
 
@@ -64,7 +64,7 @@ describe('the preflight of up and rollback', () => {
     site.file.edit('memory: 8192', 'memory: 12288');
     const read = site.world.site.bind(site.world);
     site.world.site = () => ({ ...read(), idRules: { lower: 500, upper: 1e9, unique: false } });
-    await site.expect(/1 blocker:\n.*next-id/, site.rollback('w1'));
+    await site.expect(/by 1 problem:\n.*next-id/, site.rollback('w1'));
     site.world.site = read;
     await site.expect(0, site.rollback('w1'));
   });
@@ -80,6 +80,6 @@ describe('the preflight of up and rollback', () => {
     site.world.machines.of('w2')!.broken = 'memory';
     await site.expect(/^add w5,/, up());
     useUpMemory(site);
-    await site.expect(/1 blocker:\n.* w5 .*more memory/, up());
+    await site.expect(/by 1 problem:\n.* w5 .*more memory/, up());
   });
 });

@@ -25,7 +25,7 @@ describe('adopt: writing the result', () => {
       saveAccess(project, 'token');
       return scaffold(directory);
     };
-    await assert.rejects(writeAdoption(project, adoption, { overwrite: true, prepare }), /no backend is set/);
+    await assert.rejects(writeAdoption(project, adoption, { overwrite: true, prepare }), /No backend is set/);
     const found = readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]);
     assert.deepEqual(Object.fromEntries(found), files);
   });

@@ -30,7 +30,7 @@ describe('driver/destroy/memberships', () => {
     const check = (found: object) => () =>
       refuseUndeletable({ id, granted, memberships: new Map([[8001, found]]) }, [8001]);
     check({ pool: 'cluster' })();
-    assert.throws(check({ ha: { sid: 'vm:8001' } }), /Nothing was changed[^]*pveum role modify .*"Sys\.Console"/);
+    assert.throws(check({ ha: { sid: 'vm:8001' } }), /may not delete the VMs[^]*pveum role modify .*"Sys\.Console"/);
   });
 
   it('names the backup jobs and HA rules that still have a deleted VM', async () => {

@@ -51,7 +51,7 @@ describe('what prox-ops init saves', () => {
 
   it('never replaces a stack file', async () => {
     writeFileSync(project.stackFile, 'mine\n');
-    assert.throws(() => saveStack(project, 'config: {}\n', TOKEN), /already exists, and was not changed/);
+    assert.throws(() => saveStack(project, 'config: {}\n', TOKEN), /already exists\./);
     const again = initCommand({ cwd: directory, stack: 'home', cni: 'flannel', gitops: 'flux' });
     await assert.rejects(again, /Pulumi\.home\.yaml already exists[^]*prox-ops up --stack home/);
     assert.equal(readFileSync(project.stackFile, 'utf8'), 'mine\n');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { planCluster, type ClusterPlan } from '../../../../config/plan';
-import { CommandError, ExitCode } from '../../../../driver/run/exit';
+import { CommandError, ExitCode, shownText } from '../../../../driver/run/exit';
 import { chooseSnapshot, describeSnapshot } from '../../../../driver/features/rebuild/snapshot';
 import type { SecretsBundle } from '../../../../driver/features/secrets/bundle';
 import { snapshotOf } from '../../../support/foreign-snapshot';
@@ -40,7 +40,7 @@ describe('a snapshot for a rebuild', () => {
       assert.ok(error instanceof CommandError);
       assert.equal(error.exitCode, ExitCode.blocked);
       for (const text of expected) assert.match(error.message, text);
-      assert.match(error.message, /etcd\.db: .*Nothing was changed/);
+      assert.match(shownText(error), /etcd\.db: .*\nNothing was changed\.$/);
       return true;
     });
   }

@@ -88,7 +88,7 @@ describe('the whole machine configuration of a node', () => {
   for (const text of ['hush: [hush', 'hush', '@hush.yaml'])
     it(`is refused without quoting it if an encrypted patch is "${text}"`, () =>
       assert.rejects(shown([{ secure: 'a' }], { plaintexts: { a: text } }), ({ message }: Error) => {
-        assert.match(message, /an encrypted entry of .* is not the YAML/);
+        assert.match(message, /An encrypted entry of .* is not the YAML/);
         return !message.includes('hush');
       }));
 

@@ -19,6 +19,7 @@ import type { Inventory } from '../../../../../lab/world/inventory.js';
 import { Lab, TOKEN } from '../../../../lab/proxmox/harness';
 import { REPOSITORY } from '../../../../support/stack-files';
 import { testNetwork } from '../../../../support/network';
+import { shownText } from '../../../../../driver/run/exit';
 
 const GIB = 2 ** 30;
 
@@ -207,7 +208,7 @@ describe('prox-ops init', () => {
   const refuses = (answers: Partial<Answers>, said: object, expected: RegExp): Promise<void> =>
     assert.rejects(init(answers, { ...usual(), ...said }), (error: Error) => {
       assert.match(error.message, expected);
-      assert.match(error.message, /Nothing was (written|changed)/);
+      assert.match(shownText(error), /\nNothing was changed\.$/);
       assert.ok(!error.message.includes(TOKEN.split('=')[1] ?? ''), 'the message contains the token');
       return true;
     });

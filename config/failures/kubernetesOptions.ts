@@ -97,8 +97,9 @@ function isCertainlyRefused({ kind, why }: RefusedOption, isNewer: boolean): boo
   return kind === 'flag' ? why !== 'unknown' : !isNewer;
 }
 
-function explained({ why, since, lockedTo }: RefusedOption, option: string): [why: string, remedy: string] {
-  if (why === 'removed') return [`Kubernetes v1.${since} has removed the ${option}`, 'Remove it.'];
+function explained({ kind, why, since, lockedTo }: RefusedOption, option: string): [why: string, remedy: string] {
+  const removal = kind === 'API' ? 'Remove it, or name a version that this release has.' : 'Remove it.';
+  if (why === 'removed') return [`Kubernetes v1.${since} has removed the ${option}`, removal];
   if (why === 'locked') return [`the ${option} is locked to ${lockedTo} in this release`, 'Remove it.'];
   if (why === 'unknown') return [`it has no ${option}`, 'Correct the name, or remove it.'];
   return [`the ${option} is new in Kubernetes v1.${since}`, 'Remove it until the cluster runs that release.'];

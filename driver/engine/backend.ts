@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { Blocked } from '../run/exit';
 import { secrets } from '../run/secretFilter';
+import { CLOUD, pulumiLogin } from './pulumiLogin';
 
 /** Where Pulumi keeps the state. */
 interface Backend {
@@ -13,7 +13,6 @@ interface Backend {
   source: string;
 }
 
-const CLOUD = 'https://api.pulumi.com';
 const KINDS = ['file', 's3', 'gs', 'azblob', 'postgres', 'https', 'http'];
 
 /** `backend.url` of the project's Pulumi.yaml. */
@@ -26,22 +25,26 @@ export function projectName(directory: string): string | undefined {
   return read<{ name?: string }>(join(directory, 'Pulumi.yaml'))?.name;
 }
 
-/** The backend that the Pulumi CLI would choose, without asking it: it would log in first. */
+/** The backend that the Pulumi CLI would choose. Only an encrypted login makes it ask the CLI, which logs in first. */
 export function namedBackend(directory: string, environment = process.env): Backend | undefined {
-  const home = environment.PULUMI_CREDENTIALS_PATH || environment.PULUMI_HOME || join(homedir(), '.pulumi');
   const choices = {
     PULUMI_BACKEND_URL: environment.PULUMI_BACKEND_URL,
     'backend.url in Pulumi.yaml': projectBackend(directory),
-    'pulumi login': read<{ current?: string }>(join(home, 'credentials.json'))?.current,
-    PULUMI_ACCESS_TOKEN: environment.PULUMI_ACCESS_TOKEN && CLOUD,
   };
   for (const [source, url] of Object.entries(choices)) if (url) return { url: String(url), source };
-  return undefined;
+  const login = pulumiLogin(directory, environment);
+  if (login) return login.url === undefined ? undefined : { url: login.url, source: 'pulumi login' };
+  return environment.PULUMI_ACCESS_TOKEN ? { url: CLOUD, source: 'PULUMI_ACCESS_TOKEN' } : undefined;
 }
 
 /** The same. @throws Blocked without one, or if Pulumi has no such backend. */
 export function requireBackend(directory: string, environment = process.env): Backend {
   const backend = namedBackend(directory, environment);
+  if (!backend && pulumiLogin(directory, environment))
+    throw new Blocked(
+      "The backend of the state is not known, because Pulumi's login is encrypted and pulumi whoami does not give its address. " +
+        'Set PULUMI_BACKEND_URL to the address that you gave pulumi login.',
+    );
   if (!backend) throw new Blocked('No backend is set for the state. Run pulumi login, or set PULUMI_BACKEND_URL.');
   const { url, source } = backend;
   if (!KINDS.some((kind) => url.startsWith(`${kind}://`)))

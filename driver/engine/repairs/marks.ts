@@ -7,6 +7,7 @@ import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { ATTACHED, diskOfHolder, fileIn, ownerOf } from '@prox-ops/operations/dataDisk/holder';
 import { checkDeletion, type LiveVm, type Witnesses } from '@prox-ops/operations/deletion/check';
 import { onError } from '@prox-ops/operations/runtime/errors';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { OWN_DESCRIPTION } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -163,7 +164,7 @@ class Marker {
       if (error.status === 403)
         throw new Blocked(
           `Proxmox refuses the tag that marks VM ${row.vmid} as ours, and would refuse a new VM with that tag, too ` +
-            `(${error.message}).\nNext: in Proxmox, set Datacenter, Options, User Tag Access to the mode free`,
+            `(${error.message}).\nNext: give the API token the privileges that this command names: ${proxOps('config check --online')}`,
         );
       this.refusals.push(`VM ${row.vmid} gets its mark in a later run (${error.message})`);
     }

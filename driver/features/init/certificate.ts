@@ -5,6 +5,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { hostOf } from '../../../config/values/ip';
+import { connectionFailure } from '@prox-ops/operations/clients/localNetwork';
 import { publicName } from '@prox-ops/operations/clients/certificates';
 import { RENEW_ACME_CERTIFICATE, RENEW_OWN_CERTIFICATE } from '@prox-ops/operations/diagnosis/clusterRows';
 import { Blocked } from '../../run/exit';
@@ -33,7 +34,7 @@ export function readCertificate(endpoint: string): Promise<{ certificate: X509Ce
       socket.destroy();
       fail('no answer within 10 seconds');
     });
-    socket.on('error', (error: Error) => fail(error.message));
+    socket.on('error', (error: Error) => fail(connectionFailure(error)));
   });
 }
 

@@ -3,11 +3,12 @@ import { request as plainRequest } from 'node:http';
 import { Agent, globalAgent, request as tlsRequest } from 'node:https';
 import { createSecureContext, type DetailedPeerCertificate, rootCertificates, type TLSSocket } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
-import { messageOf, orUndefined } from '../../runtime/errors.js';
+import { orUndefined } from '../../runtime/errors.js';
 import { exchange, type HttpAnswer } from '../http.js';
 import { runContext } from '../../runtime/runContext.js';
 import type { CertificateTrouble } from '../../runtime/read.js';
 import { certificateTrouble } from '../certificates.js';
+import { connectionFailure } from '../localNetwork.js';
 
 const READ_TRIES = 3;
 const NO_ROUTE = 595;
@@ -122,7 +123,7 @@ async function answerTo(access: Access, method: string, path: string, timeout: n
       if (!/^(ECONNRESET|ECONNREFUSED|EPIPE)$/.test((error as NodeJS.ErrnoException).code ?? '')) break;
     }
   }
-  const message = `Proxmox did not answer ${method} ${path}: ${messageOf(failure)}`;
+  const message = `Proxmox did not answer ${method} ${path}: ${connectionFailure(failure)}`;
   throw new ProxmoxError(message, undefined, certificateTrouble(failure));
 }
 

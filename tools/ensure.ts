@@ -6,6 +6,7 @@ import { reason, ToolsError } from './errors';
 import { buildInputs, canBuild, findGo, goBuild, type GoInstallation, requiredGo } from './go';
 import { defaultCacheDirectory } from './locations';
 import { withLock } from './lock';
+import { type GoRelease, installGo, PINNED_GO } from './ownGo';
 import { findOnPath } from './probe';
 import type { Phase, Source, Subject, ToolReporter } from './progress';
 import type { Download, ToolSpec } from './spec';
@@ -18,11 +19,14 @@ export interface EnsureOptions {
   readonly progress?: ToolReporter;
   /** Whether to build a tool that no other source has; yes by default. */
   readonly builds?: boolean;
+  /** The Go to install if a tool must be built, and the machine's Go cannot do that. */
+  readonly go?: GoRelease | undefined;
 }
 
 /**
  * Returns the absolute paths of the tools. Each tool is taken from the first source that works: a compatible version on
  * PATH (unless PROX_OPS_TOOLS_FROM_PATH=0), the cache, the official download (unless PROX_OPS_TOOLS_DOWNLOAD=0), a Go build.
+ * Without a fitting Go, it installs the pinned one into the cache, unless downloads are off.
  *
  * @throws ToolsError when a tool is not available. The message lists all that need a newer Go.
  */
@@ -35,15 +39,15 @@ export async function ensureTools<N extends AnyToolName>(
   if (unknown.length > 0)
     throw new ToolsError(`unknown tools ${unknown.join(', ')}; known: ${Object.keys(known).join(', ')}`);
   const specs = [...new Set(names)].map((name) => known[name]);
-  return Object.fromEntries(await ensureSpecs(specs, options)) as Record<N, string>;
+  return Object.fromEntries(await ensureSpecs(specs, { go: PINNED_GO, ...options })) as Record<N, string>;
 }
 
 /** Like `ensureTools`, for any tool specification. @returns path by name. */
 export async function ensureSpecs(
   specs: readonly ToolSpec[],
-  { cacheDir = defaultCacheDirectory(), progress = () => undefined, builds = true }: EnsureOptions = {},
+  { cacheDir = defaultCacheDirectory(), progress = () => undefined, builds = true, go }: EnsureOptions = {},
 ): Promise<Map<string, string>> {
-  return new ToolRun(specs, { cacheDir, progress, builds }).resolve();
+  return new ToolRun(specs, { cacheDir, progress, builds, go }).resolve();
 }
 
 function switchIsOn(name: string): boolean {
@@ -75,7 +79,7 @@ class ToolRun {
   async resolve(): Promise<Map<string, string>> {
     if (this.usesPath) await this.findAllOnPath();
     if (this.missing().length > 0) {
-      this.go = await findGo();
+      this.go = await findGo(this.settings.cacheDir, this.settings.go);
       this.findInCache();
     }
     if (!this.settings.builds) await this.downloadAll();
@@ -117,11 +121,25 @@ class ToolRun {
   private async downloadUnbuildable(): Promise<void> {
     const unavailable: ToolSpec[] = [];
     for (const spec of this.missing().filter(({ recipe }) => !canBuild(this.go, recipe)))
-      if (!(await this.tryDownload(spec))) {
-        unavailable.push(spec);
-        this.settings.progress({ kind: 'failed', ...this.subject(spec) });
-      }
-    if (unavailable.length > 0) throw new ToolsError(this.goMissing(unavailable));
+      if (!(await this.tryDownload(spec))) unavailable.push(spec);
+    if (unavailable[0]) await this.tryOwnGo(unavailable[0]);
+    const left = unavailable.filter(({ recipe }) => !canBuild(this.go, recipe));
+    for (const spec of left) this.settings.progress({ kind: 'failed', ...this.subject(spec) });
+    if (left.length > 0) throw new ToolsError(this.goMissing(left));
+  }
+
+  /** @param spec the first tool that needs it. A failure is reported as a note. */
+  private async tryOwnGo(spec: ToolSpec): Promise<void> {
+    const { cacheDir, go } = this.settings;
+    if (!go || !this.downloads) return;
+    this.phase(spec, 'downloading', `${go.version}, to compile it`);
+    try {
+      await installGo(cacheDir, go);
+    } catch (error) {
+      return this.noteOnce(spec, `${go.version} could not be installed: ${reason(error)}`);
+    }
+    this.go = await findGo(cacheDir, go);
+    this.findInCache();
   }
 
   private goMissing(unavailable: readonly ToolSpec[]): string {
@@ -193,10 +211,11 @@ class ToolRun {
 
   private async build(spec: ToolSpec): Promise<void> {
     const slot = this.buildSlot(spec);
-    if (!slot) throw new ToolsError(this.goMissing([spec]));
+    const { go } = this;
+    if (!slot || !go) throw new ToolsError(this.goMissing([spec]));
     await this.fill(spec, slot, 'build', async (partial) => {
       this.phase(spec, 'building', 'Go');
-      await goBuild(spec, partial);
+      await goBuild(go, spec, partial);
     });
   }
 

@@ -1,6 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { lastLines, reason, ToolsError } from './errors';
+import { defaultCacheDirectory } from './locations';
+import { ownGoProgram, PINNED_GO } from './ownGo';
 import { run } from './process';
 import type { GoRecipe, ToolSpec } from './spec';
 import { isAtLeast } from './version';
@@ -9,18 +11,26 @@ type GoProgram = Pick<ToolSpec, 'name' | 'recipe'>;
 
 /** The installed Go. */
 export interface GoInstallation {
+  readonly program: string;
   /** For example 'go1.26.8'. */
   readonly version: string;
   /** For example 'linux/amd64'. */
   readonly platform: string;
 }
 
-/** The Go installation on PATH, if any. */
-export async function findGo(): Promise<GoInstallation | undefined> {
+/** The Go in the cache, or else the one on PATH. The cache comes first, because a change of Go would rebuild every tool. */
+export async function findGo(
+  cacheDir = defaultCacheDirectory(),
+  release = PINNED_GO,
+): Promise<GoInstallation | undefined> {
+  const own = ownGoProgram(cacheDir, release);
+  const program = existsSync(own) ? own : 'go';
   try {
-    const { code, stdout } = await run('go', ['env', 'GOVERSION', 'GOHOSTOS', 'GOHOSTARCH'], { env: goEnv() });
+    const { code, stdout } = await run(program, ['env', 'GOVERSION', 'GOHOSTOS', 'GOHOSTARCH'], {
+      env: goEnv(program),
+    });
     const [version, os, arch] = stdout.trim().split('\n');
-    return code === 0 && version && os && arch ? { version, platform: `${os}/${arch}` } : undefined;
+    return code === 0 && version && os && arch ? { program, version, platform: `${os}/${arch}` } : undefined;
   } catch {
     return undefined;
   }
@@ -54,11 +64,11 @@ export function buildInputs(spec: GoProgram, go: GoInstallation): string[] {
  * Builds a program into the file `output`.
  * @throws ToolsError with the last lines of the compiler's output, or saying that the disk is full.
  */
-export async function goBuild(spec: GoProgram, output: string): Promise<void> {
+export async function goBuild({ program }: GoInstallation, spec: GoProgram, output: string): Promise<void> {
   const { moduleDir, packagePath } = spec.recipe;
   const args = ['build', ...buildFlags(spec.recipe), '-o', output, packagePath];
-  const env = { ...goEnv(), ...(spec.recipe.cgo && { CGO_ENABLED: '1' }) };
-  const { code, stderr } = await run('go', args, { cwd: moduleDir, env }).catch((error: unknown) => {
+  const env = { ...goEnv(program), ...(spec.recipe.cgo && { CGO_ENABLED: '1' }) };
+  const { code, stderr } = await run(program, args, { cwd: moduleDir, env }).catch((error: unknown) => {
     throw new ToolsError(`${spec.name}: starting go failed: ${reason(error)}`);
   });
   if (code === 0) return;
@@ -83,11 +93,12 @@ function buildFlags({ ldflags }: GoRecipe): string[] {
  * Overrides the user's Go settings that would change the result: flags, workspace, cross compilation and cgo. Keeps the
  * proxy and cache settings. GOTOOLCHAIN=local prevents Go from downloading another Go.
  */
-function goEnv(): NodeJS.ProcessEnv {
+function goEnv(program: string): NodeJS.ProcessEnv {
   // Most packages are compiled before the limit is reached, so the compiler never collects garbage for them.
   const env: NodeJS.ProcessEnv = { GOGC: 'off', GOMEMLIMIT: '1500MiB', ...process.env };
   delete env['GOOS'];
   delete env['GOARCH'];
+  if (program !== 'go') delete env['GOROOT'];
   // With an empty GOFLAGS, Go uses the value set by `go env -w`. So set a harmless flag.
   return { ...env, GOFLAGS: '-buildvcs=false', GOTOOLCHAIN: 'local', GOWORK: 'off', CGO_ENABLED: '0' };
 }

@@ -54,7 +54,7 @@ export async function goPrograms(
       ...sources.sort().map((file) => readFileSync(join(moduleDir, file), 'utf8')),
     ],
     async make(output: string): Promise<void> {
-      for (const build of builds) await goBuild(build, join(output, build.name));
+      for (const build of builds) await goBuild(go, build, join(output, build.name));
     },
   };
 }

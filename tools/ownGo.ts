@@ -1,0 +1,102 @@
+import { createReadStream, createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import { extract } from 'tar-stream';
+import { Downloader } from './download';
+import { lastLines, reason, ToolsError } from './errors';
+import { withLock } from './lock';
+import { run } from './process';
+import type { Download } from './spec';
+
+/* A Go for machines that have none, or one that is too old. It stays in the cache, and is on no PATH. */
+
+export interface GoRelease {
+  /** For example 'go1.26.8'. */
+  readonly version: string;
+  readonly download: Download;
+  /** The package of conda-forge. It may be older, because any Go can fetch a newer one from Go's module proxy. */
+  readonly conda: string;
+}
+
+const VERSION = 'go1.26.8';
+const ARCHIVE = `https://dl.google.com/go/${VERSION}.${process.platform}-${process.arch === 'x64' ? 'amd64' : process.arch}.tar.gz`;
+
+/** At least as new as the line `go` of each go.mod. */
+export const PINNED_GO: GoRelease = {
+  version: VERSION,
+  download: { url: ARCHIVE, checksumUrl: `${ARCHIVE}.sha256` },
+  conda: 'go-nocgo==1.26.3',
+};
+
+/** The path of the program. It exists only when the whole installation does. */
+export function ownGoProgram(cacheDir: string, { version }: GoRelease): string {
+  return join(cacheDir, 'go', version, 'bin', 'go');
+}
+
+/** Installs the official download, or else gets Go with micromamba. @throws ToolsError with the reasons of both. */
+export async function installGo(cacheDir: string, release: GoRelease): Promise<void> {
+  const program = ownGoProgram(cacheDir, release);
+  const root = dirname(dirname(program));
+  const scratch = `${root}.partial`;
+  mkdirSync(dirname(root), { recursive: true });
+  await withLock(`${root}.lock`, {}, async () => {
+    if (existsSync(program)) return;
+    const reasons: string[] = [];
+    for (const source of [downloadGo, goFromConda])
+      try {
+        for (const folder of [scratch, root]) rmSync(folder, { recursive: true, force: true });
+        mkdirSync(scratch);
+        renameSync(await source(release, scratch), root);
+        return;
+      } catch (error) {
+        reasons.push(reason(error));
+      } finally {
+        rmSync(scratch, { recursive: true, force: true });
+      }
+    throw new ToolsError(reasons.join('; '));
+  });
+}
+
+/** @returns the root folder of that Go. */
+async function downloadGo({ download }: GoRelease, scratch: string): Promise<string> {
+  const archive = join(scratch, 'archive');
+  await new Downloader().fetch(download, archive);
+  const root = join(scratch, 'go');
+  const entries = extract();
+  const reading = pipeline(createReadStream(archive), createGunzip(), entries);
+  // Awaited below. Until then, an invalid archive must not cause an unhandled rejection.
+  reading.catch(() => undefined);
+  for await (const entry of entries) {
+    const { name, type, mode } = entry.header;
+    const file = join(scratch, name);
+    if (type === 'file' && !relative(root, file).startsWith('..')) {
+      mkdirSync(dirname(file), { recursive: true });
+      await pipeline(entry, createWriteStream(file, { mode }));
+    } else entry.resume();
+  }
+  await reading;
+  if (!existsSync(join(root, 'bin', 'go'))) throw new ToolsError(`${download.url} does not contain go/bin/go`);
+  return root;
+}
+
+/** Go verifies the release that it fetches with its checksum database. @returns the root folder of that release. */
+async function goFromConda({ version, conda }: GoRelease, scratch: string): Promise<string> {
+  const prefix = join(scratch, 'conda');
+  const channel = ['--override-channels', '--channel', 'conda-forge'];
+  // micromamba registers each prefix in the home folder.
+  const home = { HOME: scratch, MAMBA_ROOT_PREFIX: join(scratch, 'mamba') };
+  await outputOf('micromamba', ['create', '-qy', '--prefix', prefix, ...channel, conda], home);
+  const fetching = { GOTOOLCHAIN: version, GOMODCACHE: join(scratch, 'modules'), GOFLAGS: '-modcacherw', GOROOT: '' };
+  return outputOf(join(prefix, 'bin', 'go'), ['env', 'GOROOT'], fetching);
+}
+
+async function outputOf(program: string, args: string[], variables: NodeJS.ProcessEnv): Promise<string> {
+  const env = { ...process.env, ...variables };
+  const { code, stdout, stderr } = await run(program, args, { env }).catch((error: unknown) => {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    throw isMissing ? new ToolsError(`${program} is not installed`) : error;
+  });
+  if (code !== 0) throw new ToolsError(`${program} ${args[0]} failed: ${lastLines(stderr, 3)}`);
+  return stdout.trim();
+}

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ACTIONS } from '../../../driver/plan/drift/actions';
 import { GATES } from '../../../operations/src/diagnosis/gates';
 import { findingsAbout, published } from '../../../operations/src/runtime/finding';
 import { aboutNode } from '../../../operations/src/runtime/subject';
 import { command, person } from '../../../operations/src/runtime/ways';
+import { generatedPart, withGeneratedPart } from '../../support/generated-part';
 
 const { blocker, warning } = findingsAbout('node');
 const ABOUT = { ...aboutNode('w1'), message: 'w1 is off.' };
@@ -45,6 +46,22 @@ describe('a finding', () => {
     const pinned = readFileSync(join(__dirname, 'findingCodes.txt'), 'utf8').trim().split('\n');
     assert.deepEqual(found.map(({ code }) => code).sort(), [...new Set(pinned)]);
     for (const code of pinned) assert.match(code, /^[a-z]+(-[a-z]+)*$/);
+  });
+
+  it('has its code in the manual', () => {
+    const [file, script] = [join(__dirname, '../../../docs/checks.md'), 'docs finding-codes'];
+    const codes = (mayBlock: boolean): string => {
+      const own = found.filter((one) => one.mayBlock === mayBlock).map(({ code }) => `\`${code}\``);
+      return own
+        .sort()
+        .join(', ')
+        .replaceAll(/(.{1,120})(?: |$)/g, '$1\n')
+        .trimEnd();
+    };
+    const list = `These can be a blocker or a warning:\n\n${codes(true)}\n\nThese are always a warning:\n\n${codes(false)}`;
+    const page = readFileSync(file, 'utf8');
+    if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(file, withGeneratedPart(page, script, list));
+    else assert.equal(generatedPart(page, script), list, `out of date, run: npm run ${script}`);
   });
 
   it('that can block has a test without the lab that names its code', () => {

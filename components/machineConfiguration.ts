@@ -1,6 +1,5 @@
 import { availableParallelism } from 'node:os';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
-import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { local } from '@pulumi/command';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
@@ -11,7 +10,7 @@ import { installerImage, type NodePlan } from '../config/plan';
 import { withoutDecrypted } from '../config/reading/sops';
 import type { StackConfig } from '../config/schema';
 import { patchLayers } from '../config/machines/machinePatches';
-import { renderable, withNewParts } from '../config/machines/newDocuments';
+import { renderable, validatable, withNewParts } from '../config/machines/newDocuments';
 import { CONFIGURATION_INPUTS } from './configurationInputs';
 import type { NodeTemplates } from './nodeTemplates';
 import type { TalosSecrets } from './talosSecrets';
@@ -96,13 +95,13 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
           machineSecrets,
           talosVersion: `${contractOf(config, node.release)}.0`,
           kubernetesVersion: (node.inPlace?.controlPlane ?? node.release.kubernetes).replace(/^v/, ''),
-          configPatches: renderable(patches),
+          configPatches: renderable(patches, node.release.talos),
           docs: false,
           examples: false,
         },
         { parent, provider },
       );
-      const whole = withNewParts(rendered, patches, node.release.talos);
+      const whole = withNewParts(rendered, patches, config, node);
       await validateOnce(whole, args, parent);
       return whole;
     } catch (error) {
@@ -124,7 +123,7 @@ function validateOnce(
 ): Promise<void> {
   const known = validated.get(secrets) ?? new Map<string, Promise<void>>();
   const kind = withoutOwnValues(text, node);
-  const validation = known.get(kind) ?? validate(text, parent);
+  const validation = known.get(kind) ?? validate(validatable(text, node.release.talos), parent);
   validated.set(secrets, known.set(kind, validation));
   return validation;
 }
@@ -140,7 +139,7 @@ async function validate(text: string, parent: pulumi.Resource): Promise<void> {
   if (pulumi.runtime.isDryRun() && runContext().planOnly !== true) return;
   // The pipe is needed because standard input is a socket, and talosctl cannot open /dev/stdin on one.
   const command = 'cat | "${PROX_OPS_TALOSCTL:-talosctl}" validate --mode cloud --config /dev/stdin';
-  const run = () => local.run({ command, stdin: forOlderTalos(text), logging: 'none' }, { parent });
+  const run = () => local.run({ command, stdin: text, logging: 'none' }, { parent });
   const before = validations.shift() ?? Promise.resolve();
   const validation = before.then(run);
   validations.push(validation.catch(() => undefined));

@@ -1,7 +1,11 @@
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import { changesOn, isPermanent, refusals } from '@prox-ops/operations/methods/settings/permanent';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
+import { named } from '@prox-ops/operations/runtime/words';
+import { addedNewParts } from '@prox-ops/operations/talosForm/documents';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import * as pulumi from '@pulumi/pulumi';
 import type { NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
@@ -9,11 +13,11 @@ import { textIn, valueOf } from './lifecycle/settingsGuards';
 
 /**
  * A hook that refuses a machine configuration with other subnets, volumes and the like, already in the preview. For a
- * replacement, the engine passes no old inputs, so the machine is asked.
+ * replacement, the engine passes no old inputs, so the machine is asked. The preview also names what talosctl could not validate.
  */
 export function permanentSettingsGuard(
   { nodes }: StackConfig,
-  { name, address, metal }: NodePlan,
+  { name, address, metal, release }: NodePlan,
   configuration: pulumi.Output<string>,
   talosconfig: pulumi.Output<string>,
 ): pulumi.ResourceHook {
@@ -29,6 +33,12 @@ export function permanentSettingsGuard(
     const talos = new TalosCli(await valueOf(talosconfig));
     const before = await talos.machineConfiguration(address).catch(() => stored);
     if (before === '') return;
+    const unaccepted = isPreview && stored === '' && readsNewForm(release.talos) ? addedNewParts(before, next) : [];
+    if (unaccepted.length > 0)
+      await pulumi.log.warn(
+        `No Talos has accepted ${named(unaccepted)} for ${name}, which is down if its new VM refuses that. ` +
+          `To ask a running node first: ${proxOps('plan')}`,
+      );
     const controlPlanes = Object.values(nodes).flatMap((node) => (node.role === 'controlplane' ? node.address : []));
     const changes = await changesOn({ name, talos, address, controlPlanes }, before, next);
     const found = refusals(name, changes, metal ? 'never' : isPreview && stored === '' ? 'now' : 'possible');

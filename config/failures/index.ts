@@ -18,6 +18,7 @@ import { collidingFlags } from './newFlags';
 import { addressAboveNic, lowerAddress } from './ownNetwork';
 import { runtimeConfigRule } from './runtimeConfig';
 import { refusedTaints } from './taints';
+import { searchDomainOfDhcp } from './searchDomain';
 import { unfilledTemplates } from './templates';
 
 /** A failure, with all nodes that have it. */
@@ -58,6 +59,7 @@ export function failuresOf(
     ipvsWithoutModules,
     unreadableDocuments,
     untestedTalos,
+    searchDomainOfDhcp,
     wrongNameServers,
     addressAboveNic,
     lowerAddress,

@@ -20,7 +20,13 @@ export interface Machine {
 /** Something that `talosctl validate` accepts, and that fails on the machine. */
 export interface Failure {
   /** When it is certain to fail. Otherwise it is a warning, because a cluster that works can have it. */
-  certain: 'always' | 'unless it has booted' | 'on a new disk' | 'possibly on a new disk' | 'never';
+  certain:
+    | 'always'
+    | 'unless it has booted'
+    | 'on a new disk'
+    | 'possibly on a new disk'
+    | 'possibly in a new cluster'
+    | 'never';
   at: PropertyKey[];
   expected: string;
   found: string;

@@ -45,12 +45,28 @@ function serviceAccount(take: Take, main: unknown): Mapping[] {
   ];
 }
 
+function etcd(take: Take): Mapping[] {
+  const { crt, key } = mapping(take('cluster.etcd.ca'));
+  const issuingCA = { cert: pem(crt), key: pem(key) };
+  return crt === undefined ? [] : [{ kind: 'EtcdCAConfig', issuingCA }, moved('EtcdMemberConfig', take)];
+}
+
+/** @param section has the component's `disabled`. */
+const component =
+  (kind: string, section: string) =>
+  (take: Take): Mapping[] => [{ ...moved(kind, take), enabled: take(`${section}.disabled`) !== true }];
+
 /** By the kind that needs them: the documents that take the place of a section of the main document. */
 const SECTIONS: Record<string, (take: Take, main: unknown) => Mapping[]> = {
   KubeServiceAccountConfig: serviceAccount,
   KubeAPIServerConfig: apiServer,
   KubeAuthenticationConfig: apiServer,
-  KubeProxyConfig: (take) => [{ ...moved('KubeProxyConfig', take), enabled: take('cluster.proxy.disabled') !== true }],
+  KubeProxyConfig: component('KubeProxyConfig', 'cluster.proxy'),
+  KubeCoreDNSConfig: component('KubeCoreDNSConfig', 'cluster.coreDNS'),
+  KubeSchedulerConfig: component('KubeSchedulerConfig', 'machine.controlPlane.scheduler'),
+  KubeControllerManagerConfig: component('KubeControllerManagerConfig', 'machine.controlPlane.controllerManager'),
+  EtcdCAConfig: etcd,
+  EtcdMemberConfig: etcd,
   KubeFlannelCNIConfig: (take) => {
     take('cluster.network.cni.name');
     return [moved('KubeNetworkConfig', take), { ...moved('KubeFlannelCNIConfig', take), ...FLANNEL_DEFAULTS }];
@@ -97,5 +113,5 @@ export function withoutConflicts([first = {}, ...others]: Mapping[]): Mapping[] 
 }
 
 function isBare(section: unknown): boolean {
-  return Object.keys(mapping(section)).length === 0;
+  return Object.values(mapping(section)).every((value) => Array.isArray(value) && value.length === 0);
 }

@@ -1,4 +1,3 @@
-import { isEmpty } from '@prox-ops/operations/runtime/values';
 import { mergedDocuments } from '../reading/merged';
 import { mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
 
@@ -21,8 +20,8 @@ export function intoOwnDocuments(patches: object[]): object[] {
   ): object[] => {
     const [source, target] = [`machine.${from}`.split('.'), to.split('.')];
     const value = valueAt(documents[0], source);
-    // Talos accepts these values, and a node that has one must not change.
-    if (document === undefined || value === false || isEmpty(value)) return [];
+    // Talos accepts `false`, and a node that has it must not change.
+    if (document === undefined || value === false || value === undefined) return [];
     const isSet = valueAt(document, target) !== undefined || 'ptp' in document;
     const header = { apiVersion: 'v1alpha1', kind: document['kind'] };
     const added = isSet ? [] : [mapping(withValueAt(header, target, convert(value)))];

@@ -28,6 +28,10 @@ export function minorOf(talos: string): string {
   return `${semver.major(talos)}.${semver.minor(talos)}`;
 }
 
+export function isTestedTalos(talos: string): boolean {
+  return semver.lte(`${minorOf(talos)}.0`, `${TESTED_TALOS}.0`);
+}
+
 export type Verdict =
   { ok: true } | { ok: false; /** Which of the two. */ wrong: 'talos' | 'kubernetes'; expected: string; found: string };
 

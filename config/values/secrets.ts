@@ -1,4 +1,7 @@
+import { rowsOf } from '@prox-ops/operations/methods/settings/table';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { isNewSetting } from '@prox-ops/operations/talosForm/newParts';
+import { formOf } from '@prox-ops/operations/talosForm/olderForm';
 import { parseAllDocuments } from 'yaml';
 import { isLiteral, isSecretPair, PLACEHOLDER } from './secretNames';
 import { secretShape } from './secretShapes';
@@ -26,20 +29,32 @@ const FREE_TEXT = /^(contents?|manifest|env|environment|variables|\w*[hH]eaders|
 /** What is encrypted is also removed from all messages, so the names and addresses among the free text stay readable. */
 const PUBLIC_PLACE = /\b((env|httpHeaders)\.name$|no_proxy$|env\.valueFrom\.|pluginConfig\.args\.)/i;
 const ADDRESS = /^([\w-]+=)?(\w+:\/\/[\w.-]+(:\d+)?\/?|(\d+(\.\d+){3}([:/]\d+)?,?)+)$/;
+/** A word like `DoT`, a duration, a size or a share. */
+const HARMLESS = /^(.{0,4}|(\d{1,5}(\.\d+)? ?(ms|[smh%]|[kKMGT]i?B))+)$/;
 const MAYBE_ASSIGNED = /((token|secret|passw(or)?d|passphrase|key)\w*|(?<![a-z])(pass|pwd|psk))=/i;
 /** A login without a password is a token, and a query may be a signature. */
 const URL_WITH_ACCESS = /:\/\/([^/\s]+@|\S*\?\S+=)/;
 
 /**
  * Whether a text in a machine configuration may contain a secret. No command shows such a text, and `adopt` encrypts it.
- * @param path without positions in lists.
+ * @param path without positions in lists. It begins with the kind, unless it is in the main document.
  */
 export function isSecret(path: string[], text: string): boolean {
   const key = path.at(-1) ?? '';
   if ((MAYBE_SECRET_KEY.test(key) && key !== 'topologyKey') || KEY_OF_PAIR.test(path.join('.'))) return true;
   if (secretShape(text) !== undefined || MAYBE_ASSIGNED.test(text) || URL_WITH_ACCESS.test(text)) return true;
   if (isFreeText(path) && !PUBLIC_PLACE.test(path.join('.')) && !ADDRESS.test(text)) return true;
-  return secretIn(key, text) !== undefined;
+  return secretIn(key, text) !== undefined || (isUnknownSetting(path) && !ADDRESS.test(text) && !HARMLESS.test(text));
+}
+
+/** A setting of a newer Talos can be a secret under any name. */
+function isUnknownSetting(path: string[]): boolean {
+  const [first = '', field = ''] = path;
+  if (!/^([A-Z]|machine$|cluster$)/.test(first) || !isNewSetting(path)) return false;
+  const { fields = {}, knows = '' } = formOf({ kind: first }) ?? {};
+  const described = ['apiVersion', 'kind', 'name', ...Object.keys(fields), ...knows.split(' ')];
+  // Also within a field of an older kind, a new one may be a secret.
+  return !isNewSetting(path.slice(0, 2)) || !(described.includes(field) || rowsOf(`${first}.${field}`).length > 0);
 }
 
 export function isFreeText(path: string[]): boolean {

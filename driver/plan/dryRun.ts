@@ -3,37 +3,77 @@ import { TalosError, type Talos } from '@prox-ops/operations/clients/talos';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { newParts, readsNewForm } from '@prox-ops/operations/talosForm/newParts';
+import semver from 'semver';
 import { withoutDecrypted } from '../../config/reading/sops';
 import { redactSecretShapes } from '../../config/values/secretShapes';
 import type { StackState } from '../engine/state';
 import { Blocked } from '../run/exit';
 import { appliedConfiguration } from './machines/compare';
 
+export interface DryRun {
+  /** Talos' reason. Undefined: it has accepted the configuration. */
+  refusal?: string;
+  /** The node that answered runs the minor release that gets the configuration. An older one may just not know a setting. */
+  isFinal: boolean;
+}
+
+/** Each node that does not answer costs a timeout. */
+const MOST_ASKED = 2;
+
 /**
- * talosctl cannot validate what is new in Talos 1.14, so a node with that release does: the node itself, or one of its
- * role. Nothing is known if there is none, or if it does not answer. @throws Blocked if it refuses the configuration.
+ * Lets a running node validate a configuration: the node itself, or another one of its role. Before 1.14, a dry run also refuses
+ * what needs a reboot. @param release the Talos that gets the configuration. @returns undefined if no node can answer.
+ */
+export async function dryRun(
+  talos: Talos,
+  state: StackState,
+  { name, role }: { name: string; role: string },
+  release: string,
+  configuration: string,
+): Promise<DryRun | undefined> {
+  const able = state
+    .joinedNodes()
+    .map((node) => ({ node, runs: state.releaseOf(node.name)?.talos ?? '' }))
+    .filter(({ node, runs }) => node.role === role && readsNewForm(runs))
+    .map(({ node, runs }) => ({ node, behind: semver.minor(release) - semver.minor(runs) }))
+    .filter(({ behind }) => behind >= 0)
+    .sort((a, b) => a.behind - b.behind || Number(b.node.name === name) - Number(a.node.name === name));
+  for (const { node, behind } of able.slice(0, MOST_ASKED))
+    try {
+      await talos.applyConfiguration(node.address, configuration, 'dry-run');
+      return { isFinal: behind === 0 };
+    } catch (error) {
+      if (!(error instanceof TalosError)) throw error;
+      const [, reason] = /code = InvalidArgument desc = (.*)/s.exec(error.message) ?? [];
+      if (reason !== undefined) return { refusal: withoutDecrypted(redactSecretShapes(reason)), isFinal: behind === 0 };
+    }
+  return undefined;
+}
+
+export function refusalOf(name: string, reason: string): Record<'message' | 'remedy', string> {
+  return {
+    message: `Talos refuses the next machine configuration of ${name}: ${ended(reason)}`,
+    remedy: `Correct the patches in the stack file: talos.patches, or nodes.${name}.patches.`,
+  };
+}
+
+/**
+ * talosctl cannot validate what it does not know, so a node does. Nothing is known if none can answer.
+ * @param node `talos` gets this configuration, and `next` is its Talos after the run. @throws Blocked if Talos refuses it.
  */
 export async function refuseInvalid(
   talos: Talos,
   state: StackState,
-  { name, role }: { name: string; role: string },
+  node: Record<'name' | 'role' | 'talos' | 'next', string>,
   configuration: string,
 ): Promise<void> {
-  const [applied, next] = [appliedConfiguration(state, name) ?? '', configuration].map(documentsOf);
-  if (!next?.some((one) => newParts(one).length > 0) || isDeepStrictEqual(applied, next)) return;
-  const able = state
-    .joinedNodes()
-    .filter((one) => one.role === role && readsNewForm(state.releaseOf(one.name)?.talos ?? ''));
-  const asked = able.find((one) => one.name === name) ?? able[0];
-  try {
-    if (asked) await talos.applyConfiguration(asked.address, configuration, 'dry-run');
-  } catch (error) {
-    if (!(error instanceof TalosError)) throw error;
-    const [, reason] = /code = InvalidArgument desc = (.*)/s.exec(error.message) ?? [];
-    if (reason === undefined) return;
-    throw new Blocked(
-      `Talos refuses the next machine configuration of ${name}: ${ended(withoutDecrypted(redactSecretShapes(reason)))}\n` +
-        `Correct the patches in the stack file: talos.patches, or nodes.${name}.patches.`,
-    );
-  }
+  const [applied, next] = [appliedConfiguration(state, node.name) ?? '', configuration].map(documentsOf);
+  if (!readsNewForm(node.talos) || !next?.some((one) => newParts(one).length > 0) || isDeepStrictEqual(applied, next))
+    return;
+  const { refusal, isFinal } = (await dryRun(talos, state, node, node.talos, configuration)) ?? {};
+  if (refusal === undefined || !isFinal) return;
+  const { message, remedy } = refusalOf(node.name, refusal);
+  const isUpgraded = semver.minor(node.next) > semver.minor(node.talos);
+  const later = isUpgraded ? ` If a setting needs Talos ${node.next}, add it after the upgrade.` : '';
+  throw new Blocked(`${message}\n${remedy}${later}`);
 }

@@ -30,6 +30,7 @@ export async function failureFindings(
     'unless it has booted': (node) => !joined.has(node),
     'on a new disk': (node) => !joined.has(node) || replaced.has(node),
     'possibly on a new disk': () => false,
+    'possibly in a new cluster': () => false,
     never: () => false,
   };
   const readable = isEncrypted(config) ? withPlaintexts(config, await nestedSecrets(stack)) : config;
@@ -43,6 +44,8 @@ export async function failureFindings(
   );
   const findings = failuresOf(readable, stack.workspace.workDir, live?.cilium, running).flatMap((failure) => {
     const failing = failure.nodes.filter(fails[failure.certain]);
+    // A cluster has nodes that the plan asks.
+    if (failure.certain === 'possibly in a new cluster' && joined.size > 0) return [];
     const isOnlyForNew = failure.certain === 'possibly on a new disk';
     const warned = isOnlyForNew ? failure.nodes.filter(fails['on a new disk']) : failure.nodes;
     const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, warned];

@@ -162,9 +162,11 @@ function settingsReader(
     const { address } = joined.find((one) => one.name === name) ?? node;
     const release = releaseOf(resources, 'before');
     const next = await render(name, release);
-    const getsNewForm =
-      release && !readsNewForm(release.talos) && readsNewForm(releaseOf(resources, 'after')?.talos ?? '');
-    await refuseInvalid(talos, state, { name, role: node.role }, getsNewForm ? await render(name) : next);
+    const to = (releaseOf(resources, 'after') ?? release)?.talos ?? '';
+    const from = release?.talos ?? to;
+    const getsNewForm = !readsNewForm(from) && readsNewForm(to);
+    const asked = { name, role: node.role, talos: getsNewForm ? to : from, next: to };
+    await refuseInvalid(talos, state, asked, getsNewForm ? await render(name) : next);
     const machine = { ...askedMachine(stack, config, state, name), talos, address, controlPlanes };
     const changes = await changesOn(machine, stored, next).catch(blockOnSilence);
     return own === undefined ? changes.filter(takesEffect('new cluster')) : changes;

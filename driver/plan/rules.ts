@@ -27,6 +27,7 @@ import type { RuleInput } from './ruleInput';
 import { staleStateFindings } from './staleState';
 import { storedOnly } from './storedOnly';
 import { strandedDiskFindings } from './strandedDisks';
+import { unacceptedFindings } from './unaccepted';
 import { unknownReleases } from './unknownReleases';
 import { updatedVmFindings } from './updatedVms';
 import { separateUpgradeFindings } from './separateUpgrades';
@@ -108,6 +109,7 @@ export const RULES: Rule<(input: RuleInput) => Finding[] | Promise<Finding[]>>[]
     find: vmAccessFindings,
   },
   { concerns: deletesVm, passedBy: [], find: deletedVmFindings },
+  { concerns: (change) => deletesVm(change) && replacesVm(change), passedBy: ['rollback'], find: unacceptedFindings },
   {
     concerns: (change) => deletesVm(change) || (change.action === 'restart' && !change.metal),
     passedBy: ['unfinished node'],

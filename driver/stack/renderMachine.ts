@@ -1,7 +1,6 @@
 import { withSecretPipe, withSecretPipes } from '@prox-ops/operations/clients/secretPipes';
-import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { contractOf } from '../../config/releases/contract';
-import { renderable, withNewParts } from '../../config/machines/newDocuments';
+import { renderable, validatable, withNewParts } from '../../config/machines/newDocuments';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { withoutDecrypted } from '../../config/reading/sops';
 import type { StackConfig } from '../../config/schema';
@@ -26,11 +25,12 @@ export function newSecrets(): Promise<string> {
  */
 export async function renderMachine(
   config: StackConfig,
-  { role, release, inPlace }: NodePlan,
+  node: NodePlan,
   secrets: string,
   patches: object[],
   { validate = false, endpoint = planCluster(config).endpoint }: { validate?: boolean; endpoint?: string } = {},
 ): Promise<string> {
+  const { role, release, inPlace } = node;
   // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
   const patchFlag = role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
   const kubernetes = inPlace?.controlPlane ?? release.kubernetes;
@@ -39,15 +39,17 @@ export async function renderMachine(
     ...['--talos-version', contractOf(config, release), '--kubernetes-version', kubernetes.slice(1)],
     ...['--with-docs=false', '--with-examples=false', '--output-types', role, '--output', '-'],
   ];
-  const inputs = [secrets, ...renderable(patches)];
+  const inputs = [secrets, ...renderable(patches, release.talos)];
   const rendered = await remembered(renderings, JSON.stringify([command, inputs]), () =>
     withSecretPipes(inputs, ([bundle = '', ...paths]) =>
       talosctl([...command, '--with-secrets', bundle, ...paths.flatMap((path) => [patchFlag, `@${path}`])]),
     ),
   );
-  const whole = withNewParts(rendered, patches, release.talos);
+  const whole = withNewParts(rendered, patches, config, node);
   if (validate)
-    await withSecretPipe(forOlderTalos(whole), (path) => talosctl(['validate', '--mode', 'cloud', '--config', path]));
+    await withSecretPipe(validatable(whole, release.talos), (path) =>
+      talosctl(['validate', '--mode', 'cloud', '--config', path]),
+    );
   return whole;
 }
 

@@ -1,10 +1,17 @@
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { tracedLayers } from '../../config/machines/machinePatches';
+import { ineffectiveValues } from '../../config/patches/ineffective';
 import { patchPaths } from '../../config/reading/expand';
 import { installerImage, planCluster, type NodePlan } from '../../config/plan';
 import { Problem } from '../../config/problem';
 import type { StackConfig } from '../../config/schema';
+import { remembered } from '../run/remembered';
 import { newSecrets, renderMachine, TalosRefusal } from './renderMachine';
+
+const bundles = new Map<string, Promise<string>>();
+
+/** The same ones for each check, so that nothing is rendered twice. */
+const secretsOfNoCluster = (): Promise<string> => remembered(bundles, '', newSecrets);
 
 /** Whether a patch has a value that only the program can decrypt. */
 export function isEncrypted(patch: object): boolean {
@@ -16,7 +23,7 @@ export function isEncrypted(patch: object): boolean {
  * @returns a problem for each refusal. @throws Error if talosctl does not work.
  */
 export async function refusedPatches(config: StackConfig): Promise<Problem[]> {
-  const secrets = await newSecrets();
+  const secrets = await secretsOfNoCluster();
   const { nodes } = planCluster(config);
   const refusalsOf = (node: NodePlan, layers: { patch: object }[]): Promise<string[]> =>
     renderMachine(
@@ -32,8 +39,7 @@ export async function refusedPatches(config: StackConfig): Promise<Problem[]> {
   const paths = patchPaths(config);
   const problems = new Map<string, Problem>();
   for (const node of oneOfEachKind(nodes)) {
-    const all = tracedLayers(config, node, installerImage(config, 'schematic', node.release.talos, node));
-    let layers = all.filter(({ patch }) => !isEncrypted(patch));
+    let layers = checkedLayers(config, node);
     const own = layers.filter(({ written }) => paths.has(written));
     const refusals = own.length === 0 ? [] : (await refusalsOf(node, layers)).filter((one) => !problems.has(one));
     // Talos names no patch. It is the last one without which a refusal goes.
@@ -57,6 +63,25 @@ export async function refusedPatches(config: StackConfig): Promise<Problem[]> {
       );
   }
   return [...problems.values()];
+}
+
+/** The values of patches that the rendered configurations do not have. Call it only if talosctl refuses no patch. */
+export async function lostValues(config: StackConfig): Promise<Problem[]> {
+  const secrets = await secretsOfNoCluster();
+  const paths = patchPaths(config);
+  const problems: Problem[] = [];
+  for (const node of oneOfEachKind(planCluster(config).nodes)) {
+    const layers = checkedLayers(config, node).map(({ patch, written }) => ({ patch, at: paths.get(written) }));
+    if (!layers.some(({ at }) => at)) continue;
+    const patches = layers.map(({ patch }) => patch);
+    problems.push(...ineffectiveValues(layers, await renderMachine(config, node, secrets, patches)));
+  }
+  return [...new Map(problems.map((one) => [`${one.path} ${one.message}`, one])).values()];
+}
+
+function checkedLayers(config: StackConfig, node: NodePlan): ReturnType<typeof tracedLayers> {
+  const all = tracedLayers(config, node, installerImage(config, 'schematic', node.release.talos, node));
+  return all.filter(({ patch }) => !isEncrypted(patch));
 }
 
 function oneOfEachKind(nodes: NodePlan[]): NodePlan[] {

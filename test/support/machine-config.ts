@@ -1,6 +1,5 @@
-import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { patchLayers } from '../../config/machines/machinePatches';
-import { renderable, withNewParts } from '../../config/machines/newDocuments';
+import { renderable, validatable, withNewParts } from '../../config/machines/newDocuments';
 import { contractOf } from '../../config/releases/contract';
 import { installerImage, planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -26,7 +25,9 @@ export class MachineConfigs {
     const node = plan.nodes.find((candidate) => candidate.name === name);
     if (!node) throw new Error(`expected a node ${name}, found none`);
     const patches = patchLayers(config, node, installerImage(config, 'schematic', node.release.talos));
-    const files = Object.fromEntries(renderable(patches).map((patch, index) => [`patch-${index}`, patch]));
+    const files = Object.fromEntries(
+      renderable(patches, node.release.talos).map((patch, index) => [`patch-${index}`, patch]),
+    );
     const versions = ['--talos-version', contractOf(config, node.release), '--kubernetes-version', kubernetesOf(node)];
     const output = ['--with-docs=false', '--with-examples=false', '--output-types', node.role, '-o', '-'];
     // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
@@ -46,8 +47,8 @@ export class MachineConfigs {
       ],
       { ...files, secrets: this.secrets },
     );
-    const whole = withNewParts(rendered, patches, node.release.talos);
-    const validated = { config: forOlderTalos(whole) };
+    const whole = withNewParts(rendered, patches, config, node);
+    const validated = { config: validatable(whole, node.release.talos) };
     await this.talosctl.run(['validate', '--mode', 'cloud', '--strict', '--config', '{config}'], validated);
     return whole;
   }

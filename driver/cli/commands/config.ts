@@ -20,7 +20,7 @@ import { firstBuildProblems } from '../../stack/firstBuildFiles';
 import { sharedWithOtherStacks } from '../../stack/otherStacks';
 import type { CheckedStack, FileProblem } from '../../stack/stackDocument';
 import { adviceLines, checkStackFile, problemText } from '../../stack/stackFile';
-import { isEncrypted, refusedPatches } from '../../stack/talosCheck';
+import { isEncrypted, lostValues, refusedPatches } from '../../stack/talosCheck';
 import { hostLoads, stackText } from '../../show/stackCheck';
 import { projectFrom, type CommonOptions } from './options';
 
@@ -64,7 +64,8 @@ async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> 
     const refused = await refusedPatches(config);
     const encrypted = patches.filter(([patch]) => isEncrypted(patch));
     const skipped = encrypted.map(([, at]) => unchecked(at, `the patch has a secret. To check it: ${proxOps('plan')}`));
-    return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...skipped] };
+    const lost = refused.length > 0 ? [] : await lostValues(config);
+    return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...skipped, ...lost.map(locate)] };
   } catch (error) {
     const skipped = unchecked(['talos', 'patches'], `talosctl does not work: ${messageOf(error)}`);
     return { ...checked, warnings: [...warnings, skipped] };

@@ -1,6 +1,7 @@
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { decryptedValues } from '../../../config/reading/sops';
-import { editsFor, isSame, onlyIn, patchesFrom, type SettingChange } from './settings';
+import { INTERFACES } from './documents';
+import { editsFor, isSame, onlyIn, patchesFrom, type Edit, type SettingChange } from './settings';
 import { HIDDEN, oneLine, withoutSecrets } from './shown';
 
 /** How Talos is installed, the node's name and role, how its NICs are selected, and what has no effect. */
@@ -19,7 +20,7 @@ export function isSetByProxOps({ name, live }: Pick<SettingChange, 'name' | 'liv
  * @param encrypted the values that the stack file has as secrets.
  */
 export function differenceOf(node: string, change: SettingChange, encrypted: string[] = []): OptionDifference {
-  const { name: setting, path, live, next, applied } = change;
+  const { name: setting, live, next, applied } = change;
   const isList = Array.isArray(live);
   const vanishes = !isSetByProxOps(change) && (isList ? onlyIn(live, next).length > 0 : live !== undefined);
   const isIntended = isList ? onlyIn(live, next, applied).length === 0 : !isSame(applied, next);
@@ -29,13 +30,18 @@ export function differenceOf(node: string, change: SettingChange, encrypted: str
   const isEncrypted = encrypted.some((text) => texts.includes(JSON.stringify(text))) || hasDecrypted([live, next]);
   const shown = (value: unknown, hides: boolean): string | undefined => {
     if (value === undefined) return undefined;
-    return hides ? HIDDEN : oneLine(withoutSecrets(value, path));
+    return hides ? HIDDEN : oneLine(withoutSecrets(value, wholePath(change)));
   };
   const values = {
     live: shown(live, isEncrypted || (wasRemoved && texts.includes('"'))),
     next: shown(next, isEncrypted),
   };
   return { setting, ...values, vanishes, isIntended, ...toKeep(node, change, isEncrypted) };
+}
+
+function wholePath({ document, nic, path }: Edit): string[] {
+  const { kind } = document;
+  return [...(nic ? INTERFACES : typeof kind === 'string' ? [kind] : []), ...path];
 }
 
 function hasDecrypted(value: unknown): boolean {
@@ -58,7 +64,7 @@ function toKeep(node: string, change: SettingChange, isEncrypted: boolean): Pick
   }
   const edits = editsFor(change).map(({ value, ...place }) => ({
     ...place,
-    value: isEncrypted && value !== undefined ? HIDDEN : withoutSecrets(value, place.path),
+    value: isEncrypted && value !== undefined ? HIDDEN : withoutSecrets(value, wholePath(place)),
   }));
   const edit = { key: `nodes.${node}.patches`, value: patchesFrom(edits), appends: true as const };
   const advice = `add to ${edit.key}: ${edit.value.map(oneLine).join(', ')}`;

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isNewSetting } from '@prox-ops/operations/talosForm/newParts';
 import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
 import { INTERFACES, objects } from './documents';
 
@@ -70,11 +71,12 @@ function changesAt(place: Place, sides: unknown[]): SettingChange[] {
       const label = [id['interface'] ?? Object.values(mapping(id['deviceSelector']))].flat().map(String).join('-');
       return changesAt({ ...place, name: `${name}.${label}`, nic: id, path: [] }, entries);
     });
-  const [live, next, applied] = sides.map((side) => meaningOf(side, path));
+  const isNew = !nic && isNewField(place);
+  const [live, next, applied] = sides.map((side) => (isNew ? (side ?? undefined) : meaningOf(side, path)));
   const keys = Object.keys({ ...mapping(live), ...mapping(next) }).filter(
     (key) => path.length > 0 || !(nic && key in nic),
   );
-  if (![live, next].some(isMapping) || REPLACED.test(path.at(-1) ?? ''))
+  if (![live, next].some(isMapping) || (isNew && keys.length === 0) || REPLACED.test(path.at(-1) ?? ''))
     return isSame(live, next) || differsOnlyInOrder(place, live, next) ? [] : [{ ...place, live, next, applied }];
   return keys.flatMap((key) =>
     changesAt(
@@ -82,6 +84,12 @@ function changesAt(place: Place, sides: unknown[]): SettingChange[] {
       sides.map((side) => mapping(side)[key]),
     ),
   );
+}
+
+/** A field that a newer Talos has added to an older kind. Its empty value may mean something. */
+function isNewField({ document: { kind }, path }: Place): boolean {
+  const start = typeof kind === 'string' ? [kind] : [];
+  return !isNewSetting(start) && isNewSetting([...start, ...path]);
 }
 
 /** The order of a NIC's addresses and routes has no effect, and a patch cannot change it. That of subnets has one. */
@@ -93,6 +101,8 @@ function differsOnlyInOrder({ nic, path }: Place, live: unknown, next: unknown):
 function meaningOf(value: unknown, path: string[]): unknown {
   // Talos' default.
   if (value === 'flannel' && path.join('.') === 'cluster.network.cni.name') return undefined;
+  // An empty list overrules DHCP.
+  if (path.join('.') === 'searchDomains.domains') return value ?? undefined;
   if (TEXTS.test(path.at(-2) ?? ''))
     return typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
   return isEmpty(value) ? undefined : value;

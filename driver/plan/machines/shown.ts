@@ -10,7 +10,7 @@ export const HIDDEN = '(hidden)';
 /** Talos takes a number for its digits here. Elsewhere, an encrypted number would arrive as a text, and be refused. */
 const NUMBER_IS_TEXT = /(\benv|variables|headers|extraTags)\.[^.]+$|(password|passphrase|token)$/i;
 
-/** A copy with another value for each text. */
+/** A copy with another value for each text. A path begins with the kind of its document, if that has one. */
 export function mapTexts(value: unknown, path: string[], change: (text: string, path: string[]) => unknown): unknown {
   if (typeof value === 'string' || (typeof value === 'number' && NUMBER_IS_TEXT.test(path.join('.')))) {
     const changed = change(String(value), path);
@@ -18,8 +18,9 @@ export function mapTexts(value: unknown, path: string[], change: (text: string, 
   }
   if (Array.isArray(value)) return value.map((item) => mapTexts(item, path, change));
   if (!isMapping(value)) return value;
+  const start = path.length === 0 && typeof value['kind'] === 'string' ? [value['kind']] : path;
   return Object.fromEntries(
-    Object.entries(value).map(([key, inner]) => [key, mapTexts(inner, [...path, key], change)]),
+    Object.entries(value).map(([key, inner]) => [key, mapTexts(inner, [...start, key], change)]),
   );
 }
 

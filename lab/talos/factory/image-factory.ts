@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { World } from '../../world/world.js';
 import { readImageUrl, readInstallerImage, readOwnImage, type InstallerReference } from './images.js';
-import { extensionVersion, isKnownVersion, KNOWN_VERSIONS, OFFICIAL_EXTENSIONS } from './releases.js';
+import { extensionVersion, isKnownVersion, knownVersions, OFFICIAL_EXTENSIONS } from './releases.js';
 import { SchematicError, canonicalSchematic, sha256 } from './schematics.js';
 import { atLeast } from './version.js';
 
@@ -135,7 +135,7 @@ export class ImageFactory {
     const [, version] = /^\/version\/([^/]+)\/extensions\/official$/.exec(path) ?? [];
     if (request.method === 'POST' && path === '/schematics') await this.createSchematic(request, response);
     else if (isRead && schematic) this.sendSchematic(schematic[1]!, response);
-    else if (isRead && path === '/versions') reply(response, 200, 'application/json', JSON.stringify(KNOWN_VERSIONS));
+    else if (isRead && path === '/versions') reply(response, 200, 'application/json', JSON.stringify(knownVersions()));
     else if (isRead && version !== undefined) sendExtensions(version, response);
     else if (isRead && /^\/(image|own)\//.test(path)) this.sendHeaders(path, response);
     else throw new ImageError(404, '404 page not found');

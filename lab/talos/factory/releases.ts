@@ -1,12 +1,18 @@
+import { inventedVersions } from '../invented-release.js';
+
 /** Latest patch of each minor release in the lab's image factory. */
 const NEWEST: Record<string, number> = { '1.9': 9, '1.10': 12, '1.11': 12, '1.12': 15, '1.13': 15, '1.14': 8 };
 
-export const KNOWN_VERSIONS = Object.entries(NEWEST).flatMap(([minor, newest]) =>
+const RELEASED = Object.entries(NEWEST).flatMap(([minor, newest]) =>
   Array.from({ length: newest + 1 }, (_, patch) => `v${minor}.${patch}`),
 );
 
+export function knownVersions(): string[] {
+  return [...RELEASED, ...inventedVersions()];
+}
+
 export function isKnownVersion(version: string): boolean {
-  return KNOWN_VERSIONS.includes(version);
+  return knownVersions().includes(version);
 }
 
 /** The official extensions with their versions. TALOS in a version is replaced by the Talos version. */

@@ -1,6 +1,7 @@
 import { whyReboot } from '../configuration-changes.js';
 import { MachineConfiguration } from '../configuration.js';
 import { atLeast } from '../factory/version.js';
+import { withoutInvented } from '../invented-release.js';
 import { whyRefused, withoutNewerDocuments } from '../newer-documents.js';
 import { reboot } from '../sequences.js';
 import { ConfigurationRefused, validateConfiguration } from '../validation.js';
@@ -63,10 +64,16 @@ async function apply(guest: Guest, request: ApplyRequest, { roles, signal }: Cal
 async function validate(boot: Boot, data: Buffer, signal: AbortSignal): Promise<string[]> {
   const { talosctl, world } = boot.fleet;
   const readsNewer = atLeast(boot.system.version, 1, 14);
-  const refusal = readsNewer ? whyRefused(data.toString('utf8')) : undefined;
+  let text: string;
+  try {
+    text = withoutInvented(data.toString('utf8'), boot.system.version);
+  } catch (error) {
+    throw invalidArgument((error as Error).message);
+  }
+  const refusal = readsNewer ? whyRefused(text) : undefined;
   if (refusal !== undefined) throw invalidArgument(refusal);
   try {
-    const known = readsNewer ? Buffer.from(withoutNewerDocuments(data.toString('utf8'))) : data;
+    const known = readsNewer ? Buffer.from(withoutNewerDocuments(text)) : data;
     return await validateConfiguration(talosctl, known, world.directory, signal);
   } catch (error) {
     throw error instanceof ConfigurationRefused ? invalidArgument(error.message) : error;

@@ -4,7 +4,7 @@ import { startProgram } from '../runtime/startProgram.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { withSecretFile } from './secretFile.js';
 import { withSecretPipe } from './secretPipes.js';
-import { forOlderTalos } from '../talosForm/documents.js';
+import { forTalosctl } from '../talosForm/documents.js';
 import * as output from './talosOutput.js';
 import { volumeSettings } from './talosVolumeSettings.js';
 import { endWithUs } from '../runtime/endWithUs.js';
@@ -332,7 +332,7 @@ export class TalosCli {
 
   /** Creates secrets.yaml from a control plane's machine configuration. Does not connect to a machine. */
   async secretsOf(configuration: string): Promise<string> {
-    return withSecretPipe(forOlderTalos(configuration), (path) =>
+    return withSecretPipe(forTalosctl(configuration), (path) =>
       this.spawn(['gen', 'secrets', '--from-controlplane-config', path, '-o', '-'], QUICK),
     );
   }

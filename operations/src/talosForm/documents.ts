@@ -1,6 +1,7 @@
+import { isDeepStrictEqual } from 'node:util';
 import { parseAllDocuments, stringify, visit } from 'yaml';
-import { isMapping, type Mapping } from '../runtime/values.js';
-import { newParts, withoutNewParts } from './newParts.js';
+import { isMapping, valueAt, type Mapping } from '../runtime/values.js';
+import { describePart, newParts, withoutNewParts } from './newParts.js';
 import { inOlderForm } from './olderForm.js';
 
 /** The documents of a machine configuration, in the older form where they have one. They have secrets. */
@@ -24,12 +25,36 @@ export function asWritten(configuration: string): Mapping[] {
     .filter(isMapping);
 }
 
-/** What Talos 1.13 can read of a configuration. The same text if it can read all of it. */
+/** A configuration without the documents and fields that Talos 1.13 cannot read. The same text if it has none. */
 export function forOlderTalos(configuration: string): string {
+  // A volume with another file system would be another volume.
+  return rewritten(configuration, (documents) => withoutNewParts(documents, ({ what }) => what !== 'value'));
+}
+
+/** What the pinned talosctl can decode of a configuration. No node may get it: it has stand-ins for new values. */
+export function forTalosctl(configuration: string): string {
+  return rewritten(configuration, (documents) => withoutNewParts(documents, () => true));
+}
+
+/** @param change gets the documents in the older form. @returns the same text if neither changes a document. */
+export function rewritten(configuration: string, change: (documents: Mapping[]) => Mapping[]): string {
   const written = asWritten(configuration);
-  const documents = inOlderForm(written);
-  if (documents === written && written.flatMap(newParts).length === 0) return configuration;
-  return withoutNewParts(documents)
-    .map((document) => stringify(document, { aliasDuplicateObjects: false }))
-    .join('---\n');
+  const documents = change(inOlderForm(written));
+  if (documents.length === written.length && documents.every((one, index) => one === written[index]))
+    return configuration;
+  return documents.map((document) => stringify(document, { aliasDuplicateObjects: false })).join('---\n');
+}
+
+/** Names what only a node can validate in a configuration, unless one that Talos has accepted has the same. */
+export function addedNewParts(accepted: string, configuration: string): string[] {
+  const [old = [], next = []] = [accepted, configuration].map((text) =>
+    documentsOf(text).flatMap((document) =>
+      newParts(document).map((part) => ({
+        name: describePart(part, document),
+        value: 'kind' in document ? document : valueAt(document, part.at),
+      })),
+    ),
+  );
+  const added = next.filter((part) => !old.some((one) => isDeepStrictEqual(one, part)));
+  return [...new Set(added.map(({ name }) => name))];
 }

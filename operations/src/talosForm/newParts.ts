@@ -1,34 +1,38 @@
-import { mapping, valueAt, withValueAt, type Mapping } from '../runtime/values.js';
+import { isMapping, mapping, type Mapping } from '../runtime/values.js';
+import schema from './rendererSchema.json';
 
 /*
- * Talos 1.14 moves most settings from the main document to separate documents. Earlier releases refuse those, and so
- * do the Talos provider and the pinned talosctl when they render or validate a configuration.
+ * The Talos provider and the pinned talosctl render and validate with the library of one Talos release, and refuse whatever
+ * that does not know. rendererSchema.json lists what it knows: test/generators/rendererSchema.ts writes it. All else is new.
  */
 
-export const NEW_KINDS: readonly string[] = `BGPInstance CRIBaseRuntimeSpec CRICustomization Container DiscoveryIdentity
-  DiscoveryService EtcFile FilesystemScrub FilesystemTrim HTTPProbe ImageCache KernelModule KubeAPIServer KubeAPIServerCA
-  KubeAdmissionControl KubeAggregatorCA KubeAuditPolicy KubeAuthentication KubeAuthorizer KubeCluster
-  KubeControllerManager KubeCoreDNS KubeCredentialProvider KubeEtcdEncryption KubeExternalManifest KubeFlannelCNI
-  KubeInlineManifest KubeNetwork KubeNode KubePrism KubeProxy KubeScheduler KubeServiceAccount KubeStaticPod
-  KubeTalosAPIAccess Kubelet LVMLogicalVolume LVMVolumeGroup RAIDArray SecurityProfile Sysctl Sysfs UdevRules
-  UnattendedInstall Veth`
-  .split(/\s+/)
-  .map((kind) => `${kind}Config`);
+/** Something in a document that the renderer does not know. */
+export interface NewPart {
+  what: 'document' | 'field' | 'value';
+  /** Its keys and positions. Empty for a document. */
+  at: (string | number)[];
+  /** Like `machine.files.op` or `UserVolumeConfig.trim`. `*` is any key of a map. */
+  setting: string;
+  /** The unknown kind, name or value. Empty for a list of values of a flag, which may have secrets. */
+  word: string;
+  /** The words that the renderer knows in its place. */
+  known: string[];
+}
 
-const NEW_VOLUMES = ['ETCD', 'CRI', 'KUBELET', 'LOG'];
-const DISCARDS = 'encryption.allowDiscards';
+const TYPES = new Map<string, string>(Object.entries(schema.types));
 
-/** New fields of older kinds. */
-const NEW_FIELDS = new Map<unknown, string[]>([
-  ['VolumeConfig', ['trim', 'scrub', 'filesystem', 'mount.disableAccessTime', DISCARDS]],
-  ['UserVolumeConfig', ['trim', 'scrub', 'filesystem.xfs', DISCARDS]],
-  ['ExistingVolumeConfig', ['trim', 'scrub']],
-  ['RawVolumeConfig', [DISCARDS]],
-  ['SwapVolumeConfig', [DISCARDS]],
-  ['DHCPv4Config', ['ignoreRoutes']],
-  ['TimeSyncConfig', ['ntp.useNTS']],
-  ['OOMConfig', ['strictCgroupClassOrdering']],
-]);
+/** The library decodes any text here, and only its validation knows the values. */
+const VALIDATED = {
+  'VolumeConfig.name': 'STATE EPHEMERAL IMAGECACHE',
+  'cluster.network.cni.name': 'none flannel custom',
+  'machine.features.nodeAddressSortAlgorithm': 'v1 v2',
+  'machine.features.kubernetesTalosAPIAccess.allowedRoles':
+    'os:reader os:admin os:operator os:etcd:backup os:image:verifier os:meta:writer os:impersonator',
+  'machine.logging.destinations.format': 'json_lines',
+};
+const VALUES = new Map(Object.entries({ ...schema.values, ...VALIDATED }).map(([at, all]) => [at, all.split(' ')]));
+
+const HEADER = ['apiVersion', 'kind'];
 
 /** @param talos like `v1.14.0-rc.1`. */
 export function readsNewForm(talos: string): boolean {
@@ -41,33 +45,112 @@ export function nameOf({ kind, name }: Mapping): string {
   return [kind, name].filter(Boolean).join(' ');
 }
 
-export function isNewDocument({ kind, name }: Mapping): boolean {
-  return NEW_KINDS.includes(String(kind)) || (kind === 'VolumeConfig' && NEW_VOLUMES.includes(String(name)));
+function below(setting: string, key: string): string {
+  return TYPES.get(setting)?.endsWith('map') ? `${setting}.*` : [setting, key].filter(Boolean).join('.');
 }
 
-/** The paths of the fields that Talos 1.13 cannot read in a document of an older kind. */
-export function newFields(document: Mapping): string[][] {
-  const paths = (NEW_FIELDS.get(document['kind']) ?? []).map((field) => field.split('.'));
-  const isEncrypted = nameServers(document).some((server) => 'protocol' in server || 'tlsServerName' in server);
-  return isEncrypted ? [['nameservers']] : paths.filter((path) => valueAt(document, path) !== undefined);
+function fieldsOf(setting: string): string[] {
+  const start = setting === '' ? '' : `${setting}.`;
+  const inside = [...TYPES.keys()].filter((one) => one.startsWith(start)).map((one) => one.slice(start.length));
+  return inside.filter((one) => /^[a-z][^.]*$/.test(one));
 }
 
-function nameServers({ kind, nameservers }: Mapping): Mapping[] {
-  return kind === 'ResolverConfig' && Array.isArray(nameservers) ? nameservers.map(mapping) : [];
+const KINDS = [...TYPES.keys()].filter((one) => /^[A-Z][^.]*$/.test(one));
+
+/** @param path begins with the kind, unless it is in the main document. It has no positions in lists. */
+export function isNewSetting(path: string[]): boolean {
+  let setting = '';
+  for (const key of path) {
+    if (!/(fields|map)$/.test(TYPES.get(setting) ?? '')) return false;
+    setting = below(setting, key);
+    if (!TYPES.has(setting)) return true;
+  }
+  return false;
 }
 
-/** Names what Talos 1.13 cannot read in a document. */
-export function newParts(document: Mapping): string[] {
-  if (isNewDocument(document)) return [nameOf(document)];
-  const fields = newFields(document).map((path) => path.join('.').replace('nameservers', 'nameservers.protocol'));
-  return fields.map((field) => `${field} of ${nameOf(document)}`);
+/** The library documents a list of values for a flag, but fails to decode it. */
+export function isFlagList({ what, setting }: NewPart): boolean {
+  return what === 'value' && setting.endsWith('.extraArgs.*');
 }
 
-/** What Talos 1.13 can read of these documents. Those without a new part stay the same objects. */
-export function withoutNewParts(documents: Mapping[]): Mapping[] {
-  const without = (document: Mapping, path: string[]): Mapping => {
-    const plain = path[0] === 'nameservers' ? nameServers(document).map(({ address }) => ({ address })) : undefined;
-    return withValueAt(document, path, plain) as Mapping;
-  };
-  return documents.filter((one) => !isNewDocument(one)).map((one) => newFields(one).reduce(without, one));
+function partsBelow(setting: string, value: unknown, at: NewPart['at']): NewPart[] {
+  if (Array.isArray(value))
+    return setting.endsWith('.extraArgs.*')
+      ? [{ what: 'value', at, setting, word: '', known: [] }]
+      : value.flatMap((entry, index) => partsBelow(setting, entry, [...at, index]));
+  const known = VALUES.get(setting);
+  // The library reads its enumerations in any case.
+  if (
+    known &&
+    typeof value === 'string' &&
+    value !== '' &&
+    ![value, value.toLowerCase()].some((one) => known.includes(one))
+  )
+    return [{ what: 'value', at, setting, word: value, known }];
+  // `secure` is a value that is still encrypted.
+  if (
+    !isMapping(value) ||
+    ('secure' in value && typeof value['secure'] === 'string') ||
+    !/(fields|map)$/.test(TYPES.get(setting) ?? '')
+  )
+    return [];
+  return Object.entries(value).flatMap(([key, inner]): NewPart[] => {
+    if (key.startsWith('$') || (at.length === 0 && HEADER.includes(key))) return [];
+    const field = below(setting, key);
+    // In the main document, a key must not be taken for a kind.
+    if (TYPES.has(field) && !KINDS.includes(field) && (field.endsWith('*') || !key.includes('.')))
+      return partsBelow(field, inner, [...at, key]);
+    return [{ what: 'field', at: [...at, key], setting: field, word: key, known: fieldsOf(setting) }];
+  });
+}
+
+export function newParts(document: Mapping): NewPart[] {
+  const { kind = '', apiVersion = 'v1alpha1' } = document;
+  if (typeof kind !== 'string') return [];
+  const whole = (word: string, known: string[]): NewPart[] => [
+    { what: 'document', at: [], setting: kind, word, known },
+  ];
+  if (kind !== '' && !KINDS.includes(kind)) return whole(kind, KINDS);
+  if (kind !== '' && apiVersion !== 'v1alpha1') return whole(String(apiVersion), []);
+  const parts = partsBelow(kind, document, []);
+  const name = parts.find(({ what, setting }) => what === 'value' && setting === `${kind}.name`);
+  return name ? whole(name.word, name.known) : parts;
+}
+
+export function isNewDocument(document: Mapping): boolean {
+  return newParts(document)[0]?.what === 'document';
+}
+
+/** Like `FilesystemTrimConfig`, `trim of UserVolumeConfig data` or `filesystem.type: btrfs of UserVolumeConfig data`. */
+export function describePart({ what, at, word }: NewPart, document: Mapping): string {
+  const path = at.filter((key) => typeof key === 'string').join('.');
+  const part = what === 'value' && word !== '' ? `${path}: ${word}` : path;
+  return [part, nameOf(document)].filter(Boolean).join(' of ');
+}
+
+/**
+ * The documents without the new parts that are chosen. A new value becomes one that the renderer knows, because its field
+ * may be required. Documents without such a part stay the same objects.
+ */
+export function withoutNewParts(
+  documents: Mapping[],
+  isChosen: (part: NewPart, document: Mapping) => boolean,
+): Mapping[] {
+  return documents.flatMap((document) => {
+    const parts = newParts(document).filter((part) => isChosen(part, document));
+    if (parts.some(({ what }) => what === 'document')) return [];
+    const without = (all: unknown, { what, at, known }: NewPart): unknown =>
+      replaced(all, at, what === 'value' ? (known.find((one) => one !== 'none') ?? 'several') : undefined);
+    return [mapping(parts.reduce(without, document))];
+  });
+}
+
+function replaced(whole: unknown, [key, ...rest]: NewPart['at'], value: unknown): unknown {
+  if (key === undefined) return value;
+  if (Array.isArray(whole)) return (whole as unknown[]).with(Number(key), replaced(whole[Number(key)], rest, value));
+  const entries = Object.entries(mapping(whole)).map(([one, inner]) => [
+    one,
+    one === key ? replaced(inner, rest, value) : inner,
+  ]);
+  return Object.fromEntries(entries.filter(([, inner]) => inner !== undefined));
 }

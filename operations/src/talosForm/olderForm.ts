@@ -21,9 +21,10 @@ export function formOf({ kind }: Mapping): Form | undefined {
 
 function partsOf(document: Mapping): Parts {
   const { apiVersion, kind, ...fields } = document;
-  const { whole, fields: places = {}, deleted } = formOf(document) ?? {};
+  const { whole, knows = '', fields: places = {}, deleted } = formOf(document) ?? {};
   const entries = Object.entries(fields).filter(([, value]) => !isEmpty(value));
-  const ofWhole = whole?.(Object.fromEntries(entries));
+  const isKnown = entries.every(([field]) => ['name', '$patch', ...knows.split(' ')].includes(field));
+  const ofWhole = isKnown ? whole?.(Object.fromEntries(entries)) : undefined;
   if (ofWhole) return [ofWhole, []];
   // An older kind keeps its own meaning, also without any field.
   if (isEmpty(places) || (kind === 'ResolverConfig' && !('hostDNS' in fields))) return [{}, [document]];

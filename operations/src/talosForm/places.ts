@@ -12,6 +12,8 @@ export interface Form {
   fields?: Record<string, Place>;
   /** For a kind whose fields stay together. It also gets a deletion. Undefined: this document has no older form. */
   whole?: (fields: Mapping) => Settings | undefined;
+  /** The fields that `whole` knows. A document with another one has no older form. */
+  knows?: string;
   /** What `$patch: delete` of the document sets. Without it, a kind with one field deletes that, and others nothing. */
   deleted?: Settings;
   /** Its deletion turns its subject off, and leaves the other settings. They have no effect, and existing nodes have them. */
@@ -125,12 +127,12 @@ function authorizer(entry: Mapping): Settings {
   return isImplied ? {} : { 'cluster.apiServer.authorizationConfig': [entry] };
 }
 
-/** From the types of Talos 1.14, and the functions with which it reads the main document through them. */
+/** From the types of Talos 1.14 and of the development of 1.15, and the functions with which it reads the main document through them. */
 export const FORMS: Record<string, Form> = {
   SysctlConfig: { ...OWN, fields: { params: 'machine.sysctls' } },
   SysfsConfig: { ...OWN, fields: { params: 'machine.sysfs' } },
   UdevRulesConfig: { ...OWN, fields: { rules: 'machine.udev.rules' }, hides: 'machine.udev' },
-  KernelModuleConfig: { ...OWN, ...entryOf('machine.kernel.modules') },
+  KernelModuleConfig: { ...OWN, ...entryOf('machine.kernel.modules'), knows: 'parameters' },
   ResolverConfig: { fields: { hostDNS: 'machine.features.hostDNS' } },
   ImageCacheConfig: {
     ...OWN,
@@ -139,6 +141,7 @@ export const FORMS: Record<string, Form> = {
   CRIBaseRuntimeSpecConfig: { ...OWN, fields: { overrides: 'machine.baseRuntimeSpecOverrides' } },
   CRICustomizationConfig: {
     whole: ({ content }) => ({ 'machine.files': [{ op: 'create', path: CONTAINERD_FILE, content, permissions: 0 }] }),
+    knows: 'content',
     late: true,
   },
   UnattendedInstallConfig: {
@@ -150,7 +153,9 @@ export const FORMS: Record<string, Form> = {
     },
   },
   DiscoveryIdentityConfig: { fields: { clusterID: 'cluster.id', clusterSecret: 'cluster.secret' } },
-  DiscoveryServiceConfig: { whole: discovery, lastOnly: ['endpoint'], keepsSettings: true },
+  DiscoveryServiceConfig: { whole: discovery, knows: 'endpoint', lastOnly: ['endpoint'], keepsSettings: true },
+  EtcdCAConfig: { fields: { issuingCA: issuingCa('cluster.etcd.ca') }, late: true },
+  EtcdMemberConfig: { fields: below('cluster.etcd', 'image extraArgs advertisedSubnets listenSubnets') },
   KubeClusterConfig: { fields: { clusterName: 'cluster.clusterName', endpoint: 'cluster.controlPlane.endpoint' } },
   KubeAPIServerCAConfig: {
     fields: {
@@ -209,10 +214,11 @@ export const FORMS: Record<string, Form> = {
   },
   KubeAdmissionControlConfig: {
     ...entryOf('cluster.apiServer.admissionControl'),
+    knows: 'configuration',
     isOwn: ({ name }) => name !== 'PodSecurity',
   },
   KubeAuditPolicyConfig: { fields: { configuration: 'cluster.apiServer.auditPolicy' } },
-  KubeAuthorizerConfig: { ...OWN, whole: authorizer },
+  KubeAuthorizerConfig: { ...OWN, whole: authorizer, knows: 'type webhook' },
   KubeControllerManagerConfig: {
     fields: { ...below('cluster.controllerManager', POD), ...disables('machine.controlPlane.controllerManager') },
   },
@@ -226,16 +232,19 @@ export const FORMS: Record<string, Form> = {
     whole: ({ manifest, ...rest }) => ({
       'cluster.inlineManifests': [manifest === undefined ? rest : { ...rest, contents: manifest }],
     }),
+    knows: 'manifest',
   },
   KubeExternalManifestConfig: {
-    whole: ({ url, headers }) => (headers === undefined ? { 'cluster.extraManifests': [url] } : undefined),
+    whole: ({ url }) => ({ 'cluster.extraManifests': [url] }),
+    knows: 'url',
     late: true,
   },
-  KubeStaticPodConfig: { whole: ({ pod }) => ({ 'machine.pods': [pod] }), late: true },
+  KubeStaticPodConfig: { whole: ({ pod }) => ({ 'machine.pods': [pod] }), knows: 'pod', late: true },
   KubeTalosAPIAccessConfig: {
     whole: ({ $patch, ...access }) => ({
       'machine.features.kubernetesTalosAPIAccess': { ...access, enabled: $patch === undefined },
     }),
+    knows: 'allowedRoles allowedKubernetesNamespaces',
     keepsSettings: true,
   },
 };

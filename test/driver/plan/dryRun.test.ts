@@ -8,7 +8,13 @@ const MAIN = 'machine: { type: worker }\n';
 const TRIM = `${MAIN}---\nkind: FilesystemTrimConfig\ninterval: soon\n`;
 
 /** @returns the requests. */
-async function asked(name: string, releases: Record<string, string>, text: string, answer?: Error): Promise<string[]> {
+async function asked(
+  name: string,
+  releases: Record<string, string>,
+  text: string,
+  answer?: Error,
+  next = 'v1.14.8',
+): Promise<string[]> {
   const requests: string[] = [];
   const applyConfiguration = (address: string, _: string, mode: string) => {
     requests.push(`${mode} ${address}`);
@@ -19,11 +25,12 @@ async function asked(name: string, releases: Record<string, string>, text: strin
     joinedNodes: () => Object.keys(releases).map((one) => ({ name: one, address: one, role: 'worker' })),
     releaseOf: (node: string) => ({ talos: releases[node] }),
   };
-  await refuseInvalid({ applyConfiguration } as Talos, state as unknown as StackState, { name, role: 'worker' }, text);
+  const node = { name, role: 'worker', talos: 'v1.14.8', next };
+  await refuseInvalid({ applyConfiguration } as Talos, state as unknown as StackState, node, text);
   return requests;
 }
 
-describe('the dry run of what only Talos 1.14 can validate', () => {
+describe('the dry run of what talosctl cannot validate', () => {
   const releases = { a: 'v1.13.9', b: 'v1.14.8', c: 'v1.14.8' };
 
   it('asks the node, or else another one that can read it', async () => {
@@ -39,6 +46,17 @@ describe('the dry run of what only Talos 1.14 can validate', () => {
       asked('c', releases, TRIM, refusal),
       (error) => error instanceof Blocked && error.message.includes('invalid duration'),
     );
-    assert.deepEqual(await asked('c', releases, TRIM, new TalosError('unreachable', 'no answer')), ['dry-run c']);
+    assert.deepEqual(await asked('c', releases, TRIM, new TalosError('unreachable', 'no answer')), [
+      'dry-run c',
+      'dry-run b',
+    ]);
+  });
+
+  it('advises to add a setting after the upgrade that brings it', async () => {
+    const refusal = new TalosError('other', 'rpc error: code = InvalidArgument desc = not registered');
+    await assert.rejects(
+      asked('c', releases, TRIM, refusal, 'v1.15.0'),
+      /needs Talos v1\.15\.0, add it after the upgrade/,
+    );
   });
 });

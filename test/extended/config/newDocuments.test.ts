@@ -11,7 +11,6 @@ import { newSecrets, renderMachine } from '../../../driver/stack/renderMachine';
 import { riskyChanges } from '../../../operations/src/methods/settings/differences';
 import { rowsBelow, rowsOf } from '../../../operations/src/methods/settings/table';
 import { documentsOf } from '../../../operations/src/talosForm/documents';
-import { NEW_KINDS } from '../../../operations/src/talosForm/newParts';
 import { FORMS } from '../../../operations/src/talosForm/places';
 import { refusedPatches } from '../../../driver/stack/talosCheck';
 import { ensureTools } from '../../../tools/index';
@@ -362,11 +361,7 @@ Resolver: { nameservers: [{ address: 192.0.2.53 }] }`);
     assert.deepEqual([...new Set(changes.map(({ effect }) => effect))], ['new cluster']);
   });
 
-  it('all have an older form or a row in the table of settings', () => {
-    assert.deepEqual(
-      NEW_KINDS.filter((kind) => !(kind in FORMS) && rowsBelow(kind).length === 0),
-      [],
-    );
+  it('have a row in the table of settings for each place of their older form', () => {
     const places = Object.values(FORMS).flatMap(({ fields = {} }) => Object.values(fields));
     const hasRow = (path: string): boolean =>
       rowsBelow(path).length > 0 ||

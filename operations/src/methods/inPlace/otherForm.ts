@@ -21,7 +21,8 @@ export async function readableBy(
   if (readsNewForm(talos)) return undefined;
   const live = await session.talos.machineConfiguration(node.address);
   const readable = forOlderTalos(live);
-  if (readable === live) return undefined;
+  // A patch release may know more than the renderer, and then the next one does, too.
+  if (readable === live || !readsNewForm(await session.talos.version(node.address))) return undefined;
   const needed = riskyChanges(live, readable).filter(isPermanent);
   if (needed.length === 0) return { live, readable };
   const found = named(needed.map(({ name }) => name));

@@ -1,5 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
 import { parseAllDocuments, type Document } from 'yaml';
-import { mapping, valueAt } from '../../runtime/values.js';
+import { isMapping, mapping, valueAt } from '../../runtime/values.js';
 import { documentsOf } from '../../talosForm/documents.js';
 import { nameOf } from '../../talosForm/newParts.js';
 import type { Documents } from './conditions.js';
@@ -26,7 +27,10 @@ export function riskyChanges(before: string, after: string): SettingChange[] {
     if (fields.length === 0 && old.has(document) !== next.has(document)) fields.push({ path: kind });
     return fields.map(({ path, before: was, after: is }): SettingChange => {
       const values = { before: was, after: is, document, old, next };
-      const rows = (path === kind ? rowsBelow : rowsOf)(path.join('.'));
+      const isSpelledOut = path !== kind && isDeepStrictEqual(withoutZeros(was), withoutZeros(is));
+      const rows = (path === kind ? rowsBelow : rowsOf)(path.join('.')).filter(
+        ({ effect }) => !(isSpelledOut && PERMANENT.includes(effect)),
+      );
       const staged = document === '' && isStaged(path);
       const row: Row = rows.find(({ when }) => when?.holds(values) ?? true) ?? TABLE[staged ? 'bootTasks' : 'unknown'];
       const { effect, because, staticPods, instead } = row;
@@ -36,6 +40,19 @@ export function riskyChanges(before: string, after: string): SettingChange[] {
   });
   const risky = changes.filter(({ effect }) => effect !== 'cannot hurt');
   return [...new Map(risky.map((change) => [`${change.name} ${change.effect}`, change])).values()];
+}
+
+/** What a cluster or a disk keeps from its first day. */
+export const PERMANENT: Effect[] = ['new disk', 'new volume', 'new cluster'];
+
+/** Earlier releases lost these values. Their arrival converts no volume, and must not cost a node its disk. */
+function withoutZeros(value: unknown): unknown {
+  if (Array.isArray(value)) return value.length === 0 ? undefined : value.map(withoutZeros);
+  if (!isMapping(value)) return value === 0 || value === '' ? undefined : value;
+  const entries = Object.entries(value).map(([key, inner]) => [key, withoutZeros(inner)]);
+  const left = entries.filter(([, inner]) => inner !== undefined);
+  // `nodeID: {}` says something.
+  return left.length === 0 && entries.length > 0 ? undefined : Object.fromEntries(left);
 }
 
 export function takesEffect(...effects: Effect[]): (change: SettingChange) => boolean {

@@ -4,11 +4,10 @@ import { problemsOfVolumes } from '../../node/nextBoot.js';
 import { findingsAbout, type Finding } from '../../runtime/finding.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { person } from '../../runtime/ways.js';
-import { riskyChanges, takesEffect, type SettingChange } from './differences.js';
+import { PERMANENT, riskyChanges, takesEffect, type SettingChange } from './differences.js';
 import { unlessDown, withRetry, type AskedMachine } from '../../node/unlessDown.js';
 
-/** What a cluster or a disk keeps from its first day. */
-export const isPermanent = takesEffect('new disk', 'new volume', 'new cluster');
+export const isPermanent = takesEffect(...PERMANENT);
 
 export interface Machine extends Partial<AskedMachine> {
   talos: Talos;

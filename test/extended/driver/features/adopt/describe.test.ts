@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { parse } from 'yaml';
+import { parse, parseAllDocuments, stringify } from 'yaml';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { cloudInitOf } from '../../../../../config/machines/cloudInit';
@@ -159,6 +159,37 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     assert.deepEqual(kinds('controlplane'), ['KubeAuthenticationConfig']);
     assert.deepEqual([config.cluster.cni, config.cluster.podSubnets], ['flannel', ['10.244.0.0/16']]);
     assert.doesNotMatch(text, /BEGIN|secure: ENCRYPTED|grubUseUKICmdline/);
+  });
+
+  it('keeps what a later Talos has added as patches, and encrypts its texts', async () => {
+    const added = (rendered: string): string => {
+      const [main, ...others] = parseAllDocuments(inNewForm(rendered)).map((one) => one.toJS());
+      const { crt, key } = main.cluster.etcd?.ca ?? {};
+      delete main.cluster.etcd;
+      Object.assign(main.machine.features, { trustdCheckExtKeyUsage: true, skippedChecks: [] });
+      others.find(({ kind }) => kind === 'ResolverConfig').searchDomains = { domains: [] };
+      const ofEtcd = [
+        { kind: 'EtcdCAConfig', issuingCA: { cert: atob(crt ?? ''), key: atob(key ?? '') } },
+        { kind: 'EtcdMemberConfig' },
+      ];
+      const own = [{ kind: 'BeaconConfig', interval: '30m0s', community: 'lighthouse' }, ...(crt ? ofEtcd : [])];
+      return [main, ...others, ...own.map((one) => ({ apiVersion: 'v1alpha1', ...one }))]
+        .map((one) => stringify(one))
+        .join('---\n');
+    };
+    const { lost, text } = await adopted(function laterTalos(network) {
+      return { ...newLab(network), talos: 'v1.15.0' };
+    }, added);
+    assert.deepEqual(lost, []);
+    for (const kept of [
+      'trustdCheckExtKeyUsage: true',
+      'skippedChecks: []',
+      'domains: []',
+      'interval: 30m0s',
+      'community: { secure: ',
+    ])
+      assert.ok(text.includes(kept), `${kept}\n${text}`);
+    assert.doesNotMatch(text, /lighthouse|BEGIN|Etcd/);
   });
 
   it('keeps the bond and finds the disks of a worker without a VM among VMs', async () => {

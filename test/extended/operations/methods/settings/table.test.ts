@@ -115,7 +115,7 @@ describe('the table of Talos settings', () => {
       const sections = new Set(paths.map((path) => `\`${path.split('.').slice(0, 3).join('.')}\``));
       return [`\`${kind}\``, [...sections].join(', ')];
     });
-    const ofNewKinds = markdownTable([['document of Talos 1.14', 'counts as'], ...olderForms]);
+    const ofNewKinds = markdownTable([['document of Talos 1.14 or later', 'counts as'], ...olderForms]);
     const both = [lines, ofNewKinds.replaceAll(/( ) +|(---)-+/g, '$1$2')];
     const table = both.map((one) => `<!-- prettier-ignore -->\n${one}`).join('\n\n');
     const page = readFileSync(file, 'utf8');

@@ -1,0 +1,216 @@
+import assert from 'node:assert/strict';
+import { parse, parseAllDocuments, stringify } from 'yaml';
+import { failuresOf } from '../../../config/failures/index';
+import { patchLayers } from '../../../config/machines/machinePatches';
+import { planCluster } from '../../../config/plan';
+import { validate } from '../../../config/validate';
+import { withoutSecrets } from '../../../driver/plan/machines/shown';
+import { settingChanges } from '../../../driver/plan/machines/settings';
+import { newSecrets, renderMachine } from '../../../driver/stack/renderMachine';
+import { lostValues, refusedPatches } from '../../../driver/stack/talosCheck';
+import { TalosCli } from '../../../operations/src/clients/talos';
+import { riskyChanges } from '../../../operations/src/methods/settings/differences';
+import { forOlderTalos } from '../../../operations/src/talosForm/documents';
+import { ensureTools } from '../../../tools/index';
+import { smallStack } from '../../support/small-stack';
+import { savedVariables } from '../../support/variables';
+
+const document = (kind: string, fields: object = {}) => ({ apiVersion: 'v1alpha1', kind, ...fields });
+const textOf = (documents: unknown[]): string => documents.map((one) => stringify(one)).join('---\n');
+
+const PROVISIONING = { diskSelector: { match: 'system_disk' }, maxSize: '1GiB' };
+const BTRFS = document('UserVolumeConfig', { name: 'data', provisioning: PROVISIONING, filesystem: { type: 'btrfs' } });
+const ISSUERS = ['https://a.test', 'https://b.test'];
+const FLAG_LIST = { cluster: { apiServer: { extraArgs: { 'service-account-issuer': ISSUERS } } } };
+const NO_DOMAINS = document('ResolverConfig', { searchDomains: { domains: [] } });
+
+describe('settings that the renderer does not know', () => {
+  const restore = savedVariables();
+  let secrets: string;
+
+  before(async () => {
+    process.env['PROX_OPS_TALOSCTL'] = (await ensureTools(['talosctl'])).talosctl;
+    secrets = await newSecrets();
+  });
+  after(restore);
+
+  function stack(controlplane: object[], talos = 'v1.14.8') {
+    const raw = smallStack({ releases: { active: 'a', a: { talos, kubernetes: 'v1.35.0' } } });
+    return validate({ ...raw, talos: { ...(raw as Record<string, object>)['talos'], patches: { controlplane } } });
+  }
+
+  async function render(own: object[], talos?: string) {
+    const config = stack(own, talos);
+    const { first } = planCluster(config);
+    const text = await renderMachine(config, first, secrets, patchLayers(config, first, 'image'), { validate: true });
+    return parseAllDocuments(text).map((one) => one.toJS());
+  }
+
+  const failures = (own: object[], talos?: string): string[] =>
+    failuresOf(stack(own, talos), '.')
+      .filter(({ at }) => at[0] === 'talos')
+      .map(({ certain, found, remedy }) => `${certain}: ${found}${/Did you mean/.test(remedy) ? `. ${remedy}` : ''}`);
+
+  it('reach a newer node as they are: documents, fields and values, also within lists', async () => {
+    const nfs = { filesystemType: 'nfs', mount: { nfs: { server: '192.0.2.5', path: '/media' } } };
+    const own = [
+      BTRFS,
+      document('DiskSMARTConfig', { interval: '30m' }),
+      document('ExternalVolumeConfig', { name: 'media', ...nfs }),
+    ];
+    const files = ['a', 'b'].map((name) => ({ op: 'create', path: `/var/${name}`, content: name, permissions: 384 }));
+    const inList = [{ machine: { files: [{ ...files[0], owner: 0 }] } }, { machine: { files: [files[1]] } }];
+    const [main, ...others] = await render([...own, FLAG_LIST, ...inList], 'v1.15.0');
+    for (const patch of own)
+      assert.deepEqual(
+        others.find(({ kind }) => kind === patch.kind),
+        patch,
+      );
+    assert.deepEqual(main.cluster.apiServer.extraArgs['service-account-issuer'], ISSUERS);
+    assert.deepEqual(main.machine.files, [{ ...files[0], owner: 0 }, files[1]]);
+  });
+
+  it('take the place of their section if they belong to a document with an older form', async () => {
+    const pod = document('KubeStaticPodConfig', { name: 'a', pod: { kind: 'Pod' }, priority: 1 });
+    const member = document('EtcdMemberConfig', { manualLearnerPromotion: true });
+    const [main, ...others] = await render([pod, member], 'v1.15.0');
+    const of = (wanted: string) => others.find(({ kind }) => kind === wanted);
+    assert.deepEqual([main.machine.pods, main.cluster.etcd, of(pod.kind)], [undefined, undefined, pod]);
+    assert.deepEqual(of(member.kind), { ...member, advertisedSubnets: [stack([]).cluster.subnet] });
+    assert.match(of('EtcdCAConfig').issuingCA.key, /^-----BEGIN/);
+  });
+
+  it('are refused for a node that cannot read them, and that would have something else without them', async () => {
+    await assert.rejects(render([BTRFS], 'v1.13.9'), /btrfs/);
+    await assert.rejects(render([document('DiskSMARTConfig')], 'v1.13.9'), /not registered/);
+    await assert.rejects(render([FLAG_LIST], 'v1.13.5'), /ArgValue/);
+    const [main] = await render([FLAG_LIST], 'v1.13.6');
+    assert.deepEqual(main.cluster.apiServer.extraArgs['service-account-issuer'], ISSUERS);
+    assert.equal(forOlderTalos(textOf([main, BTRFS])), textOf([main, BTRFS]));
+  });
+
+  it('are named offline if they look like a known name: refused for a tested Talos, and a warning for a later one', async () => {
+    const [field, kind] = [{ machine: { sysctl: { a: '1' } } }, document('WatchdogTimerConfg')];
+    assert.match((await refusedPatches(stack([field])))[0]?.message ?? '', /unknown keys.*sysctl/);
+    await assert.rejects(render([kind]), /WatchdogTimerConfg/);
+    assert.deepEqual(
+      failures(
+        [
+          field,
+          kind,
+          document('FilesystemTrim'),
+          { ...BTRFS, filesystem: { type: 'ext' } },
+          document('VolumeConfig', { name: 'EPHEMRAL' }),
+        ],
+        'v1.15.0',
+      ),
+      [
+        'never: machine.sysctl. Did you mean sysctls?',
+        'never: WatchdogTimerConfg. Did you mean WatchdogTimerConfig?',
+        'never: FilesystemTrim. Did you mean FilesystemTrimConfig?',
+        'possibly in a new cluster: filesystem.type: ext of UserVolumeConfig data',
+        'never: VolumeConfig EPHEMRAL. Did you mean EPHEMERAL?',
+      ],
+    );
+    assert.deepEqual(failures([{ machine: { kubelet: { maxPods: 200 } } }]), [
+      'possibly in a new cluster: machine.kubelet.maxPods',
+    ]);
+  });
+
+  it('do not keep talosctl from reading the secrets of a cluster that Talos 1.15 has generated', async () => {
+    const [main, ...others] = await render([FLAG_LIST, BTRFS]);
+    const { crt, key } = main.cluster.etcd.ca;
+    delete main.cluster.etcd;
+    main.machine.features.trustdCheckExtKeyUsage = true;
+    const ofEtcd = [
+      document('EtcdCAConfig', { issuingCA: { cert: atob(crt), key: atob(key) } }),
+      document('EtcdMemberConfig'),
+    ];
+    const live = textOf([main, ...others, ...ofEtcd, document('DiskSMARTConfig', { interval: '30m0s' })]);
+    assert.deepEqual(parse(await new TalosCli('').secretsOf(live)).certs, parse(secrets).certs);
+  });
+
+  it('may have a secret under any name', () => {
+    const beacon = { name: 'home', interval: '5m', community: 'lighthouse' };
+    const shown = [
+      document('BeaconConfig', beacon),
+      { machine: { features: { community: 'lighthouse' } } },
+      BTRFS,
+      document('KubeletConfig', { image: 'example.org/kubelet' }),
+    ];
+    assert.deepEqual(withoutSecrets(shown, []), [
+      document('BeaconConfig', { ...beacon, community: '(hidden)' }),
+      { machine: { features: { community: '(hidden)' } } },
+      ...shown.slice(2),
+    ]);
+  });
+
+  describe('and empty values', () => {
+    const domainsOf = (documents: Awaited<ReturnType<typeof render>>) =>
+      documents.find(({ kind }) => kind === 'ResolverConfig')?.searchDomains.domains;
+
+    it('keep an empty list of search domains, in a patch and in an adoption', async () => {
+      const cured = await render([NO_DOMAINS]);
+      assert.deepEqual(domainsOf(cured), []);
+      assert.deepEqual(domainsOf(await render([NO_DOMAINS], 'v1.13.9')), []);
+      const changes = settingChanges(cured, await render([document('ResolverConfig')]));
+      assert.deepEqual(
+        changes.map(({ name, live }) => [name, live]),
+        [['ResolverConfig.searchDomains.domains', []]],
+      );
+    });
+
+    it('are not added for what prox-ops writes, or for a list whose last entry was deleted', async () => {
+      const plugins = { cluster: { apiServer: { admissionControl: [{ name: 'PodSecurity', $patch: 'delete' }] } } };
+      const own = [plugins, { machine: { kubelet: { clusterDNS: [] } } }];
+      const [[newer], [older]] = await Promise.all([render(own), render(own, 'v1.13.9')]);
+      assert.deepEqual(newer, {
+        ...older,
+        machine: { ...older.machine, kubelet: { ...older.machine.kubelet, clusterDNS: [] } },
+      });
+    });
+
+    it('are named if Talos keeps an earlier value', async () => {
+      const own = [{ machine: { network: { nameservers: [] }, features: { kubePrism: { port: 0 } }, certSANs: [] } }];
+      assert.deepEqual((await lostValues(stack(own))).map(({ expected }) => expected).sort(), [
+        'machine.features.kubePrism.port with an effect',
+        'machine.network.nameservers with an effect',
+      ]);
+    });
+
+    it('cost no node its disk when they arrive for the first time', () => {
+      const node = (more: object) =>
+        textOf([
+          {
+            machine: {
+              type: 'worker',
+              disks: [
+                { device: '/dev/sdb', partitions: [{ mountpoint: '/var/a', ...('cipher' in more && { size: 0 }) }] },
+              ],
+            },
+          },
+          document('VolumeConfig', {
+            name: 'EPHEMERAL',
+            encryption: { provider: 'luks2', keys: [{ slot: 0, nodeID: {} }], ...more },
+          }),
+        ]);
+      const changes = riskyChanges(node({}), node({ cipher: '', options: [] }));
+      assert.deepEqual(
+        changes.map(({ effect }) => effect),
+        ['next boot', 'next boot'],
+      );
+    });
+
+    it('are advised against the search domain of DHCP, from Talos 1.14 on', () => {
+      const advice = (own: object[], talos?: string) => {
+        const config = stack(own, talos);
+        const found = failuresOf({ ...config, cluster: { ...config.cluster, dhcp: true } }, '.');
+        return found.find(
+          ({ at, nodes }) => at.join('.') === 'cluster.dhcp' && nodes.includes(planCluster(config).first.name),
+        );
+      };
+      const patch = parse(/\{.*/.exec(advice([])?.remedy ?? '')?.[0] ?? '');
+      assert.deepEqual([patch, advice([patch]), advice([], 'v1.13.9')], [NO_DOMAINS, undefined, undefined]);
+    });
+  });
+});

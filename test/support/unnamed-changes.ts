@@ -55,7 +55,9 @@ function settingsOf(machine: Machine): Map<string, unknown> {
   );
   const { spec } = JSON.parse(machine.configuration) as { spec: string };
   const documents = parseAllDocuments(spec).map((one) => one.toJS() as { kind?: string });
-  return new Map([
+  return new Map<string, unknown>([
+    // The default of Talos, which one configuration spells out and the other one does not.
+    ['cluster.network.cni.name', 'flannel'],
     ...vmSettings(machine),
     ...documents.flatMap((one) => leaves(one, one.kind ? [one.kind] : [], macs)),
   ]);

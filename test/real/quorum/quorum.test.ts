@@ -16,6 +16,7 @@ describe('three real control planes that have lost their quorum', function () {
     this.timeout(45 * MINUTE);
     lab = await RealLab.start('test-quorum', 3, 0);
     await lab.proxOps('up');
+    await lab.proxOps('kubeconfig', lab.target.directory.kubeconfig, '--overwrite');
   });
   after(() => lab?.close());
 

@@ -60,6 +60,7 @@ function membersOf(config: StackConfig, state: StackState, isBetweenVms: boolean
       role,
       address,
       ...(metal ? { metal } : { vm: { vmId, host } }),
+      ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }),
       nextHost: wanted?.host,
       isRemoved: wanted === undefined,
       isOut: halfReplaced.includes(name) || (isBetweenVms && role === 'controlplane'),

@@ -10,7 +10,7 @@ import { type Read, valueOf } from '../runtime/read.js';
 import type { RolloutLease } from '../lease/leaseRecord.js';
 
 /** A node, as the state and the stack file know it. */
-export interface Member extends Pick<NodeTarget, 'name' | 'role' | 'address' | 'metal'> {
+export interface Member extends Pick<NodeTarget, 'name' | 'role' | 'address' | 'metal' | 'keepsDataDisk'> {
   /** Absent: it has none, or the caller does not know which one. */
   vm?: Pick<NodeTarget, 'vmId' | 'host'> | undefined;
   /** Its host in the stack file. */

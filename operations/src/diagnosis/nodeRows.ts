@@ -119,7 +119,7 @@ export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
   },
   'no configuration': broken('talos', 'node-unhealthy', (about) => [
     `${nameOf(about)} is down, because its machine has lost its configuration, and is in maintenance mode.`,
-    repair(about),
+    removalOfEmptyVms(about) ?? repair(about),
   ]),
   'machine silent': broken('talos', 'node-unhealthy', (about) => [
     `${nameOf(about)} is down, because its machine does not answer (${silenceOf(about)}).`,
@@ -316,6 +316,22 @@ function repairWithoutApi(facts: Facts, node: NodeFacts): WayOut {
   if (!guest) return person(`Look at its console. If it hangs, restart its machine. ${last}`);
   const reset = onHost('restart it if its console shows that it hangs', guest.host, ['qm', 'reset', guest.vmid]);
   return withText(reset, last);
+}
+
+/** The replicas on the data disk of one such worker would block the replacement of another. Nodes without a VM return together. */
+function removalOfEmptyVms({ facts, found, node }: Case): WayOut | undefined {
+  const empty = found
+    .flatMap((one) => (one.kind === 'no configuration' ? one.node.member : []))
+    .filter(({ role, keepsDataDisk, vm, isRemoved }) => role === 'worker' && keepsDataDisk && vm && !isRemoved);
+  if (!('value' in facts.kubernetes) || empty.length < 2 || !empty.includes(node.member)) return undefined;
+  const vms = named(
+    empty.map(({ name, vm }) => `VM ${vm?.vmId} (${name})`),
+    Infinity,
+  );
+  return person(
+    `Stop and remove ${vms} in Proxmox. Their data disks belong to other VMs, and stay. ` +
+      `Then give these nodes new VMs in one run: ${proxOps(`roll --replace ${empty.map(({ name }) => name).join(' ')}`)}`,
+  );
 }
 
 /** Nothing says why the node does not work, so a new VM is the cure. Only one node can get it first. */

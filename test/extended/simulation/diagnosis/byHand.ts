@@ -84,6 +84,10 @@ export const BY_HAND: [says: RegExp, act: Act][] = [
       machines.onBoot = (vm) => (vm.name === node && (vm.broken = undefined), onBoot(vm));
     },
   ],
+  [
+    /Stop and remove (.+) in Proxmox/,
+    ({ site }, [vms]) => nodesIn(vms).forEach((node) => site.proxmox.byHand.remove(vmIdOf(node))),
+  ],
   [/Fix it, or restart its VM in Proxmox/, (owner) => repair(owner, broken(owner).slice(0, 1))],
   [/look at their consoles, and restart those that hang/, (owner) => repair(owner, broken(owner))],
   [

@@ -8,6 +8,7 @@ import {
   removeStaleImage,
   restoreImage,
 } from '@prox-ops/operations/vm/staleImage';
+import { spellOutAio } from '@prox-ops/operations/vm/spelledOutAio';
 import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/progress';
@@ -47,17 +48,17 @@ export function vmGuards(
   // The states of existing clusters have the names of the hooks.
   const canBeCreated = new pulumi.ResourceHook(
     'vm-id-is-free',
-    async ({ newInputs }: HookArgs) => {
+    async ({ name: resource, newInputs }: HookArgs) => {
       const { assertDisksAreFree, assertHostHasParts, assertIdIsFree, freeCloudInitDrive, previewIdIsOurs } =
         operations();
-      const vm = guardedVm(newInputs);
+      const vm = guardedVm(newInputs, resource);
       const { acceptUsedIds, planOnly } = runContext();
       if (!pulumi.runtime.isDryRun()) {
         await assertIdIsFree(await access(), vm);
         await assertDisksAreFree(await access(), vm);
         const removed = await freeCloudInitDrive(await access(), vm, false);
         if (removed !== undefined)
-          await pulumi.log.info(`[${vm.name}] deleted the leftover cloud-init drive ${removed}`);
+          await pulumi.log.info(`[${vm.node}] deleted the leftover cloud-init drive ${removed}`);
       } else if (acceptUsedIds !== true) {
         const unknown = await previewIdIsOurs(await access(), vm);
         if (unknown !== undefined) return pulumi.log.warn(unknown);
@@ -70,21 +71,23 @@ export function vmGuards(
     },
     { onDryRun: true },
   );
-  const isComplete = new pulumi.ResourceHook('vm-is-whole', async ({ oldInputs, newInputs }: HookArgs) => {
+  const isComplete = new pulumi.ResourceHook('vm-is-whole', async ({ name, oldInputs, newInputs }: HookArgs) => {
     const { assertComplete, assertNoOtherDisks, waitUntilChangeable } = operations();
-    const { vmId, name } = guardedVm(oldInputs);
-    await waitUntilChangeable(await access(), vmId, (message) => void pulumi.log.info(`[${name}] ${message}`));
-    await finishIfBegun(await access(), oldInputs);
-    await assertComplete(await access(), guardedVm(oldInputs));
-    if (!isDeepStrictEqual(disksIn(oldInputs), disksIn(newInputs)))
-      await assertNoOtherDisks(await access(), guardedVm(newInputs));
+    const [old, next] = [guardedVm(oldInputs, name), guardedVm(newInputs, name)];
+    const proxmox = await access();
+    await waitUntilChangeable(proxmox, old.vmId, (message) => void pulumi.log.info(`[${old.node}] ${message}`));
+    await finishIfBegun(proxmox, old, oldInputs);
+    await assertComplete(proxmox, old);
+    if (isDeepStrictEqual(disksIn(oldInputs), disksIn(newInputs))) return;
+    await assertNoOtherDisks(proxmox, next);
+    await spellOutAio(new ProxmoxWriter(endpoint, proxmox.token, realClock), old, next);
   });
   const growsOnly = new pulumi.ResourceHook(
     'disks-grow-only',
-    ({ oldInputs, newInputs }: HookArgs) => {
-      const old = guardedVm(oldInputs);
+    ({ name, oldInputs, newInputs }: HookArgs) => {
+      const old = guardedVm(oldInputs, name);
       // A rollout replaces the VM for a smaller system disk.
-      assertDisksGrow(runContext().planOnly ? { ...old, disks: old.disks.slice(1) } : old, guardedVm(newInputs));
+      assertDisksGrow(runContext().planOnly ? { ...old, disks: old.disks.slice(1) } : old, guardedVm(newInputs, name));
     },
     { onDryRun: true },
   );
@@ -99,12 +102,12 @@ export function vmGuards(
     });
   });
   let clones: CloneQueue | undefined;
-  const canClone = new pulumi.ResourceHook('template-can-be-cloned', async ({ newInputs }: HookArgs) => {
-    const { vmId, name, host, disks } = guardedVm(newInputs);
+  const canClone = new pulumi.ResourceHook('template-can-be-cloned', async ({ name, newInputs }: HookArgs) => {
+    const { vmId, node, host, disks } = guardedVm(newInputs, name);
     const { vmId: template, full } = field(newInputs, 'clone') as { vmId: number; full?: boolean };
     const { endpoint, token } = await access();
     clones ??= new CloneQueue(new ProxmoxWriter(endpoint, token, realClock), realClock);
-    const report = (message: string): void => void pulumi.log.info(`[${name}] ${message}`);
+    const report = (message: string): void => void pulumi.log.info(`[${node}] ${message}`);
     // Before it joins the queue, because the next clone does not wait long for this one to begin.
     await operations().waitUntilChangeable({ endpoint, token }, template, report);
     if (full === true) await clones.awaitTurn({ vmId, host, storage: disks[0]?.storage ?? '' });
@@ -127,8 +130,8 @@ export function vmGuards(
 }
 
 /** After a killed run, the provider would start a VM that still awaits its system disk. */
-async function finishIfBegun(access: ProxmoxAccess, inputs: unknown): Promise<void> {
-  const { name, vmId, host, disks } = guardedVm(inputs);
+async function finishIfBegun(access: ProxmoxAccess, vm: GuardedVm, inputs: unknown): Promise<void> {
+  const { name, vmId, host, disks } = vm;
   const tags = (field(inputs, 'tags') ?? []) as string[];
   const templateVmId = Number(field(field(inputs, 'clone'), 'vmId'));
   if (disks[0] && tags.includes(AWAITS_DISK))
@@ -148,7 +151,8 @@ interface DiskInput {
   pathInDatastore?: string;
 }
 
-function guardedVm(inputs: unknown): GuardedVm {
+/** @param resource its name in the program. */
+function guardedVm(inputs: unknown, resource: string): GuardedVm {
   const smbios = field(inputs, 'smbios') as { uuid?: string } | undefined;
   const disks = (field(inputs, 'disks') ?? []) as DiskInput[];
   const {
@@ -162,6 +166,7 @@ function guardedVm(inputs: unknown): GuardedVm {
   return {
     vmId: Number(field(inputs, 'vmId')),
     name: String(field(inputs, 'name')),
+    node: resource.endsWith('-vm') ? resource.slice(0, -'-vm'.length) : String(field(inputs, 'name')),
     host: String(field(inputs, 'nodeName')),
     template: field(inputs, 'template') === true,
     disks: disks.map(({ interface: slot, size, datastoreId, pathInDatastore: path }) => ({
@@ -195,13 +200,13 @@ function disksIn(inputs: unknown): object[] {
 }
 
 /** The provider would fail only after it has changed other parts of the VM. @throws Error naming the disk. */
-function assertDisksGrow({ name, disks }: GuardedVm, wanted: GuardedVm): void {
+function assertDisksGrow({ name, node = name, disks }: GuardedVm, wanted: GuardedVm): void {
   for (const { interface: slot, size } of disks) {
     const next = wanted.disks.find((disk) => disk.interface === slot);
     if (next === undefined || next.size >= size) continue;
     throw new Error(
-      `The disk ${slot} of ${name} cannot shrink from ${size} to ${next.size} GiB, so the VM was not changed. ` +
-        `To get a smaller disk, replace the node: ${proxOps(`roll --replace ${name}`)}`,
+      `The disk ${slot} of ${node} cannot shrink from ${size} to ${next.size} GiB, so the VM was not changed. ` +
+        `To get a smaller disk, replace the node: ${proxOps(`roll --replace ${node}`)}`,
     );
   }
 }

@@ -29,6 +29,8 @@ export interface ProxmoxAccess {
 export interface GuardedVm extends VmDevices {
   vmId: number;
   name: string;
+  /** The node whose VM it is. Default: `name`. An adopted VM may have another name than its node. */
+  node?: string;
   host: string;
   template: boolean;
   /** Sizes in GiB. `path`: of an existing disk that belongs to another VM. */
@@ -84,7 +86,7 @@ export async function freeCloudInitDrive(
 ): Promise<string | undefined> {
   if (storage === undefined) return undefined;
   const api = new ProxmoxWriter(endpoint, token, realClock);
-  const next = { ...vm, storage, hadDrive: nodeInRun(vm.name).hadDrive };
+  const next = { ...vm, storage, hadDrive: nodeInRun(vm.node ?? vm.name).hadDrive };
   if (!isPreview) return removeLeftoverDrive(api, next, realClock);
   await findLeftoverDrive(api, next);
   return undefined;
@@ -188,7 +190,7 @@ export async function assertComplete(access: ProxmoxAccess, vm: GuardedVm): Prom
     );
   const next = vm.template
     ? `If you do not need this VM, delete it in Proxmox, then run ${proxOps('up')}`
-    : `To remove a half-made VM, run ${proxOps('up')}\nTo replace a VM in use, run ${proxOps(`roll --replace ${vm.name}`)}`;
+    : `To remove a half-made VM, run ${proxOps('up')}\nTo replace a VM in use, run ${proxOps(`roll --replace ${vm.node ?? vm.name}`)}`;
   throw new Error(
     `VM ${vm.vmId} (${String(config?.['name'])}) is not a complete ${vm.name}: ${missing.join('; ')}. It was not changed.\n${next}`,
   );
@@ -210,7 +212,7 @@ export async function assertNoOtherDisks({ endpoint, token }: ProxmoxAccess, vm:
   throw new Error(
     `VM ${vmId} (${name}) was not changed, because a change of its disks would detach ${named(others)} from the running ` +
       'machine. The stack file does not have these.\nNext: undo the change of its disks in the stack file.\n' +
-      `To drain and replace the node instead, run ${proxOps(`roll --replace ${name}`)}`,
+      `To drain and replace the node instead, run ${proxOps(`roll --replace ${vm.node ?? name}`)}`,
   );
 }
 

@@ -63,7 +63,13 @@ export class SimulatedStack {
     const { proxmox } = this.site.world;
     for (const step of ofNodes)
       if (proxmox && step.new && step.type === VM_TYPE && /^(create|replace)/.test(step.op))
-        await previewCreation(proxmox, this.driver, this.env, step.new.inputs).catch((error: unknown) => {
+        await previewCreation(
+          proxmox,
+          this.driver,
+          this.env,
+          step.new.inputs,
+          /::([^:]+)-vm$/.exec(step.urn)?.[1],
+        ).catch((error: unknown) => {
           onEvent?.(eventOf('failed', step, error));
           throw error;
         });

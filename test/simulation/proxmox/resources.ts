@@ -185,7 +185,7 @@ export class ProxmoxResources {
     const { world } = this;
     const { process, replace, env } = this.run;
     const ignoreChanges = [...ignoredPaths(node), ...ignoredTags(node.vmId, runContext(env))];
-    const options = { ignoreChanges, replaceOnChanges: replacingPaths(node) };
+    const options = { node: node.name, ignoreChanges, replaceOnChanges: replacingPaths(node) };
     const plugin = pluginProvider(this.hosts, process, { ...options, isForced: replace.includes(urn) });
     const update: Provider['update'] = (news, outputs, olds) => {
       const vm = world.machines.vms.get(node.vmId);

@@ -3,6 +3,7 @@ import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
 import { realClock } from '@prox-ops/operations';
 import { nodeInRun, runContext } from '@prox-ops/operations/runtime/runContext';
 import { findLeftoverDrive, type NextVm, removeLeftoverDrive } from '@prox-ops/operations/vm/leftoverDrive';
+import { spellOutAio } from '@prox-ops/operations/vm/spelledOutAio';
 import * as guards from '@prox-ops/operations/vm/vmGuard';
 import { changedKeys } from '../../../lab/plugins/protocol/plan.js';
 import { InitError, type Call } from '../../../lab/plugins/protocol/provider.js';
@@ -18,6 +19,8 @@ type Properties = Entry['inputs'];
 
 /** The options of a VM's resource. */
 export interface VmOptions {
+  /** Absent for a template. */
+  node?: string;
   ignoreChanges: string[];
   replaceOnChanges: string[];
   /** `--replace` names it. */
@@ -81,7 +84,7 @@ export function pluginProvider(hosts: Hosts, process: Process, options: VmOption
     create: async (inputs) => {
       await guards.assertIdIsFree(access, guardedVm(inputs));
       await guards.assertDisksAreFree(access, guardedVm(inputs));
-      const next = withDrive(inputs, process.env);
+      const next = withDrive(options.node, inputs, process.env);
       if (next) await removeLeftoverDrive(hosts.clientOf(process).writer, next, realClock);
       const { id, properties } = await resource.create({ ...RUN, inputs: inputs as PropertyMap }).catch(halfMade);
       return { id, outputs: properties };
@@ -94,8 +97,10 @@ export function pluginProvider(hosts: Hosts, process: Process, options: VmOption
       if (disks[0] && (olds['tags'] as string[] | undefined)?.includes(AWAITS_DISK))
         await giveOwnSystemDisk(hosts.clientOf(process).writer, { name, vmId, host, templateVmId, disk: disks[0] });
       await guards.assertComplete(access, guardedVm(olds));
-      if (changedKeys(diff(outputs, news).changes).has('disks'))
+      if (changedKeys(diff(outputs, news).changes).has('disks')) {
         await guards.assertNoOtherDisks(access, guardedVm(news));
+        await spellOutAio(hosts.clientOf(process).writer, guardedVm(olds), guardedVm(news));
+      }
       return resource.update({ ...RUN, ...compared(outputs, news) });
     },
     delete: (outputs) => resource.delete({ ...RUN, id: String(outputs['vmId']), properties: outputs as PropertyMap }),
@@ -108,14 +113,16 @@ export async function previewCreation(
   process: Process,
   env: Process['env'],
   inputs: Properties,
+  node: string | undefined,
 ): Promise<void> {
-  const next = withDrive(inputs, env);
+  const next = withDrive(node, inputs, env);
   if (next && runContext(env).acceptUsedIds !== true) await findLeftoverDrive(hosts.clientOf(process).writer, next);
 }
 
-function withDrive(inputs: Properties, env: Process['env']): NextVm | undefined {
+function withDrive(node: string | undefined, inputs: Properties, env: Process['env']): NextVm | undefined {
   const { cloudInitStorage: storage, ...vm } = guardedVm(inputs);
-  return storage === undefined ? undefined : { ...vm, storage, hadDrive: nodeInRun(vm.name, env).hadDrive };
+  const { hadDrive } = nodeInRun(node ?? vm.name, env);
+  return storage === undefined ? undefined : { ...vm, storage, hadDrive };
 }
 
 /** The entry of a VM after `pulumi refresh`. Undefined if the VM is gone. */

@@ -66,7 +66,8 @@ const UNREPORTED: Record<string, (vm: Mapping) => unknown> = {
     listOf(valueAt(vm, ['initialization', 'dns', 'servers'])),
     valueAt(vm, ['initialization', 'dns', 'domain']) || '',
   ],
-  agent: (vm) => plannedOptions(vm)['agent'] ?? {},
+  // The provider reads no block from a VM that lacks the option, but its inputs always have one.
+  agent: (vm) => [vm['agent'] === undefined, plannedOptions(vm)['agent'] ?? {}],
   serialDevices: (vm) => plannedOptions(vm)['serial0'],
   // The provider reads the default type as none.
   machine: (vm) => vm['machine'] === 'pc',

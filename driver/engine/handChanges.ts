@@ -78,7 +78,8 @@ function readByProvider(state: State, node: string): string[] {
   // After a failed update, the difference is work that is left.
   if (!vm?.outputs || vm['pendingReplacement'] || vm['initErrors']) return [];
   const applied = appliedVm(state, node) ?? {};
-  return changedProperties({ ...applied, initialization: undefined, ...mapping(plain(vm.outputs)) }, applied);
+  const unread = { agent: undefined, initialization: undefined };
+  return changedProperties({ ...applied, ...unread, ...mapping(plain(vm.outputs)) }, applied);
 }
 
 /** These properties, by whether the stack file has been edited there since the last update. */

@@ -16,7 +16,7 @@ import { clusterPorts } from './ports';
 import { credentialsIn } from './repairs/unfinishedBuild';
 import { IDENTITY_TYPE, NODE_READY_TYPE, type StackState, type StateResource, VM_TYPE } from './state';
 import { planCluster } from '../../config/plan';
-import { hasAddress, liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { hasAddress, liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import type { Mapping } from '../../config/reading/values';
 
@@ -79,13 +79,14 @@ export function hasLostMark(entry: VmEntry, { whose }: Verdict): boolean {
   return entry.inputs.template === true && hasMark(entry) && whose.is === 'unproven';
 }
 
-/** Whether cloud-init gives a VM another address than we did. A second cluster has our names, but not our addresses. */
+/** Whether a VM gets another address than we gave it: from cloud-init, or by its MAC. A second cluster has only our names. */
 export function hasOtherAddress(
   inputs: VmEntry['inputs'],
   { row, config }: { row: ProxmoxRow; config: Mapping },
 ): boolean {
-  const address = vmAddress(plain(inputs) as VmEntry['inputs']);
-  return address !== undefined && !hasAddress(liveOptions(config, row.vmid), address);
+  const [given, live] = [plain(inputs) as VmEntry['inputs'], liveOptions(config, row.vmid)];
+  const [address, mac] = [vmAddress(given), plannedOptions(given)['net0']?.['macaddr']];
+  return address === undefined ? mac !== undefined && mac !== live['net0']?.['macaddr'] : !hasAddress(live, address);
 }
 
 /** Whether the stack file still needs a template with this id. */

@@ -9,7 +9,7 @@ import { methodOf, needing } from '../../config/planner/differences';
 import { planChanges, type PlanOptions } from '../../config/planner/planner';
 import { isTouched, type Change } from '../engine/changes';
 import { clusterPorts } from '../engine/ports';
-import { CONFIGURATION_TYPE, VM_TYPE } from '../engine/state';
+import { CONFIGURATION_TYPE, VM_TYPE, NODE_READY_TYPE, GUARD_TYPE } from '../engine/state';
 import { Blocked } from '../run/exit';
 import { groupedBy } from '../run/format';
 import { appliedConfiguration } from './machines/compare';
@@ -26,6 +26,7 @@ import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './rollP
 import { goneNodes, withGoneVm } from './goneNodes';
 import { type RolloutContext, siteIn } from './rolloutContext';
 import { gainsDisk, systemDiskGrowth } from './vmChange';
+import { valueAt } from '../../config/reading/values';
 import { askedMachine, blockOnSilence } from './askedMachine';
 import { readDeletions } from './deletions';
 
@@ -137,10 +138,19 @@ function withForcedVm(
   const hasOtherDisks = vm?.ops.includes('update') === true && (systemDiskGrowth(vm) < 0 || gainsDisk(vm));
   // A machine that no longer answers at its address may have got the new lease already.
   const hasOldAddress = sides?.live.configuration !== undefined && sides.recorded.node.address !== sides.wanted.address;
-  const moves = hasOldAddress && vm?.ops.every((op) => op === 'same' || op === 'update') === true;
+  const moves =
+    (hasOldAddress || movesBeforeJoin(resources)) && vm?.ops.every((op) => op === 'same' || op === 'update') === true;
   if (!vm || !(moves || hasOtherDisks || (isConfigured && settings.some(takesEffect('new disk'))))) return undefined;
   const replaced = resources.map((one): Change => (one === vm ? { ...vm, ops: ['replace'] } : one));
   return { ...plannedNode(name, replaced), forced: vm.urn };
+}
+
+/** The state has no NodeReady for a node that has not joined. Its guard has the address that its VM was created for. */
+function movesBeforeJoin(resources: Change[]): boolean {
+  if (resources.some(({ type, before }) => type === NODE_READY_TYPE && before)) return false;
+  const { before, after } = resources.find(({ type }) => type === GUARD_TYPE) ?? {};
+  const [was, is] = [before, after].map((inputs) => valueAt(inputs, ['guarded', 'node', 'address']));
+  return typeof was === 'string' && typeof is === 'string' && was !== is;
 }
 
 /** It renders with the release that the node runs: a new release is another change, with its own health gate. */

@@ -56,7 +56,10 @@ async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
   const inputs = recorded.vm ?? {};
   const isUnmarked = markedAs(tagsIn(tags), readers.owner, vm.vmid) === 'none';
   if (isUnmarked && hasMark({ inputs }) && config && hasOtherAddress(inputs, { row, config })) {
-    const ifOurs = `give it the address ${vmAddress(inputs)} back in Cloud-Init`;
+    const address = vmAddress(inputs);
+    const ifOurs = address
+      ? `give it the address ${address} back in Cloud-Init`
+      : 'give its first NIC its MAC address back';
     return { row, stranger: `a VM named ${vm.name} without our mark, and with another address`, ifOurs };
   }
   const options = config && liveOptions(config, vm.vmid);

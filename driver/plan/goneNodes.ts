@@ -34,8 +34,9 @@ export async function withGoneVm(
   const planned = planCluster(config).nodes.find(({ name }) => name === node.name);
   if (!planned || keepsVm(node)) return gone;
   const { name, vmId, host, dataDisks } = planned;
-  const volumes = state.dataVolumes(name);
-  const ownedDisk = node.keepsDataDisk === true && !state.keepsDataDisk(name) && Object.keys(volumes).length === 0;
+  const ownedDisk = node.keepsDataDisk === true && !state.keepsDataDisk(name);
+  // A replacement that was refused may have recorded a volume which never got the data.
+  const volumes = ownedDisk ? {} : state.dataVolumes(name);
   if (!ownedDisk && site.hosts.some((one) => one.name === node.vmHost)) return gone;
   delete gone.keepsDataDisk;
   if (dataDisks.length === 0 || !site.hosts.some((one) => one.name === host && one.online)) return gone;

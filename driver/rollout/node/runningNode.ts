@@ -67,7 +67,8 @@ async function accessOfSteps(stack: Stack, config: StackConfig, state: StackStat
 export async function inputsFromState(stack: Stack, state: StackState, node: NodeTarget): Promise<StepInputs> {
   const config = await stackConfig(stack);
   const access = { ...(await accessOfSteps(stack, config, state)), controlPlanes: state.controlPlanes() };
-  return { node, access, settings: settingsOfSteps(stack, config) };
+  const hasDataDisk = state.hasDataDisk(node.name) && { hasDataDisk: true as const };
+  return { node: { ...node, ...hasDataDisk }, access, settings: settingsOfSteps(stack, config) };
 }
 
 /** Inputs for lifecycle steps that the driver runs itself. The machine may be off. @throws CommandError for an unknown node. */

@@ -61,7 +61,7 @@ export type Api = Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>;
 /**
  * Finds the node's data disk, or creates it. Safe to repeat after a killed run, and after the state was lost.
  * @param isReplaced this update replaces the VM, whatever its description is.
- * @param recorded the volume that the state has.
+ * @param recorded the volume that the state has. Empty: the node's VM owned it.
  * @returns the volume, like `local-lvm:vm-1008004-disk-0`; empty if the node's VM owns its data disk and keeps it. If this
  * update replaces such a VM, the volume does not exist yet: the holder gets the disk right before the VM is deleted.
  * @throws Error if the disk is missing: it is never silently replaced by an empty one.
@@ -70,7 +70,7 @@ export async function provideDataDisk(
   api: Api,
   order: DataDiskOrder,
   isReplaced = false,
-  recorded = '',
+  recorded?: string,
 ): Promise<string> {
   const rows = await machines(api);
   const known = await findHolder(api, rows, order);
@@ -78,8 +78,14 @@ export async function provideDataDisk(
   if (known) refuseOtherCluster(order, known);
   const own = await ownDisk(api, rows, order);
   if (own === undefined) {
+    // The holder was created for a replacement, but someone has deleted the VM with its disk before the handover.
+    const isLost = recorded === '' && !rows.some(({ vmid }) => vmid === order.vmId);
+    if (known && isLost && (await heldVolume(api, known)) === undefined)
+      await api.call('PUT', `${guestPath(known)}/config?scsi0=${encodeURIComponent(`${order.storage}:${order.size}`)}`);
     const holder =
-      known ?? (await holderForRecordedDisk(api, rows, order, recorded)) ?? (await createHolder(api, order, 'new'));
+      known ??
+      (await holderForRecordedDisk(api, rows, order, recorded ?? '')) ??
+      (await createHolder(api, order, 'new'));
     return detachAndProtect(api, holder, order);
   }
   const isOnHost = rows.some(({ vmid, node }) => vmid === order.vmId && node === order.host);

@@ -16,7 +16,8 @@ export async function startStoppedVm(step: Step): Promise<void> {
   // A VM that runs returns to service without Proxmox.
   const isOff = await proxmox.isOff(node.vmId).catch(onError([ProxmoxError], () => false));
   if (!isOff || !(await plannedVm(step))) return;
-  if (!node.keepsDataDisk)
+  // A VM that owned its data disk may have handed it over already.
+  if (!node.keepsDataDisk && !node.hasDataDisk)
     return powerOn({ node, talos, proxmox, clock: ctx.clock, report, write: (act) => act() }, proxmox);
   await takeBack(proxmox.writer, userOf(step, node));
   report('VM started');

@@ -154,7 +154,8 @@ export async function saveDataDisk(step: Step): Promise<void> {
  * @returns whether the VM was off. It boots now.
  */
 export async function restoreDataDisk(step: Step): Promise<boolean> {
-  if (step.node.keepsDataDisk !== true || step.node.metal || (await wasNeverOff(step))) return false;
+  const { keepsDataDisk: isKept, hasDataDisk, metal } = step.node;
+  if (!(isKept || hasDataDisk) || metal || (await wasNeverOff(step))) return false;
   // Another machine may have the id of a deleted VM: it must not get the disk.
   await plannedVm(step);
   return fenced(step, () => takeBack(step.session.proxmox.writer, userOf(step, step.node)));

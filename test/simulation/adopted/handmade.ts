@@ -35,7 +35,7 @@ export function makeByHand(world: World, shape: Shape, { system, data }: NonNull
     cluster.byHand.create({ name: vmNameOf(node), vmid, host, options, running: true });
     cluster.hardware(vmid)!.disks.find(({ slot }) => slot === 'scsi0')!.content.image = image;
     world.nodesByVm.set(vmNameOf(node), name);
-    leases.set(mac, address);
+    if (!('ipconfig0' in options)) leases.set(mac, address);
     const vm = world.machines.of(name)!;
     Object.assign(vm, { platform, mac, release: { ...vm.release, schematic: SCHEMATIC.id } });
     const patches = [...shape.patches(node), ...(node.satellite ? [{ machine: { kernel: { modules: DRBD } } }] : [])];

@@ -171,10 +171,11 @@ export class ProxmoxHistory extends SimulatedHistory {
     // In a large cluster, each worker may be removed.
     this.photos = storages.isLarge ? undefined : this.guests.newest.get(nodeName(storages.adopted, WITH_PHOTOS));
     if (this.photos) world.addPhotos(this.photos.node);
-    this.hosts.events.on('vm.deleted', ({ name, dataDiskKept }) => {
+    this.hosts.events.on('vm.deleted', ({ name, dataDiskKept, by }) => {
       const node = world.nodesByVm.get(name) ?? name;
-      // A data disk that a VM owns is deleted when its node is removed. The monitor's rules watch its last copies.
-      if (!dataDiskKept && this.isRemoved(node)) this.guests.newest.delete(node);
+      // A data disk that a VM owns is deleted when its node is removed, or when a person deletes that VM. The monitor's rules
+      // watch its last copies.
+      if (!dataDiskKept && (this.isRemoved(node) || !this.hosts.processOf(by))) this.guests.newest.delete(node);
     });
     this.successors = new SuccessorRule(
       (_, what) => world.truth.violate(`I16: ${what}`),

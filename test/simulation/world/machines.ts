@@ -181,8 +181,8 @@ export class Machines {
     vm.running = false;
     vm.stage = 'off';
     this.leave(vm);
-    // The kubelet and the services of the machine that shared its address report again.
-    const twin = this.at(vm.address);
+    // The kubelet and the services of the machine that shared its address or its name report again.
+    const twin = vm.isClone && vm.node ? this.of(vm.node.name) : this.at(vm.address);
     if (twin?.stage === 'running') this.run(twin);
     this.onStop(vm);
   }

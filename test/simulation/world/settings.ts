@@ -92,7 +92,13 @@ export class Settings {
     const { active, first, configuredMemory } = this.all.get(vm)!;
     if ('memory' in change) return change.memory !== configuredMemory && !first.endsWith(` ${change.memory}`);
     const [next = '', now, original] = [change.configuration, active, first].map(withoutLabels);
-    return next !== now && !original?.startsWith(next);
+    // A patch by hand has its keys in another order than the same patch in the stack file.
+    const parts = (text = ''): string =>
+      text
+        .split(/[,{}\n]/)
+        .sort()
+        .join();
+    return parts(next) !== parts(now) && !original?.startsWith(next);
   }
 
   /** Whether the machine runs another configuration. */

@@ -98,6 +98,8 @@ export class Strangers {
   private create({ vmid, host, config }: Model, isMarked: boolean, disks: Config): Vm {
     const { site } = this.proxmox;
     const options = Object.fromEntries(Object.entries(config).filter(([key]) => !OF_ONE_VM.test(key)));
+    // With DHCP, its address follows from its MAC.
+    if (options['net0']) options['net0'] = options['net0'].replace(/=\w\w:/, '=0E:');
     const tags = (config['tags']?.split(';') ?? []).filter((tag) => !tag.startsWith('owner-'));
     if (isMarked) tags.push(`owner-${HASH}-${vmid}`);
     const vm = site.vms.reserve(vmid, host, 'create');

@@ -193,10 +193,12 @@ export function ignoredPaths(node: NodePlan): string[] {
     ...ofFurtherDisks(scratchDisks(node), ['speed']),
   ];
   const template = inPlace?.release ? ['clone.vmId'] : [];
+  // A data disk that an adopted VM owns may have been moved. The provider would move it back, which needs a stop.
+  const storages = inPlace ? ofFurtherDisks(dataDisks, ['datastoreId']) : [];
   // If the engine keeps the VM after all, it must neither stop nor tag it.
   const ofNewVm = node.awaitsDisk ? ['started', 'tags'] : [];
   const ofVm = keeps.filter((input) => !CONFIGURATION_INPUTS.includes(input));
-  const seen = [...speeds, ...AT_CREATION, ...template, ...besideSystemDisk(node), ...ofNewVm, ...ofVm];
+  const seen = [...speeds, ...storages, ...AT_CREATION, ...template, ...besideSystemDisk(node), ...ofNewVm, ...ofVm];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.
   return kept ? ['*', ...seen] : seen;
 }

@@ -87,9 +87,11 @@ export function changedProperties(read: Mapping, applied: Mapping): string[] {
 /** A data disk was moved or restored. Its options do not show that. */
 function hasOtherVolume(read: Mapping, applied: Mapping): boolean {
   const disksOf = ({ disks }: Mapping): Mapping[] => [disks ?? []].flat().map(mapping);
-  const [, ...dataDisks] = disksOf(applied).filter((disk, index) => index === 0 || disk['pathInDatastore']);
-  return dataDisks.some((disk) => {
+  const [, ...furtherDisks] = disksOf(applied);
+  return furtherDisks.some((disk) => {
     const now = disksOf(read).find((one) => one['interface'] === disk['interface']);
-    return ['datastoreId', 'pathInDatastore'].some((key) => now?.[key] !== undefined && now[key] !== disk[key]);
+    // The inputs have no path for a disk that the VM owns.
+    const keys = disk['pathInDatastore'] ? ['datastoreId', 'pathInDatastore'] : ['datastoreId'];
+    return keys.some((key) => now?.[key] !== undefined && now[key] !== disk[key]);
   });
 }

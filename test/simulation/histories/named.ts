@@ -432,4 +432,12 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph', adopted: 'ISO' },
   ],
+  'a larger system disk and a moved data disk on an adopted VM': [
+    [
+      { does: 'in Proxmox', what: 'resize-system-disk', seed: 329822033 },
+      { does: 'in Proxmox', what: 'move-data-disk', seed: 1541139722 },
+      { does: 'settle', seed: 361838573 },
+    ],
+    { system: 'ceph', data: 'ceph', adopted: 'Terraform' },
+  ],
 };

@@ -18,6 +18,10 @@ const EXCERPTS: Record<string, Excerpt> = {
   question: ['tutorial', 'roll', /preflight: no blockers[^]*Type 'yes'/],
   replacement: ['tutorial', 'roll', /\(1 of 1\)[^]*replaced in/],
   backup: ['tutorial', 'backup', /Backup saved[^]*machine\./],
+  inspect: ['adoption', 'inspect', /\S[^]*\S/],
+  'adopted nodes': ['adoption', 'adopt', /prox-ops:roles:[^]*prox-ops:nodes:/],
+  adopt: ['adoption', 'adopt(?!.*--dry-run)', /can be adopted[^]*prox-ops up/],
+  'adopted upgrade': ['adoption', 'roll', /┌[^]*Type 'yes'/],
   plan: ['blocked-plan', 'plan', /┌[^]*┘/, /\d warnings[^]*operatorBudgets/],
   budget: ['blocked-plan', 'plan', /The rollout is blocked[^]*operatorBudgets/],
   'taken back': [
@@ -49,7 +53,7 @@ function excerpt([transcript, command, ...parts]: Excerpt): string {
   const [words, scene] = command.split(': ').reverse();
   const start = text.search(new RegExp(`${scene ? `(?<=# ${scene}\n)` : ''}\\$ npx prox-ops ${words}\\b`));
   assert.ok(start >= 0, `${transcript} has no '${command}'`);
-  const [output = ''] = text.slice(text.indexOf('\n', start) + 1).split(/^[$#] /m);
+  const [output = ''] = text.slice(text.indexOf('\n', start) + 1).split(/^(?:# .*\n)?\$ /m);
   const shown = parts.map((part) => {
     const found = new RegExp(`^.*(?:${part.source}).*(?:\n {4,}.*)*`, 'm').exec(output);
     return found?.[0] ?? assert.fail(`'${command}' in ${transcript} has nothing like ${part}`);

@@ -9,7 +9,7 @@ import type { Dependencies } from './after';
 
 type ControlPlaneArgs = { plan: ClusterPlan; secrets: TalosSecrets; provider: talos.Provider };
 
-export interface Bootstrapped {
+export interface BootstrapOutputs {
   /** Secret. */
   kubeconfig: pulumi.Output<string>;
   /** Created once, and deleted only with the cluster. */
@@ -24,7 +24,7 @@ export class ControlPlane extends Component<ControlPlaneArgs> {
   }
 
   /** @param dependsOn the applied configurations that etcd needs. @param guard see `etcdGuard`. */
-  bootstrap(dependsOn: Dependencies, guard: pulumi.ResourceHook, firstBuild?: FirstBuild): Bootstrapped {
+  bootstrap(dependsOn: Dependencies, guard: pulumi.ResourceHook, firstBuild?: FirstBuild): BootstrapOutputs {
     const { plan, secrets, provider } = this.args;
     const hooks = { beforeCreate: [guard, ...(firstBuild?.hooks.beforeCreate ?? [])] };
     const options = { parent: this, provider, dependsOn, hooks };

@@ -12,7 +12,7 @@ import { Component } from './component';
 import type { AddOns } from './addOns';
 import { FirstBuild } from './lifecycle/firstBuild';
 import { vmGuards, type VmGuards } from './lifecycle/vmGuards';
-import { ControlPlane, type Bootstrapped } from './controlPlane';
+import { ControlPlane, type BootstrapOutputs } from './controlPlane';
 import { NodeTemplates } from './nodeTemplates';
 import { TalosNode } from './talosNode';
 import { TalosSecrets } from './talosSecrets';
@@ -121,7 +121,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
   }
 
   /** Loaded only when needed: an update of one node has no add-ons, and the Kubernetes SDK is large. */
-  private createAddOns(name: string, { kubeconfig, bootstrap }: Bootstrapped, firstBuild: FirstBuild): AddOns {
+  private createAddOns(name: string, { kubeconfig, bootstrap }: BootstrapOutputs, firstBuild: FirstBuild): AddOns {
     const { config, plan, cilium, gitopsKey } = this.args;
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, on purpose
     const { AddOns } = require('./addOns') as typeof import('./addOns');

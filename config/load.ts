@@ -11,7 +11,7 @@ import { ConfigError, Problem } from './problem';
 import { validate } from './validate';
 import { hasProxmox } from './nodes/metal';
 
-export interface Loaded {
+export interface LoadedStackFile {
   config: StackConfig;
   /** USER@REALM!ID=UUID */
   proxmoxToken: pulumi.Output<string>;
@@ -20,7 +20,7 @@ export interface Loaded {
 }
 
 /** Reads the stack's configuration. No other code does. @throws RunError with all problems. */
-export function load(): Loaded {
+export function load(): LoadedStackFile {
   const source = new pulumi.Config('prox-ops');
   return withRunError(() => {
     const config = configFrom(rawConfig(source), pulumi.getRootDirectory());

@@ -6,7 +6,7 @@ import { installedAutomation } from './addOns/installed';
 import { hasSecureBoot, ownImageOf, whyNoDisk } from './nodes/images';
 import { urlHost } from './values/ip';
 import { etcdAddressesOf, ipv6Of } from './nodes/nodeAddresses';
-import { foundTemplate, foundVmName, keptProperties, type FoundTemplate } from './migrations/adopted';
+import { foundTemplate, foundVmName, keptProperties, type EarlierTemplate } from './migrations/adopted';
 import type { Hardware, Metal, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
 import { dataDiskSlots, dataDisksOf, hardwareOf, isSatellite, placeOf, type DataDiskPlan } from './nodes/placement';
 import type { VmArguments } from './shapes/vm';
@@ -32,7 +32,7 @@ export interface TemplatePlan {
   name: string;
   release: Release;
   /** For an adopted template, which stays unchanged. */
-  found?: FoundTemplate;
+  found?: EarlierTemplate;
 }
 
 export interface NicPlan {
@@ -436,10 +436,10 @@ export function describesSecureBoot(description: unknown): boolean {
 }
 
 /** The parts of a description. A template has only the first two. */
-export type Described = Record<'talos' | 'schematic' | 'kubernetes' | 'boot', string | undefined>;
+export type DescriptionParts = Record<'talos' | 'schematic' | 'kubernetes' | 'boot', string | undefined>;
 
 /** Reads what `describeMachine` and `describeImage` write. Any other value has no parts. */
-export function readDescription(description: unknown): Described {
+export function readDescription(description: unknown): DescriptionParts {
   const form =
     /^Talos (v[^\s,]+), (?:schematic|installer) ([^\s,]+)?(?:, Kubernetes ([^\s,]+))?(?:, boot configuration ([^\s,]+))?/;
   const [, talos, schematic, kubernetes, boot] = form.exec(typeof description === 'string' ? description : '') ?? [];

@@ -38,7 +38,7 @@ export type StackConfig = z.infer<typeof stackShape>;
 export type { AdoptedNode, AdoptedTemplate } from './shapes/adopted';
 export type { NodeConfig, Hardware, Metal } from './shapes/nodes';
 export type { HostConfig } from './shapes/proxmox';
-export type { Role, Slot, Variant } from './shapes/scalars';
+export type { StackFileRole, Slot, Variant } from './shapes/scalars';
 export type { Release } from './shapes/talos';
 
 /** The keys of the stack file, without their namespace. */

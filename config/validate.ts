@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { meantKeys, problemsOf } from './rules/issues';
 import { NO_PROXMOX, NO_ROLES } from './nodes/metal';
 import { ConfigError, Problem } from './problem';
-import { expandPatches, type Expanded } from './reading/expand';
+import { expandPatches, type ExpandedStackFile } from './reading/expand';
 import { cleanStack } from './rules/cleanStack';
 import { addDefaults, surprisingDefaults } from './reading/defaults';
 import { decryptedValues } from './reading/sops';
@@ -47,7 +47,7 @@ export function validate(raw: Raw, directory?: string, options?: Options): Stack
 }
 
 /** All problems, and the configuration if its shape is right. If not, the rules check the valid parts. */
-export function inspect(typed: Raw, directory?: string, options: Options = {}): Inspected & Expanded {
+export function inspect(typed: Raw, directory?: string, options: Options = {}): Inspected & ExpandedStackFile {
   const { decrypted = false, runsSops = decrypted } = options;
   const raw = cleanStack(typed);
   inheritFromRoles(raw);

@@ -1,6 +1,6 @@
 import { Secret, type ResourceValidationPolicy } from '@pulumi/policy';
 import { resourcePolicy } from './support/define';
-import { secretIn, type Allowed } from './support/secretScan';
+import { secretIn, type AllowedPlaintext } from './support/secretScan';
 import { walk } from './support/walk';
 
 /**
@@ -46,7 +46,7 @@ export const noPlaintextSecrets = resourcePolicy(
       );
       return;
     }
-    const options = resource.getConfig<{ entropy?: number; minimumLength?: number; allow?: Allowed[] }>();
+    const options = resource.getConfig<{ entropy?: number; minimumLength?: number; allow?: AllowedPlaintext[] }>();
     walk(resource.props, unknowns, ({ path, key, value }) => {
       if (typeof value !== 'string' || isInside(path, secrets)) return;
       const kind = secretIn({ path: `${resource.type}.${path}`, key, value }, options);

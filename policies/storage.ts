@@ -3,7 +3,7 @@ import { SCRATCH } from '../config/nodes/scratchDisks';
 import { OWN_CODE } from './support/advice';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
-import { nodes, type Node } from './support/nodes';
+import { nodes, type NodeResources } from './support/nodes';
 import { extensionsOf } from './support/schematics';
 import { NODE_READY } from './support/types';
 
@@ -51,7 +51,7 @@ export const linstorNodeDrbd = stackPolicy(
   },
 );
 
-function isSatellite(node: Node): boolean {
+function isSatellite(node: NodeResources): boolean {
   const gate = node.resources.find(({ type }) => type === NODE_READY);
   const target = gate?.props.node as { satellite?: boolean } | undefined;
   return target?.satellite === true;

@@ -8,7 +8,7 @@ import { defaultCacheDirectory } from './locations';
 import { withLock } from './lock';
 import { type GoRelease, installGo, PINNED_GO } from './ownGo';
 import { findOnPath } from './probe';
-import type { Phase, Source, Subject, ToolReporter } from './progress';
+import type { ToolPhase, Source, ToolInProgress, ToolReporter } from './progress';
 import type { Download, ToolSpec } from './spec';
 import { isAtLeast } from './version';
 
@@ -251,7 +251,7 @@ class ToolRun {
     this.settings.progress({ kind: 'ready', source, path, ms, ...this.subject(spec) });
   }
 
-  private phase(spec: ToolSpec, phase: Phase, detail: string): void {
+  private phase(spec: ToolSpec, phase: ToolPhase, detail: string): void {
     this.settings.progress({ kind: 'phase', phase, detail, ...this.subject(spec) });
   }
 
@@ -261,7 +261,7 @@ class ToolRun {
     this.settings.progress({ kind: 'note', text, ...this.subject(spec) });
   }
 
-  private subject({ name, version }: ToolSpec): Subject {
+  private subject({ name, version }: ToolSpec): ToolInProgress {
     const index = this.specs.findIndex((spec) => spec.name === name) + 1;
     return { index, total: this.specs.length, name, version };
   }

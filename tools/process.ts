@@ -1,14 +1,14 @@
 import { spawn } from 'node:child_process';
 
 /** Result of a program. */
-export interface Finished {
+export interface ProgramResult {
   /** Exit code; undefined when a signal killed the program. */
   readonly code: number | undefined;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-export interface RunOptions {
+export interface ProgramOptions {
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
   readonly signal?: AbortSignal | undefined;
@@ -20,7 +20,7 @@ export interface RunOptions {
  * Runs a program without input and waits until it ends.
  * @throws Error when it cannot be started (code ENOENT, EACCES) or when `signal` is aborted (name AbortError).
  */
-export function run(program: string, args: readonly string[], options: RunOptions = {}): Promise<Finished> {
+export function run(program: string, args: readonly string[], options: ProgramOptions = {}): Promise<ProgramResult> {
   const { cwd, env, signal, killAfterMs } = options;
   const killSignal = killAfterMs === undefined ? 'SIGTERM' : 'SIGKILL';
   return new Promise((resolve, reject) => {

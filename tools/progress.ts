@@ -1,12 +1,12 @@
 import { type Output, terminalWidth, wrapped } from './print';
 
-export type Phase = 'waiting' | 'downloading' | 'building';
+export type ToolPhase = 'waiting' | 'downloading' | 'building';
 
 /** Where a tool came from. */
 export type Source = 'path' | 'cache' | 'download' | 'build';
 
 /** A tool, and its position among the tools of this run. */
-export interface Subject {
+export interface ToolInProgress {
   /** Starts at 1. */
   readonly index: number;
   readonly total: number;
@@ -16,10 +16,10 @@ export interface Subject {
 
 /** Progress events of `ensureTools`. */
 export type ToolEvent =
-  | ({ readonly kind: 'phase'; readonly phase: Phase; readonly detail: string } & Subject)
-  | ({ readonly kind: 'note'; readonly text: string } & Subject)
-  | ({ readonly kind: 'ready'; readonly source: Source; readonly path: string; readonly ms: number } & Subject)
-  | ({ readonly kind: 'failed' } & Subject)
+  | ({ readonly kind: 'phase'; readonly phase: ToolPhase; readonly detail: string } & ToolInProgress)
+  | ({ readonly kind: 'note'; readonly text: string } & ToolInProgress)
+  | ({ readonly kind: 'ready'; readonly source: Source; readonly path: string; readonly ms: number } & ToolInProgress)
+  | ({ readonly kind: 'failed' } & ToolInProgress)
   | { readonly kind: 'builds'; readonly names: string[]; readonly minutes: number; readonly cacheDir: string }
   | { readonly kind: 'finished'; readonly total: number; readonly ms: number };
 
@@ -49,7 +49,7 @@ function buildsText({ names, minutes, cacheDir }: Extract<ToolEvent, { kind: 'bu
   );
 }
 
-function label({ index, total, name, version }: Subject): string {
+function label({ index, total, name, version }: ToolInProgress): string {
   return `[${index}/${total}] ${name} ${version}`;
 }
 

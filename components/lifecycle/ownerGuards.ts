@@ -2,7 +2,7 @@ import { marksIn } from '@prox-ops/operations/clients/proxmox/mark';
 import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import {
-  type Answer,
+  type AuthenticatedAnswer,
   type Authorities,
   authoritiesIn,
   awaitAuthorities,
@@ -40,8 +40,8 @@ export function ownerGuards(access: pulumi.Output<ClusterAccess>, nodes: DoomedV
     await refuseForeignUpdate(update, nodes, { api, owner, talos: new TalosCli(talosconfig) });
   });
   // A control plane that has answered is asked only once in an update.
-  const answers = new Map<string, Promise<Answer<Authorities>>>();
-  const askOnce = async (talos: TalosCli, address: string): Promise<Answer<Authorities>> => {
+  const answers = new Map<string, Promise<AuthenticatedAnswer<Authorities>>>();
+  const askOnce = async (talos: TalosCli, address: string): Promise<AuthenticatedAnswer<Authorities>> => {
     const asking = answers.get(address) ?? readAuthorities(talos, address);
     answers.set(address, asking);
     if ((await asking).machine === 'silent') answers.delete(address);

@@ -5,7 +5,7 @@ import type { GuardedNode, OneByOne } from '@prox-ops/operations/methods/setting
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
 import { withRemedy } from '@prox-ops/operations/runtime/errors';
-import { type Harmful, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
+import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 
 /** Hooks that let the new settings of running nodes reach one node at a time, and only as a run has planned. */
@@ -44,7 +44,7 @@ export function settingsGuards(
 }
 
 /** The engine shows only the message of a hook's error. */
-function refuseUnplanned(node: string, harm: Harmful): void {
+function refuseUnplanned(node: string, harm: HarmfulStep): void {
   try {
     requirePermission(node, harm, permissionIn(process.env, node));
   } catch (error) {

@@ -1,17 +1,17 @@
 import { readEntry } from '../addOns/bootstrap';
 import { listOf, valueAt, type Mapping } from '../reading/values';
-import { textsIn, type Failure, type Machine } from './machine';
+import { textsIn, type Failure, type PatchedMachine } from './machine';
 
 /**
  * With BPF host routing, CoreDNS does not reach the resolver of Talos. The files only describe the first Cilium, so the
  * settings of a running one count instead. @returns the rule, after reading the files once.
  */
 export function masqueradingRule(
-  machines: Machine[],
+  machines: PatchedMachine[],
   directory: string,
   values: Mapping | undefined,
   running?: object,
-): (machine: Machine) => Failure[] {
+): (machine: PatchedMachine) => Failure[] {
   const controlPlane = machines.find(({ node }) => node.role === 'controlplane');
   const at = inValues(values) ? ['cilium', 'values'] : controlPlane && otherPlace(controlPlane, directory, running);
   if (!at) return () => [];
@@ -31,7 +31,7 @@ export function masqueradingRule(
 
 /** Where BPF host routing is turned on, other than in the values of `prox-ops:cilium`. */
 function otherPlace(
-  { config, setting, placeOf }: Machine,
+  { config, setting, placeOf }: PatchedMachine,
   directory: string,
   running?: object,
 ): PropertyKey[] | undefined {

@@ -5,7 +5,7 @@ import { linkSelector } from '../nodes/placement';
 import { scratchDisksOf } from '../nodes/scratchDisks';
 import { systemDiskSlot } from '../nodes/vmArguments';
 import type { NodePlan } from '../plan';
-import { textsIn, type Failure, type Machine } from './machine';
+import { textsIn, type Failure, type PatchedMachine } from './machine';
 
 /** A whole name of the kernel, as a device or in the quotes of a selector. */
 const KERNEL_NAME = /(?<=^|['"])(\/dev\/|(?<=dev_path\.\w+\(['"]))([sv]d[a-z]+|nvme\d+n\d+)(?=$|['"])/;
@@ -13,7 +13,7 @@ const KERNEL_NAME = /(?<=^|['"])(\/dev\/|(?<=dev_path\.\w+\(['"]))([sv]d[a-z]+|n
 const BY_LINK = 'Use its link in /dev/disk/by-id, which talosctl get disks -o yaml shows.';
 
 /** Linux names disks in the order in which they answer. That usually works, so this is only a warning. */
-export function disksByName({ node, documents, setting, placeOf }: Machine): Failure[] {
+export function disksByName({ node, documents, setting, placeOf }: PatchedMachine): Failure[] {
   const selectors = documents.map((document) => valueAt(document, ['provisioning', 'diskSelector', 'match']));
   const devices = listOf(setting('machine.disks')).map((disk) => valueAt(disk, ['device']));
   return textsIn([...selectors, ...devices]).flatMap((text): Failure[] => {

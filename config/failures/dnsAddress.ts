@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { contains, parseNetwork } from '../values/ip';
 import { withoutDecrypted } from '../reading/sops';
-import { textsIn, type Failure, type Machine } from './machine';
+import { textsIn, type Failure, type PatchedMachine } from './machine';
 
 /** A DNS cache that runs on each node listens on such an address. */
 const LINK_LOCAL = ['169.254.0.0/16', 'fe80::/10'];
@@ -9,7 +9,7 @@ const LINK_LOCAL = ['169.254.0.0/16', 'fe80::/10'];
 const OF_DEFAULTS = ['10.96.0.10', '10.43.0.10'];
 
 /** The kubelet gives pods a DNS address outside the service subnet, so it cannot be that of CoreDNS. */
-export function foreignDnsAddress({ config, setting, placeOf }: Machine): Failure[] {
+export function foreignDnsAddress({ config, setting, placeOf }: PatchedMachine): Failure[] {
   const given = [
     textsIn([setting('machine.kubelet.extraArgs.cluster-dns')].flat()).flatMap((list) => list.split(',')),
     textsIn(setting('machine.kubelet.extraConfig.clusterDNS')),
@@ -38,7 +38,7 @@ export function foreignDnsAddress({ config, setting, placeOf }: Machine): Failur
 }
 
 /** Talos silently skips a name server that is not an IP address. */
-export function wrongNameServers({ setting, placeOf }: Machine): Failure[] {
+export function wrongNameServers({ setting, placeOf }: PatchedMachine): Failure[] {
   const wrong = textsIn(setting('machine.network.nameservers')).filter((address) => isIP(address) === 0);
   return wrong.map((address) => ({
     certain: 'never',

@@ -3,7 +3,7 @@ import { hasNvidia } from '../nodes/conditions';
 import { isPrivateExtension } from '../nodes/images';
 import { listOf, mapping } from '../reading/values';
 import { extensionsOf } from '../nodes/variants';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 /** Official extensions whose service, of the same name, waits for an ExtensionServiceConfig. */
 const CONFIGURED = 'bird2 cloudflared lldpd nebula netbird newt nut-client tailscale zerotier'.split(' ');
@@ -25,7 +25,7 @@ const OTHER_VARIANT = 'Use a variant without this extension there.';
 type Wait = [certain: Failure['certain'], forWhat: string, remedy: string];
 
 /** Talos does not finish its boot while a service waits, and reboots after 70 minutes. */
-export function waitingExtensions(machine: Machine): Failure[] {
+export function waitingExtensions(machine: PatchedMachine): Failure[] {
   const { config, node } = machine;
   const official = extensionsOf(config, node.variant).filter((name) => !isPrivateExtension(name));
   return official.flatMap((extension): Failure[] => {
@@ -39,13 +39,13 @@ export function waitingExtensions(machine: Machine): Failure[] {
   });
 }
 
-function forSettings(service: string, { documents }: Machine): Wait | undefined {
+function forSettings(service: string, { documents }: PatchedMachine): Wait | undefined {
   const isConfigured = documents.some(({ kind, name }) => kind === 'ExtensionServiceConfig' && name === service);
   if (!CONFIGURED.includes(service) || isConfigured) return undefined;
   return ['on a new disk', 'its settings', `Add a patch with an ExtensionServiceConfig named ${service}.`];
 }
 
-function forFile(extension: string, { node, documents }: Machine): Wait | undefined {
+function forFile(extension: string, { node, documents }: PatchedMachine): Wait | undefined {
   const file = NEEDED_FILES.get(extension);
   if (file === undefined || semver.minor(node.release.talos) < 14) return undefined;
   if (documents.some(({ kind, name }) => kind === 'EtcFileConfig' && name === file)) return undefined;
@@ -54,7 +54,7 @@ function forFile(extension: string, { node, documents }: Machine): Wait | undefi
 }
 
 /** Our VMs get the device of QEMU's agent with the extension. A node with `metal` can be a VM that we do not manage. */
-function forHypervisor(name: string, { config, node }: Machine): Wait | undefined {
+function forHypervisor(name: string, { config, node }: PatchedMachine): Wait | undefined {
   const agent = AGENTS.get(name);
   if (!agent) return undefined;
   const device = `a device that only a VM of ${agent.hypervisor} has`;
@@ -65,7 +65,7 @@ function forHypervisor(name: string, { config, node }: Machine): Wait | undefine
 }
 
 /** The extensions with NVIDIA's modules keep udev from loading them. */
-function forNvidia(name: string, { config, node, setting }: Machine): Wait | undefined {
+function forNvidia(name: string, { config, node, setting }: PatchedMachine): Wait | undefined {
   if (!/^nvidia-(container-toolkit|fabric-?manager)/.test(name)) return undefined;
   // A machine with its own UUID existed before the stack file, and can have a device that the file does not describe.
   const certain = config.nodes[node.name]?.uuid === undefined ? 'always' : 'on a new disk';

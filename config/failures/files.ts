@@ -3,7 +3,7 @@ import { CONTAINERD_FILE } from '@prox-ops/operations/talosForm/places';
 import semver from 'semver';
 import { withoutDecrypted } from '../reading/sops';
 import { listOf, mapping } from '../reading/values';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
 const DIRECTORIES = ['/var/lib', '/var/log', '/etc/ssl/certs', '/etc/cri/conf.d', MANIFESTS];
@@ -22,7 +22,7 @@ type Refusal = [certain: Failure['certain'], why: string, remedy: string];
 const TWICE: Refusal = ['always', 'and Talos accepts only one entry for it', 'Join the contents in one entry.'];
 
 /** The entries of `machine.files` at which Talos' boot task `writeUserFiles` fails. */
-export function* refusedFiles(machine: Machine): Generator<Failure> {
+export function* refusedFiles(machine: PatchedMachine): Generator<Failure> {
   const files = listOf(machine.setting('machine.files'))
     .map(mapping)
     .map(({ op, path }) => ({ op: op ?? '', path: path ?? '' }))
@@ -40,7 +40,7 @@ export function* refusedFiles(machine: Machine): Generator<Failure> {
   }
 }
 
-function refusalOf({ op, path: typed }: File, earlier: string[], machine: Machine): Refusal | undefined {
+function refusalOf({ op, path: typed }: File, earlier: string[], machine: PatchedMachine): Refusal | undefined {
   const path = posix.join('/', typed);
   if (!['create', 'overwrite', 'append'].includes(op))
     return ['always', 'whose op is missing or unknown', 'Set op to create, overwrite or append.'];
@@ -64,7 +64,7 @@ function outsideVar(path: string): Refusal {
   return ['always', 'and Talos creates no file outside /var', remedy];
 }
 
-function missingFile({ op, path }: File, { setting }: Machine): Refusal | undefined {
+function missingFile({ op, path }: File, { setting }: PatchedMachine): Refusal | undefined {
   if (IN_IMAGE.some((file) => path === `/etc/${file}`)) return undefined;
   const why = `and op: ${op} needs a file that exists`;
   if (!isWritable(path)) return ['never', why, 'Check with talosctl ls that the image has it.'];

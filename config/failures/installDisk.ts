@@ -1,9 +1,9 @@
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 const SELECTOR = 'machine.install.diskSelector';
 
 /** Talos prefers the selector to the disk's name. It installs only on a machine that has no Talos yet. */
-export function twoInstallDisks({ node: { metal }, setting, placeOf }: Machine): Failure[] {
+export function twoInstallDisks({ node: { metal }, setting, placeOf }: PatchedMachine): Failure[] {
   if (metal?.installDisk === undefined || setting(SELECTOR) === undefined) return [];
   return [
     {

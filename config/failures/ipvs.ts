@@ -1,12 +1,12 @@
 import semver from 'semver';
 import { listOf, valueAt } from '../reading/values';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 /** The core, and kube-proxy's default scheduler. */
 const MODULES = ['ip_vs', 'ip_vs_rr'];
 
 /** Talos has moved IPVS into modules after 1.14.0-rc.1. The first release without it is not known, so this only warns. */
-export function ipvsWithoutModules({ node: { release }, setting, placeOf }: Machine): Failure[] {
+export function ipvsWithoutModules({ node: { release }, setting, placeOf }: PatchedMachine): Failure[] {
   const mode = setting('cluster.proxy.extraArgs.proxy-mode') ?? setting('cluster.proxy.mode');
   if (mode !== 'ipvs' || setting('cluster.proxy.disabled') === true || semver.lt(release.talos, '1.14.0')) return [];
   if (listOf(setting('machine.kernel.modules')).some((module) => valueAt(module, ['name']) === 'ip_vs')) return [];

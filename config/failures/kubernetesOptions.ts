@@ -7,7 +7,7 @@ import {
 } from '@prox-ops/operations/preflight/kubernetesOptions';
 import { withoutDecrypted } from '../reading/sops';
 import { mapping } from '../reading/values';
-import { textsIn, type Failure, type Machine } from './machine';
+import { textsIn, type Failure, type PatchedMachine } from './machine';
 
 /** Each component, its section of the machine configuration, and the setting that turns it off. */
 const COMPONENTS: [name: string, section: string, disabled?: string][] = [
@@ -19,12 +19,12 @@ const COMPONENTS: [name: string, section: string, disabled?: string][] = [
 ];
 
 /** Flags, feature gates, admission plugins and APIs with which a component of the node does not start. */
-export function missingOptions(machine: Machine): Failure[] {
+export function missingOptions(machine: PatchedMachine): Failure[] {
   return componentsOf(machine).flatMap(([name, section]) => ofComponent(name, section, machine));
 }
 
 /** Talos converts the kubelet's settings only on the node, and makes no number of a text. */
-export function quotedKubeletSettings({ setting, placeOf }: Machine): Failure[] {
+export function quotedKubeletSettings({ setting, placeOf }: PatchedMachine): Failure[] {
   const fields = Object.entries(mapping(setting('machine.kubelet.extraConfig')));
   return fields
     .filter(([field, value]) => typeof value === 'string' && refusesText(field))
@@ -39,7 +39,7 @@ export function quotedKubeletSettings({ setting, placeOf }: Machine): Failure[] 
 }
 
 /** Components that a patch keeps at another version than that of the release. */
-export function* pinnedImages(machine: Machine): Generator<Failure> {
+export function* pinnedImages(machine: PatchedMachine): Generator<Failure> {
   const { kubernetes } = machine.node.release;
   for (const [name, section] of componentsOf(machine)) {
     const version = versionOf(section, machine);
@@ -56,17 +56,17 @@ export function* pinnedImages(machine: Machine): Generator<Failure> {
   }
 }
 
-function componentsOf({ node, setting }: Machine): typeof COMPONENTS {
+function componentsOf({ node, setting }: PatchedMachine): typeof COMPONENTS {
   const ofRole = COMPONENTS.filter(([name]) => name === 'kubelet' || node.role === 'controlplane');
   return ofRole.filter(([, , disabled]) => disabled === undefined || setting(disabled) !== true);
 }
 
 /** The version in the image that a patch has set. */
-function versionOf(section: string, { setting }: Machine): string | undefined {
+function versionOf(section: string, { setting }: PatchedMachine): string | undefined {
   return /:(v1\.\d+\.\d+)/.exec(String(setting(`${section}.image`)))?.[1];
 }
 
-function ofComponent(name: string, section: string, machine: Machine): Failure[] {
+function ofComponent(name: string, section: string, machine: PatchedMachine): Failure[] {
   const flags = flagsOf(section, machine);
   if (flags.size === 0) return [];
   const release = versionOf(section, machine) ?? machine.node.release.kubernetes;
@@ -106,7 +106,7 @@ function explained({ kind, why, since, lockedTo }: RefusedOption, option: string
 }
 
 /** With the gates of the kubelet's configuration file, over which those of the flag win. */
-export function flagsOf(section: string, { setting }: Machine): Map<string, string> {
+export function flagsOf(section: string, { setting }: PatchedMachine): Map<string, string> {
   const args = Object.entries(mapping(setting(`${section}.extraArgs`)));
   // Kubernetes reads _ in the name of a flag as -.
   const flags = new Map(args.map(([flag, value]) => [flag.replaceAll('_', '-'), textsIn([value].flat()).join()]));

@@ -2,10 +2,10 @@ import { withoutDecrypted } from '../reading/sops';
 import { mapping } from '../reading/values';
 import { labelProblems } from '../nodes/labels';
 import { flagsOf, pairsIn } from './kubernetesOptions';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 /** The rules for `nodes.NAME.labels`, on the merged configuration. Talos sets all labels of a node in one request. */
-export function refusedLabels({ node, setting, placeOf }: Machine): Failure[] {
+export function refusedLabels({ node, setting, placeOf }: PatchedMachine): Failure[] {
   return Object.entries(mapping(setting('machine.nodeLabels'))).flatMap(([key, value]) =>
     // A secret that is still encrypted is no text.
     labelProblems([], node.role, key, typeof value === 'string' ? value : '').map(({ expected }): Failure => {
@@ -24,7 +24,7 @@ export function refusedLabels({ node, setting, placeOf }: Machine): Failure[] {
 }
 
 /** The kubelet checks the labels of its flag by the rules for a worker, also on a control plane. */
-export function refusedKubeletLabels(machine: Machine): Failure[] {
+export function refusedKubeletLabels(machine: PatchedMachine): Failure[] {
   const labels = [...pairsIn(flagsOf('machine.kubelet', machine).get('node-labels'))];
   const refused = labels.filter(([key, value]) => key !== '' && labelProblems([], 'worker', key, value).length > 0);
   return refused.map(([key]) => ({

@@ -7,7 +7,7 @@ import { listOf, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 
 /** A node with its machine configuration after all patches. */
-export interface Machine {
+export interface PatchedMachine {
   config: StackConfig;
   node: NodePlan;
   documents: Mapping[];
@@ -38,7 +38,7 @@ export interface Failure {
 /** The defaults of `talosctl gen config` that a rule reads. */
 const GENERATED = { machine: { features: { hostDNS: { enabled: true, forwardKubeDNSToHost: true } } } };
 
-export function machinesOf(config: StackConfig): Machine[] {
+export function machinesOf(config: StackConfig): PatchedMachine[] {
   const paths = patchPaths(config);
   return planCluster(config).nodes.map((node) => {
     const layers = tracedLayers(config, node, '');

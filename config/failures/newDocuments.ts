@@ -4,13 +4,13 @@ import { formOf } from '@prox-ops/operations/talosForm/olderForm';
 import { isDescribed, meantName, routeOf } from '../machines/aroundRenderer';
 import type { Mapping } from '../reading/values';
 import { isTestedTalos, TESTED_TALOS } from '../releases/versions';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 /** Without these whole documents, a node lacks its data, or cannot read the Secrets in etcd. No new field is essential. */
 const ESSENTIAL = /^(KubeEtcdEncryptionConfig|VolumeConfig|LVM|RAIDArray)/;
 
 /** What talosctl cannot check, because it does not know it. */
-export function* unreadableDocuments({ node, documents, placeOf }: Machine): Generator<Failure> {
+export function* unreadableDocuments({ node, documents, placeOf }: PatchedMachine): Generator<Failure> {
   const { talos } = node.release;
   for (const document of documents)
     for (const part of newParts(document)) {
@@ -70,7 +70,7 @@ function unknownFields(document: Mapping, at: PropertyKey[]): Failure[] {
     }));
 }
 
-export function untestedTalos({ node: { release } }: Machine): Failure[] {
+export function untestedTalos({ node: { release } }: PatchedMachine): Failure[] {
   if (isTestedTalos(release.talos)) return [];
   const message = (nodes: string): string =>
     `Talos ${release.talos} may not work on ${nodes}, because prox-ops is tested only up to v${TESTED_TALOS}.`;

@@ -1,12 +1,12 @@
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { hasFamily } from '@prox-ops/operations/talosForm/places';
 import { mapping } from '../reading/values';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 const MASK = 'node-cidr-mask-size';
 
 /** Flags of the control plane that worked up to Talos 1.13, and collide with those that Talos 1.14 sets. */
-export function* collidingFlags({ node, documents, setting, placeOf }: Machine): Generator<Failure> {
+export function* collidingFlags({ node, documents, setting, placeOf }: PatchedMachine): Generator<Failure> {
   const { talos } = node.release;
   if (node.role !== 'controlplane' || !readsNewForm(talos)) return;
   const failure = (section: string, flag: string, component: string, why: string, remedy: string): Failure => ({

@@ -1,9 +1,9 @@
 import { hasOwnNetwork, patchedAddresses } from '../machines/nics';
 import { addressNumber, familyOf } from '../values/ip';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 /** prox-ops knows only the first NIC, but the patches put the node's address on a link above it. */
-export function addressAboveNic({ config, node }: Machine): Failure[] {
+export function addressAboveNic({ config, node }: PatchedMachine): Failure[] {
   if (!hasOwnNetwork(config.cluster, node)) return [];
   const patched = patchedAddresses(config, node);
   const on = patched.find(({ address }) => address === node.address)?.on;
@@ -37,7 +37,7 @@ export function addressAboveNic({ config, node }: Machine): Failure[] {
 }
 
 /** Without a subnet, Talos gives the kubelet and etcd the lowest address of the machine. */
-export function lowerAddress({ config, node, setting }: Machine): Failure[] {
+export function lowerAddress({ config, node, setting }: PatchedMachine): Failure[] {
   if (config.talos.presets !== false || setting('machine.kubelet.nodeIP.validSubnets') !== undefined) return [];
   const further = node.nics.slice(1).flatMap(({ address }) => address?.split('/')[0] ?? []);
   const isLower = (one: string): boolean =>

@@ -1,7 +1,7 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { withoutDecrypted } from '../reading/sops';
 import { flagsOf, pairsIn } from './kubernetesOptions';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 const SECTION = 'cluster.apiServer';
 
@@ -20,7 +20,7 @@ const [ON, OFF] = [/^(1|t|T|true|True|TRUE|)$/, /^(0|f|F|false|False|FALSE)$/];
  * Checks the value of runtime-config for each release that will run with it. A rollout changes the settings before the release.
  * @param running Kubernetes of the nodes that have joined, by their names.
  */
-export function runtimeConfigRule(running: Record<string, string>): (machine: Machine) => Failure[] {
+export function runtimeConfigRule(running: Record<string, string>): (machine: PatchedMachine) => Failure[] {
   return (machine) => {
     const { node, placeOf } = machine;
     if (node.role !== 'controlplane') return [];

@@ -1,11 +1,11 @@
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { listOf, valueAt } from '../reading/values';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 const PATCH = '{ apiVersion: v1alpha1, kind: ResolverConfig, searchDomains: { domains: [] } }';
 
 /** From Talos 1.14 on, only a list of search domains keeps out that of DHCP. The probe of the health checks cannot notice it. */
-export function searchDomainOfDhcp({ config, node, documents, setting }: Machine): Failure[] {
+export function searchDomainOfDhcp({ config, node, documents, setting }: PatchedMachine): Failure[] {
   const resolver = documents.find(({ kind }) => kind === 'ResolverConfig');
   const hasList =
     valueAt(resolver, ['searchDomains', 'domains']) !== undefined ||

@@ -3,13 +3,13 @@ import semver from 'semver';
 import { withoutDecrypted } from '../reading/sops';
 import { listOf, mapping } from '../reading/values';
 import { flagsOf } from './kubernetesOptions';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 /**
  * Kubernetes lets a worker choose its taints only when it registers. Talos 1.14 registers with those of `machine.nodeTaints`.
  * Talos asks for a missing taint in the same request as for the labels, so both are refused.
  */
-export function refusedTaints(machine: Machine): Failure[] {
+export function refusedTaints(machine: PatchedMachine): Failure[] {
   const { node, setting, placeOf } = machine;
   if (node.role !== 'worker') return [];
   const registered = registeredTaints(machine);
@@ -32,7 +32,7 @@ export function refusedTaints(machine: Machine): Failure[] {
 }
 
 /** The keys of the taints that the Node gets in another way. */
-function registeredTaints(machine: Machine): unknown[] {
+function registeredTaints(machine: PatchedMachine): unknown[] {
   const ofFlag = flagsOf('machine.kubelet', machine).get('register-with-taints') ?? '';
   return [
     ...Object.keys(machine.node.taints),

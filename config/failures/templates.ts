@@ -1,5 +1,5 @@
 import { withoutDecrypted } from '../reading/sops';
-import type { Failure, Machine } from './machine';
+import type { Failure, PatchedMachine } from './machine';
 
 /** Of Go templates (talhelper, Helm), Jinja, makejinja, envsubst and Terraform, and 1Password. */
 const PLACEHOLDER = /\{\{.*\}\}|#\{.*\}#|\$\{[A-Za-z_][\w.:-]*\}|^op:\/\//;
@@ -9,7 +9,7 @@ const FREE_TEXT =
   /\b(contents?|manifest|pods?|args|command|env|environment|variables|password|passphrase|token|expression|rules)\b/i;
 
 /** Settings that another tool would have filled in. */
-export function unfilledTemplates({ documents, placeOf }: Machine): Failure[] {
+export function unfilledTemplates({ documents, placeOf }: PatchedMachine): Failure[] {
   return documents
     .flatMap((document) => textsOf(document, typeof document['kind'] === 'string' ? [document['kind']] : []))
     .filter(([path, text]) => PLACEHOLDER.test(text) && !FREE_TEXT.test(path))

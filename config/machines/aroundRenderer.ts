@@ -1,4 +1,4 @@
-import { rowsBelow, rowsOf, TABLE, type Row } from '@prox-ops/operations/methods/settings/table';
+import { rowsBelow, rowsOf, TABLE, type SettingRow } from '@prox-ops/operations/methods/settings/table';
 import { isFlagList, readsNewForm, type NewPart } from '@prox-ops/operations/talosForm/newParts';
 import { FORMS } from '@prox-ops/operations/talosForm/places';
 import { distance } from 'fastest-levenshtein';
@@ -8,7 +8,7 @@ import { isTestedTalos } from '../releases/versions';
 /** The first release that decodes a list of values for a flag. */
 const READS_FLAG_LISTS = '1.13.6';
 
-const DESCRIBED_KINDS = [FORMS, ...Object.values<Row>(TABLE).map(({ settings }) => settings)]
+const DESCRIBED_KINDS = [FORMS, ...Object.values<SettingRow>(TABLE).map(({ settings }) => settings)]
   .flatMap((one) => Object.keys(one))
   .filter((name) => name.endsWith('Config') && !name.includes('.'));
 

@@ -10,18 +10,22 @@ export const LINK_KIND =
   /^(Link|LinkAlias|VLAN|Bond|Bridge|VRF|Wireguard|DummyLink|DHCPv[46]|Layer2VIP|Ethernet)Config$/;
 
 /** An address that the machine configuration gives to a link. */
-export interface LinkAddress {
+export interface ConfiguredAddress {
   /** Without its prefix length. */
   address: string;
   /** Undefined for a NIC, and for a link that does not use one. */
   on: 'bond' | 'bridge' | 'VLAN' | undefined;
 }
 
-const STACKED: Record<string, LinkAddress['on']> = { BondConfig: 'bond', BridgeConfig: 'bridge', VLANConfig: 'VLAN' };
+const STACKED: Record<string, ConfiguredAddress['on']> = {
+  BondConfig: 'bond',
+  BridgeConfig: 'bridge',
+  VLANConfig: 'VLAN',
+};
 
 /** The fixed and the virtual addresses in these patches or documents. */
-export function linkAddressesIn(documents: Mapping[]): LinkAddress[] {
-  const ofLink = (link: Mapping, on: LinkAddress['on']): LinkAddress[] =>
+export function linkAddressesIn(documents: Mapping[]): ConfiguredAddress[] {
+  const ofLink = (link: Mapping, on: ConfiguredAddress['on']): ConfiguredAddress[] =>
     [...listOf(link['addresses']), link['cidr'], mapping(link['vip'])['ip']]
       .map((one) => (isMapping(one) ? one['address'] : one))
       .flatMap((cidr) => (typeof cidr === 'string' ? { address: cidr.replace(/\/.*/, ''), on } : []));
@@ -64,7 +68,7 @@ export function withNodeValues(cluster: Cluster, node: NodePlan, patch: Mapping)
 }
 
 /** The addresses that the stack file's patches give to a node. */
-export function patchedAddresses({ cluster, talos: { patches } }: StackConfig, node: NodePlan): LinkAddress[] {
+export function patchedAddresses({ cluster, talos: { patches } }: StackConfig, node: NodePlan): ConfiguredAddress[] {
   const own = [...patches.cluster, ...patches[node.role], ...(patches[node.variant] ?? []), ...node.patches];
   return linkAddressesIn(own.map((patch) => withNodeValues(cluster, node, patch)));
 }

@@ -1,4 +1,4 @@
-import type { NextVm } from '@prox-ops/operations/vm/diskCopy';
+import type { VmAwaitingDisk } from '@prox-ops/operations/vm/diskCopy';
 import type { VmNeeds } from '@prox-ops/operations/runtime/contract';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import { keyOf, serialOf, usualOptions } from '@prox-ops/operations/clients/diskSlots';
@@ -75,7 +75,7 @@ export function systemDiskOf(node: NodePlan): Disk {
   return { ...diskAt(systemDiskSlot(vm), node), ...vm.disks?.system, datastoreId: storage, size: hardware.disk };
 }
 
-export function nextVmOf(node: NodePlan): NextVm {
+export function nextVmOf(node: NodePlan): VmAwaitingDisk {
   const { name, vmId, host, templateVmId, vm, hardware, storage } = node;
   return { name, vmId, host, templateVmId, disk: { interface: systemDiskSlot(vm), size: hardware.disk, storage } };
 }

@@ -12,7 +12,7 @@ import type { AdoptedTemplate, NodeConfig, Slot, StackConfig, Variant } from '..
  */
 
 /** What a template of an earlier state keeps until it is replaced. */
-export type FoundTemplate = Omit<AdoptedTemplate, 'image'>;
+export type EarlierTemplate = Omit<AdoptedTemplate, 'image'>;
 
 /**
  * The release of a template and a digest of its schematic's content, because only the image factory knows the schematic's
@@ -79,7 +79,7 @@ export function foundTemplate(
   key: string,
   slot: Slot,
   variant: Variant,
-): FoundTemplate | undefined {
+): EarlierTemplate | undefined {
   const entry = config.adopted.templates[key];
   return entry && entry.image === templateImage(config, slot, variant) ? entry : undefined;
 }

@@ -2,10 +2,10 @@ import { keyOf, serialOf, slotAt } from '@prox-ops/operations/clients/diskSlots'
 import type { Hardware, NodeConfig, StackConfig } from '../schema';
 
 /** Bridges and storages that a host or a node can set for itself. */
-export type Place = 'bridge' | 'trunkBridge' | 'storage' | 'dataStorage' | 'imageStorage';
+export type PlacementKey = 'bridge' | 'trunkBridge' | 'storage' | 'dataStorage' | 'imageStorage';
 
 /** A node, or only a host. */
-type Placed = { host: string } & { [K in Place]?: string | undefined };
+type Placed = { host: string } & { [K in PlacementKey]?: string | undefined };
 
 export interface DataDiskPlan {
   /** 1 for scsi1, see `keyOf`. */
@@ -17,7 +17,7 @@ export interface DataDiskPlan {
 }
 
 /** The node's value, else that of its host, else that of `proxmox`. */
-export function placeOf<K extends Place>(
+export function placeOf<K extends PlacementKey>(
   { proxmox }: Pick<StackConfig, 'proxmox'>,
   node: Placed,
   key: K,

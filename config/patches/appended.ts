@@ -3,7 +3,7 @@ import { areSameSubnets } from '@prox-ops/operations/methods/settings/subnets';
 import { Problem } from '../problem';
 import { isDeletion, listOf, mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { inLayers, isDeletedAfter, settingsOf, type Layer } from './layers';
+import { inLayers, isDeletedAfter, settingsOf, type PatchLayer } from './layers';
 
 /** The keys of the stack file from which prox-ops writes its lists. */
 const KEYS: [setting: RegExp, key: string][] = [
@@ -23,7 +23,7 @@ export function appendedLists(config: StackConfig): Problem[] {
   return inLayers(config, appendedIn);
 }
 
-function* appendedIn(layers: Layer[]): Generator<Problem> {
+function* appendedIn(layers: PatchLayer[]): Generator<Problem> {
   const own = layers.flatMap(({ patch, at }, index) =>
     at ? [] : settingsOf(patch).filter(([setting]) => !isDeletedAfter(layers, index, setting)),
   );

@@ -3,10 +3,10 @@ import { isNewSetting, nameOf } from '@prox-ops/operations/talosForm/newParts';
 import { isZero, leavesOf, placeIn } from '../machines/lostValues';
 import { Problem } from '../problem';
 import { mapping, valueAt, type Mapping } from '../reading/values';
-import { isDeletedAfter, type Layer } from './layers';
+import { isDeletedAfter, type PatchLayer } from './layers';
 
 /** The values in the stack's patches that do not arrive, although no later patch changes them. @param configuration what the layers render. */
-export function* ineffectiveValues(layers: Layer[], configuration: string): Generator<Problem> {
+export function* ineffectiveValues(layers: PatchLayer[], configuration: string): Generator<Problem> {
   const documents = documentsOf(configuration);
   for (const [index, { patch, at }] of layers.entries()) {
     const name = nameOf(mapping(patch));

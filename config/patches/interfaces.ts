@@ -4,7 +4,7 @@ import type { NodePlan } from '../plan';
 import { Problem } from '../problem';
 import { isDeletion, listOf, mapping, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { inLayers, isDeletedAfter, type Layer } from './layers';
+import { inLayers, isDeletedAfter, type PatchLayer } from './layers';
 
 const INTERFACES = ['machine', 'network', 'interfaces'];
 
@@ -31,7 +31,7 @@ export function repeatedInterfaces(config: StackConfig): Problem[] {
   return inLayers(config, repeatedIn);
 }
 
-function repeatedIn(layers: Layer[], node: NodePlan): Problem[] {
+function repeatedIn(layers: PatchLayer[], node: NodePlan): Problem[] {
   const own = ownLinks(layers, node);
   const aliases = layers.map(({ patch }) => mapping(patch)).filter(({ kind }) => kind === 'LinkAliasConfig');
   return layers.flatMap(({ patch, at }, index) => {
@@ -48,7 +48,7 @@ function repeatedIn(layers: Layer[], node: NodePlan): Problem[] {
 }
 
 /** Without those that a later patch deletes, and without a trunk, which has no address to lose. */
-function ownLinks(layers: Layer[], { nics }: NodePlan): OwnLink[] {
+function ownLinks(layers: PatchLayer[], { nics }: NodePlan): OwnLink[] {
   const index = layers.findIndex(({ patch, at }) => !at && entriesOf(patch).length > 0);
   if (isDeletedAfter(layers, index, INTERFACES)) return [];
   const deleted = JSON.stringify(layers.slice(index + 1).flatMap(({ patch }) => entriesOf(patch).filter(isDeletion)));

@@ -3,7 +3,7 @@ import { hasPredictableNames, PREDICTABLE_NAMES } from '../values/nicNames';
 import { Problem } from '../problem';
 import { listOf, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { receivedPatches, type Received } from './receivers';
+import { receivedPatches, type PatchWithNodes } from './receivers';
 
 const EXTRA_ARGUMENTS = ['machine', 'install', 'extraKernelArgs'];
 /** The names that udev gives to the NICs of Proxmox, in the PCI slots from 18 on. */
@@ -20,7 +20,7 @@ export function missingKernelArguments(config: StackConfig): Problem[] {
   );
 }
 
-function onlyForInstaller({ at, patch }: Received, inImage: string[], key: string): Problem[] {
+function onlyForInstaller({ at, patch }: PatchWithNodes, inImage: string[], key: string): Problem[] {
   const missing = listOf(valueAt(patch, EXTRA_ARGUMENTS)).filter((one) => !inImage.some((other) => other === one));
   // The platform has this one already.
   if (missing.every((one) => one === 'net.ifnames=0' && !hasPredictableNames(inImage))) return [];
@@ -29,7 +29,7 @@ function onlyForInstaller({ at, patch }: Received, inImage: string[], key: strin
   return [new Problem([...at, ...EXTRA_ARGUMENTS], `arguments that ${key} has, too`, 'others', text)];
 }
 
-function absentName({ at, patch }: Received, inImage: string[], key: string): Problem[] {
+function absentName({ at, patch }: PatchWithNodes, inImage: string[], key: string): Problem[] {
   const [name] = BY_SLOT.exec(JSON.stringify(patch)) ?? [];
   if (name === undefined || hasPredictableNames(inImage)) return [];
   const text = `This patch names the NIC ${name}, but a new VM calls its NICs eth0, eth1 and so on. Add ${PREDICTABLE_NAMES} to ${key}, or select the NIC by its MAC.`;

@@ -6,13 +6,13 @@ import type { StackConfig } from '../schema';
 import { patchPaths } from '../reading/expand';
 
 /** A patch of a node's machine configuration. */
-export interface Layer {
+export interface PatchLayer {
   patch: object;
   /** Its place in the stack file. Undefined if prox-ops writes it. */
   at: PropertyKey[] | undefined;
 }
 
-type Examination = (layers: Layer[], node: NodePlan) => Iterable<Problem>;
+type Examination = (layers: PatchLayer[], node: NodePlan) => Iterable<Problem>;
 
 /** Examines the patches of each node, in the order in which Talos applies them. @returns each problem of a place once. */
 export function inLayers(config: StackConfig, examine: Examination): Problem[] {
@@ -33,7 +33,7 @@ export function settingsOf(patch: object, path: string[] = []): [setting: string
 }
 
 /** Whether a patch after the one at `index` removes a setting, or a mapping that contains it. */
-export function isDeletedAfter(layers: Layer[], index: number, setting: string[]): boolean {
+export function isDeletedAfter(layers: PatchLayer[], index: number, setting: string[]): boolean {
   return layers
     .slice(index + 1)
     .some(({ patch }) => setting.some((_, last) => isDeletion(valueAt(patch, setting.slice(0, last + 1)))));

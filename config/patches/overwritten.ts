@@ -3,7 +3,7 @@ import type { NodePlan } from '../plan';
 import { Problem } from '../problem';
 import { mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { inLayers, settingsOf, type Layer } from './layers';
+import { inLayers, settingsOf, type PatchLayer } from './layers';
 import { patchJson } from '../reading/patchText';
 
 /** Settings in the stack's patches that a later patch of prox-ops overwrites. */
@@ -11,7 +11,7 @@ export function overwrittenSettings(config: StackConfig): Problem[] {
   return inLayers(config, overwrittenIn);
 }
 
-function* overwrittenIn(layers: Layer[], node: NodePlan): Generator<Problem> {
+function* overwrittenIn(layers: PatchLayer[], node: NodePlan): Generator<Problem> {
   for (const [index, { patch, at }] of layers.entries()) {
     if (!at) continue;
     const ours = layers.slice(index).filter((later) => !later.at && documentOf(later.patch) === documentOf(patch));

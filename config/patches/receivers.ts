@@ -4,15 +4,15 @@ import type { NodeConfig, StackConfig } from '../schema';
 export type Patch = Record<string, unknown>;
 
 /** A patch of the stack file in its older form, with the nodes that get it. */
-export interface Received {
+export interface PatchWithNodes {
   at: string[];
   patch: Patch;
   nodes: [name: string, node: NodeConfig][];
 }
 
-export function receivedPatches(config: Pick<StackConfig, 'talos' | 'nodes'>): Received[] {
+export function receivedPatches(config: Pick<StackConfig, 'talos' | 'nodes'>): PatchWithNodes[] {
   const all = Object.entries(config.nodes);
-  const each = (at: string[], patches: Patch[], nodes: Received['nodes']): Received[] =>
+  const each = (at: string[], patches: Patch[], nodes: PatchWithNodes['nodes']): PatchWithNodes[] =>
     patches.flatMap((written, index) =>
       translated(written).map((patch) => ({ at: [...at, String(index)], patch, nodes })),
     );

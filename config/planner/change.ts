@@ -1,11 +1,11 @@
 import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
-import { OF_SETTINGS, type Action, type SettingsAction } from '@prox-ops/operations/preflight/action';
+import { OF_SETTINGS, type NodeAction, type SettingsAction } from '@prox-ops/operations/preflight/action';
 import { needing, type Difference } from './differences';
 
 export { changesSettings, isDrained, keepsVm, OF_SETTINGS } from '@prox-ops/operations/preflight/action';
 
 /** A change of one node. The planner gets one for each node, with the action that Pulumi would take, and all differences. */
-export interface NodeChange {
+export interface PlannerChange {
   name: string;
   role: 'controlplane' | 'worker';
   /** It has no VM, so every change of it is in place. */
@@ -13,7 +13,7 @@ export interface NodeChange {
   /** Talos releases. `from` is undefined for a new node. */
   from: string | undefined;
   to: string;
-  action: Action;
+  action: NodeAction;
   differences: Difference[];
   /** It is added, but the VM that an earlier run has begun for it is replaced. */
   losesVm?: true;

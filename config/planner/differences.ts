@@ -23,7 +23,7 @@ const GENTLEST = {
 } as const;
 
 /** A number of a VM that changes. Memory and disks are in GiB. */
-export interface Size {
+export interface SizeChange {
   of: 'memory' | 'cores' | 'sockets' | 'system disk';
   from: number;
   to: number;
@@ -32,18 +32,19 @@ export interface Size {
 /** One thing in which a node differs from the stack file. */
 export type Difference =
   | { kind: 'talos' | 'kubernetes'; from: string; to: string }
-  | { kind: 'vm'; path: string; method: VmMethod; sizes?: Size[]; why?: string }
+  | { kind: 'vm'; path: string; method: VmMethod; sizes?: SizeChange[]; why?: string }
   | ({ kind: 'setting' } & SettingChange)
   | { kind: Exclude<keyof typeof GENTLEST, 'talos' | 'kubernetes'> };
 
-export type Method = VmMethod | (typeof GENTLEST)[keyof typeof GENTLEST] | (typeof METHODS)[keyof typeof METHODS];
+export type PlannedMethod =
+  VmMethod | (typeof GENTLEST)[keyof typeof GENTLEST] | (typeof METHODS)[keyof typeof METHODS];
 
-export function methodOf(difference: Difference): Method {
+export function methodOf(difference: Difference): PlannedMethod {
   if (difference.kind === 'setting') return METHODS[difference.effect];
   return difference.kind === 'vm' ? difference.method : GENTLEST[difference.kind];
 }
 
-export function needing(differences: Difference[], ...methods: Method[]): Difference[] {
+export function needing(differences: Difference[], ...methods: PlannedMethod[]): Difference[] {
   return differences.filter((one) => methods.includes(methodOf(one)));
 }
 
@@ -61,12 +62,12 @@ export function stepOf({ from, to }: { from: string; to: string }): VersionStep 
 }
 
 /** The description of a VM, and the release of its node. That counts where the description has none. */
-export type Described = { description?: unknown } & Partial<
+export type DescribedVm = { description?: unknown } & Partial<
   Record<'talos' | 'kubernetes' | 'schematic', string | undefined>
 >;
 
 /** A preview does not know the description for a new schematic. */
-export function releaseDifferences(before: Described, after: Described): Difference[] {
+export function releaseDifferences(before: DescribedVm, after: DescribedVm): Difference[] {
   const [old, next] = [readDescription(before.description), readDescription(after.description)];
   const version = (kind: 'talos' | 'kubernetes', from?: string, to?: string): Difference | false =>
     from !== undefined && to !== undefined && from !== to && { kind, from, to };

@@ -1,10 +1,10 @@
 import { watchTimes } from '@prox-ops/operations/runtime/watchTimes';
 import type { StackConfig } from '../schema';
-import { changesSettings, isDrained, keepsVm, settingsAction, type NodeChange } from './change';
+import { changesSettings, isDrained, keepsVm, settingsAction, type PlannerChange } from './change';
 import { ofKind } from './differences';
 
 /** @param changes with control planes first. */
-export function inOrder<T extends NodeChange>(changes: T[]): T[] {
+export function inOrder<T extends PlannerChange>(changes: T[]): T[] {
   const settings = settingsOrder(changes.filter(changesSettings));
   const gone = changes.filter((change) => change.isVmGone && !keepsVm(change));
   const releases = changes.filter((change) => !changesSettings(change) && !gone.includes(change));
@@ -27,7 +27,7 @@ export function inOrder<T extends NodeChange>(changes: T[]): T[] {
  * Lets removed and added control planes take turns, so that etcd never lacks more than one member. A removal may come first,
  * because a small host has no room for both VMs.
  */
-export function exchangedInTurn<T extends NodeChange>(changes: T[]): T[] {
+export function exchangedInTurn<T extends PlannerChange>(changes: T[]): T[] {
   const left = [...changes];
   const due = (wanted: T['action']): T[] =>
     left.filter(({ role, action }) => role === 'controlplane' && action === wanted);
@@ -39,7 +39,7 @@ export function exchangedInTurn<T extends NodeChange>(changes: T[]): T[] {
 }
 
 /** A mistake costs less on a worker. But workers follow the control planes to another endpoint. */
-function settingsOrder<T extends NodeChange>(changes: T[]): T[] {
+function settingsOrder<T extends PlannerChange>(changes: T[]): T[] {
   const workers = changes.filter(({ role }) => role === 'worker');
   const settings = workers.flatMap(({ differences }) => ofKind(differences, 'setting'));
   if (settings.some(({ name }) => name === 'cluster.controlPlane.endpoint')) return changes;
@@ -47,7 +47,7 @@ function settingsOrder<T extends NodeChange>(changes: T[]): T[] {
 }
 
 /** Moves the driver's own node to the end of its role, so that all others are finished when the driver has to leave it. */
-export function ownNodeLast<T extends NodeChange>(nodes: T[], own: string | undefined): T[] {
+export function ownNodeLast<T extends PlannerChange>(nodes: T[], own: string | undefined): T[] {
   const ours = nodes.filter((node) => node.name === own && isDrained(node));
   const [first] = ours;
   // The changes of one node keep their order.
@@ -59,7 +59,7 @@ export function ownNodeLast<T extends NodeChange>(nodes: T[], own: string | unde
 }
 
 /** The first node of each role and variant is watched longer, and only that one reboots to prove a setting. */
-export function firstOfEachKind<T extends NodeChange>(changes: T[], { rollout, nodes }: StackConfig): T[] {
+export function firstOfEachKind<T extends PlannerChange>(changes: T[], { rollout, nodes }: StackConfig): T[] {
   const [watchOf, proven] = [watchTimes(rollout), new Set<string>()];
   return changes.map((change) => {
     const { name, role, action, differences, part = 'release' } = change;

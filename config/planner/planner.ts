@@ -3,7 +3,7 @@ import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { noDiskFor, noNewVm } from '../nodes/images';
 import type { StackConfig } from '../schema';
-import { keepsVm, OF_SETTINGS, settingsAction, type NodeChange } from './change';
+import { keepsVm, OF_SETTINGS, settingsAction, type PlannerChange } from './change';
 import { methodOf, needing, ofKind, stepOf, type Difference } from './differences';
 import { exchangedInTurn, firstOfEachKind, inOrder, ownNodeLast } from './order';
 import { reasonsOf } from './reasons';
@@ -16,7 +16,7 @@ export interface PlanOptions {
   approveMajor?: boolean;
   /** Only these nodes, only those of this role, and at most this many. */
   nodes?: string[];
-  role?: NodeChange['role'];
+  role?: PlannerChange['role'];
   maxNodes?: number;
   /** The run must finish these before it can change another node, so no option leaves them out. */
   unfinished?: string[];
@@ -24,7 +24,7 @@ export interface PlanOptions {
   ownNode?: string | undefined;
 }
 
-export interface Planned<T> {
+export interface PlannerResult<T> {
   /** The changes of this run, in their order. A node may have several. */
   nodes: T[];
   /** Settings that no method can change. They block the run, whichever nodes it has. */
@@ -34,7 +34,11 @@ export interface Planned<T> {
 }
 
 /** Says what happens to each node. It reads and changes nothing. @param pending one for each node that differs. */
-export function planChanges<T extends NodeChange>(pending: T[], config: StackConfig, options: PlanOptions): Planned<T> {
+export function planChanges<T extends PlannerChange>(
+  pending: T[],
+  config: StackConfig,
+  options: PlanOptions,
+): PlannerResult<T> {
   const refused = pending.flatMap(({ name, differences, metal }) =>
     refusals(name, ofKind(differences, 'setting'), metal ? 'never' : 'now'),
   );
@@ -58,7 +62,7 @@ export function planChanges<T extends NodeChange>(pending: T[], config: StackCon
 }
 
 /** Whether the node keeps its VM, and why, if both were possible. */
-function decide(node: NodeChange, config: StackConfig, options: PlanOptions): [inPlace: boolean, choice?: string] {
+function decide(node: PlannerChange, config: StackConfig, options: PlanOptions): [inPlace: boolean, choice?: string] {
   const { strategy = config.rollout.strategy } = options;
   const { name, role, differences } = node;
   if (node.action !== 'replace') return [keepsVm(node)];
@@ -81,13 +85,13 @@ function isMinorOfKubernetes(one: Difference): boolean {
 }
 
 /** The differences for which no strategy can keep the VM. */
-export function needNewVm({ differences }: NodeChange): Difference[] {
+export function needNewVm({ differences }: PlannerChange): Difference[] {
   const upgrades = needing(differences, 'upgrade').length > 0;
   return differences.filter((one) => methodOf(one) === 'replace' || (upgrades && isMinorOfKubernetes(one)));
 }
 
 /** One change for its settings, one for Talos and one for Kubernetes, so that a failure has one cause and one way back. */
-function changesInPlace<T extends NodeChange>(node: T, choice: string | undefined): T[] {
+function changesInPlace<T extends PlannerChange>(node: T, choice: string | undefined): T[] {
   const settings = needing(node.differences, ...OF_SETTINGS);
   const all: T[] = [
     { ...node, action: settingsAction(settings), differences: settings, to: node.from ?? node.to },
@@ -100,7 +104,12 @@ function changesInPlace<T extends NodeChange>(node: T, choice: string | undefine
   return due.map((change) => (change === due.at(-1) ? change : { ...change, keepsRelease: true }));
 }
 
-function obstacleOf(node: NodeChange, inPlace: boolean, config: StackConfig, options: PlanOptions): string | undefined {
+function obstacleOf(
+  node: PlannerChange,
+  inPlace: boolean,
+  config: StackConfig,
+  options: PlanOptions,
+): string | undefined {
   const { strategy = config.rollout.strategy, approveMajor = false } = options;
   const { name, from, to, action, metal, differences } = node;
   const needs = ofKind(differences, 'requested').length > 0 ? [] : needNewVm(node);

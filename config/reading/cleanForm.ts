@@ -2,14 +2,14 @@ import { isIPv6 } from 'node:net';
 import { z } from 'zod';
 import { shortForm } from '../values/ip';
 import { keysOf, partOf, unitOf, unwrap } from './shapeParts';
-import { amountIn, withV, wordAmong, type Unit } from './typed';
+import { amountIn, withV, wordAmong, type ValueUnit } from './typed';
 import { isMapping, type Mapping } from './values';
 
 /**
  * Turns what was typed into the form that a shape accepts, if its meaning is certain. A valid value is never changed, and
  * neither is one without a valid form, so that the message shows what was typed.
  */
-export function cleanForm(outer: unknown, value: unknown, outerUnit?: Unit): unknown {
+export function cleanForm(outer: unknown, value: unknown, outerUnit?: ValueUnit): unknown {
   if (!(outer instanceof z.ZodType) || accepts(outer, value)) return value;
   // A key that was typed without a value gets its default. If the key has no default, the null stays and is refused:
   // the user may have meant to leave the section out, or to have it with no settings.
@@ -27,7 +27,7 @@ function accepts(shape: z.core.$ZodType, value: unknown): boolean {
   return z.safeParse(shape, value).success;
 }
 
-function cleanMapping(shape: unknown, value: Mapping, unit: Unit | undefined): Mapping {
+function cleanMapping(shape: unknown, value: Mapping, unit: ValueUnit | undefined): Mapping {
   const missing = keysOf(shape).filter((key) => !(key in value));
   const entries = Object.entries(value).map(([typed, inner]): [string, unknown] => {
     const meant = wordAmong(typed, missing);
@@ -37,7 +37,7 @@ function cleanMapping(shape: unknown, value: Mapping, unit: Unit | undefined): M
   return Object.fromEntries(entries.filter(([, inner]) => inner !== undefined));
 }
 
-function otherForms(shape: unknown, value: unknown, unit: Unit | undefined): unknown[] {
+function otherForms(shape: unknown, value: unknown, unit: ValueUnit | undefined): unknown[] {
   if (shape instanceof z.ZodUnion)
     return [...shape.options.map((option) => cleanForm(option, value, unit)), ...textForms(value)];
   if (shape instanceof z.ZodArray)

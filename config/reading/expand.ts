@@ -5,7 +5,7 @@ import { isMapping, mapping, valueAt, type Mapping } from './values';
 import { fileNamedBy, isInProject, readPatchFile } from './patchFiles';
 import { documentsIn } from './patchText';
 
-export interface Expanded {
+export interface ExpandedStackFile {
   problems: Problem[];
   /** Patch files, relative to the stack file. Sorted. */
   files: string[];
@@ -32,7 +32,7 @@ export function patchLists({ talos, nodes }: { talos?: unknown; nodes?: unknown 
  * @param directory of the stack file. Without it, patch files are left out.
  * @param decrypts whether to run sops. If not, encrypted files are left out.
  */
-export function expandPatches(stack: Mapping, directory: string | undefined, decrypts = false): Expanded {
+export function expandPatches(stack: Mapping, directory: string | undefined, decrypts = false): ExpandedStackFile {
   const problems: Problem[] = [];
   const undecrypted: Problem[] = [];
   const doubts: Problem[] = [];

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Unit } from './typed';
+import type { ValueUnit } from './typed';
 
 /** A shape without its default and its transformation. */
 export function unwrap(shape: unknown): unknown {
@@ -25,8 +25,8 @@ export function keysOf(outer: unknown): string[] {
 }
 
 /** The unit that the description of a key names. @param outer for a list item, which has no description. */
-export function unitOf(shape: unknown, outer?: Unit): Unit | undefined {
+export function unitOf(shape: unknown, outer?: ValueUnit): ValueUnit | undefined {
   const description = shape instanceof z.ZodType ? shape.description : undefined;
   if (description === undefined) return outer;
-  return /\b(MiB|GiB|[Ss]econds)\b/.exec(description)?.[0].replace('S', 's') as Unit | undefined;
+  return /\b(MiB|GiB|[Ss]econds)\b/.exec(description)?.[0].replace('S', 's') as ValueUnit | undefined;
 }

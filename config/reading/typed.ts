@@ -3,10 +3,10 @@ import { urlHost } from '../values/ip';
 
 /* Single values as people type them, in the stack file, in options and in answers. */
 
-export type Unit = 'MiB' | 'GiB' | 'seconds';
+export type ValueUnit = 'MiB' | 'GiB' | 'seconds';
 
 /** `8G` in MiB, or `1h30m` in seconds. As in Proxmox, G and GB mean GiB. */
-export function amountIn(unit: Unit, typed: string): number | undefined {
+export function amountIn(unit: ValueUnit, typed: string): number | undefined {
   const text = typed.trim().toLowerCase();
   if (unit === 'seconds') return secondsOf(text);
   const [, count, prefix] = /^(\d+(?:\.\d{1,2})?) ?([mgt])i?b?$/.exec(text) ?? [];

@@ -1,21 +1,21 @@
 import { isMap, isPair, isScalar, isSeq, parseDocument, visit } from 'yaml';
 import type { Document, LineCounter, Pair, Scalar } from 'yaml';
-import { plainValue, type Plain } from './plainScalar';
+import { plainValue, type PlainScalar } from './plainScalar';
 import { wordAmong } from './typed';
 import { CAREFUL, noteDuplicateKeys, yamlErrorText } from './yamlProblems';
 
 /** A value without quotes whose text is lost when it is read: `020`, `1.10`, a date. */
-export interface Respelled {
+export interface RespelledValue {
   /** From the top of the file. */
   at: string[];
   typed: string;
-  value: Plain;
+  value: PlainScalar;
   /** Whether YAML 1.2, and so an editor, reads another value. */
   disputed: boolean;
 }
 
 /** Parses YAML as Pulumi does. Never print the document: change the text with `withValue`. */
-export function readYaml(text: string, lineCounter?: LineCounter): { document: Document; respelled: Respelled[] } {
+export function readYaml(text: string, lineCounter?: LineCounter): { document: Document; respelled: RespelledValue[] } {
   const document = parseDocument(text, {
     ...CAREFUL,
     schema: 'core',
@@ -29,7 +29,7 @@ export function readYaml(text: string, lineCounter?: LineCounter): { document: D
       .replaceAll(/^---|#.*/gm, '')
       .trim() === '';
   document.errors = document.errors.filter(({ code, pos }) => code !== 'MULTIPLE_DOCS' || !isEmptyRest(pos[0]));
-  const respelled: Respelled[] = [];
+  const respelled: RespelledValue[] = [];
   visit(document, {
     // For Pulumi, a colon before a comma or a bracket is part of the text: `[fd00::]` is a list of one address.
     Map: (_, { flow, items, range }) => {

@@ -3,7 +3,7 @@ import { hasImageOf } from '../nodes/images';
 import type { Release, Slot, StackConfig } from '../schema';
 
 /** A release as a node runs it. `schematic` may be an own installer. */
-export type Running = Release & { schematic?: string | undefined };
+export type RunningRelease = Release & { schematic?: string | undefined };
 
 /** The slot on which a node can be kept, with the release that must be written there first, if any. */
 export interface SlotChoice {
@@ -25,7 +25,7 @@ export function isSameRelease(left: Release | undefined, right: Release | undefi
 }
 
 /** The slot that has this release for the node. If both have it, the node's own. */
-export function slotWith(config: StackConfig, node: string, release: Running): Slot | undefined {
+export function slotWith(config: StackConfig, node: string, release: RunningRelease): Slot | undefined {
   const own = slotOf(config, node);
   return [own, oppositeOf(own)].find(
     (slot) => isSameRelease(release, config.releases[slot]) && hasImageOf(config, slot, node, release.schematic),
@@ -37,7 +37,7 @@ export function slotWith(config: StackConfig, node: string, release: Running): S
  * so nodes that still run its release lose nothing.
  * @returns why there is none, as the end of a sentence.
  */
-export function slotFor(config: StackConfig, node: string, release: Running): SlotChoice | string {
+export function slotFor(config: StackConfig, node: string, release: RunningRelease): SlotChoice | string {
   const found = slotWith(config, node, release);
   if (found) return { slot: found };
   const slot = oppositeOf(config.releases.active);

@@ -32,11 +32,11 @@ export function isTestedTalos(talos: string): boolean {
   return semver.lte(`${minorOf(talos)}.0`, `${TESTED_TALOS}.0`);
 }
 
-export type Verdict =
+export type CompatibilityVerdict =
   { ok: true } | { ok: false; /** Which of the two. */ wrong: 'talos' | 'kubernetes'; expected: string; found: string };
 
 /** Whether a Talos release supports a Kubernetes version. Both begin with `v`. */
-export function isSupportedKubernetes(talos: string, kubernetes: string): Verdict {
+export function isSupportedKubernetes(talos: string, kubernetes: string): CompatibilityVerdict {
   const range = TALOS[minorOf(talos)]?.kubernetes;
   if (!range) {
     const known = Object.keys(TALOS).map((minor) => `v${minor}`);

@@ -5,10 +5,10 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { isInProject } from '../reading/patchFiles';
 import { Problem } from '../problem';
 import type { BootstrapEntry } from '../shapes/bootstrap';
-import { claimedTwice, rule, type Rule } from './rule';
+import { claimedTwice, rule, type StackFileRule } from './rule';
 
 /** The first CNI, the first GitOps tool, and what is installed between them. */
-export const ADD_ON_RULES: Rule[] = [
+export const ADD_ON_RULES: StackFileRule[] = [
   // Chart of the first Cilium.
   rule(['cluster', 'cilium'], function* ({ cluster, cilium }) {
     if (cluster.cni === 'cilium' && !cilium)

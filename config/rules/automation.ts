@@ -1,9 +1,9 @@
 import { rolloutFeatures } from '../addOns/installed';
 import { Problem } from '../problem';
-import { rule, type Rule } from './rule';
+import { rule, type StackFileRule } from './rule';
 
 /** Rollouts that start automatically. */
-export const AUTOMATION_RULES: Rule[] = [
+export const AUTOMATION_RULES: StackFileRule[] = [
   rule(['automation'], function* ({ automation: { runners } }) {
     if (runners && runners.minimum > runners.maximum)
       yield new Problem(

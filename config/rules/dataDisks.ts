@@ -9,7 +9,7 @@ import { listOf, mapping, valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
 import { scratchDisksOf } from '../nodes/scratchDisks';
 import { vmArgumentsOf } from '../nodes/vmArguments';
-import { rule, type Rule } from './rule';
+import { rule, type StackFileRule } from './rule';
 
 type Part = Pick<StackConfig, 'talos' | 'proxmox' | 'roles' | 'nodes'>;
 type Trap = [expected: string, found: string, sentence: string] | undefined;
@@ -23,7 +23,7 @@ const BY_SERIAL = /^\s*disk\.serial\s*==\s*['"][^'"]+['"]\s*$/;
 const BY_LINK = /^\s*['"]\/dev\/disk\/by-id\/scsi-0QEMU_QEMU_HARDDISK_([^'"]+)['"]\s+in\s+disk\.symlinks\s*$/;
 
 /** Every machine must be able to create and open its volumes. A replaced node gets its old data disk, but no old keys. */
-export const DATA_DISK_RULES: Rule[] = [
+export const DATA_DISK_RULES: StackFileRule[] = [
   rule(['talos', 'proxmox', 'roles', 'nodes'], (config) =>
     receivedPatches(config).flatMap(({ at, patch, nodes }) => {
       const traps = nodes.map(([name, node]) => {

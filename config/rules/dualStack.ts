@@ -2,10 +2,10 @@ import { contains, familyOf, parseNetwork } from '../values/ip';
 import { ipv6Of } from '../nodes/nodeAddresses';
 import { Problem } from '../problem';
 import { hostAddress } from './networks';
-import { claimedTwice, nodeClaims, nodesOf, rule, type Rule } from './rule';
+import { claimedTwice, nodeClaims, nodesOf, rule, type StackFileRule } from './rule';
 
 /** IPv6 in addition to IPv4. */
-export const DUAL_STACK_RULES: Rule[] = [
+export const DUAL_STACK_RULES: StackFileRule[] = [
   rule(['cluster', 'nodes'], function* ({ cluster: { ipv6, subnet }, nodes }) {
     if (!ipv6) return;
     const { family, bits } = parseNetwork(ipv6.subnet);

@@ -1,10 +1,10 @@
 import { hostOf } from '../values/ip';
 import { firstNicAddresses } from '../nodes/nodeAddresses';
 import { Problem } from '../problem';
-import { nodesOf, rule, type Rule } from './rule';
+import { nodesOf, rule, type StackFileRule } from './rule';
 
 /** The address of the Kubernetes API. */
-export const ENDPOINT_RULES: Rule[] = [
+export const ENDPOINT_RULES: StackFileRule[] = [
   // The first of several would be another one after a change of the nodes, and service account tokens name the endpoint.
   rule(['cluster', 'nodes'], function* ({ cluster, nodes }) {
     const count = Object.values(nodes).filter(({ role }) => role === 'controlplane').length;

@@ -3,12 +3,12 @@ import { dataDisksOf, isSatellite } from '../nodes/placement';
 import { Problem } from '../problem';
 import type { NodeConfig, StackConfig } from '../schema';
 import { installDisk, systemDiskSlot, vmArgumentsOf } from '../nodes/vmArguments';
-import { nodesOf, rule, type Rule } from './rule';
+import { nodesOf, rule, type StackFileRule } from './rule';
 
 type Part = Pick<StackConfig, 'proxmox' | 'roles'>;
 
 /** Piraeus makes a storage pool of these devices on every node with a satellite. */
-export const HOST_DEVICE_RULES: Rule[] = [
+export const HOST_DEVICE_RULES: StackFileRule[] = [
   rule(['addons', 'linstor', 'proxmox', 'roles', 'nodes'], function* (config) {
     const satellites = nodesOf(config).filter(([, node]) => isSatellite(config, node));
     for (const [index, device] of config.addons.linstorHostDevices.entries()) {

@@ -1,15 +1,15 @@
 import { named } from '@prox-ops/operations/runtime/words';
-import { hardwareOf, usesTrunkBridge, type Place } from '../nodes/placement';
+import { hardwareOf, usesTrunkBridge, type PlacementKey } from '../nodes/placement';
 import { Problem } from '../problem';
 import type { HostConfig, NodeConfig, StackConfig } from '../schema';
-import { claimedTwice, nodesOf, rule, type Rule } from './rule';
+import { claimedTwice, nodesOf, rule, type StackFileRule } from './rule';
 import { vmArgumentsOf } from '../nodes/vmArguments';
 
 type Placed = [name: string, node: NodeConfig, host: HostConfig];
 type Part = Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>;
 
 /** Each Proxmox host has what its nodes need. */
-export const HOST_RULES: Rule[] = [
+export const HOST_RULES: StackFileRule[] = [
   rule(['proxmox'], ({ proxmox: { hosts } }) => {
     const claims = hosts.map(({ name }, index) => ({
       at: ['proxmox', 'hosts', index, 'name'],
@@ -134,7 +134,7 @@ function notOn(host: HostConfig, kind: Kind, at: PropertyKey[], wanted: string |
 function missing(
   config: Pick<StackConfig, 'proxmox' | 'nodes'>,
   kind: Kind,
-  key: Place,
+  key: PlacementKey,
   needs: (node: NodeConfig) => boolean,
 ): Problem[] {
   const ownOf = (node: NodeConfig): string | undefined => (key === 'imageStorage' ? undefined : node[key]);
@@ -151,7 +151,7 @@ function missing(
 }
 
 /** One problem for a bridge or storage that no host has; else one for each node whose host lacks it. */
-function* missingDefault(proxmox: Part['proxmox'], kind: Kind, key: Place, nodes: Placed[]): Generator<Problem> {
+function* missingDefault(proxmox: Part['proxmox'], kind: Kind, key: PlacementKey, nodes: Placed[]): Generator<Problem> {
   const wanted = proxmox[key];
   if (wanted === undefined) return;
   const what = kind === 'bridges' ? 'bridge' : 'storage';

@@ -1,10 +1,10 @@
 import { isInSlot, templateSlots } from '../nodes/conditions';
 import { ownTags, reservedTags, planNics } from '../plan';
 import { Problem } from '../problem';
-import { claimedTwice, nodeClaims, nodesOf, rule, type Rule } from './rule';
+import { claimedTwice, nodeClaims, nodesOf, rule, type StackFileRule } from './rule';
 
 /** Ids, MAC addresses, tags and names of VMs. Proxmox does not report duplicates of any of them. */
-export const IDENTITY_RULES: Rule[] = [
+export const IDENTITY_RULES: StackFileRule[] = [
   rule(['nodes'], (config) => claimedTwice('VM id', nodeClaims(config, 'vmId'))),
 
   // A generated MAC has 24 bits of a hash: with a few hundred NICs, two can be equal.

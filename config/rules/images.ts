@@ -4,12 +4,12 @@ import { onlyVms } from '../nodes/metal';
 import { Problem } from '../problem';
 import { oppositeOf } from '../releases/slots';
 import { vmArgumentsOf } from '../nodes/vmArguments';
-import { nodesOf, rule, type Rule } from './rule';
+import { nodesOf, rule, type StackFileRule } from './rule';
 
 const SLOTS = ['a', 'b'] as const;
 
 /** Own images, Secure Boot and boot loaders. */
-export const IMAGE_RULES: Rule[] = [
+export const IMAGE_RULES: StackFileRule[] = [
   rule(['talos', 'releases'], function* ({ talos, releases }) {
     const variants = Object.keys(talos.extensions);
     yield* unknownKeys(['talos', 'customization'], talos.customization, variants);

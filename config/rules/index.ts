@@ -8,7 +8,7 @@ import { LABEL_RULES } from './kubernetesNames';
 import { MACHINE_RULES } from './machines';
 import { NETWORK_RULES } from './networks';
 import { RELEASE_RULES } from './releases';
-import { atRole, type Rule } from './rule';
+import { atRole, type StackFileRule } from './rule';
 import { ENDPOINT_RULES } from './endpoint';
 import { VARIANT_RULES } from './variants';
 import { VM_ARGUMENT_RULES } from './vmArguments';
@@ -17,7 +17,7 @@ import { ADD_ON_RULES } from './addOns';
 import { HOST_DEVICE_RULES } from './hostDevices';
 import { forVms, METAL_RULES } from './metal';
 
-export const RULES: Rule[] = [
+export const RULES: StackFileRule[] = [
   ...METAL_RULES,
   ...forVms(IDENTITY_RULES),
   ...NETWORK_RULES,

@@ -2,7 +2,7 @@ import { closest, distance } from 'fastest-levenshtein';
 import type { z } from 'zod';
 import { Problem } from '../problem';
 import { keysOf, partOf, unitOf } from '../reading/shapeParts';
-import type { Unit } from '../reading/typed';
+import type { ValueUnit } from '../reading/typed';
 import { valueAt } from '../reading/values';
 import { stackShape } from '../schema';
 import { withoutSecret } from '../values/secretShapes';
@@ -33,11 +33,11 @@ export function withoutVm(at: PropertyKey[], found: string): Problem {
   return new Problem(at, NO_VM, found, 'This key has no effect, because a node with `metal` has no VM. Remove it.');
 }
 
-const EXAMPLES: Record<Unit, string> = { MiB: '8GiB', GiB: '100GiB', seconds: '10m' };
+const EXAMPLES: Record<ValueUnit, string> = { MiB: '8GiB', GiB: '100GiB', seconds: '10m' };
 
 function withUnit(expected: string, at: PropertyKey[]): string {
   const shapes = at.map((_, index) => at.slice(0, index + 1).reduce<unknown>(partOf, stackShape));
-  const unit = shapes.reduce<Unit | undefined>((outer, shape) => unitOf(shape, outer), undefined);
+  const unit = shapes.reduce<ValueUnit | undefined>((outer, shape) => unitOf(shape, outer), undefined);
   const isAmount = unit !== undefined && expected.startsWith('a whole number');
   return isAmount ? `${expected} (${unit}, or with a unit like ${EXAMPLES[unit]})` : expected;
 }

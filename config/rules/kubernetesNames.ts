@@ -1,12 +1,12 @@
 import { Problem } from '../problem';
 import { isQualifiedName, KEY, labelProblems, NAME, VALUE } from '../nodes/labels';
 import { taintsOf } from '../values/taints';
-import { nodesOf, rule, type Rule } from './rule';
+import { nodesOf, rule, type StackFileRule } from './rule';
 
 const EFFECTS = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'];
 
 /** Valid labels and taints. Kubernetes refuses others only when the node joins. */
-export const LABEL_RULES: Rule[] = [
+export const LABEL_RULES: StackFileRule[] = [
   rule(['nodes'], function* (config) {
     for (const [name, { role, labels }] of nodesOf(config))
       for (const [key, value] of Object.entries(labels))

@@ -4,11 +4,11 @@ import { DRBD, isGoodForQuorum } from '../nodes/conditions';
 import { isSatellite } from '../nodes/placement';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
-import { nodesOf, rule, ruleOnAllNodes, type Rule } from './rule';
+import { nodesOf, rule, ruleOnAllNodes, type StackFileRule } from './rule';
 import { extensionsOf } from '../nodes/variants';
 
 /** Control planes and storage nodes have what they need. */
-export const MACHINE_RULES: Rule[] = [
+export const MACHINE_RULES: StackFileRule[] = [
   ruleOnAllNodes(['nodes'], function* (config) {
     const count = nodesOf(config).filter(([, { role }]) => role === 'controlplane').length;
     if (!isGoodForQuorum(count))

@@ -5,7 +5,7 @@ import { Problem } from '../problem';
 import { mapping } from '../reading/values';
 import { metalNodeShape } from '../shapes/nodes';
 import { withoutVm } from './issues';
-import { claimedTwice, nodeClaims, nodesOf, rule, type Rule } from './rule';
+import { claimedTwice, nodeClaims, nodesOf, rule, type StackFileRule } from './rule';
 
 /** All other keys of a node describe its VM. */
 const OF_ANY_MACHINE = [
@@ -23,7 +23,7 @@ const OF_ANY_MACHINE = [
 ];
 
 /** Nodes without a VM. */
-export const METAL_RULES: Rule[] = [
+export const METAL_RULES: StackFileRule[] = [
   rule(['nodes'], function* (config) {
     for (const [name, node] of nodesOf(config)) {
       const { role, address, metal, uuid } = node;
@@ -76,7 +76,7 @@ export const METAL_RULES: Rule[] = [
 ];
 
 /** The same rules for only the nodes that have a VM. A stack file without `proxmox` has none. */
-export function forVms(rules: Rule[]): Rule[] {
+export function forVms(rules: StackFileRule[]): StackFileRule[] {
   return rules.map((one) => ({
     ...one,
     check: (config) => (mapping(config.proxmox).endpoint === '' ? [] : one.check(onlyVms(config))),

@@ -3,11 +3,11 @@ import { duplicates, hostAddressProblem, reservedAddresses } from '../nodes/cond
 import { contains, familyOf, networkOf, overlap, parseNetwork } from '../values/ip';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
-import { claimedTwice, nodeClaims, nodesOf, rule, ruleOnAllNodes, type Rule } from './rule';
+import { claimedTwice, nodeClaims, nodesOf, rule, ruleOnAllNodes, type StackFileRule } from './rule';
 import { placeOf, usesTrunkBridge } from '../nodes/placement';
 
 /** Addresses, subnets and VLANs. */
-export const NETWORK_RULES: Rule[] = [
+export const NETWORK_RULES: StackFileRule[] = [
   rule(['cluster'], function* ({ cluster: { subnet, gateway, vip, ipv6 } }) {
     // A router announces itself with its link-local address.
     const isLinkLocal = familyOf(subnet) === 6 && contains(parseNetwork('fe80::/10'), gateway);

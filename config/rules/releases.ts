@@ -3,10 +3,10 @@ import { hasHostnameDocument } from '../releases/contract';
 import { Problem } from '../problem';
 import type { Release, Slot, StackConfig } from '../schema';
 import { isSupportedKubernetes, OLDEST_TALOS } from '../releases/versions';
-import { nodesOf, rule, type Rule } from './rule';
+import { nodesOf, rule, type StackFileRule } from './rule';
 
 /** Talos and Kubernetes releases. */
-export const RELEASE_RULES: Rule[] = [
+export const RELEASE_RULES: StackFileRule[] = [
   rule(['releases'], function* ({ releases }) {
     const { active } = releases;
     if (!releases[active])

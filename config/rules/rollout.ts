@@ -2,14 +2,14 @@ import { expressionProblem } from '@prox-ops/operations/checks/own/expression';
 import type { OwnCheck } from '@prox-ops/operations/runtime/ownCheckDefinition';
 import { Problem } from '../problem';
 import { cronProblem, isTimeZone } from '../releases/windows';
-import { rule, type Rule } from './rule';
+import { rule, type StackFileRule } from './rule';
 
 const REQUIRED = ['apiVersion', 'kind', 'expr'] as const;
 const OF_OBJECTS = [...REQUIRED, 'namespace', 'name', 'labelSelector'] as const;
 const CRON = "five fields of cron (minute, hour, day, month, weekday), like '0 2 * * SUN'";
 
 /** The section `rollout`. */
-export const ROLLOUT_RULES: Rule[] = [
+export const ROLLOUT_RULES: StackFileRule[] = [
   // Timeouts leave enough time for each other.
   // The time is split between the tries, and each try needs enough for all of its passes.
   rule(['rollout'], function* ({ rollout: { healthCheckTimeout, healthTimeout, healthPasses, healthTries } }) {

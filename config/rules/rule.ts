@@ -7,7 +7,7 @@ import { sharedKeys } from '../shapes/nodes';
 type Section = keyof StackConfig;
 
 /** A rule across several fields. It returns all of its problems and never throws. */
-export interface Rule {
+export interface StackFileRule {
   /** Sections that it reads. The rule is skipped if one of them has the wrong shape. */
   needs: Section[];
   /** Whether it counts nodes, and is skipped if one of them has the wrong shape. */
@@ -18,12 +18,12 @@ export interface Rule {
 type Check<K extends Section> = (config: Pick<StackConfig, K>) => Iterable<Problem>;
 
 /** A rule that can read only the sections it names. */
-export function rule<K extends Section>(needs: K[], check: Check<K>): Rule {
+export function rule<K extends Section>(needs: K[], check: Check<K>): StackFileRule {
   return { needs, everyNode: false, check: (config) => [...check(config)] };
 }
 
 /** The same for a rule that would be wrong without one of the nodes. */
-export function ruleOnAllNodes<K extends Section>(needs: K[], check: Check<K>): Rule {
+export function ruleOnAllNodes<K extends Section>(needs: K[], check: Check<K>): StackFileRule {
   return { ...rule(needs, check), everyNode: true };
 }
 
@@ -32,7 +32,7 @@ export function nodesOf({ nodes }: Pick<StackConfig, 'nodes'>): [string, NodeCon
 }
 
 /** A value that must be unique. */
-export interface Claim {
+export interface UniqueValue {
   at: PropertyKey[];
   value: string | number;
   /** Who has it, for the message about a duplicate. */
@@ -40,14 +40,17 @@ export interface Claim {
 }
 
 /** The value of this key, for each node that has it. */
-export function nodeClaims(config: Pick<StackConfig, 'nodes'>, key: 'vmId' | 'address' | 'mac' | 'ipv6'): Claim[] {
+export function nodeClaims(
+  config: Pick<StackConfig, 'nodes'>,
+  key: 'vmId' | 'address' | 'mac' | 'ipv6',
+): UniqueValue[] {
   return nodesOf(config).flatMap(([name, { [key]: value }]) =>
     value === undefined ? [] : { at: ['nodes', name, key], value, owner: name },
   );
 }
 
 /** A problem for each value that an earlier claim has too. @param what kind of value: 'VM id'. */
-export function* claimedTwice(what: string, claims: Claim[]): Generator<Problem> {
+export function* claimedTwice(what: string, claims: UniqueValue[]): Generator<Problem> {
   for (const [first, ...others] of duplicates(claims, ({ value }) => value).values())
     for (const { at, value } of others)
       yield new Problem(
@@ -59,7 +62,7 @@ export function* claimedTwice(what: string, claims: Claim[]): Generator<Problem>
 }
 
 /** The same rule, but a value that nodes have from their role is reported there, and once. */
-export function atRole(original: Rule): Rule {
+export function atRole(original: StackFileRule): StackFileRule {
   const check = (config: StackConfig): Problem[] => {
     const moved = new Set<string>();
     return original.check(config).flatMap((problem) => {

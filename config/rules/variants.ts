@@ -4,14 +4,14 @@ import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { variant as variantName } from '../shapes/scalars';
 import { BUILT_IN_VARIANTS, extensionsOf, hasGpu, variantsWithIds } from '../nodes/variants';
-import { nodesOf, rule, type Rule } from './rule';
+import { nodesOf, rule, type StackFileRule } from './rule';
 
 const PATCHED = ['cluster', 'controlplane', 'worker'];
 /** A variant's name is also a tag, and a key of `talos.patches` and `proxmox.templateIds`. */
 const RESERVED = [...PATCHED, 'a', 'b', 'template', 'prox-ops'];
 
 /** `talos.extensions` defines the variants. */
-export const VARIANT_RULES: Rule[] = [
+export const VARIANT_RULES: StackFileRule[] = [
   rule(['talos'], function* ({ talos }) {
     const variants = Object.keys(talos.extensions);
     const expected = `a name of lower-case letters, digits and hyphens, except ${RESERVED.join(', ')}`;

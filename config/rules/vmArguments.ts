@@ -8,14 +8,14 @@ import type { Hardware, NodeConfig, StackConfig } from '../schema';
 import { scratchDisksOf } from '../nodes/scratchDisks';
 import type { VmArguments } from '../shapes/vm';
 import { systemDiskSlot, templateDiskSlot, vmArgumentsOf } from '../nodes/vmArguments';
-import { nodesOf, rule, type Rule } from './rule';
+import { nodesOf, rule, type StackFileRule } from './rule';
 
 /** @param path below `vm`, with dots. */
 type Wrong = [path: string, expected: string, found: string | number, sentence?: string];
 type Part = Pick<StackConfig, 'cluster' | 'proxmox' | 'networks' | 'roles' | 'nodes'>;
 
 /** Proxmox accepts most wrong combinations, and then does not start the VM. The old one is deleted by then. */
-export const VM_ARGUMENT_RULES: Rule[] = [
+export const VM_ARGUMENT_RULES: StackFileRule[] = [
   rule(['cluster', 'proxmox', 'networks', 'roles', 'nodes'], (config) => {
     const slots = new Map<string, string>();
     // Once for each template, because it looks at all nodes.

@@ -5,7 +5,7 @@ import { validate } from '../validate';
 
 /** Sections that a run may override: they define how nodes are replaced, not the nodes. */
 export const SETTABLE = ['rollout', 'linstor'] as const;
-export type Settings = NonNullable<RunContext['overrides']>;
+export type SettingOverrides = NonNullable<RunContext['overrides']>;
 
 /**
  * The stack file's configuration, as this run changes it. It has no settings of `--set`: whatever the program builds from
@@ -28,7 +28,7 @@ export function forThisRun(config: StackConfig): StackConfig {
 const forRuns = new WeakMap<StackConfig, StackConfig>();
 
 /** Overrides settings. @throws ConfigError for an unknown setting or an invalid value. */
-export function withSettings(config: StackConfig, settings: Settings | undefined): StackConfig {
+export function withSettings(config: StackConfig, settings: SettingOverrides | undefined): StackConfig {
   if (settings === undefined) return config;
   const given = SETTABLE.filter((section) => settings[section] !== undefined);
   const problems = given.filter((section) => config[section] === undefined).map(absentSection);

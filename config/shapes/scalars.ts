@@ -94,5 +94,5 @@ export const variant = z.union([oneOf('standard', 'gpu'), form(/^[a-z]([-a-z0-9]
 });
 
 export type Slot = z.infer<typeof slot>;
-export type Role = z.infer<typeof role>;
+export type StackFileRole = z.infer<typeof role>;
 export type Variant = z.infer<typeof variant>;

@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 
 /** An IPv4 or IPv6 network, with its addresses as numbers. */
-export interface Network {
+export interface IpNetwork {
   family: 4 | 6;
   /** First address: the network's own. */
   first: bigint;
@@ -45,7 +45,7 @@ export function shortForm(ipv6: string): string {
 }
 
 /** @param cidr valid CIDR notation; host bits are ignored. */
-export function parseNetwork(cidr: string): Network {
+export function parseNetwork(cidr: string): IpNetwork {
   const [address = '', suffix = ''] = cidr.split('/');
   const family = familyOf(address);
   const bits = Number(suffix);
@@ -60,12 +60,12 @@ export function networkOf(cidr: string): string {
   return `${addressText(first, family)}/${bits}`;
 }
 
-export function contains({ family, first, last }: Network, address: string): boolean {
+export function contains({ family, first, last }: IpNetwork, address: string): boolean {
   const number = addressNumber(address);
   return family === familyOf(address) && number >= first && number <= last;
 }
 
-export function overlap(left: Network, right: Network): boolean {
+export function overlap(left: IpNetwork, right: IpNetwork): boolean {
   return left.family === right.family && left.first <= right.last && right.first <= left.last;
 }
 

@@ -14,7 +14,7 @@ import type { Message } from '../show/notify/messages';
 import { LIMITS } from '../show/notify/notifier';
 import { send } from '../show/notify/send';
 import { targetsFrom } from '../show/notify/targets';
-import type { Finished } from '../run/events';
+import type { RunFinishedEvent } from '../run/events';
 import { digestOf } from './applied/fingerprint';
 
 /* Notifications of unattended runs that have no event log: they could not start, or they only wait. */
@@ -45,7 +45,7 @@ export function causeOf(text: string): string {
 }
 
 /** Sends the message of the event to every address that can be read, unless it was the last of its kind. Never throws. */
-export async function raiseAlarm(project: Project, kind: Kind, event: Finished): Promise<void> {
+export async function raiseAlarm(project: Project, kind: Kind, event: RunFinishedEvent): Promise<void> {
   const cause = kind === 'cannot-start' ? causeOf(event.message ?? '') : digestOf(event.message);
   if ((await lastCauses(project, kind)).includes(cause)) return;
   secrets.addEnvironment(process.env);

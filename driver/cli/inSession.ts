@@ -15,9 +15,9 @@ import { holder, newRunId } from '../run/actor';
 import { Blocked, ExitCode, messageOf, notConfirmed } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';
 import { keepOutOfGit, keepOwnFolderOutOfGit, keepSnapshotsOutOfGit } from '../run/outOfGit';
-import { type Recorded, RunLog } from '../run/runLog';
+import { type LoggedEvent, RunLog } from '../run/runLog';
 import { secrets } from '../run/secretFilter';
-import { logOpened, type Session, withFinishedEvent } from '../run/session';
+import { logOpened, type RunSession, withFinishedEvent } from '../run/session';
 import { expireOldFiles } from '../features/expiry/afterRun';
 import { renewIfDue } from '../features/secrets/renewal';
 import { jsonView, liveView, plainView, type View } from '../show/live';
@@ -75,7 +75,10 @@ const NOTIFIER_TIMEOUT = 10_000;
  * Runs a command that changes something, with an event log, a view, notifications and, however it ends, reports.
  * After the first Ctrl-C, the current node is finished or restored and the run stops. The second one stops it at once.
  */
-export async function inSession(invocation: Invocation, act: (session: Session) => Promise<Ending>): Promise<ExitCode> {
+export async function inSession(
+  invocation: Invocation,
+  act: (session: RunSession) => Promise<Ending>,
+): Promise<ExitCode> {
   const { project, stack, command, options, unattended } = invocation;
   // The Pulumi program refuses this switch as well, but only after minutes of work.
   const problem = command === 'destroy' ? undefined : teardownLeftBehind();
@@ -128,7 +131,7 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
 }
 
 /** The command works without it, and reports whatever has stopped it in its own words. */
-async function migrate(stack: Stack, { log, signal }: Session): Promise<void> {
+async function migrate(stack: Stack, { log, signal }: RunSession): Promise<void> {
   if ((await stackConfig(stack).catch(() => undefined)) === undefined) return;
   await migrateAdoptedNodes(stack, { report: log.reconciled, signal }).catch((error: unknown) =>
     log.notice(
@@ -166,7 +169,7 @@ function handleInterrupts(log: RunLog, view: View, json: boolean): Interrupts {
 }
 
 /** Describes the state that a run leaves when it stops at once, from its events. */
-export function stoppedText(events: readonly Recorded[]): string {
+export function stoppedText(events: readonly LoggedEvent[]): string {
   const steps = currentSteps(events);
   if (steps.size > 1) return interruptedText([...steps]);
   const last = events.findLast((event) => event.type === 'phase.started' || event.type === 'node.finished');
@@ -190,7 +193,7 @@ function interruptedText(steps: [node: string, phase: string][]): string {
 }
 
 /** The last step of each node whose replacement has started and not finished. */
-function currentSteps(events: readonly Recorded[]): Map<string, string> {
+function currentSteps(events: readonly LoggedEvent[]): Map<string, string> {
   const steps = new Map<string, string>();
   const started = new Set<string>();
   for (const event of events) {
@@ -218,7 +221,7 @@ function startView(log: RunLog, json: boolean): View {
  */
 export async function reconcileFirst(
   stack: Stack,
-  session: Session,
+  session: RunSession,
   yes = false,
   preflight?: (halfMade: HalfMade[]) => Promise<unknown>,
 ): Promise<void> {

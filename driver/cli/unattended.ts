@@ -15,9 +15,9 @@ import { StackNote } from '../engine/stackNote';
 import { isActive, tryReadLease } from '../rollout/common/lease';
 import { type Pause, pauseText, readPause } from '../rollout/guards/pause';
 import { newRunId } from '../run/actor';
-import { EVENT_VERSION, type Finished } from '../run/events';
+import { EVENT_VERSION, type RunFinishedEvent } from '../run/events';
 import { ExitCode, exitCodeOfError, messageOf } from '../run/exit';
-import type { Session } from '../run/session';
+import type { RunSession } from '../run/session';
 import { isUndelivered } from '../show/notify/notifier';
 import { readStackFile } from '../stack/stackFile';
 import { projectFrom, type RunOptions } from './commands/options';
@@ -47,7 +47,7 @@ function askedFor({ cwd = '.', stack = process.env.PULUMI_STACK ?? 'prox-ops' }:
   return { directory: resolve(cwd), stackName, stackFile: resolve(cwd, `Pulumi.${stackName}.yaml`) };
 }
 
-function finished(outcome: Finished['outcome'], exitCode: ExitCode, message: string): Finished {
+function finished(outcome: RunFinishedEvent['outcome'], exitCode: ExitCode, message: string): RunFinishedEvent {
   const envelope = { v: EVENT_VERSION, run: newRunId(), at: new Date().toISOString() } as const;
   return { ...envelope, type: 'run.finished', outcome, ms: 0, exitCode, message };
 }
@@ -165,18 +165,18 @@ export class UnattendedRun {
   }
 
   /** Call it before the first change. */
-  begin(session: Session): Promise<void> {
+  begin(session: RunSession): Promise<void> {
     return this.save(session, { running: session.runId });
   }
 
   /** A timer meets the same blocker many times. It is sent once in each window, and at most once a day. */
-  readonly isRepeat = (event: Finished): boolean => {
+  readonly isRepeat = (event: RunFinishedEvent): boolean => {
     const { reported } = this.memory;
     return reported?.ending === endingOf(event) && this.now < reported.until;
   };
 
   /** Call it after the notifications were sent. */
-  async end(session: Session): Promise<void> {
+  async end(session: RunSession): Promise<void> {
     const { events } = session.log;
     const event = events.findLast((one) => one.type === 'run.finished');
     if (!event) return;
@@ -196,7 +196,7 @@ export class UnattendedRun {
     return this.window ? Date.parse(this.window.open ? this.window.end : this.window.start) : Infinity;
   }
 
-  private async save({ log }: Session, changes: Memory): Promise<void> {
+  private async save({ log }: RunSession, changes: Memory): Promise<void> {
     try {
       const before = (await this.note.read()) ?? {};
       const after = { ...before, ...changes };
@@ -209,7 +209,7 @@ export class UnattendedRun {
   }
 }
 
-function endingOf({ outcome, exitCode, message }: Finished): string {
+function endingOf({ outcome, exitCode, message }: RunFinishedEvent): string {
   return `${outcome} ${exitCode}${outcome === 'failed' ? ` ${causeOf(message ?? '')}` : ''}`;
 }
 

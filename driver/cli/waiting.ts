@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import { z } from 'zod';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { type Opening, openingsFrom, openingText, type MaintenanceWindow } from '../../config/releases/windows';
-import type { Role, StackConfig } from '../../config/schema';
+import type { StackFileRole, StackConfig } from '../../config/schema';
 import type { Project } from '../engine/project';
 import { type Drift, isByHand } from '../plan/drift/drift';
 import { editLines } from '../plan/drift/findings';
@@ -18,7 +18,7 @@ import { git } from './ci/git';
  * In a maintenance window, every change is applied. Without windows, the workflow on GitHub starts only for another release
  * or installer, or for another schematic of a control plane: no one has chosen a time for the other changes.
  */
-export function startsWithoutWindow(drift: Drift, role: Role | undefined): boolean {
+export function startsWithoutWindow(drift: Drift, role: StackFileRole | undefined): boolean {
   const { of, found, wanted } = drift;
   if (isByHand(drift) || (of !== 'release' && of !== 'image')) return false;
   return found !== wanted || (wanted === undefined && role === 'controlplane');

@@ -8,7 +8,7 @@ import { currentUrn } from '@prox-ops/operations/migrations/state';
 import { groupedBy } from '../run/format';
 
 /** A resource in a preview. */
-export interface Change {
+export interface ResourceChange {
   urn: string;
   type: string;
   name: string;
@@ -34,22 +34,22 @@ export interface Change {
 }
 
 /** Whether the inputs of a VM are those of a control plane. @param role wins, because a person can edit tags. */
-export function isControlPlane(inputs: Change['after'], role?: string): boolean {
+export function isControlPlane(inputs: ResourceChange['after'], role?: string): boolean {
   if (inputs && role !== undefined) return role === 'controlplane';
   return Array.isArray(inputs?.tags) && inputs.tags.includes('controlplane');
 }
 
 /** The Talos release in the description of a VM. */
-export function talosOf(inputs: Change['after']): string | undefined {
+export function talosOf(inputs: ResourceChange['after']): string | undefined {
   return typeof inputs?.description === 'string' ? releaseInDescription(inputs.description) : undefined;
 }
 
 /** The node in the inputs of its identity or of a lifecycle step, if it has no VM. */
-export function metalIn(inputs: Change['after']): NodeTarget | undefined {
+export function metalIn(inputs: ResourceChange['after']): NodeTarget | undefined {
   return valueAt(inputs, ['node', 'metal']) === true ? (inputs?.node as NodeTarget) : undefined;
 }
 
-export function isTouched({ ops }: Change): boolean {
+export function isTouched({ ops }: ResourceChange): boolean {
   return ops.some((op) => op !== 'same' && op !== 'read');
 }
 
@@ -59,7 +59,7 @@ function hasOtherOptions({ old, new: next }: StepEventMetadata): boolean {
 
 /** Collects the changes of a preview by resource. */
 export class ChangeSet {
-  private readonly changes = new Map<string, Change>();
+  private readonly changes = new Map<string, ResourceChange>();
   /** By node. */
   private readonly roles = new Map<string | undefined, string>();
 
@@ -72,23 +72,23 @@ export class ChangeSet {
     if (stack) stack.outputs = { before: done?.old?.outputs ?? {}, after: done?.new?.outputs ?? {} };
   }
 
-  correct(corrected: (change: Change) => Change): void {
+  correct(corrected: (change: ResourceChange) => ResourceChange): void {
     for (const [urn, change] of this.changes) this.changes.set(urn, corrected(change));
   }
 
-  all(): Change[] {
+  all(): ResourceChange[] {
     return [...this.changes.values()].map((change) =>
       this.roles.has(change.node) ? { ...change, role: this.roles.get(change.node) } : change,
     );
   }
 
   /** Resources that would change, in the engine's order. */
-  touched(): Change[] {
+  touched(): ResourceChange[] {
     return this.all().filter(isTouched);
   }
 
   /** All resources of each node, changed or not. */
-  byNode(): Map<string, Change[]> {
+  byNode(): Map<string, ResourceChange[]> {
     const ofNodes = this.all().filter(({ node }) => node !== undefined);
     return groupedBy(ofNodes, ({ node = '' }) => node);
   }

@@ -1,4 +1,4 @@
-import type { Verdict, Witnesses } from '@prox-ops/operations/deletion/check';
+import type { DeletionVerdict, Witnesses } from '@prox-ops/operations/deletion/check';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import type { Contents, GivenUp } from '@prox-ops/operations/runtime/consent';
 import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract';
@@ -26,7 +26,7 @@ export type VmEntry = Pick<StateResource, 'urn' | 'inputs' | 'parent' | 'initErr
 /** A VM or template that a plan may delete, with what the deletion check says about it now. */
 export interface Deletion {
   vm: DoomedVm;
-  verdict: Verdict;
+  verdict: DeletionVerdict;
   /** The most that a confirmation of the plan can give up with it. */
   atMost: Contents;
   /** This unmarked VM may be someone else's. Only the owner can say that it is ours, with this command. */
@@ -75,7 +75,7 @@ export function doomedVm(state: Pick<StackState, 'ofNode'>, { urn, parent, input
 }
 
 /** Whether a template had our mark, and what has its id and name now has none. No machine can prove that it is the same. */
-export function hasLostMark(entry: VmEntry, { whose }: Verdict): boolean {
+export function hasLostMark(entry: VmEntry, { whose }: DeletionVerdict): boolean {
   return entry.inputs.template === true && hasMark(entry) && whose.is === 'unproven';
 }
 

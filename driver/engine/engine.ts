@@ -18,7 +18,7 @@ import { stackConfig, stackFileOf } from '../stack/stackFile';
 import { linstorAccess } from '../../config/addOns/linstorAccess';
 import { backendPorts, clusterPorts } from './ports';
 import { migrationsIn, readState } from './state';
-import type { Permission } from '@prox-ops/operations/runtime/permission';
+import type { NodePermission } from '@prox-ops/operations/runtime/permission';
 import { keptFile } from '../../config/reading/keptFiles';
 import { undecidedIn } from './handChanges';
 import { leftDrivesIn, removedHostsIn } from './lostHosts';
@@ -26,7 +26,7 @@ import { guardedBySteps } from './doomed';
 import { unmarkedIn } from './owner';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
-export type Permissions = Record<string, Permission>;
+export type Permissions = Record<string, NodePermission>;
 
 export interface UpdateOptions {
   /** Called before each attempt. Between two attempts, another run may hold the stack's lock for long. */

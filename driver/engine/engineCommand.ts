@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import type { PulumiCommand } from '@pulumi/pulumi/automation';
 import * as automationErrors from '@pulumi/pulumi/automation/errors';
-import { type Ended, startProgram } from '@prox-ops/operations/runtime/startProgram';
+import { type EndedProgram, startProgram } from '@prox-ops/operations/runtime/startProgram';
 import { endFamilies } from '@prox-ops/operations/runtime/endFamilies';
 import { endWithUs } from '@prox-ops/operations/runtime/endWithUs';
 import { CommandError, ExitCode } from '../run/exit';
@@ -159,7 +159,7 @@ function runOf(command: string, timeout: number, leavesState = false): Run {
         void fallsSilent(cwd, env, timeout, watch.signal).then((isSilent) => {
           if (isSilent) giveUp('Pulumi was stopped, because the bucket of the state has not answered for');
         });
-      const finish = ({ code, signal: killedBy, stdout, stderr }: Ended): void => {
+      const finish = ({ code, signal: killedBy, stdout, stderr }: EndedProgram): void => {
         if (code === 0) return resolve({ stdout: stdout.replace(/\r?\n$/, ''), stderr, code });
         const how = killedBy === null ? `pulumi ${args[0]} failed` : endedBy(String(args[0]), killedBy);
         reject(passphraseProblem(stderr, env) ?? failed(code ?? NOT_STARTED, `${how}\n${stderr}\n${stdout}`));

@@ -1,7 +1,7 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { sizeIn, tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { checkDeletion, type Verdict, type Witnesses } from '@prox-ops/operations/deletion/check';
+import { checkDeletion, type DeletionVerdict, type Witnesses } from '@prox-ops/operations/deletion/check';
 import { type DoomedVm, vmText } from '@prox-ops/operations/deletion/doomed';
 import { deleteVm, refusalOf } from '@prox-ops/operations/deletion/refusal';
 import { type Consent, NO_CONSENT } from '@prox-ops/operations/runtime/consent';
@@ -26,7 +26,7 @@ import { hasMark } from './owner';
 export interface HalfMade {
   urn: string;
   vm: DoomedVm;
-  verdict: Verdict;
+  verdict: DeletionVerdict;
   /** What a question about it gives up. Its removal stops at anything else. */
   consent: Consent;
 }

@@ -13,7 +13,7 @@ import type { StackConfig } from '../../config/schema';
 import { currentSchematicId } from './schematics';
 import { stackConfig } from '../stack/stackFile';
 import { appliedVm, changedProperties, lostInRefresh } from './appliedVm';
-import type { Change } from './changes';
+import type { ResourceChange } from './changes';
 import { plain, type StateEntry } from './deployment';
 import { type StackState, VM_TYPE } from './state';
 import { nodeOf } from '../run/urn';
@@ -41,7 +41,7 @@ export async function undecidedIn(stack: Stack, state: StackState): Promise<Pick
 }
 
 /** A resource of a preview, as it would be if the provider had read no change by hand. */
-export function againstApplied(config: StackConfig, state: State, change: Change): Change {
+export function againstApplied(config: StackConfig, state: State, change: ResourceChange): ResourceChange {
   const { type, node, before, after, ops, paths = [] } = change;
   if (type !== VM_TYPE || node === undefined || !before || !after) return change;
   const lost = lostInRefresh(state, node);

@@ -3,25 +3,25 @@ import { type ReadableStack, stateWithoutCli } from './directRead';
 import { waitForStackLock } from './engine';
 import { backendPorts } from './ports';
 import { storeInFiles } from './stores/inFiles';
-import type { Change, ChangeOfEntries, ChangeOptions, StateStore } from './stores/store';
+import type { StateEdit, ChangeOfEntries, StateEditOptions, StateStore } from './stores/store';
 import { exportWithCli } from './unreadableState';
 
-export type { ChangeOptions };
+export type { StateEditOptions };
 
 /**
  * Edits the stack's state, on every backend.
  * @throws CommandError when another run holds the lock or has changed the state, or the state cannot be read.
  */
-export async function changeState(stack: Stack, options: ChangeOptions, change: Change): Promise<void> {
+export async function changeState(stack: Stack, options: StateEditOptions, change: StateEdit): Promise<void> {
   await (await freeStore(stack, options)).edit(change);
 }
 
 /** Like `changeState`, for an edit that reads no secret. In a folder or a bucket, it mostly needs no start of the CLI. */
-export async function setInState(stack: Stack, options: ChangeOptions, change: ChangeOfEntries): Promise<void> {
+export async function setInState(stack: Stack, options: StateEditOptions, change: ChangeOfEntries): Promise<void> {
   await (await freeStore(stack, options)).editEntries(change);
 }
 
-async function freeStore(stack: Stack, options: ChangeOptions): Promise<StateStore> {
+async function freeStore(stack: Stack, options: StateEditOptions): Promise<StateStore> {
   await waitForStackLock(stack, options.report, options.signal);
   const locks = await backendPorts(stack).lockStore(stack);
   if (locks) return storeInFiles(stack, locks);

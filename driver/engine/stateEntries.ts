@@ -61,7 +61,7 @@ function lifecycleEntry(planned: PlannedResource, inputs: Record<string, unknown
 }
 
 /** The parts of a kubeconfig that the provider stores next to its text. */
-export interface KubernetesClient {
+export interface KubeconfigParts {
   host: string;
   /** Each base64 of PEM. */
   caCertificate: string;
@@ -70,7 +70,7 @@ export interface KubernetesClient {
 }
 
 /** Cluster name and client credentials of the kubeconfig's current context. */
-export function kubeconfigClient(text: string): { cluster: string; client: KubernetesClient } {
+export function kubeconfigClient(text: string): { cluster: string; client: KubeconfigParts } {
   const { context, cluster, user } = currentEntries(text);
   const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
   const client = {
@@ -89,7 +89,7 @@ function kubeconfigEntry(planned: PlannedResource, text: string): StateEntry {
   return talosEntry(planned, cluster, outputs);
 }
 
-export type TalosClient = Omit<KubernetesClient, 'host'>;
+export type TalosClient = Omit<KubeconfigParts, 'host'>;
 
 /** The credentials in a talosconfig. @throws Error if its current context is not complete. */
 export function talosClient(talosconfig: string): TalosClient {

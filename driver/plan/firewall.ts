@@ -3,10 +3,10 @@ import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import type { NodePlan } from '../../config/plan';
 import { usesFirewall } from '../../config/machines/vmHardware';
-import { on, type Needed } from './privileges';
+import { on, type NeededPrivilege } from './privileges';
 
 /** Proxmox creates a rule with an IP set of SDN only for a token that may read SDN. */
-export async function firewallNeeds(api: Reader, replaced: NodePlan[]): Promise<Needed[]> {
+export async function firewallNeeds(api: Reader, replaced: NodePlan[]): Promise<NeededPrivilege[]> {
   const firewalls = await Promise.all(
     replaced.filter(usesFirewall).map((vm) => readFirewall(api, vm).catch(unreadable)),
   );

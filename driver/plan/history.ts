@@ -1,4 +1,4 @@
-import type { Replicas } from '@prox-ops/operations/storage/backend';
+import type { ReplicasToMove } from '@prox-ops/operations/storage/backend';
 import { z } from 'zod';
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { Project } from '../engine/project';
@@ -6,12 +6,12 @@ import { StackNote } from '../engine/stackNote';
 import { ALL_PHASES } from '../run/phases';
 import { reportOf } from '../run/runReport';
 import { runEvents, runIds } from '../run/eventLog';
-import type { NodeChange } from '../../config/planner/change';
-import type { Outcome, Recorded } from '../run/events';
+import type { PlannerChange } from '../../config/planner/change';
+import type { RunOutcome, LoggedEvent } from '../run/events';
 import { bytesText, duration } from '../run/format';
 
 /** The outcome of each action that succeeds. */
-export const SUCCESS: Record<NodeChange['action'], Outcome> = {
+export const SUCCESS: Record<PlannerChange['action'], RunOutcome> = {
   replace: 'replaced',
   upgrade: 'upgraded',
   kubernetes: 'updated',
@@ -70,7 +70,7 @@ export async function readHistory(directory: string, stack: string): Promise<Mea
 }
 
 /** Adds the nodes that a run has finished so far to the durations next to the state. */
-export async function shareDurations(project: Project, events: Recorded[]): Promise<void> {
+export async function shareDurations(project: Project, events: LoggedEvent[]): Promise<void> {
   const own = measured(events, project.stackName);
   if (own.length === 0) return;
   const note = shared(project);
@@ -96,18 +96,18 @@ export async function nodesOfRuns(directory: string, stack: string): Promise<Map
 }
 
 /** The events of the newest runs of this stack on this machine, oldest first. A timer adds many runs that do nothing. */
-export async function readRecentEvents(directory: string, stack: string): Promise<Recorded[]> {
-  const isOwn = (event: Recorded): boolean => event.type === 'run.started' && event.stack === stack;
+export async function readRecentEvents(directory: string, stack: string): Promise<LoggedEvent[]> {
+  const isOwn = (event: LoggedEvent): boolean => event.type === 'run.started' && event.stack === stack;
   return (await runLogs(directory, 10 * NEWEST_RUNS)).filter((events) => events.some(isOwn)).flat();
 }
 
 /** The events of the newest runs, oldest run first. */
-async function runLogs(directory: string, count: number): Promise<Recorded[][]> {
+async function runLogs(directory: string, count: number): Promise<LoggedEvent[][]> {
   const runs = (await runIds(directory).catch(() => [])).slice(-count);
   return Promise.all(runs.map((run) => runEvents(directory, run).catch(() => [])));
 }
 
-function measured(events: Recorded[], stack: string): MeasuredReplacement[] {
+function measured(events: LoggedEvent[], stack: string): MeasuredReplacement[] {
   if (events.length === 0) return [];
   const report = reportOf(events);
   if (report.stack !== stack) return [];
@@ -129,9 +129,9 @@ function measured(events: Recorded[], stack: string): MeasuredReplacement[] {
  */
 export function expectedDuration(
   role: string,
-  replicas: Replicas | undefined,
+  replicas: ReplicasToMove | undefined,
   history: MeasuredReplacement[],
-  outcome: Outcome = 'replaced',
+  outcome: RunOutcome = 'replaced',
   watch = 0,
 ): ExpectedDuration {
   const kind = MEASURED.find((one) => one === outcome) ?? 'replaced';

@@ -3,13 +3,13 @@ import type { Pod } from '@prox-ops/operations/clients/kubernetesObjects';
 import { kubeletRestartFindings } from '@prox-ops/operations/preflight/kubeletRestarts';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { ofKind } from '../../config/planner/differences';
-import type { Change } from '../engine/changes';
+import type { ResourceChange } from '../engine/changes';
 import { NODE_READY_TYPE } from '../engine/state';
 import type { PlannedNode } from './rollPlan';
 
 interface Planned {
   nodes: Pick<PlannedNode, 'name' | 'action' | 'part' | 'differences'>[];
-  changes?: Pick<Change, 'type' | 'node' | 'before' | 'after'>[];
+  changes?: Pick<ResourceChange, 'type' | 'node' | 'before' | 'after'>[];
 }
 
 /** The nodes whose kubelet restarts without a drain, grouped by when. */

@@ -1,12 +1,12 @@
-import type { Action } from '@prox-ops/operations/preflight/action';
-import { allows, type Harm, NOTHING, type Permission } from '@prox-ops/operations/runtime/permission';
-import type { Change } from '../engine/changes';
+import type { NodeAction } from '@prox-ops/operations/preflight/action';
+import { allows, type Harm, NOTHING, type NodePermission } from '@prox-ops/operations/runtime/permission';
+import type { ResourceChange } from '../engine/changes';
 import type { Permissions } from '../engine/engine';
 import { VM_TYPE } from '../engine/state';
 import { groupedBy } from '../run/format';
 import type { PlannedNode, RollPlan } from './rollPlan';
 
-const OF_ACTION: Record<Action, Permission> = {
+const OF_ACTION: Record<NodeAction, NodePermission> = {
   apply: { upTo: 'configure' },
   kubernetes: { upTo: 'configure' },
   // The machine may have booted with the settings that are taken back.
@@ -35,16 +35,16 @@ export function permissionsOf({
 }
 
 /** The plan of a node that is half built or half replaced has only the part that is left. */
-function ofChange({ action, forced }: PlannedNode, resources: Change[] = []): Permission {
+function ofChange({ action, forced }: PlannedNode, resources: ResourceChange[] = []): NodePermission {
   const mayLoseVm = forced !== undefined || resources.some((one) => isNewOrGone(one) || isDeleted(one));
   return OF_ACTION[(action === 'add' || action === 'finish') && mayLoseVm ? 'replace' : action];
 }
 
-function isNewOrGone({ type, ops }: Change): boolean {
+function isNewOrGone({ type, ops }: ResourceChange): boolean {
   return type === VM_TYPE && ops.some((op) => op !== 'same' && op !== 'update');
 }
 
-function isDeleted({ ops }: Change): boolean {
+function isDeleted({ ops }: ResourceChange): boolean {
   return ops.includes('delete-replaced');
 }
 
@@ -75,7 +75,7 @@ export function isWithin(needed: Permissions, confirmed: Permissions): boolean {
 /** @param change returns the new permission of a node. */
 export function eachPermission(
   permissions: Permissions | undefined,
-  change: (permission: Permission, node: string) => Permission,
+  change: (permission: NodePermission, node: string) => NodePermission,
 ): Permissions {
   return Object.fromEntries(Object.entries(permissions ?? {}).map(([name, one]) => [name, change(one, name)]));
 }

@@ -3,7 +3,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { Change } from '../engine/changes';
+import type { ResourceChange } from '../engine/changes';
 import { OWN_PACK } from '../engine/policyPacks';
 import { VM_TYPE } from '../engine/state';
 import { patchFilesOf, stackFileOf } from '../stack/stackFile';
@@ -58,7 +58,7 @@ function sourcesAt(path: string): string[] {
 }
 
 /** Whether the preview knew every property of the node's VM. A policy accepts a value that it does not know yet. */
-export function isKnown(resources: Change[]): boolean {
+export function isKnown(resources: ResourceChange[]): boolean {
   return resources.every(({ type, after }) => type !== VM_TYPE || !JSON.stringify(after ?? {}).includes(UNKNOWN));
 }
 

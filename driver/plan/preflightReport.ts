@@ -2,7 +2,7 @@ import { findProblems } from '@prox-ops/operations/preflight/findProblems';
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import { requestFor, type RuleResult } from '@prox-ops/operations/preflight/rule';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import type { Replicas } from '@prox-ops/operations/storage/backend';
+import type { ReplicasToMove } from '@prox-ops/operations/storage/backend';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { nextWindow, type NextWindow } from '../../config/releases/windows';
 import { besideHalfMade } from '../engine/halfMade';
@@ -23,7 +23,7 @@ export interface PreflightReport {
   blockers: Finding[];
   warnings: Finding[];
   /** By node. */
-  replicas: Record<string, Replicas>;
+  replicas: Record<string, ReplicasToMove>;
   /** What each storage system keeps on a node, by node. */
   storage: Record<string, NodeStorage[]>;
   expected: Record<string, ExpectedDuration>;

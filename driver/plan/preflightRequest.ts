@@ -1,5 +1,5 @@
 import { isDrained, keepsVm } from '@prox-ops/operations/preflight/action';
-import type { Need } from '@prox-ops/operations/diagnosis/gates';
+import type { ChangeRequirement } from '@prox-ops/operations/diagnosis/gates';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from '@prox-ops/operations/preflight/request';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
@@ -7,7 +7,7 @@ import { bootNeeds } from '../../config/machines/bootNeeds';
 import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { scratchDisksOf } from '../../config/nodes/scratchDisks';
-import { type Change, isTouched } from '../engine/changes';
+import { type ResourceChange, isTouched } from '../engine/changes';
 import type { PlannedNode, RollPlan } from './rollPlan';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../engine/state';
 import { dataDiskSlots, placeOf } from '../../config/nodes/placement';
@@ -21,7 +21,7 @@ export interface PreflightNode extends PlannedNode, Pick<NodeChange, 'release'> 
 export interface PreflightPlan extends Partial<RollPlan>, Pick<PreflightRequest, 'command' | 'host'> {
   /** In their order. */
   nodes: PreflightNode[];
-  prepare: Change[];
+  prepare: ResourceChange[];
   /** All nodes that differ from the stack file, also those that this run leaves out. */
   pending?: PlannedNode[];
   /** No control plane can have the VIP. Default: no node has a VM. */
@@ -58,7 +58,7 @@ export function preflightRequest(plan: PreflightPlan, config: StackConfig): Pref
 }
 
 /** Even a tag needs the VM, and a label the running machine. */
-const NEEDS: Record<string, Need[]> = { [VM_TYPE]: ['vm'], [CONFIGURATION_TYPE]: ['vm', 'machine'] };
+const NEEDS: Record<string, ChangeRequirement[]> = { [VM_TYPE]: ['vm'], [CONFIGURATION_TYPE]: ['vm', 'machine'] };
 
 function updatesOf({ nodes, remaining = [] }: PreflightPlan): NonNullable<PreflightRequest['updates']> {
   return remaining.filter(isTouched).flatMap(({ node: name, type }) => {
@@ -116,7 +116,7 @@ function devicesOf({ pci, usb, vm, pool, nics, dataDisks }: NodePlan): Pick<Node
   };
 }
 
-function preparedTemplate({ type, ops, after }: Change, config: StackConfig): PreparedTemplate[] {
+function preparedTemplate({ type, ops, after }: ResourceChange, config: StackConfig): PreparedTemplate[] {
   const made = ops.some((op) => op === 'create' || op === 'replace' || op === 'create-replacement');
   if (type !== VM_TYPE || !made || !after) return [];
   const [disk] = Array.isArray(after.disks) ? (after.disks as { size?: number }[]) : [];

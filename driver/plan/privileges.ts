@@ -16,7 +16,7 @@ const { blocker, warning } = findingsAbout('proxmox');
 type Permissions = Record<string, Record<string, 0 | 1> | undefined>;
 
 /** A privilege that a run needs, and the path for it. */
-export interface Needed {
+export interface NeededPrivilege {
   path: string;
   privilege: string;
 }
@@ -32,7 +32,7 @@ const STORE = 'Datastore.AllocateSpace Datastore.Audit';
 const IMPORT = 'Datastore.Allocate Datastore.AllocateTemplate Datastore.Audit';
 
 /** All privileges that the machines of this stack file need. */
-export function neededPrivileges(config: StackConfig): Needed[] {
+export function neededPrivileges(config: StackConfig): NeededPrivilege[] {
   const { nodes: all, templates } = planCluster(config);
   const nodes = all.filter(({ metal }) => !metal);
   const moves = config.proxmox.hosts.length > 1 ? ' VM.Migrate' : '';
@@ -57,7 +57,7 @@ export function neededPrivileges(config: StackConfig): Needed[] {
   ];
 }
 
-function deviceNeeds({ nics, pci, usb, vm, pool }: NodePlan): Needed[] {
+function deviceNeeds({ nics, pci, usb, vm, pool }: NodePlan): NeededPrivilege[] {
   const vlans = nics.flatMap(({ bridge, vlan, trunks = [] }) => {
     const tags = [...(vlan === undefined ? [] : [vlan]), ...trunks];
     return tags.length === 0 ? [bridge] : tags.map((tag) => `${bridge}/${tag}`);
@@ -71,12 +71,12 @@ function deviceNeeds({ nics, pci, usb, vm, pool }: NodePlan): Needed[] {
   ];
 }
 
-export function on(path: string, privileges: string): Needed[] {
+export function on(path: string, privileges: string): NeededPrivilege[] {
   return privileges.split(' ').map((privilege) => ({ path, privilege }));
 }
 
 /** Privileges to remove a VM from HA, replication and its pool, and to add its replacement to them. */
-export function membershipNeeds(vmId: number, { ha, replication, pool }: Memberships, version = ''): Needed[] {
+export function membershipNeeds(vmId: number, { ha, replication, pool }: Memberships, version = ''): NeededPrivilege[] {
   // VM.Replicate came with Proxmox VE 9.
   const replicate = version.startsWith('8.')
     ? on('/storage', 'Datastore.Allocate')
@@ -138,7 +138,10 @@ export async function readTokenAccess(endpoint: string, token: string, vmIds: nu
 }
 
 /** One blocker for each path that lacks privileges. */
-export function missingPrivileges({ id, granted }: Pick<TokenAccess, 'id' | 'granted'>, needed: Needed[]): Finding[] {
+export function missingPrivileges(
+  { id, granted }: Pick<TokenAccess, 'id' | 'granted'>,
+  needed: NeededPrivilege[],
+): Finding[] {
   const missing = new Map<string, Set<string>>();
   for (const { path, privilege } of needed) {
     const { place, names } = effective(granted, path);

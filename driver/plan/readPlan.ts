@@ -7,7 +7,7 @@ import { replacementOrder } from '../../config/plan';
 import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, needing } from '../../config/planner/differences';
 import { planChanges, type PlanOptions } from '../../config/planner/planner';
-import { isTouched, type Change } from '../engine/changes';
+import { isTouched, type ResourceChange } from '../engine/changes';
 import { clusterPorts } from '../engine/ports';
 import { CONFIGURATION_TYPE, VM_TYPE, NODE_READY_TYPE, GUARD_TYPE } from '../engine/state';
 import { Blocked } from '../run/exit';
@@ -129,7 +129,7 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
  */
 function withForcedVm(
   name: string,
-  resources: Change[],
+  resources: ResourceChange[],
   settings: SettingChange[],
   sides?: Sides,
 ): PlannedNode | undefined {
@@ -141,12 +141,12 @@ function withForcedVm(
   const moves =
     (hasOldAddress || movesBeforeJoin(resources)) && vm?.ops.every((op) => op === 'same' || op === 'update') === true;
   if (!vm || !(moves || hasOtherDisks || (isConfigured && settings.some(takesEffect('new disk'))))) return undefined;
-  const replaced = resources.map((one): Change => (one === vm ? { ...vm, ops: ['replace'] } : one));
+  const replaced = resources.map((one): ResourceChange => (one === vm ? { ...vm, ops: ['replace'] } : one));
   return { ...plannedNode(name, replaced), forced: vm.urn };
 }
 
 /** The state has no NodeReady for a node that has not joined. Its guard has the address that its VM was created for. */
-function movesBeforeJoin(resources: Change[]): boolean {
+function movesBeforeJoin(resources: ResourceChange[]): boolean {
   if (resources.some(({ type, before }) => type === NODE_READY_TYPE && before)) return false;
   const { before, after } = resources.find(({ type }) => type === GUARD_TYPE) ?? {};
   const [was, is] = [before, after].map((inputs) => valueAt(inputs, ['guarded', 'node', 'address']));
@@ -158,7 +158,7 @@ function settingsReader(
   stack: Stack,
   { config, state }: Known,
   render: NextConfiguration,
-): (name: string, resources: Change[]) => Promise<SettingChange[]> {
+): (name: string, resources: ResourceChange[]) => Promise<SettingChange[]> {
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const [joined, controlPlanes] = [state.joinedNodes(), state.controlPlanes()];
   return async (name, resources) => {

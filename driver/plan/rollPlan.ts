@@ -5,10 +5,10 @@ import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { describeMachine, replacementOrder } from '../../config/plan';
-import type { NodeChange } from '../../config/planner/change';
-import { ofKind, releaseDifferences, type Described, type Difference } from '../../config/planner/differences';
+import type { PlannerChange } from '../../config/planner/change';
+import { ofKind, releaseDifferences, type DescribedVm, type Difference } from '../../config/planner/differences';
 import { valueAt } from '../../config/reading/values';
-import { isControlPlane, talosOf, ChangeSet, isTouched, metalIn, type Change } from '../engine/changes';
+import { isControlPlane, talosOf, ChangeSet, isTouched, metalIn, type ResourceChange } from '../engine/changes';
 import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
 import { Blocked, type CommandError } from '../run/exit';
@@ -36,7 +36,7 @@ import { vmAddress } from '../engine/doomed';
 import type { Deletion } from '../engine/doomed';
 
 /** A change of one node, with what its method must know about the node's resources. */
-export interface PlannedNode extends NodeChange {
+export interface PlannedNode extends PlannerChange {
   /** 0 without a VM. */
   vmId: number;
   /** Id of the current VM, if the next one gets another. */
@@ -89,9 +89,9 @@ export interface RollPlan {
   /** All nodes that differ, also those that this run leaves out. Known when the methods are. */
   pending?: PlannedNode[];
   /** Templates, images and other shared resources that must exist before the first replacement. */
-  prepare: Change[];
+  prepare: ResourceChange[];
   /** Changes that replace no node, and clean-up. One update applies them when no node is left to replace. */
-  remaining: Change[];
+  remaining: ResourceChange[];
   /** Nodes whose VM no longer exists, also those that this run leaves out. */
   goneNodes?: string[];
   /** Changes that no method can make. */
@@ -109,7 +109,7 @@ export interface RollPlan {
   /** What the deletion check says about the VMs that the run may delete. Known when the methods are. */
   deletions?: Deletion[];
   /** Every resource of the preview, for the change policies. */
-  changes?: Change[];
+  changes?: ResourceChange[];
 }
 
 /** The nodes that differ from the stack file, and that the plan leaves out. */
@@ -167,7 +167,7 @@ export function policyRefusal(stack: string, findings: PolicyMessage[]): Command
 
 export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   const nodes: PlannedNode[] = [];
-  const remaining: Change[] = [];
+  const remaining: ResourceChange[] = [];
   for (const [name, resources] of changes.byNode()) {
     const replaced = [...resources.filter(({ type }) => STEP_TYPES.has(type)), ...asVm(resources)].filter(isRecreated);
     const node = plannedNode(name, resources);
@@ -178,7 +178,7 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   const shared = changes.touched().filter((change) => change.node === undefined && isOwnResource(change));
   // An unused template is deleted last: a rollback may need it.
   // The user's resources may depend on the new nodes.
-  const isLast = (change: Change) =>
+  const isLast = (change: ResourceChange) =>
     isOnlyDeleted(change) || isProvider(change) || isUsersResource(change.urn) || isGuardAlone(change, shared);
   remaining.push(...shared.filter(isLast));
   const prepare = shared.filter((change) => !isLast(change));
@@ -186,7 +186,7 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
 }
 
 /** A guard only records. It must not wait if its template is created or replaced. */
-function isGuardAlone({ type, urn }: Change, changes: Change[]): boolean {
+function isGuardAlone({ type, urn }: ResourceChange, changes: ResourceChange[]): boolean {
   return type === GUARD_TYPE && !changes.some((other) => guardOf(other.urn) === urn);
 }
 
@@ -205,7 +205,7 @@ function withForced(node: PlannedNode, forced: string[]): PlannedNode {
  * The change that the VM of a node without one would have, so that the same rules plan both. It is replaced for a new release or
  * schematic. Empty for a node with a VM.
  */
-function asVm(resources: Change[]): Change[] {
+function asVm(resources: ResourceChange[]): ResourceChange[] {
   const identity = resources.find(({ type }) => type === IDENTITY_TYPE);
   if (!identity || !metalIn(identity.after ?? identity.before)) return [];
   const gate = resources.find(({ type }) => type === NODE_READY_TYPE);
@@ -214,20 +214,21 @@ function asVm(resources: Change[]): Change[] {
     return release && { vmId: 0, description: describeMachine(release, release.schematic, undefined) };
   });
   const { urn, type, name, role } = identity;
-  const ops: Change['ops'] = before && after && before.description !== after.description ? ['replace'] : identity.ops;
+  const ops: ResourceChange['ops'] =
+    before && after && before.description !== after.description ? ['replace'] : identity.ops;
   return [{ urn, type, name, role, ops, ...(before && { before }), after: after ?? { vmId: 0 } }];
 }
 
-function vmOf(resources: Change[]): Change | undefined {
+function vmOf(resources: ResourceChange[]): ResourceChange | undefined {
   return resources.find(({ type }) => type === VM_TYPE) ?? asVm(resources)[0];
 }
 
 /** An update of a lifecycle step only stores new inputs. */
-function isRecreated(change: Change): boolean {
+function isRecreated(change: ResourceChange): boolean {
   return change.ops.some((op) => op !== 'same' && op !== 'update' && op !== 'read' && op !== 'refresh');
 }
 
-export function isOnlyDeleted(change: Change): boolean {
+export function isOnlyDeleted(change: ResourceChange): boolean {
   return change.ops.every((op) => op === 'delete');
 }
 
@@ -235,7 +236,7 @@ export function isOnlyDeleted(change: Change): boolean {
  * Leaves out default providers. The one of dynamic resources has the whole configuration as an input, so it differs
  * after every edit of the stack file.
  */
-function isOwnResource(change: Change): boolean {
+function isOwnResource(change: ResourceChange): boolean {
   return change.type !== 'pulumi:pulumi:Stack' && !(isProvider(change) && change.name.startsWith('default'));
 }
 
@@ -243,11 +244,11 @@ function isOwnResource(change: Change): boolean {
  * Never target a provider: the engine would also delete its dependents that are no longer in the program, such as a
  * node that was removed from the stack file. The engine updates a provider anyway when a target uses it.
  */
-function isProvider(change: Change): boolean {
+function isProvider(change: ResourceChange): boolean {
   return change.type.startsWith('pulumi:providers:');
 }
 
-export function plannedNode(name: string, resources: Change[]): PlannedNode {
+export function plannedNode(name: string, resources: ResourceChange[]): PlannedNode {
   const vm = vmOf(resources);
   const inputs = vm?.after ?? vm?.before ?? {};
   const oldVmId = vm?.before?.vmId ?? inputs.vmId;
@@ -281,18 +282,18 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
   };
 }
 
-function halfBuiltVm(vm: Change | undefined): Pick<PlannedNode, 'losesVm' | 'vmAddress'> {
+function halfBuiltVm(vm: ResourceChange | undefined): Pick<PlannedNode, 'losesVm' | 'vmAddress'> {
   if (vm?.type !== VM_TYPE || actionFor(vm) !== 'replace') return {};
   const address = vmAddress(vm.before ?? {});
   return { losesVm: true, ...(address !== undefined && { vmAddress: address }) };
 }
 
-function storageOf(vm: Change['before']): Pick<PlannedNode, 'vmStorage'> {
+function storageOf(vm: ResourceChange['before']): Pick<PlannedNode, 'vmStorage'> {
   const [system] = Array.isArray(vm?.disks) ? (vm.disks as { datastoreId?: unknown }[]) : [];
   return typeof system?.datastoreId === 'string' ? { vmStorage: system.datastoreId } : {};
 }
 
-function joinedOn(resources: Change[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'> {
+function joinedOn(resources: ResourceChange[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'> {
   const ready = resources.find(({ type }) => type === NODE_READY_TYPE);
   const { host, address } = (ready?.before?.node ?? {}) as Partial<NodeTarget>;
   return { ...(host !== undefined && { vmHost: host }), ...(address !== undefined && { vmAddress: address }) };
@@ -302,7 +303,7 @@ function joinedOn(resources: Change[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'
  * Not for a node that moves to another host: its data is moved away first. The disk of a VM that owns it is kept from its
  * first replacement on.
  */
-function keepsDataDisk(resources: Change[]): boolean {
+function keepsDataDisk(resources: ResourceChange[]): boolean {
   const { before, after } = targetsOf(resources);
   if (after === undefined || after.host !== (before?.host ?? after.host)) return false;
   const vm = resources.find(({ type }) => type === VM_TYPE);
@@ -314,18 +315,18 @@ function keepsDataDisk(resources: Change[]): boolean {
   return after.keepsDataDisk === true || (vm?.before !== undefined && moves);
 }
 
-function targetsOf(resources: Change[]): Record<'before' | 'after', Partial<NodeTarget> | undefined> {
+function targetsOf(resources: ResourceChange[]): Record<'before' | 'after', Partial<NodeTarget> | undefined> {
   const ready = resources.find(({ type }) => type === NODE_READY_TYPE);
   const [before, after] = [ready?.before?.node, ready?.after?.node] as Partial<NodeTarget>[];
   return { before, after };
 }
 
 /** Its VM was deleted by hand, and `pulumi refresh` removed it from the state. */
-function isMissing(vm: Change | undefined): boolean {
+function isMissing(vm: ResourceChange | undefined): boolean {
   return vm?.ops.every((op) => op === 'create') === true;
 }
 
-function actionFor(vm: Change | undefined): PlannedNode['action'] {
+function actionFor(vm: ResourceChange | undefined): PlannedNode['action'] {
   if (!vm) return 'remove';
   if (vm.ops.some((op) => op === 'replace' || op === 'create-replacement' || op === 'delete-replaced'))
     return 'replace';
@@ -338,20 +339,20 @@ function actionFor(vm: Change | undefined): PlannedNode['action'] {
  * Whether the node never finished its first join. Its last lifecycle step is then not in the state and would be
  * created. After an interrupted replacement, it is in the state and would be recreated.
  */
-function neverJoined(resources: Change[]): boolean {
+function neverJoined(resources: ResourceChange[]): boolean {
   const turn = resources.find(({ type }) => type === HEALTH_GATE_TYPE);
   return turn !== undefined && turn.ops.every((op) => op === 'create');
 }
 
 /** For a preview that does not know the VM's description yet, because its schematic is new. */
-export function releaseOf(resources: Change[], when: 'before' | 'after'): ReleaseTarget | undefined {
+export function releaseOf(resources: ResourceChange[], when: 'before' | 'after'): ReleaseTarget | undefined {
   return resources.find(({ type }) => type === NODE_READY_TYPE)?.[when]?.release as ReleaseTarget | undefined;
 }
 
-function differencesOf(vm: Change, resources: Change[]): Difference[] {
+function differencesOf(vm: ResourceChange, resources: ResourceChange[]): Difference[] {
   // The description of a VM that stays says nothing about its next image.
   const isReplaced = actionFor(vm) === 'replace';
-  const described = (when: 'before' | 'after'): Described => {
+  const described = (when: 'before' | 'after'): DescribedVm => {
     const { talos, kubernetes, schematic } = releaseOf(resources, when) ?? {};
     return { kubernetes, ...(isReplaced && { talos, schematic, description: vm[when]?.description }) };
   };
@@ -365,12 +366,12 @@ function differencesOf(vm: Change, resources: Change[]): Difference[] {
   return resources.some(isHalfReplaced) ? [...found, { kind: 'begun' }] : found;
 }
 
-function isGrownDataDisk({ type, before, after }: Change): boolean {
+function isGrownDataDisk({ type, before, after }: ResourceChange): boolean {
   return type === DATA_DISK_SIZE_TYPE && Number(after?.size) > Number(before?.size);
 }
 
 /** An earlier run has deleted the old one. */
-function isHalfReplaced({ type, ops }: Change): boolean {
+function isHalfReplaced({ type, ops }: ResourceChange): boolean {
   return (
     STEP_TYPES.has(type) &&
     ops.some((op) => op === 'create' || op === 'create-replacement') &&

@@ -7,7 +7,7 @@ import {
   withBootProblems,
   type KubernetesState,
   type NoCluster,
-  type Snapshot,
+  type ClusterSnapshot,
 } from '@prox-ops/operations/preflight/snapshot';
 import { read, valueOf } from '@prox-ops/operations/runtime/read';
 import { onError } from '@prox-ops/operations/runtime/errors';
@@ -38,7 +38,7 @@ const { blocker, warning } = findingsAbout('lock');
 export interface RolloutContext {
   config: StackConfig;
   state: StackState;
-  snapshot: Snapshot | NoCluster;
+  snapshot: ClusterSnapshot | NoCluster;
   locks: Finding[];
   /** Undefined without Proxmox, or when it does not answer. The snapshot reports that. */
   token: TokenAccess | undefined;

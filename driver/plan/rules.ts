@@ -4,7 +4,7 @@ import { dataDiskFindings } from '@prox-ops/operations/preflight/dataDisks';
 import { haManagerFindings } from '@prox-ops/operations/preflight/haManager';
 import { cephBeforeHostDrain } from '@prox-ops/operations/preflight/hostCeph';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
-import type { Rule } from '@prox-ops/operations/preflight/rule';
+import type { PreflightRule } from '@prox-ops/operations/preflight/rule';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { planCluster } from '../../config/plan';
 import { connectKubernetes } from '../engine/access';
@@ -35,12 +35,12 @@ import { separateUpgradeFindings } from './separateUpgrades';
 /* The rules that send requests, or need the state. The others are in operations/src/preflight/rules.ts. */
 
 /** They end with an update of the whole stack. */
-const WHOLE_STACK: Rule['commands'] = ['roll', 'up'];
+const WHOLE_STACK: PreflightRule['commands'] = ['roll', 'up'];
 
 const followsStackFile = ({ ignoresStackFile }: NodeChange): boolean => !ignoresStackFile;
 const deletesVm = (change: NodeChange): boolean => !change.metal && (replacesVm(change) || change.action === 'remove');
 
-export const RULES: Rule<(input: RuleInput) => Finding[] | Promise<Finding[]>>[] = [
+export const RULES: PreflightRule<(input: RuleInput) => Finding[] | Promise<Finding[]>>[] = [
   // The other commands name the holder of the lock when they take it.
   { concerns: 'every run', commands: ['roll'], passedBy: [], find: ({ locks }) => locks },
   { concerns: 'every run', passedBy: [], find: ({ plan }) => plan.refused ?? [] },

@@ -1,6 +1,6 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { command, withText } from '@prox-ops/operations/runtime/ways';
-import type { NodeChange } from '../../config/planner/change';
+import type { PlannerChange } from '../../config/planner/change';
 import { type Difference, ofKind, stepOf } from '../../config/planner/differences';
 import { needNewVm, planChanges } from '../../config/planner/planner';
 import { upgradeSteps } from '../../config/releases/upgradePath';
@@ -17,7 +17,7 @@ export function firstOfSeparateUpgrades(differences: Difference[]): string[] | u
 }
 
 /** Warns if the only control plane gets a new VM, although the planner would keep its VM for each of the two upgrades alone. */
-export function separateUpgradeFindings(config: StackConfig, nodes: readonly NodeChange[]): Finding[] {
+export function separateUpgradeFindings(config: StackConfig, nodes: readonly PlannerChange[]): Finding[] {
   if (Object.values(config.nodes).filter(({ role }) => role === 'controlplane').length > 1) return [];
   return nodes.flatMap((node) => {
     const { name, role, action, differences } = node;

@@ -6,7 +6,7 @@ import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../..
 import { mapping } from '../../config/reading/values';
 import type { Slot, StackConfig } from '../../config/schema';
 import { extensionsOf } from '../../config/nodes/variants';
-import type { Change } from '../engine/changes';
+import type { ResourceChange } from '../engine/changes';
 import type { PlannedNode } from './rollPlan';
 
 const { blocker } = findingsAbout('template');
@@ -30,7 +30,7 @@ export async function factoryList(factory: string, path: string): Promise<string
 }
 
 interface Plan {
-  prepare: Pick<Change, 'name' | 'ops'>[];
+  prepare: Pick<ResourceChange, 'name' | 'ops'>[];
   nodes: Pick<PlannedNode, 'name' | 'action'>[];
 }
 

@@ -2,14 +2,14 @@ import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { person } from '@prox-ops/operations/runtime/ways';
-import type { Change } from '../engine/changes';
+import type { ResourceChange } from '../engine/changes';
 import { VM_TYPE } from '../engine/state';
 import { objects } from './machines/documents';
 
 const { blocker } = findingsAbout('proxmox');
 
 /** After any update of a VM, even of a tag, the provider reads each of its disks. */
-export function updatedVmFindings(changes: Change[], { hosts, storages }: ProxmoxSite): Finding[] {
+export function updatedVmFindings(changes: ResourceChange[], { hosts, storages }: ProxmoxSite): Finding[] {
   return changes.flatMap(({ type, ops, node, before }) => {
     const host = hosts.find(({ name, online }) => online && name === before?.['nodeName'])?.name;
     if (type !== VM_TYPE || !ops.includes('update') || node === undefined || host === undefined) return [];

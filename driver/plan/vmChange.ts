@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { unplugsNic } from '@prox-ops/operations/vmOptions/vmArguments';
-import type { Difference, Size } from '../../config/planner/differences';
+import type { Difference, SizeChange } from '../../config/planner/differences';
 import { isAmong, propertyOf, vmMethodsOf, type VmMethod } from '../../config/planner/vmProperties';
 import { valueAt } from '../../config/reading/values';
-import type { Change } from '../engine/changes';
+import type { ResourceChange } from '../engine/changes';
 import { objects } from './machines/documents';
 
 /** Values that make the VM another machine, or move one of its disks, by the property that has them. */
@@ -15,7 +15,7 @@ const IDENTITY: Record<string, (inputs: unknown) => unknown> = {
 };
 
 /** What is not known to be possible in place counts as a reason for a new VM, if the engine would create one. */
-export function propertyDifferences(vm: Change): Difference[] {
+export function propertyDifferences(vm: ResourceChange): Difference[] {
   const { before, after, paths = [] } = vm;
   const methodOf = (path: string): VmMethod => methodFor(path, vm);
   // Of a clone, only the template counts, not whether it is linked.
@@ -29,7 +29,7 @@ export function propertyDifferences(vm: Change): Difference[] {
     .filter(({ path, method }) => path !== 'description' && (method !== 'none' || differs(propertyOf(path))));
 }
 
-function methodFor(path: string, vm: Change): VmMethod {
+function methodFor(path: string, vm: ResourceChange): VmMethod {
   const { before, after, ops, paths = [] } = vm;
   // The template follows the release.
   if (!paths.includes(path) || /^(clone|startup)\b/.test(path)) return 'none';
@@ -42,19 +42,19 @@ function methodFor(path: string, vm: Change): VmMethod {
   return method === undefined || shrinksSystemDisk ? 'replace' : method;
 }
 
-function becomesOtherMachine(path: string, { before, after }: Change): boolean {
+function becomesOtherMachine(path: string, { before, after }: ResourceChange): boolean {
   const identity = IDENTITY[propertyOf(path)];
   return !isDeepStrictEqual(identity?.(before), identity?.(after));
 }
 
-const SIZES: [Size['of'], path: string, read: (inputs: unknown) => number][] = [
+const SIZES: [SizeChange['of'], path: string, read: (inputs: unknown) => number][] = [
   ['memory', 'memory.dedicated', (inputs) => Number(valueAt(inputs, ['memory', 'dedicated'])) / 1024],
   ['cores', 'cpu.cores', (inputs) => Number(valueAt(inputs, ['cpu', 'cores']))],
   ['sockets', 'cpu.sockets', (inputs) => Number(valueAt(inputs, ['cpu', 'sockets']))],
   ['system disk', 'disks[0].size', (inputs) => Number(listAt(inputs, 'disks')[0]?.['size'])],
 ];
 
-function sizesAt(path: string, { before, after }: Change): { sizes?: Size[] } {
+function sizesAt(path: string, { before, after }: ResourceChange): { sizes?: SizeChange[] } {
   const sizes = SIZES.filter(([, at]) => isAmong(at, [path]))
     .map(([of, , read]) => ({ of, from: read(before), to: read(after) }))
     .filter(({ from, to }) => Math.abs(to - from) > 0);
@@ -62,12 +62,12 @@ function sizesAt(path: string, { before, after }: Change): { sizes?: Size[] } {
 }
 
 /** In GiB. 0 if it is not known. */
-export function systemDiskGrowth(vm: Change | undefined): number {
+export function systemDiskGrowth(vm: ResourceChange | undefined): number {
   const [before, after] = [vm?.before, vm?.after].map((inputs) => listAt(inputs, 'disks')[0]?.['size']);
   return typeof before === 'number' && typeof after === 'number' ? after - before : 0;
 }
 
-export function gainsDisk({ before, after, paths = [] }: Change): boolean {
+export function gainsDisk({ before, after, paths = [] }: ResourceChange): boolean {
   return (
     paths.some((path) => propertyOf(path) === 'disks') && listAt(after, 'disks').length > listAt(before, 'disks').length
   );

@@ -1,4 +1,4 @@
-import type { Change } from '../engine/changes';
+import type { ResourceChange } from '../engine/changes';
 import { VM_TYPE } from '../engine/state';
 import { isAmong, WHILE_OFF } from '../../config/planner/vmProperties';
 
@@ -17,15 +17,15 @@ export interface VmEffect {
 }
 
 /** The effects of all in-place updates among the changes. A replacement has none of them. */
-export function vmEffects(changes: Change[]): VmEffect[] {
+export function vmEffects(changes: ResourceChange[]): VmEffect[] {
   return changes.filter((change) => change.type === VM_TYPE && isUpdate(change)).flatMap(effectsOf);
 }
 
-function isUpdate({ ops }: Change): boolean {
+function isUpdate({ ops }: ResourceChange): boolean {
   return ops.includes('update') && ops.every((op) => op === 'update' || op === 'same' || op === 'refresh');
 }
 
-function effectsOf(change: Change): VmEffect[] {
+function effectsOf(change: ResourceChange): VmEffect[] {
   const vm = change.node ?? change.name;
   const paths = change.paths ?? [];
   if (change.after?.template === true) return [];

@@ -3,13 +3,13 @@ import semver from 'semver';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { excuse, type Exception } from '../../config/values/exceptions';
-import { isControlPlane, metalIn, talosOf, type Change } from '../engine/changes';
+import { isControlPlane, metalIn, talosOf, type ResourceChange } from '../engine/changes';
 import { IDENTITY_TYPE, NODE_READY_TYPE, VM_TYPE } from '../engine/state';
 import { SECRETS_TYPE } from '../engine/stateEntries';
 
 /** The pending changes of a preview. */
-export interface Upcoming {
-  changes: Change[];
+export interface PendingChanges {
+  changes: ResourceChange[];
   /** Nodes that an interrupted run left half replaced. */
   open: string[];
   /** A rollout applies the changes one node at a time, instead of one update for all. */
@@ -23,7 +23,7 @@ export interface ChangePolicyConfig {
 
 interface Violation {
   message: string;
-  change?: Change;
+  change?: ResourceChange;
   /** The preview does not know the value yet, so this may be a violation or not. */
   unknown?: boolean;
 }
@@ -32,19 +32,19 @@ interface Violation {
 export interface ChangePolicy {
   name: string;
   description: string;
-  check: (upcoming: Upcoming, config: ChangePolicyConfig) => Violation[];
+  check: (upcoming: PendingChanges, config: ChangePolicyConfig) => Violation[];
 }
 
 const BUCKET = /^aws:s3\/bucket(V2)?:/;
 
 /** The identity of a node without a VM is created and deleted when its VM would be. */
-const nodeVm = ({ type, node, before, after }: Change) =>
+const nodeVm = ({ type, node, before, after }: ResourceChange) =>
   type === IDENTITY_TYPE ? metalIn(after ?? before) !== undefined : type === VM_TYPE && node !== undefined;
-const isDeleted = ({ ops }: Change) =>
+const isDeleted = ({ ops }: ResourceChange) =>
   ops.some((op) => op === 'delete' || op === 'delete-replaced' || op === 'replace');
-const isReplaced = ({ ops }: Change) => ops.some((op) => /replace/.test(op));
-const isRemoved = (change: Change) => isDeleted(change) && !isReplaced(change);
-const isNew = ({ ops, before }: Change) => ops.includes('create') && before === undefined;
+const isReplaced = ({ ops }: ResourceChange) => ops.some((op) => /replace/.test(op));
+const isRemoved = (change: ResourceChange) => isDeleted(change) && !isReplaced(change);
+const isNew = ({ ops, before }: ResourceChange) => ops.includes('create') && before === undefined;
 
 const isUnknown = (value: unknown) => typeof value === 'string' && value.includes(UNKNOWN);
 
@@ -149,7 +149,7 @@ export const noDowngrade: ChangePolicy = {
 type Versions = [what: string, from: string | undefined, to: string | undefined];
 type Inputs = Record<string, unknown> | undefined;
 
-function versions({ type, node, before, after }: Change, changes: Change[]): Versions[] {
+function versions({ type, node, before, after }: ResourceChange, changes: ResourceChange[]): Versions[] {
   if (!before || !after) return [];
   if (type === NODE_READY_TYPE) {
     const talos: Versions[] = metalIn(after) ? [['Talos', releaseOf(before, 'talos'), releaseOf(after, 'talos')]] : [];

@@ -8,7 +8,7 @@ import { planFrom } from '../plan/rollPlan';
 import { pendingNodes } from '../plan/readPlan';
 import { stackConfig } from '../stack/stackFile';
 import { readState } from '../engine/state';
-import { CHANGE_POLICIES, type ChangePolicyConfig, type Upcoming } from './changePolicies';
+import { CHANGE_POLICIES, type ChangePolicyConfig, type PendingChanges } from './changePolicies';
 import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
 import { packConfigs } from '../engine/policyPacks';
 import { plannedChanges, type PlannedChange } from './plannedChanges';
@@ -73,7 +73,7 @@ async function plannerNotes(stack: Stack, changes: ChangeSet): Promise<PolicyMes
 
 /** Runs the policies for changes, with the levels of the policy configuration. */
 export function checkChanges(
-  upcoming: Upcoming,
+  upcoming: PendingChanges,
   configs: Record<string, ChangePolicyConfig | string>,
 ): Pick<PolicyReport, 'findings' | 'postponed'> {
   const found: Pick<PolicyReport, 'findings' | 'postponed'> = { findings: [], postponed: [] };

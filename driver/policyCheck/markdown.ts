@@ -1,5 +1,5 @@
 import type { PolicyReport } from './check';
-import { byNode, findingsByNode, type Lines, place, rolloutHint, summary } from './text';
+import { byNode, findingsByNode, type NodeLines, place, rolloutHint, summary } from './text';
 import { markdownCode, markdownTable, markdownText, shortened } from '../show/markdown';
 import { groupedBy } from '../run/format';
 import { ACTIONS, type PlannedChange } from './plannedChanges';
@@ -8,13 +8,13 @@ import { ACTIONS, type PlannedChange } from './plannedChanges';
 const PATHS = 4;
 
 /** Formats the report for a GitHub step summary or a pull request comment. */
-export function markdownReport(report: PolicyReport, lines: Lines): string {
+export function markdownReport(report: PolicyReport, lines: NodeLines): string {
   const head = `### Policies: ${report.stack}\n\n${summary(report)}.${rolloutHint(report)}\n`;
   const parts = [head, findings(report, lines), changes(report)];
   return shortened(parts.filter((part) => part !== '').join('\n'), '`npx prox-ops check`');
 }
 
-function findings(report: PolicyReport, lines: Lines): string {
+function findings(report: PolicyReport, lines: NodeLines): string {
   const rows = findingsByNode(report.findings).flatMap(([node, list]) =>
     list.map(({ level, policy, message }) => [
       node,

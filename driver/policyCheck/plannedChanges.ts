@@ -1,4 +1,4 @@
-import type { Change } from '../engine/changes';
+import type { ResourceChange } from '../engine/changes';
 
 export const ACTIONS = ['replace', 'delete', 'create', 'update', 'other'] as const;
 
@@ -14,7 +14,7 @@ export interface PlannedChange {
 }
 
 /** One entry for each changed resource. Ignores components and the stack, which only group resources. */
-export function plannedChanges(changes: Change[]): PlannedChange[] {
+export function plannedChanges(changes: ResourceChange[]): PlannedChange[] {
   const real = changes.filter(({ type }) => type !== 'pulumi:pulumi:Stack' && !/^prox-ops:/.test(type));
   return real.map((change) => {
     const action = actionOf(change);
@@ -24,7 +24,7 @@ export function plannedChanges(changes: Change[]): PlannedChange[] {
   });
 }
 
-function actionOf({ ops }: Change): PlannedChange['action'] {
+function actionOf({ ops }: ResourceChange): PlannedChange['action'] {
   const has = (pattern: RegExp) => ops.some((op) => pattern.test(op));
   if (has(/replace/)) return 'replace';
   if (has(/^create/)) return 'create';

@@ -1,10 +1,10 @@
 import type { Log, ReportingDescriptor, Result } from 'sarif';
 import type { PolicyReport } from './check';
 import type { PolicyMessage } from '../engine/policyFindings';
-import { type Lines, locate } from './text';
+import { type NodeLines, locate } from './text';
 
 /** Formats the report as SARIF 2.1.0 for code scanning. Findings point to their node in the stack file. */
-export function sarifReport(report: PolicyReport, lines: Lines): Log {
+export function sarifReport(report: PolicyReport, lines: NodeLines): Log {
   return {
     version: '2.1.0',
     runs: [
@@ -22,7 +22,7 @@ function rules(findings: PolicyMessage[]): ReportingDescriptor[] {
   return [...descriptions].map(([id, text]) => ({ id, shortDescription: { text } }));
 }
 
-function result({ policy, level, message, node, urn }: PolicyMessage, lines: Lines): Result {
+function result({ policy, level, message, node, urn }: PolicyMessage, lines: NodeLines): Result {
   const { file, line } = locate(lines, node);
   return {
     ruleId: policy,

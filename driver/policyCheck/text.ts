@@ -7,7 +7,7 @@ import { groupedBy } from '../run/format';
 import type { PolicyReport } from './check';
 
 /** Formats the report for the terminal. */
-export function textReport(report: PolicyReport, lines: Lines): string {
+export function textReport(report: PolicyReport, lines: NodeLines): string {
   const groups = findingsByNode(report.findings).map(([node, findings]) => {
     const body = findings.map(
       ({ level, policy, message, description }) =>
@@ -22,7 +22,7 @@ export function rolloutHint({ passesAsRollout }: PolicyReport): string {
   return passesAsRollout ? `\nThe changes pass if a rollout makes them. To check that: ${proxOps('check --roll')}` : '';
 }
 
-export function place(lines: Lines, node: string): string {
+export function place(lines: NodeLines, node: string): string {
   const { file, line } = locate(lines, node);
   return `${file}:${line}`;
 }
@@ -52,14 +52,14 @@ export function summary({ findings, postponed, resources }: PolicyReport): strin
 }
 
 /** Lines of the nodes in the stack file. */
-export interface Lines {
+export interface NodeLines {
   /** Name of the stack file. */
   file: string;
   nodes: Map<string, number>;
 }
 
 /** Finds the line of each node in a stack file. */
-export function linesOf(path: string, text: string): Lines {
+export function linesOf(path: string, text: string): NodeLines {
   const counter = new LineCounter();
   const found = parseDocument(text, { lineCounter: counter }).getIn(['config', 'prox-ops:nodes']);
   const nodes = new Map<string, number>();
@@ -69,6 +69,6 @@ export function linesOf(path: string, text: string): Lines {
 }
 
 /** The line of a node. Default: the first line of the file. */
-export function locate({ file, nodes }: Lines, node: string | undefined): { file: string; line: number } {
+export function locate({ file, nodes }: NodeLines, node: string | undefined): { file: string; line: number } {
   return { file, line: (node === undefined ? undefined : nodes.get(node)) ?? 1 };
 }

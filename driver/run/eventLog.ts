@@ -2,7 +2,7 @@ import { withCurrentNames } from '@prox-ops/operations/migrations/events';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { EVENT_VERSION, recordedEvent, runEvent, type Recorded } from './events';
+import { EVENT_VERSION, recordedEvent, runEvent, type LoggedEvent } from './events';
 import { CommandError } from './exit';
 import { runsDirectory } from './runLog';
 
@@ -23,7 +23,7 @@ export async function runIds(project: string): Promise<string[]> {
 }
 
 /** The events of a run. Default: the latest run. @throws CommandError if the run does not exist. */
-export async function runEvents(project: string, id?: string): Promise<Recorded[]> {
+export async function runEvents(project: string, id?: string): Promise<LoggedEvent[]> {
   const ids = await runIds(project);
   const run = id ?? ids.at(-1);
   if (run === undefined) throw new CommandError(`No runs yet: ${runsDirectory(project)} has no event log.`);
@@ -38,7 +38,7 @@ export async function runEvents(project: string, id?: string): Promise<Recorded[
  * Reads an event log. Skips event types of newer releases, and lines that are incomplete after a crash.
  * @throws CommandError for another version or an invalid event.
  */
-export function parseEvents(text: string, name: string): Recorded[] {
+export function parseEvents(text: string, name: string): LoggedEvent[] {
   return text.split('\n').flatMap((line, index) => {
     const value = orUndefined(() => JSON.parse(line, withCurrentNames) as { v?: unknown; type?: unknown } | null);
     if (typeof value !== 'object' || value === null) return [];

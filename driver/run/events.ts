@@ -201,10 +201,10 @@ export const recordedEvent = z.intersection(envelope, runEvent);
 export type RunEvent = z.infer<typeof runEvent>;
 export type RunNode = z.infer<typeof runNode>;
 export type Actor = z.infer<typeof actor>;
-export type Recorded = RunEvent & z.infer<typeof envelope>;
-export type Finished = Extract<Recorded, { type: 'run.finished' }>;
+export type LoggedEvent = RunEvent & z.infer<typeof envelope>;
+export type RunFinishedEvent = Extract<LoggedEvent, { type: 'run.finished' }>;
 
-export type Outcome = (typeof OUTCOMES)[number];
+export type RunOutcome = (typeof OUTCOMES)[number];
 
 /** Whether the change of a node succeeded. */
 export function isGood(outcome: string | undefined): boolean {

@@ -2,11 +2,11 @@ import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { LEFT_TO_DO } from '@prox-ops/operations/runtime/leftToDo';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { EVENT_VERSION, type Recorded, type RunEvent } from './events';
+import { EVENT_VERSION, type LoggedEvent, type RunEvent } from './events';
 import { StoppedBeforeChange } from './exit';
 import { secrets, type SecretFilter } from './secretFilter';
 
-export type { Outcome, Recorded, RunEvent, RunNode } from './events';
+export type { RunOutcome, LoggedEvent, RunEvent, RunNode } from './events';
 
 /** The directory of a project's event logs. */
 export function runsDirectory(project: string): string {
@@ -18,9 +18,9 @@ export function runsDirectory(project: string): string {
  * listeners.
  */
 export class RunLog {
-  readonly events: Recorded[] = [];
+  readonly events: LoggedEvent[] = [];
   readonly file: string;
-  private readonly listeners: ((event: Recorded) => void)[] = [];
+  private readonly listeners: ((event: LoggedEvent) => void)[] = [];
   /** Lines that could not be written yet. */
   private unwritten = '';
   private hasNotedChange = false;
@@ -44,7 +44,7 @@ export class RunLog {
   emit(event: RunEvent): void {
     if (event.type === 'run.finished') this.repeatLeftToDo();
     const at = new Date().toISOString();
-    const recorded: Recorded = { v: EVENT_VERSION, run: this.runId, at, ...this.filter.clean(event) };
+    const recorded: LoggedEvent = { v: EVENT_VERSION, run: this.runId, at, ...this.filter.clean(event) };
     this.events.push(recorded);
     const failure = this.append(`${JSON.stringify(recorded, withChosenNames)}\n`);
     this.notify(recorded);
@@ -74,7 +74,7 @@ export class RunLog {
   readonly hint = (subject: string, message: string): void =>
     this.emit({ type: 'notice', subject, message, hint: true });
 
-  listen(listener: (event: Recorded) => void): void {
+  listen(listener: (event: LoggedEvent) => void): void {
     this.listeners.push(listener);
   }
 
@@ -87,7 +87,7 @@ export class RunLog {
     }
   }
 
-  private notify(event: Recorded): void {
+  private notify(event: LoggedEvent): void {
     for (const listener of this.listeners) listener(event);
   }
 

@@ -1,4 +1,4 @@
-import type { Actor, Outcome, Recorded, RunEvent, RunNode } from './events';
+import type { Actor, RunOutcome, LoggedEvent, RunEvent, RunNode } from './events';
 import type { Phase } from './phases';
 
 /** Version of the JSON report. */
@@ -29,7 +29,7 @@ export interface NodeReport {
   actions?: RunNode['actions'];
   /** What the run was to change, in words. Event logs before 0.5.0 lack it. */
   changes?: string[];
-  outcome: Outcome | 'not started' | 'under way';
+  outcome: RunOutcome | 'not started' | 'under way';
   startedAt?: string;
   ms: number;
   /** Milliseconds of each finished phase. */
@@ -72,7 +72,7 @@ export interface RunReport {
 }
 
 /** Builds the report of a run from its events. All report formats use it. @throws RangeError without events. */
-export function reportOf(events: readonly Recorded[]): RunReport {
+export function reportOf(events: readonly LoggedEvent[]): RunReport {
   const [first] = events;
   const last = events.at(-1);
   if (!first || !last) throw new RangeError('expected at least one event, found none');
@@ -97,7 +97,7 @@ export function reportOf(events: readonly Recorded[]): RunReport {
   return report;
 }
 
-function addToRun(report: RunReport, event: Recorded): void {
+function addToRun(report: RunReport, event: LoggedEvent): void {
   if (event.type === 'run.opened') {
     const { command, stack, actor, options, reason } = event;
     Object.assign(report, { command, stack, actor, options, arguments: event.arguments, reason });
@@ -118,7 +118,7 @@ function addToRun(report: RunReport, event: Recorded): void {
   }
 }
 
-function nodeReports(events: readonly Recorded[], endedAt: string): NodeReport[] {
+function nodeReports(events: readonly LoggedEvent[], endedAt: string): NodeReport[] {
   const nodes = new Map<string, NodeReport>();
   const nodeNamed = (name: string): NodeReport => {
     const node = nodes.get(name) ?? notStarted(name);
@@ -145,7 +145,7 @@ function notStarted(name: string): NodeReport {
   return { name, role: '', to: '', outcome: 'not started', ms: 0, phases: {}, spans: [], rollbacks: [] };
 }
 
-function addToNode(node: NodeReport, event: Recorded, evacuatedBytes: number): void {
+function addToNode(node: NodeReport, event: LoggedEvent, evacuatedBytes: number): void {
   const { at } = event;
   node.startedAt ??= at;
   if (node.outcome === 'not started') node.outcome = 'under way';

@@ -3,7 +3,7 @@ import { ExitCode, exitCodeOfError, messageOf, StoppedBeforeChange, endingOf } f
 import type { RunLog } from './runLog';
 
 /** The context of a running command that changes something. */
-export interface Session {
+export interface RunSession {
   runId: string;
   holder: string;
   log: RunLog;

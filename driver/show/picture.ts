@@ -1,10 +1,10 @@
 import type { FluxObject } from '@prox-ops/operations/checks/flux';
 import pc from 'picocolors';
-import { isGood, type Recorded } from '../run/events';
+import { isGood, type LoggedEvent } from '../run/events';
 import { changedReleases, shownOutcome } from './direction';
 import { fluxTable } from './flux';
 import { duration, printable } from '../run/format';
-import { expectedMs, fold, isAwaited, remainingMs, type Row } from './rows';
+import { expectedMs, fold, isAwaited, remainingMs, type LiveViewRow } from './rows';
 import { ALL_PHASES, shownPhase } from '../run/phases';
 import { eventText } from './text';
 import { wrapped } from '../../tools/print';
@@ -23,7 +23,7 @@ const LATE = 1.5;
 const STEP = new RegExp(`^(${ALL_PHASES.join('|')}|etcd): `);
 
 /** These events have the same words as in the step log. */
-const NOTED: Recorded['type'][] = ['run.reconciled', 'run.interrupted', 'notice', 'stage.finished', 'run.finished'];
+const NOTED: LoggedEvent['type'][] = ['run.reconciled', 'run.interrupted', 'notice', 'stage.finished', 'run.finished'];
 
 export interface Screen {
   columns: number;
@@ -37,7 +37,7 @@ export interface Screen {
 /** The text of the live view, separate from the terminal so that it can be tested. */
 export class Picture {
   /** One for each entry of the plan, so a node may have several. */
-  private rows: Row[] = [];
+  private rows: LiveViewRow[] = [];
   private header = '';
   private parallelText = '';
   private startedAt: number | undefined;
@@ -48,7 +48,7 @@ export class Picture {
   private flux: FluxObject[] = [];
   private ended = false;
 
-  add(event: Recorded): void {
+  add(event: LoggedEvent): void {
     const at = Date.parse(event.at);
     const { type } = event;
     const note = noteOf(event);
@@ -93,7 +93,7 @@ export class Picture {
     return [...[...above, ...body, ...flux].map(fitted), ...(staysWhole ? below : below.map(fitted))].join('\n');
   }
 
-  private head(rows: Row[], now: number): string[] {
+  private head(rows: LiveViewRow[], now: number): string[] {
     if (this.header === '') return [];
     const finished = rows.filter((row) => isGood(row.outcome)).length;
     const unit = rows.some((row) => hasOtherRows(row, rows)) ? 'changes' : 'nodes';
@@ -125,7 +125,7 @@ export class Picture {
     return this.ended ? '' : (FRAMES[Math.floor(now / PACE) % FRAMES.length] ?? '');
   }
 
-  private addToNode(event: Recorded, at: number): void {
+  private addToNode(event: LoggedEvent, at: number): void {
     if (event.type === 'node.started') {
       // A rollback starts the row of the failed change again.
       const next = this.rows.find(({ name, outcome }) => name === event.node && !isGood(outcome));
@@ -142,11 +142,11 @@ export class Picture {
     }
   }
 
-  private change(name: string, change: Partial<Row>): void {
+  private change(name: string, change: Partial<LiveViewRow>): void {
     Object.assign(this.currentRow(name), change);
   }
 
-  private currentRow(name: string): Row {
+  private currentRow(name: string): LiveViewRow {
     const own = this.rows.filter((row) => row.name === name);
     const row = own.findLast(({ startedAt }) => startedAt !== undefined) ?? own[0] ?? { name, role: '', to: '' };
     if (own.length === 0) this.rows.push(row);
@@ -155,7 +155,7 @@ export class Picture {
 }
 
 /** What the picture shows of an event below its nodes. */
-function noteOf(event: Recorded): string | undefined {
+function noteOf(event: LoggedEvent): string | undefined {
   if (event.type === 'preflight') return preflightLine(event);
   if (event.type === 'prepare.finished') return `templates and images ready in ${duration(event.ms)}`;
   if (event.type === 'rollback.started') return `${event.node}: rolling back to ${event.to}, because: ${event.why}`;
@@ -163,7 +163,7 @@ function noteOf(event: Recorded): string | undefined {
   return NOTED.includes(event.type) ? eventText(event) : undefined;
 }
 
-function bodyLines(rows: Row[], columns: number, height: number, now: number): string[] {
+function bodyLines(rows: LiveViewRow[], columns: number, height: number, now: number): string[] {
   const width = Math.max(0, ...rows.map((row) => row.name.length));
   const { before, shown, after } = fold(rows, height);
   const body = shown.flatMap((row) => rowLines(row, rows, width, columns, now));
@@ -175,7 +175,7 @@ function bodyLines(rows: Row[], columns: number, height: number, now: number): s
   ];
 }
 
-function rowLines(row: Row, rows: Row[], width: number, columns: number, now: number): string[] {
+function rowLines(row: LiveViewRow, rows: LiveViewRow[], width: number, columns: number, now: number): string[] {
   const name = row.name.padEnd(width);
   const action = hasOtherRows(row, rows) && row.outcome === undefined ? row.actions?.join() : undefined;
   const versions = [changedReleases(row), action].filter(Boolean).join('  ');
@@ -196,11 +196,11 @@ function rowLines(row: Row, rows: Row[], width: number, columns: number, now: nu
   return [first, cut(`    ${[phase, row.detail].filter(Boolean).join(': ')}`, columns)];
 }
 
-function hasOtherRows(row: Row, rows: Row[]): boolean {
+function hasOtherRows(row: LiveViewRow, rows: LiveViewRow[]): boolean {
   return rows.some((other) => other !== row && other.name === row.name);
 }
 
-function timing(row: Row, rows: Row[], now: number): string {
+function timing(row: LiveViewRow, rows: LiveViewRow[], now: number): string {
   const elapsed = now - (row.startedAt ?? now);
   const expected = expectedMs(row, rows);
   if (expected === undefined) return duration(elapsed);

@@ -1,12 +1,12 @@
-import { keepsVm, type NodeChange } from '../../config/planner/change';
-import { methodOf, type Difference, type Size } from '../../config/planner/differences';
+import { keepsVm, type PlannerChange } from '../../config/planner/change';
+import { methodOf, type Difference, type SizeChange } from '../../config/planner/differences';
 import { reasonOf } from '../../config/planner/reasons';
 import { propertyOf } from '../../config/planner/vmProperties';
 
 const PARTS = { 'control plane': 'API server, controller manager, scheduler', kubelet: 'kubelet' };
 
 /** Why a node changes, as `plan --json` and the event log have it. */
-export function whyOf(node: NodeChange, wordsFor: (one: Difference) => string | string[] = reasonOf): string[] {
+export function whyOf(node: PlannerChange, wordsFor: (one: Difference) => string | string[] = reasonOf): string[] {
   const { action, differences, choice = [], part } = node;
   if (node.losesVm) return ['has not joined yet', 'its half-built VM is replaced'];
   if (action === 'add' || action === 'remove')
@@ -41,12 +41,12 @@ const FOR_PEOPLE: Record<string, string> = {
 };
 
 /** The same for people. */
-export function reasonsText(node: NodeChange): string {
+export function reasonsText(node: PlannerChange): string {
   return whyOf(node, wordsAbout(node.differences)).join('; ');
 }
 
 /** All that changes on a node, without the reasons for its method. */
-export function changesOf({ action, differences }: NodeChange): string[] {
+export function changesOf({ action, differences }: PlannerChange): string[] {
   const wordsFor = wordsAbout(differences);
   const real = differences.filter(({ kind }) => !['begun', 'boot patch'].includes(kind));
   const all = real.flatMap((one) => (one.kind === 'setting' ? `${one.name} changed` : wordsFor(one)));
@@ -65,7 +65,7 @@ function wordsAbout(differences: Difference[]): (one: Difference) => string | st
   };
 }
 
-function sizeText({ of, from, to }: Size): string {
+function sizeText({ of, from, to }: SizeChange): string {
   const unit = of === 'cores' || of === 'sockets' ? '' : ' GiB';
   return `${of} ${Number(from.toFixed(2))} to ${Number(to.toFixed(2))}${unit}`;
 }

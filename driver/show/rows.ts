@@ -1,27 +1,27 @@
-import { isGood, type Outcome, type RunNode } from '../run/events';
+import { isGood, type RunOutcome, type RunNode } from '../run/events';
 import type { Phase } from '../run/phases';
 
 /** A node in the live view. */
-export interface Row extends RunNode {
+export interface LiveViewRow extends RunNode {
   startedAt?: number;
   ms?: number;
-  outcome?: Outcome | undefined;
+  outcome?: RunOutcome | undefined;
   phase?: Phase;
   phaseAt?: number;
   detail?: string;
 }
 
-function isInProgress(row: Row): boolean {
+function isInProgress(row: LiveViewRow): boolean {
   return row.startedAt !== undefined && row.outcome === undefined;
 }
 
 /** A node in progress has a second line for its step. */
-function linesOf(row: Row): number {
+function linesOf(row: LiveViewRow): number {
   return isInProgress(row) || isAwaited(row) ? 2 : 1;
 }
 
 /** `up` builds its nodes without a plan or phases, and only reports on them. */
-export function isAwaited({ startedAt, role, detail }: Row): boolean {
+export function isAwaited({ startedAt, role, detail }: LiveViewRow): boolean {
   return startedAt === undefined && role === '' && Boolean(detail);
 }
 
@@ -29,11 +29,11 @@ export function isAwaited({ startedAt, role, detail }: Row): boolean {
  * Selects the rows that fit: always the nodes in progress, then failed ones, the next ones and the last finished ones.
  * The others are only counted.
  */
-export function fold(rows: Row[], height: number): { before: number; shown: Row[]; after: number } {
+export function fold(rows: LiveViewRow[], height: number): { before: number; shown: LiveViewRow[]; after: number } {
   if (rows.reduce((sum, row) => sum + linesOf(row), 0) <= height) return { before: 0, shown: rows, after: 0 };
   // Two lines show how many rows are hidden.
   let room = height - 2;
-  const kept = new Set<Row>();
+  const kept = new Set<LiveViewRow>();
   for (const row of byImportance(rows)) {
     if (room < linesOf(row) && !isInProgress(row)) break;
     kept.add(row);
@@ -47,7 +47,7 @@ export function fold(rows: Row[], height: number): { before: number; shown: Row[
   };
 }
 
-function byImportance(rows: Row[]): Row[] {
+function byImportance(rows: LiveViewRow[]): LiveViewRow[] {
   const current = rows.filter(isInProgress);
   const failed = rows.filter((row) => row.outcome !== undefined && !isGood(row.outcome));
   const finished = rows.filter((row) => isGood(row.outcome)).reverse();
@@ -57,7 +57,7 @@ function byImportance(rows: Row[]): Row[] {
 }
 
 /** Expected time of a node: from the plan, or the average of this run, preferably of nodes with the same role. */
-export function expectedMs(row: Row, rows: Row[]): number | undefined {
+export function expectedMs(row: LiveViewRow, rows: LiveViewRow[]): number | undefined {
   if (row.expectedMs !== undefined) return row.expectedMs;
   const finished = rows.filter((other) => isGood(other.outcome) && other.outcome !== 'finished');
   const sameRole = finished.filter((other) => other.role === row.role);
@@ -66,7 +66,7 @@ export function expectedMs(row: Row, rows: Row[]): number | undefined {
 }
 
 /** Milliseconds until the last node is done; undefined if unknown, or if the last node takes longer than expected. */
-export function remainingMs(rows: Row[], now: number): number | undefined {
+export function remainingMs(rows: LiveViewRow[], now: number): number | undefined {
   let [current, later] = [0, 0];
   for (const row of rows.filter(({ outcome }) => outcome === undefined)) {
     const expected = expectedMs(row, rows);

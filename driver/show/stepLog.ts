@@ -1,5 +1,5 @@
 import { say } from '../../tools/print';
-import type { Recorded } from '../run/events';
+import type { LoggedEvent } from '../run/events';
 import { printable } from '../run/format';
 import type { NodeVersions } from './direction';
 import { onlyOnce } from './findings';
@@ -13,11 +13,11 @@ export class StepLog {
   private readonly isNew = onlyOnce();
   private nodes: readonly NodeVersions[] = [];
   /** The latest reason for which each node waits. */
-  private readonly waits = new Map<string | undefined, { event: Recorded; timer: NodeJS.Timeout }>();
+  private readonly waits = new Map<string | undefined, { event: LoggedEvent; timer: NodeJS.Timeout }>();
 
   constructor(private readonly out: NodeJS.WritableStream) {}
 
-  add(event: Recorded): void {
+  add(event: LoggedEvent): void {
     if (event.type === 'run.started') this.nodes = event.nodes;
     const node = 'node' in event ? event.node : undefined;
     if (event.type === 'progress' && event.detail === 'wait') return this.hold(node, event);
@@ -27,26 +27,26 @@ export class StepLog {
     if (!isRoutine(event)) this.print(event);
   }
 
-  private hold(node: string | undefined, event: Recorded): void {
+  private hold(node: string | undefined, event: LoggedEvent): void {
     const show = (): void => this.print({ ...(this.release(node) ?? event), at: new Date().toISOString() });
     this.waits.set(node, { event, timer: this.waits.get(node)?.timer ?? setTimeout(show, WAIT_SHOWS_AFTER).unref() });
   }
 
-  private release(node: string | undefined): Recorded | undefined {
+  private release(node: string | undefined): LoggedEvent | undefined {
     const wait = this.waits.get(node);
     clearTimeout(wait?.timer);
     this.waits.delete(node);
     return wait?.event;
   }
 
-  private print(event: Recorded): void {
+  private print(event: LoggedEvent): void {
     for (const line of eventText(event, this.isNew, this.nodes)?.split('\n') ?? [])
       say(`${event.at.slice(11, 19)} ${printable(line)}`, this.out);
   }
 }
 
 /** The other phases say themselves what they have done, and the summary has their times. */
-function isRoutine(event: Recorded): boolean {
+function isRoutine(event: LoggedEvent): boolean {
   if (event.type === 'phase.finished') return !(event.phase in PHASE_RESULTS);
   return event.type === 'progress' && event.detail === 'routine';
 }

@@ -1,5 +1,5 @@
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import type { Recorded, RunNode } from '../run/events';
+import type { LoggedEvent, RunNode } from '../run/events';
 import { type NodeVersions, shownOutcome } from './direction';
 import { byCause, findingLines, loggedWarnings, preflightLine, type ShownFinding } from './findings';
 import { fluxLine } from './flux';
@@ -19,7 +19,7 @@ export const PHASE_RESULTS: Partial<Record<Phase, string>> = {
  * @param nodes those of the run.
  */
 export function eventText(
-  event: Recorded,
+  event: LoggedEvent,
   isNew: (warning: ShownFinding) => boolean = () => true,
   nodes: readonly NodeVersions[] = [],
 ): string | undefined {
@@ -72,7 +72,7 @@ export function eventText(
 }
 
 function nodeEndText(
-  { node, outcome, ms, message }: Extract<Recorded, { type: 'node.finished' }>,
+  { node, outcome, ms, message }: Extract<LoggedEvent, { type: 'node.finished' }>,
   nodes: readonly NodeVersions[],
 ): string {
   if (outcome === 'refused' || outcome === 'locked') return 'not changed';

@@ -3,7 +3,7 @@ import { visit, type Document } from 'yaml';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { Problem } from '../../config/problem';
 import { valueAt } from '../../config/reading/values';
-import type { Respelled } from '../../config/reading/yaml';
+import type { RespelledValue } from '../../config/reading/yaml';
 import { copyingCause, SPACES } from '../../config/reading/yamlProblems';
 
 /** What is wrong at a position in the text. */
@@ -83,7 +83,7 @@ export function unreadableText(text: string, document: Document): TextProblem | 
 }
 
 /** Values that Pulumi reads in another way than an editor shows them. A file mode is meant as octal. */
-export function disputedValues(respelled: Respelled[]): Problem[] {
+export function disputedValues(respelled: RespelledValue[]): Problem[] {
   return respelled
     .filter(
       ({ disputed, at, typed }) => disputed && !(/^0[0-7]+$/.test(typed) && /permissions$|mode$/i.test(at.join())),
@@ -103,7 +103,7 @@ export function withCause(problem: Problem, disputed: Problem[]): Problem {
 }
 
 /** Numbers and truth values that are used as text, but not as the text that was typed: the label `007` would be `7`. */
-export function changedTexts(respelled: Respelled[], config: unknown): Problem[] {
+export function changedTexts(respelled: RespelledValue[], config: unknown): Problem[] {
   return respelled.flatMap(({ at, typed, value }) => {
     const [, section = '', ...rest] = at;
     const [used] = [valueAt(config, [section.replace('prox-ops:', ''), ...rest])].flat();

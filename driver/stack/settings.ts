@@ -1,7 +1,7 @@
 import { mergedContext, runContext, type RunContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { FROM_STACK_FILE } from '../../config/automation/rolloutWorkflow';
-import { SETTABLE, type Settings } from '../../config/run/overrides';
+import { SETTABLE, type SettingOverrides } from '../../config/run/overrides';
 import { rollout } from '../../config/shapes/rollout';
 import { CommandError } from '../run/exit';
 import type { GivenUp } from '@prox-ops/operations/runtime/consent';
@@ -19,8 +19,8 @@ const SECTIONS = SETTABLE.join(', ');
  * like those of the stack file.
  * @throws CommandError if the form is wrong.
  */
-export function settingsFrom(given: string[]): Settings {
-  const settings: Settings = {};
+export function settingsFrom(given: string[]): SettingOverrides {
+  const settings: SettingOverrides = {};
   for (const text of given) {
     const [, section = '', key = '', value = ''] = /^([a-zA-Z]+)\.([a-zA-Z]+)=(.+)$/s.exec(text) ?? [];
     const known = SETTABLE.find((name) => name === section);
@@ -35,7 +35,7 @@ export function settingsFrom(given: string[]): Settings {
 }
 
 /** Overrides settings for this run: in all of its updates, and in what `stackConfig` returns. */
-export function overrideSettings(stack: Pick<StackPlace, 'workspace'>, overrides: Settings): void {
+export function overrideSettings(stack: Pick<StackPlace, 'workspace'>, overrides: SettingOverrides): void {
   addToContext(stack, { overrides });
 }
 

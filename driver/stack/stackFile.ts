@@ -166,7 +166,7 @@ export function releaseEdits(
   release: Partial<Release> & { talos: string },
   own?: Pick<SlotRelease, 'images'>,
   running: Release[] = [],
-): { slot: Slot; edits: Edit[] } {
+): { slot: Slot; edits: StackFileEdit[] } {
   const active = config.releases[config.releases.active];
   const inactive = oppositeOf(config.releases.active);
   const kubernetes = release.kubernetes ?? active?.kubernetes ?? '';
@@ -178,7 +178,7 @@ export function releaseEdits(
   const images = own ? own.images : imagesFor(config, inactive, release.talos);
   if (has(config.releases.active, wanted) && isDeepStrictEqual(images, active?.images))
     return { slot: config.releases.active, edits: [] };
-  const edits: Edit[] = [...slotEdits(slot, wanted[0]), [['releases', 'active'], slot]];
+  const edits: StackFileEdit[] = [...slotEdits(slot, wanted[0]), [['releases', 'active'], slot]];
   if (!isDeepStrictEqual(images, config.releases[slot]?.images)) edits.push([['releases', slot, 'images'], images]);
   // An invalid version is reported with all other problems before the file is written.
   const valid = semver.valid(release.talos) !== null;
@@ -210,9 +210,9 @@ export async function setNodeSlot(path: string, node: string, slot: Slot | undef
 }
 
 /** Gives a slot a release, or deletes it. Keeps its comments. */
-export function slotEdits(slot: Slot, release: Release | undefined): Edit[] {
+export function slotEdits(slot: Slot, release: Release | undefined): StackFileEdit[] {
   if (!release) return [[['releases', slot], undefined]];
-  return (['talos', 'kubernetes'] as const).map((part): Edit => [['releases', slot, part], release[part]]);
+  return (['talos', 'kubernetes'] as const).map((part): StackFileEdit => [['releases', slot, part], release[part]]);
 }
 
 /** Writes a release to both slots, for a cluster that cannot return to the ones that they have. */
@@ -224,7 +224,7 @@ export async function setOnlyRelease(
   const config = await readStackFile(path);
   const images = own ? own.images : imagesFor(config, oppositeOf(config.releases.active), talos);
   const active = config.releases[config.releases.active];
-  const edits = (['a', 'b'] as const).flatMap((slot): Edit[] => [
+  const edits = (['a', 'b'] as const).flatMap((slot): StackFileEdit[] => [
     ...slotEdits(slot, { talos, kubernetes }),
     [['releases', slot, 'images'], images],
   ]);
@@ -233,10 +233,10 @@ export async function setOnlyRelease(
 }
 
 /** An undefined value removes the key. */
-export type Edit = [at: [section: keyof StackConfig, ...keys: string[]], value: unknown];
+export type StackFileEdit = [at: [section: keyof StackConfig, ...keys: string[]], value: unknown];
 
 /** Keeps comments and order. @throws CommandError if the result would be invalid; the file is not changed then. */
-export function writeIfValid(path: string, edits: Edit[]): Promise<void> {
+export function writeIfValid(path: string, edits: StackFileEdit[]): Promise<void> {
   return Promise.resolve().then(() => {
     const before = current(path);
     if (!before.config) requireValid(before, path);
@@ -249,7 +249,7 @@ export function writeIfValid(path: string, edits: Edit[]): Promise<void> {
 }
 
 /** The owner may have edited the file since the run has read it. That must neither be lost nor stop a rollback. */
-function writeSavedFile(path: string, edits: Edit[], edit: (saved: string) => string): void {
+function writeSavedFile(path: string, edits: StackFileEdit[], edit: (saved: string) => string): void {
   const text = orUndefined(() => edit(readStackText(path, path)));
   if (text !== undefined) return replaceFile(path, text);
   const advice = edits.map(([at, value]) =>
@@ -261,7 +261,7 @@ function writeSavedFile(path: string, edits: Edit[], edit: (saved: string) => st
 }
 
 /** @throws CommandError if the result is invalid. */
-function withEdits(before: string, edits: Edit[], path: string): string {
+function withEdits(before: string, edits: StackFileEdit[], path: string): string {
   const edited = edits.reduce(
     (text, [[section, ...keys], value]) => withValue(text, ['config', `prox-ops:${section}`, ...keys], value),
     before,

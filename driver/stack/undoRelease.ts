@@ -4,7 +4,7 @@ import semver from 'semver';
 import { isSameRelease, oppositeOf } from '../../config/releases/slots';
 import type { Release } from '../../config/schema';
 import { Blocked } from '../run/exit';
-import { type Edit, readStackFile, slotEdits, writeIfValid } from './stackFile';
+import { type StackFileEdit, readStackFile, slotEdits, writeIfValid } from './stackFile';
 
 export function releaseText({ talos, kubernetes }: Release): string {
   return `Talos ${talos} and Kubernetes ${kubernetes}`;
@@ -47,7 +47,7 @@ export async function undoRelease(
     [['releases', 'active'], keptSlot],
     ...(overwritten ? slotEdits(keptSlot, overwritten) : []),
     [['releases', slot], undefined],
-    ...pinned.map((name): Edit => [['nodes', name, 'release'], undefined]),
+    ...pinned.map((name): StackFileEdit => [['nodes', name, 'release'], undefined]),
   ]);
   return { kept: overwritten ?? kept, dropped };
 }

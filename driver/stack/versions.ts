@@ -16,7 +16,7 @@ import {
 } from '../../config/releases/upgradePath';
 
 /** Versions that run in the cluster. */
-export interface Installed {
+export interface InstalledVersions {
   nodes: NodeState[];
   extensions: Extensions;
   /** Images of all pods. */
@@ -51,7 +51,7 @@ export function compareVersions(
   pins: Pins,
   stack: Pick<StackConfig, 'releases' | 'talos'>,
   planned: Pick<NodePlan, 'name' | 'variant'>[],
-  installed: Installed | undefined,
+  installed: InstalledVersions | undefined,
   areOwnPins = false,
 ): Versions {
   const release = releaseRows(pins, stack, installed);
@@ -68,7 +68,11 @@ export function compareVersions(
   };
 }
 
-function releaseRows(pins: Pins, { releases }: Pick<StackConfig, 'releases'>, installed?: Installed): VersionRow[] {
+function releaseRows(
+  pins: Pins,
+  { releases }: Pick<StackConfig, 'releases'>,
+  installed?: InstalledVersions,
+): VersionRow[] {
   const active = releases[releases.active];
   const found = {
     talos: installed && grouped(installed.nodes.map(({ name, talos }) => [talos, name])),
@@ -94,7 +98,7 @@ function extensionRows(
   { extensions }: Pins,
   { talos }: Pick<StackConfig, 'talos'>,
   planned: Pick<NodePlan, 'name' | 'variant'>[],
-  installed?: Installed,
+  installed?: InstalledVersions,
 ): VersionRow[] {
   return Object.entries(extensions).map(([name, pinned]) => {
     const on = planned.filter(({ variant }) => talos.extensions[variant]?.includes(name));
@@ -104,7 +108,7 @@ function extensionRows(
 }
 
 /** Talos reports extensions without their author. */
-function extensionOn(node: string, name: string, installed: Installed | undefined): string {
+function extensionOn(node: string, name: string, installed: InstalledVersions | undefined): string {
   const found = installed?.extensions[node];
   if (!found) return 'unknown';
   if ('trouble' in found) return `unknown (${found.trouble})`;
@@ -112,7 +116,7 @@ function extensionOn(node: string, name: string, installed: Installed | undefine
 }
 
 /** A pinned image that no pod runs is not reported as a difference. */
-function imageRows({ images }: Pins, installed?: Installed): VersionRow[] {
+function imageRows({ images }: Pins, installed?: InstalledVersions): VersionRow[] {
   return Object.entries(images).map(([name, image]) => {
     const wanted = reference(image);
     const running = (installed?.images ?? [])

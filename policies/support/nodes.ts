@@ -18,7 +18,7 @@ export interface Vm {
 }
 
 /** A TalosNode component and its children. */
-export interface Node {
+export interface NodeResources {
   name: string;
   urn: string;
   resources: PolicyResource[];
@@ -50,7 +50,7 @@ export function templateVms(stack: StackValidationArgs): Vm[] {
   return allVms(stack).filter(({ props }) => props.template === true);
 }
 
-export function nodes(stack: StackValidationArgs): Node[] {
+export function nodes(stack: StackValidationArgs): NodeResources[] {
   const vms = new Map(allVms(stack).map((vm) => [vm.resource.parent?.urn, vm]));
   const below = new Map<string, PolicyResource[]>();
   for (const { parent } of stack.resources) if (parent?.type === NODE) below.set(parent.urn, []);
@@ -60,7 +60,7 @@ export function nodes(stack: StackValidationArgs): Node[] {
     .map(({ urn, name }) => ({ urn, name, resources: below.get(urn) ?? [], vm: vms.get(urn), metal: metalRole(name) }));
 }
 
-function metalRole(name: string): Node['metal'] {
+function metalRole(name: string): NodeResources['metal'] {
   const node = stackFacts()?.nodes[name];
   return node?.metal && node.role;
 }

@@ -1,7 +1,7 @@
 import { secretShape } from '../../config/values/secretShapes';
 
 /** A regular expression for `TYPE.PATH` values that are no secrets, and the reason. */
-export interface Allowed {
+export interface AllowedPlaintext {
   path: string;
   reason: string;
 }
@@ -11,7 +11,7 @@ export interface ScanOptions {
   entropy?: number;
   /** The entropy of shorter texts is not checked. */
   minimumLength?: number;
-  allow?: Allowed[];
+  allow?: AllowedPlaintext[];
 }
 
 /** Names of properties whose value is always a secret. */

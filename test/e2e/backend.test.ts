@@ -7,7 +7,7 @@ import { delimiter, dirname, join } from 'node:path';
 import * as s3 from '@aws-sdk/client-s3';
 import { LocalWorkspace, PulumiCommand, Stack } from '@pulumi/pulumi/automation';
 import { expireOldFiles } from '../../driver/features/expiry/afterRun';
-import type { Recorded } from '../../driver/run/runLog';
+import type { LoggedEvent } from '../../driver/run/runLog';
 import { createLabProject, LAB_PASSPHRASE, LAB_STACK } from '../../lab/inventory/project';
 import { freePorts } from '../../lab/kubernetes/ports';
 import { launchersDirectory } from '../../lab/locations';
@@ -171,7 +171,7 @@ describe('the state in an S3 bucket', () => {
 
     const directory = join(root, 'project');
     const project = { directory, stackName: LAB_STACK, stackFile: join(directory, `Pulumi.${LAB_STACK}.yaml`) };
-    const events = [{ type: 'run.finished', at: new Date(began).toISOString(), exitCode: 0 }] as Recorded[];
+    const events = [{ type: 'run.finished', at: new Date(began).toISOString(), exitCode: 0 }] as LoggedEvent[];
     const log = { events, notice: (_: string, message: string) => assert.fail(message) };
     const restoreVariables = savedVariables();
     Object.assign(process.env, environment);

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { readYaml, yamlValue } from '../../config/reading/yaml';
 import { unreadableText } from '../../driver/stack/misreadings';
 import { ensureTools } from '../../tools/index';
-import { run, type Finished } from '../../tools/process';
+import { run, type ProgramResult } from '../../tools/process';
 import { REPOSITORY } from '../support/stack-files';
 import { briefPatched, briefWith, folders } from '../support/typed-stacks';
 
@@ -41,7 +41,7 @@ describe('the stack file, with the real Pulumi and talosctl', function () {
     tools = await ensureTools(['pulumi', 'talosctl']);
   });
 
-  function project(files: Record<string, string>): { file: string; call: (line: string) => Promise<Finished> } {
+  function project(files: Record<string, string>): { file: string; call: (line: string) => Promise<ProgramResult> } {
     const cwd = folder({ 'Pulumi.yaml': 'name: prox-ops\nruntime: nodejs\n', ...files });
     const env = {
       ...process.env,
@@ -53,7 +53,7 @@ describe('the stack file, with the real Pulumi and talosctl', function () {
       PULUMI_SKIP_UPDATE_CHECK: 'true',
       TZ: 'UTC',
     };
-    const call = (line: string): Promise<Finished> => {
+    const call = (line: string): Promise<ProgramResult> => {
       const [program, ...args] = `${line} --stack t`.split(' ');
       return run(program === 'pulumi' ? tools.pulumi : join(REPOSITORY, 'driver/bin/prox-ops.js'), args, { cwd, env });
     };

@@ -8,7 +8,7 @@ import { realClock } from '@prox-ops/operations';
 import { Alertmanager } from '../../driver/rollout/silences/alertmanager';
 import { NodeSilences } from '../../driver/rollout/silences/nodeSilences';
 import { serviceTransport, urlTransport } from '../../driver/rollout/silences/transport';
-import type { Outcome } from '../../driver/run/events';
+import type { RunOutcome } from '../../driver/run/events';
 import { RunLog } from '../../driver/run/runLog';
 import { emptyProject } from '../driver/features/backup/sample';
 import { RealAlertmanager, until } from '../support/alertmanager';
@@ -82,7 +82,7 @@ describe('silences in a real Alertmanager', function () {
         log.emit({ type: 'node.started', node, index: 0, of: 1, to: 'v1.13.0' });
         await until('a line about the silences', () => logged().length > before);
       },
-      end: async (outcome: Outcome) => {
+      end: async (outcome: RunOutcome) => {
         log.emit({ type: 'node.finished', node: 'w1', outcome, ms: 1 });
         await silences.close(MINUTE);
       },

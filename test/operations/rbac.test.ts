@@ -1,5 +1,10 @@
 import assert from 'node:assert/strict';
-import { assertPermitted, PERMISSIONS, permissionFor, type Permission } from '../../operations/src/clients/permissions';
+import {
+  assertPermitted,
+  PERMISSIONS,
+  permissionFor,
+  type KubernetesPermission,
+} from '../../operations/src/clients/permissions';
 import { driverRoles } from '../../operations/src/clients/roles';
 import type { Kubernetes } from '../../operations/src/index';
 
@@ -84,7 +89,7 @@ describe('the RBAC roles of the driver', () => {
   });
 
   it('never allow to read secrets, start processes, delete pods or grant permissions', () => {
-    const table: readonly Permission[] = PERMISSIONS;
+    const table: readonly KubernetesPermission[] = PERMISSIONS;
     const everything = table.flatMap(({ resource, subresource = '', verbs }) =>
       verbs.map((verb) => `${verb} ${resource}/${subresource}`),
     );

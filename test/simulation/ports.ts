@@ -5,7 +5,7 @@ import type { StackLock, StackLocks } from '../../driver/engine/locks/store';
 import type { BackendPorts, ClusterPorts } from '../../driver/engine/ports';
 import type { RenderPorts } from '../../driver/plan/machines/render';
 import type { PlanPorts } from '../../driver/plan/ports';
-import type { Recorded } from '../../driver/run/events';
+import type { LoggedEvent } from '../../driver/run/events';
 import type { FilePorts } from '../../driver/stack/stackFile';
 import type { Backend, Lock } from './engine/backend';
 import { accessOf } from './engine/program';
@@ -32,7 +32,7 @@ export interface Site {
   backend: Backend;
   file: StackFile;
   /** The event logs of all commands. */
-  events?: Recorded[];
+  events?: LoggedEvent[];
 }
 
 export type Ports = FilePorts & AccessPorts & BackendPorts & ClusterPorts & PlanPorts & RenderPorts;

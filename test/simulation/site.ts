@@ -1,6 +1,6 @@
 import { KubernetesUnreachable, ProxmoxError, StepError, TalosError, type ClusterAccess } from '@prox-ops/operations';
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
-import type { Recorded } from '../../driver/run/events';
+import type { LoggedEvent } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
 import { nodeName } from './adopted/shapes';
 import type { Entry } from './engine/model';
@@ -69,14 +69,14 @@ export class SimulatedSite implements Site {
   readonly backend = new Backend();
   readonly file: StackFile;
   /** Of all commands. */
-  readonly events: Recorded[] = [];
+  readonly events: LoggedEvent[] = [];
   /** Why the last roll ended, and what to do next. */
   message = '';
   /** Whether the last roll began with no blocker. */
   wasReady = false;
   /** Of the last command that has ended with an error. */
   errorCode = 1;
-  onEvent: (event: Recorded, process: Process) => void = () => undefined;
+  onEvent: (event: LoggedEvent, process: Process) => void = () => undefined;
   /** Environment of the commands. */
   variables: Record<string, string> = {};
   /** Commands of colleagues. */
@@ -371,7 +371,7 @@ export class SimulatedSite implements Site {
     let plans = 0;
     const first = this.events.length;
     const shown = this.world.truth.watchRun(process, process.step);
-    const emit = (event: Recorded): void => {
+    const emit = (event: LoggedEvent): void => {
       if (process.alive) shown.onEvent(event);
       if (event.type === 'preflight' && plans++ === 0) this.wasReady = event.blockers.length === 0;
       this.events.push(event);
@@ -387,9 +387,10 @@ export class SimulatedSite implements Site {
       if (text !== undefined) this.world.tell(`${process.name}: ${text}`);
     };
     const unused = { events: [], listen: () => undefined, noteChange: () => undefined };
-    const progress = (message: string, node?: string): void => emit({ type: 'progress', node, message } as Recorded);
-    const reconciled = (what: string): void => emit({ type: 'run.reconciled', what } as Recorded);
-    const notice = (subject: string, message: string): void => emit({ type: 'notice', subject, message } as Recorded);
+    const progress = (message: string, node?: string): void => emit({ type: 'progress', node, message } as LoggedEvent);
+    const reconciled = (what: string): void => emit({ type: 'run.reconciled', what } as LoggedEvent);
+    const notice = (subject: string, message: string): void =>
+      emit({ type: 'notice', subject, message } as LoggedEvent);
     const hasChanged = (): boolean => showsChange(this.events.slice(first));
     return { emit, reconciled, progress, notice, hasChanged, ...unused } as unknown as RunLog;
   }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import type { ClusterPlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import type { Edit } from '../../driver/stack/stackFile';
+import type { StackFileEdit } from '../../driver/stack/stackFile';
 import { nodeName } from './adopted/shapes';
 import { frozen } from './frozen';
 import { product, ROOT } from './product';
@@ -116,8 +116,8 @@ export class StackFile {
   }
 
   /** @throws CommandError if the result would be invalid. */
-  write(edits: Edit[]): void {
-    const edit = (text: string, [[section, ...keys], value]: Edit): string =>
+  write(edits: StackFileEdit[]): void {
+    const edit = (text: string, [[section, ...keys], value]: StackFileEdit): string =>
       withValue(text, ['config', `prox-ops:${section}`, ...keys], value);
     const text = edits.reduce(edit, this.text);
     if (!parsed.has(text)) requireValid(checkStackText(text), 'the stack file');

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { CoreV1Api, KubeConfig, type V1Role, RbacAuthorizationV1Api } from '@kubernetes/client-node';
 import { parseApiPath } from '../../operations/src/clients/apiPath';
-import { PERMISSIONS, type Permission, type Verb } from '../../operations/src/clients/permissions';
+import { PERMISSIONS, type KubernetesPermission, type Verb } from '../../operations/src/clients/permissions';
 import type { EngineLab } from './engine-lab';
 
 /** The driver's service account, which the add-ons create. */
@@ -87,13 +87,13 @@ export function driverRequests(engine: EngineLab): DriverRequests {
 
 /** Every verb of every permission, as `VERB RESOURCE`. */
 export function tableLines(): string[] {
-  const table: readonly Permission[] = PERMISSIONS;
+  const table: readonly KubernetesPermission[] = PERMISSIONS;
   return table.flatMap((permission) => permission.verbs.map((verb) => describe(verb, permission)));
 }
 
 function tableLine(verb: Verb, path: string): string | undefined {
   const target = parseApiPath(path);
-  const table: readonly Permission[] = PERMISSIONS;
+  const table: readonly KubernetesPermission[] = PERMISSIONS;
   const line = table.find(
     ({ group, resource, subresource, verbs }) =>
       group === target?.group &&
@@ -104,6 +104,6 @@ function tableLine(verb: Verb, path: string): string | undefined {
   return line && describe(verb, line);
 }
 
-function describe(verb: string, { resource, subresource }: Permission): string {
+function describe(verb: string, { resource, subresource }: KubernetesPermission): string {
   return `${verb} ${resource}${subresource === undefined ? '' : `/${subresource}`}`;
 }

@@ -1,4 +1,4 @@
-import { EVENT_VERSION, type Recorded, type RunEvent, type RunNode } from '../../driver/run/events';
+import { EVENT_VERSION, type LoggedEvent, type RunEvent, type RunNode } from '../../driver/run/events';
 import { PHASES } from '../../driver/run/phases';
 
 export const START = Date.parse('2026-11-21T12:00:00.000Z');
@@ -15,16 +15,16 @@ export const OPENED: RunEvent = {
 };
 
 /** Events with their time in milliseconds after the start. */
-export function timed(...events: [number, RunEvent][]): Recorded[] {
+export function timed(...events: [number, RunEvent][]): LoggedEvent[] {
   return events.map(([ms, event]) => recorded(event, START + ms));
 }
 
 /** Events one second apart. */
-export function record(...events: RunEvent[]): Recorded[] {
+export function record(...events: RunEvent[]): LoggedEvent[] {
   return events.map((event, index) => recorded(event, START + index * 1000));
 }
 
-export function recorded(event: RunEvent, at: number): Recorded {
+export function recorded(event: RunEvent, at: number): LoggedEvent {
   return { v: EVENT_VERSION, run: RUN_ID, at: new Date(at).toISOString(), ...event };
 }
 
@@ -42,7 +42,7 @@ export function started(nodes: RunNode[]): RunEvent {
 }
 
 /** A complete run. The first phase of each node takes one second, the second two, and so on. */
-export function wholeRun(count: number): Recorded[] {
+export function wholeRun(count: number): LoggedEvent[] {
   const nodes = nodesOf(count);
   const events: [number, RunEvent][] = [
     [0, OPENED],

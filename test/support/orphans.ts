@@ -1,12 +1,12 @@
 import { templateName } from '../../config/plan';
 import { noEvidence, type Evidence } from '../../driver/features/orphans/evidence';
 import type { Guest } from '../../driver/features/orphans/evidence';
-import type { Own } from '../../driver/features/orphans/own';
+import type { OwnedByStack } from '../../driver/features/orphans/own';
 import type { Image, StoredFile } from '../../driver/features/orphans/evidence';
 import { OWNER } from './guests';
 
 /** Cluster `lab` with workers w1 and w2 (VMs 8001 and 8002) on thor, Talos v1.11.3, templates 9000 and 9002. */
-export const OWN: Own = {
+export const OWN: OwnedByStack = {
   cluster: 'lab',
   owner: OWNER,
   nodes: new Set(['w1', 'w2']),

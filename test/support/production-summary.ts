@@ -1,5 +1,5 @@
 import type { EngineEvent } from '@pulumi/pulumi/automation';
-import { ChangeSet, type Change } from '../../driver/engine/changes';
+import { ChangeSet, type ResourceChange } from '../../driver/engine/changes';
 import { VM_TYPE } from '../../driver/engine/state';
 
 interface VmInputs {
@@ -46,7 +46,7 @@ export function summaryOf(events: EngineEvent[]): string {
   ].join('\n');
 }
 
-function countsOf(all: Change[]): string[] {
+function countsOf(all: ResourceChange[]): string[] {
   const counts = new Map<string, number>();
   for (const { type, ops } of all) {
     const key = `${ops.join('+')} ${type}`;
@@ -55,7 +55,7 @@ function countsOf(all: Change[]): string[] {
   return [...counts].sort().map(([key, count]) => `  ${String(count).padStart(3)} ${key}`);
 }
 
-function inputsOf({ after }: Change): VmInputs {
+function inputsOf({ after }: ResourceChange): VmInputs {
   return after as unknown as VmInputs;
 }
 

@@ -1,16 +1,16 @@
 import type { ChildProcess } from 'node:child_process';
-import type { Recorded, RunEvent } from '../../driver/run/events';
+import type { LoggedEvent, RunEvent } from '../../driver/run/events';
 import type { Phase } from '../../operations/src/runtime/table';
 
 /** The events that a command has printed with `--json`. */
-export function eventsOf({ stdout }: { stdout: string }): Recorded[] {
-  return stdout.split('\n').flatMap((line) => (/^\{.*\}$/.test(line) ? (JSON.parse(line) as Recorded) : []));
+export function eventsOf({ stdout }: { stdout: string }): LoggedEvent[] {
+  return stdout.split('\n').flatMap((line) => (/^\{.*\}$/.test(line) ? (JSON.parse(line) as LoggedEvent) : []));
 }
 
 /** The preflight's findings in the output of `plan --json`, or of a run with `--json`. */
 export function findingsOf({ stdout }: { stdout: string }) {
   const reports = stdout.startsWith('{\n')
-    ? [{ ...JSON.parse(stdout), type: 'preflight' } as Recorded]
+    ? [{ ...JSON.parse(stdout), type: 'preflight' } as LoggedEvent]
     : eventsOf({ stdout });
   return reports.flatMap((one) => (one.type === 'preflight' ? [...one.blockers, ...one.warnings] : []));
 }
@@ -25,7 +25,7 @@ export const phaseOf = (node: string, phase: Phase) => ({ type: 'phase.started',
 
 /** Resolves when a command with `--json` prints an event with these fields, and fails if it ends before. */
 export function untilEvent(child: ChildProcess, wanted: Partial<RunEvent>): Promise<void> {
-  const fits = (event: Recorded) => Object.entries(wanted).every(([key, value]) => event[key as 'type'] === value);
+  const fits = (event: LoggedEvent) => Object.entries(wanted).every(([key, value]) => event[key as 'type'] === value);
   let stdout = '';
   return new Promise((resolve, reject) => {
     child.stdout?.on('data', (chunk: Buffer) => {

@@ -20,7 +20,7 @@ const edit = z.object({
   /** The commit that was checked out. It need not have the edit. */
   commit: commitId.optional(),
 });
-export type Edit = z.infer<typeof edit>;
+export type RecordedEdit = z.infer<typeof edit>;
 
 const appliedShape = z.object({
   files: fingerprint,
@@ -29,7 +29,7 @@ const appliedShape = z.object({
   /** The id of the last of Pulumi's updates that this note covers. */
   update: z.string().optional(),
 });
-export type Applied = z.infer<typeof appliedShape>;
+export type AppliedEdits = z.infer<typeof appliedShape>;
 
 const seenShape = z.object({
   files: fingerprint,
@@ -39,23 +39,27 @@ const seenShape = z.object({
     z.object({ at: z.number(), commit: z.object({ id: commitId, at: z.number() }).optional() }),
   ),
 });
-export type Seen = z.infer<typeof seenShape>;
+export type SeenEdits = z.infer<typeof seenShape>;
 
-export function appliedNote(project: Project): StackNote<Applied> {
+export function appliedNote(project: Project): StackNote<AppliedEdits> {
   return new StackNote(project, 'applied-edits', appliedShape);
 }
 
-export function seenNote(project: Project): StackNote<Seen> {
+export function seenNote(project: Project): StackNote<SeenEdits> {
   return new StackNote(project, 'seen-edits', seenShape);
 }
 
-interface Run extends Omit<Edit, 'replaced'> {
+interface Run extends Omit<RecordedEdit, 'replaced'> {
   files: Fingerprint;
   /** It has applied all of its files. Any other run may have left a newer edit in place, which its files lack. */
   isComplete: boolean;
 }
 
-export function withRun(before: Applied, seen: Seen | undefined, { files, isComplete, ...origin }: Run): Applied {
+export function withRun(
+  before: AppliedEdits,
+  seen: SeenEdits | undefined,
+  { files, isComplete, ...origin }: Run,
+): AppliedEdits {
   const after = structuredClone(before);
   for (const path of Object.keys({ ...before.files, ...files })) {
     const [old = '', value = ''] = [before.files[path], files[path]];
@@ -72,7 +76,11 @@ export function withRun(before: Applied, seen: Seen | undefined, { files, isComp
 }
 
 /** The note, and what a direct `pulumi up` has applied since. @param own the files of this run. */
-export async function readApplied(project: Project, seen: Seen | undefined, own: Fingerprint): Promise<Applied> {
+export async function readApplied(
+  project: Project,
+  seen: SeenEdits | undefined,
+  own: Fingerprint,
+): Promise<AppliedEdits> {
   const noted = await appliedNote(project).read();
   const updates = await updatesAfter(project, noted?.update);
   // Releases up to 0.6.0 wrote no note.

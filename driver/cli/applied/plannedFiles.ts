@@ -5,7 +5,7 @@ import type { StackConfig } from '../../../config/schema';
 import type { Project } from '../../engine/project';
 import { actor } from '../../run/actor';
 import { Checkout, type Commit } from './checkout';
-import { appliedNote, type Edit, readApplied, type Seen, seenNote, withRun } from './edits';
+import { appliedNote, type RecordedEdit, readApplied, type SeenEdits, seenNote, withRun } from './edits';
 import { currentFingerprint, digestOf, type Fingerprint } from './fingerprint';
 
 /** The stack's files as a run has found them. It compares them with what other runs have applied. */
@@ -48,8 +48,8 @@ export class PlannedFiles {
     const { project, files, head } = this;
     const before = await seenNote(project).read();
     const applied = await readApplied(project, before, files);
-    const seen: Seen = { files, edits: { ...before?.edits } };
-    const undone: [string, Edit][] = [];
+    const seen: SeenEdits = { files, edits: { ...before?.edits } };
+    const undone: [string, RecordedEdit][] = [];
     for (const [path, edit] of Object.entries(applied.edits)) {
       const [value = '', found] = [applied.files[path], seen.edits[path]];
       const isSame = (files[path] ?? '') === value;
@@ -69,7 +69,7 @@ export class PlannedFiles {
   }
 
   /** Whether the other value that these files have came after the edit. */
-  private async follows(path: string, value: string, { replaced, commit, at }: Edit): Promise<boolean> {
+  private async follows(path: string, value: string, { replaced, commit, at }: RecordedEdit): Promise<boolean> {
     const { checkout, files, head } = this;
     const committed = head && (await checkout.filesAt(head.id));
     // Without Git, a revert looks like an old file. Only a value that no run has met can be taken for a newer one.
@@ -97,7 +97,7 @@ export async function forgetKeptSlot(project: Project, node: string): Promise<vo
   await appliedNote(project).write(applied);
 }
 
-function behindText(undone: [path: string, edit: Edit][]): string | undefined {
+function behindText(undone: [path: string, edit: RecordedEdit][]): string | undefined {
   const [last] = undone.map(([, edit]) => edit).sort((left, right) => right.at - left.at);
   if (!last) return undefined;
   const places = [...new Set(undone.map(([path]) => placeOf(path)))];

@@ -8,7 +8,7 @@ import type { Drift } from '../../plan/drift/drift';
 import { startsWithoutWindow } from '../waiting';
 
 /** Whether a merged change starts a rollout, and whether it needs approval. */
-export interface Decision {
+export interface RolloutDecision {
   roll: boolean;
   why: string;
   /** Between the old and new Talos release of the control planes. */
@@ -23,7 +23,7 @@ const SEVERITY: VersionStep[] = ['none', 'patch', 'minor', 'older', 'major'];
  * What the workflow of `ci init` will do with a merge, from the two stack files alone.
  * @param hasOtherSecrets an encrypted patch has changed. Neither configuration shows that.
  */
-export function decide(before: StackConfig, after: StackConfig, hasOtherSecrets = false): Decision {
+export function decide(before: StackConfig, after: StackConfig, hasOtherSecrets = false): RolloutDecision {
   const [old, wanted] = [planCluster(before).nodes, planCluster(after).nodes];
   const known = new Map(old.map((node) => [node.name, node]));
   const changes = [

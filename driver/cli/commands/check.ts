@@ -7,7 +7,7 @@ import { checkStack, isBlocked, type PolicyReport } from '../../policyCheck/chec
 import { markdownReport } from '../../policyCheck/markdown';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { sarifReport } from '../../policyCheck/sarif';
-import { type Lines, linesOf, textReport } from '../../policyCheck/text';
+import { type NodeLines, linesOf, textReport } from '../../policyCheck/text';
 import { ExitCode } from '../../run/exit';
 import { openStack } from '../../engine/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
@@ -21,7 +21,7 @@ export interface CheckCommandOptions extends CommonOptions, PolicyOptions {
   out?: string[];
 }
 
-const FORMATS: Record<string, (report: PolicyReport, lines: Lines) => string> = {
+const FORMATS: Record<string, (report: PolicyReport, lines: NodeLines) => string> = {
   '.json': (report) => `${JSON.stringify(withUnjudged(report), null, 2)}\n`,
   '.sarif': (report, lines) => `${JSON.stringify(sarifReport(report, lines), null, 2)}\n`,
   '.md': markdownReport,

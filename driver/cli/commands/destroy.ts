@@ -19,7 +19,7 @@ import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { RecordFile } from '../../features/rebuild/record';
 import { inSession } from '../inSession';
 import { AFTER_DESTROY, nextText } from '../situation/read';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
 import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
@@ -88,7 +88,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
 }
 
 interface Run extends OpenedStack {
-  session: Session;
+  session: RunSession;
   held: HeldSecrets | undefined;
   deletesSecrets: boolean;
   options: DestroyCommandOptions;

@@ -6,13 +6,13 @@ import semver from 'semver';
 import { sayResult, warn } from '../../../tools/print';
 import { provideTalosctl } from '../../engine/talosctl';
 import { findKubeconfig, findTalosconfig, type CredentialOptions } from '../../features/inspect/credentials';
-import { inspectCluster, type Outlook, type Target } from '../../features/inspect/inspect';
+import { inspectCluster, type Outlook, type TargetReleases } from '../../features/inspect/inspect';
 import { inspectionText } from '../../features/inspect/view';
 import { CommandError, ExitCode } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { publishedFindings } from '../../run/publishedFindings';
 
-export interface InspectOptions extends CredentialOptions, Target {
+export interface InspectOptions extends CredentialOptions, TargetReleases {
   json?: boolean;
 }
 
@@ -48,8 +48,8 @@ function outlookJson(outlook: Outlook): object {
   return { ...outlook, ...publishedFindings([...outlook.blockers, ...outlook.warnings]) };
 }
 
-function targetOf(options: Target): Target {
-  const target: Target = {};
+function targetOf(options: TargetReleases): TargetReleases {
+  const target: TargetReleases = {};
   for (const part of ['talos', 'kubernetes'] as const) {
     const typed = options[part];
     if (typed === undefined) continue;

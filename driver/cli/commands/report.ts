@@ -3,7 +3,7 @@ import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { say, warn } from '../../../tools/print';
 import type { REPORT_FORMATS } from '../../run/choices';
 import { messageOf } from '../../run/exit';
-import type { Recorded } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
 import { runEvents, runIds } from '../../run/eventLog';
 import { htmlReport } from '../../show/report/html';
 import { reportOf, type RunReport } from '../../run/runReport';
@@ -21,7 +21,7 @@ export interface ReportCommandOptions extends CommonOptions {
   list?: boolean;
 }
 
-const FORMATS: Record<ReportCommandOptions['format'], (events: Recorded[]) => string> = {
+const FORMATS: Record<ReportCommandOptions['format'], (events: LoggedEvent[]) => string> = {
   text: (events) => `${reportText(reportOf(events))}\n`,
   json: (events) => `${JSON.stringify(reportOf(events), withChosenNames, 2)}\n`,
   html: (events) => htmlReport(reportOf(events), events),
@@ -49,7 +49,7 @@ async function listText(project: string, stack: string | undefined, format: stri
 }
 
 /** One damaged log must not hide the other runs. */
-function skipped(error: unknown): Recorded[] {
+function skipped(error: unknown): LoggedEvent[] {
   warn(`One run is left out of the list: ${messageOf(error)}`);
   return [];
 }

@@ -5,7 +5,7 @@ import { say, sayResult, warn } from '../../../tools/print';
 import { unpackArchive } from '../../features/backup/archive';
 import { decrypt, type DecryptionKey, needsPassphrase } from '../../features/backup/encryption';
 import { ageText, lastBackup } from '../../features/backup/lastBackup';
-import { restore, type Restored } from '../../features/backup/restore';
+import { restore, type RestoreResult } from '../../features/backup/restore';
 import { findArchive, placeAt } from '../../features/backup/store';
 import { projectDirectory } from '../../features/init/scaffold';
 import { shortName } from '../../engine/stackName';
@@ -68,7 +68,7 @@ async function keyFor(address: string, hasPassphrase: boolean, options: RestoreO
   return { passphrase };
 }
 
-function nextText({ machines, open, snapshot }: Restored): string {
+function nextText({ machines, open, snapshot }: RestoreResult): string {
   if (machines === 'gone')
     return (
       `No node has a VM. If data disks are lost, too, restore them first: ${packagePath('docs/backup.md#a-data-disk-is-lost')}\n` +

@@ -5,7 +5,7 @@ import { sayResult } from '../../../tools/print';
 import { connectKubernetes } from '../../engine/access';
 import { confirmed } from '../ask';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
-import { describeLock, ownerOf, ownership, type Ownership } from '../../engine/locks/owner';
+import { describeLock, ownerOf, ownership, type LockOwnerState } from '../../engine/locks/owner';
 import { locksOf } from '../../engine/engine';
 import type { StackLock } from '../../engine/locks/store';
 import { openStack } from '../../engine/project';
@@ -25,10 +25,10 @@ interface Decision {
   why: string;
 }
 
-type Verdict = Decision & { lock: StackLock; owner: Ownership };
+type Verdict = Decision & { lock: StackLock; owner: LockOwnerState };
 
 /** For the locks of runs on this machine. */
-const DECISIONS: Record<Exclude<Ownership, 'elsewhere'>, Decision> = {
+const DECISIONS: Record<Exclude<LockOwnerState, 'elsewhere'>, Decision> = {
   gone: { cleared: true, why: 'The lock was removed, because its run has ended.' },
   'at work': { cleared: false, why: 'The lock stays, because its run is still active.' },
   orphaned: { cleared: false, why: 'The lock stays: prox-ops was killed, but Pulumi is still finishing its steps.' },

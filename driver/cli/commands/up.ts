@@ -17,7 +17,7 @@ import { doing } from '../../run/activity';
 import { Blocked, CommandError, ExitCode, notConfirmed } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { digestOf, isUpToDate, noteFullUpdate, prepareSkip } from '../../rollout/common/lastUpdate';
-import { applyUpdate, permitted, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
+import { applyUpdate, permitted, type NodeUpdateOptions, type RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, NeedsRollout, permissionsOfUp } from '../../rollout/commands/withoutDrain';
 import { openStack } from '../../engine/project';
@@ -32,7 +32,7 @@ import { inSession, reconcileFirst } from '../inSession';
 import { showValues } from '../showValues';
 import { whyNotDone } from '../../rollout/guards/inEffect';
 import type { RollPlan } from '../../plan/rollPlan';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { readState } from '../../engine/state';
 import { readSituation, type Situation, situationText } from '../situation/read';
 import { projectFrom, type RunOptions } from './options';
@@ -131,7 +131,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   return (await import('./roll.js')).rollCommand(options, 'roll', previewed);
 }
 
-async function confirmLosses({ aside, log }: Session, question: string | undefined, yes?: boolean): Promise<void> {
+async function confirmLosses({ aside, log }: RunSession, question: string | undefined, yes?: boolean): Promise<void> {
   if (question === undefined) return;
   if (yes) log.notice('cluster', `${question} Confirmed with --yes.`);
   if (!(await aside(() => agrees(question, 'yes', yes)))) throw notConfirmed();
@@ -141,7 +141,7 @@ const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps:
 
 /** Updates the whole stack. @returns what the engine's events have shown. */
 async function updateAll(
-  run: Session & ChangeOptions & { policyPacks: string[] },
+  run: RunSession & NodeUpdateOptions & { policyPacks: string[] },
   config: StackConfig,
   planned: PlannedBuild,
 ): Promise<typeof NOTHING_SEEN> {
@@ -243,7 +243,7 @@ function refuseEmptyEtcd(snapshot: string | undefined): void {
 }
 
 /** Logs each resource that was changed, and a wait for the lock of a VM. @returns whether the event is such a change. */
-function logProgress(session: Session, event: EngineEvent): boolean {
+function logProgress(session: RunSession, event: EngineEvent): boolean {
   const step = event.resOutputsEvent?.metadata;
   const text = step && stepText(step);
   if (text !== undefined) {

@@ -5,7 +5,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
 import { extensionsOf } from '../../../config/nodes/variants';
 import { planCluster } from '../../../config/plan';
-import type { NodeChange } from '../../../config/planner/change';
+import type { PlannerChange } from '../../../config/planner/change';
 import { planChanges } from '../../../config/planner/planner';
 import type { NextStep } from '../../../config/releases/upgradePath';
 import type { StackConfig } from '../../../config/schema';
@@ -20,7 +20,7 @@ import { ExitCode } from '../../run/exit';
 import { hasOwnPins, knownPins } from '../../stack/pins';
 import { openStack } from '../../engine/project';
 import { readStackFile, stackConfig } from '../../stack/stackFile';
-import { compareVersions, labelOf, type Installed, type VersionRow, type Versions } from '../../stack/versions';
+import { compareVersions, labelOf, type InstalledVersions, type VersionRow, type Versions } from '../../stack/versions';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 
@@ -45,7 +45,7 @@ export async function versionsCommand(
   return options.check === true && versions.differences.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 
-export async function installedVersions(stack: Stack): Promise<Installed> {
+export async function installedVersions(stack: Stack): Promise<InstalledVersions> {
   const config = await stackConfig(stack);
   const access = await clusterAccess(stack, config);
   const addresses = Object.fromEntries(planCluster(config).nodes.map(({ name, address }) => [name, address]));
@@ -65,7 +65,7 @@ function forCluster(row: VersionRow, config: StackConfig, releases: string[]): V
   const next = row.next?.map((step): NextStep => {
     const to = step.releases.replace(/x$/, '999');
     const differences = [{ kind, from, to } as const];
-    const pending = planCluster(config).nodes.map(({ name, role, metal }): NodeChange => ({
+    const pending = planCluster(config).nodes.map(({ name, role, metal }): PlannerChange => ({
       name,
       role,
       from,

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { isHeld } from '@prox-ops/operations/preflight/lease';
-import { read, type Unknown, valueOf } from '@prox-ops/operations/runtime/read';
+import { read, type UnreadFact, valueOf } from '@prox-ops/operations/runtime/read';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
@@ -141,7 +141,7 @@ function halfRolled(nodes: string[]): Situation | undefined {
 async function withoutApi(
   stack: ReadableStack,
   config: StackConfig,
-  trouble: Unknown,
+  trouble: UnreadFact,
   explains: boolean,
 ): Promise<Situation> {
   const subject = `the cluster ${config.cluster.name}`;

@@ -9,7 +9,7 @@ import type { StackLock } from './store';
  * - gone: the process has ended.
  * - elsewhere: the process is on another machine, or may be in another container. It cannot be checked from here.
  */
-export type Ownership = 'at work' | 'orphaned' | 'gone' | 'elsewhere';
+export type LockOwnerState = 'at work' | 'orphaned' | 'gone' | 'elsewhere';
 
 /** Clock ticks a second in /proc. Linux shows this value to every program. */
 const TICKS = 100;
@@ -25,7 +25,7 @@ const MACHINE = 'pid:[4026531836]';
 export const ownEngines = new Set<number>();
 
 /** @param sees the PID namespace of this process. In a container, it sees no processes of the others. */
-export function ownership(lock: Pick<StackLock, 'host' | 'pid' | 'since'>, sees = pidNamespace()): Ownership {
+export function ownership(lock: Pick<StackLock, 'host' | 'pid' | 'since'>, sees = pidNamespace()): LockOwnerState {
   if (lock.host !== hostname() || lock.pid === 0) return 'elsewhere';
   const found = lookAtProcess(lock.pid);
   if (!found || startTime(found) > lock.since.getTime() + SLACK)

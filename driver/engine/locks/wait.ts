@@ -2,7 +2,7 @@ import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { CommandError, ExitCode, StoppedBeforeChange } from '../../run/exit';
-import { describeLock, type Ownership, processOf } from './owner';
+import { describeLock, type LockOwnerState, processOf } from './owner';
 import type { Locks, StackLock } from './store';
 
 export interface LockWait {
@@ -13,7 +13,7 @@ export interface LockWait {
   timeout: number;
   /** Gets a message when it waits, and when it clears a lock. */
   report: (what: string) => void;
-  ownership: (lock: StackLock) => Ownership;
+  ownership: (lock: StackLock) => LockOwnerState;
 }
 
 /** In milliseconds. S3 sends no events, so the locks are polled. */
@@ -84,7 +84,7 @@ class LockWatcher {
     return orphan ? this.check() : this.free();
   }
 
-  private holder(lock: StackLock, state: Ownership): string {
+  private holder(lock: StackLock, state: LockOwnerState): string {
     const now = this.wait.clock.now();
     if (this.other && this.other.id !== lock.id)
       throw held(`held by ${describeLock(lock, now)}, which took it again: a rollout is in progress`);

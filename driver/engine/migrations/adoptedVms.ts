@@ -8,7 +8,7 @@ import { mapping, valueAt, withValueAt, type Mapping } from '../../../config/rea
 import { isSameRelease } from '../../../config/releases/slots';
 import type { AdoptedNode, StackConfig } from '../../../config/schema';
 import { nodeOf } from '../../run/urn';
-import { type Edit, stackConfig, stackFileOf, writeIfValid } from '../../stack/stackFile';
+import { type StackFileEdit, stackConfig, stackFileOf, writeIfValid } from '../../stack/stackFile';
 import { inputsOf } from '../appliedVm';
 import { ChangeSet } from '../changes';
 import type { StateEntry } from '../deployment';
@@ -16,13 +16,13 @@ import { asDescribed, type CreatedVm, SET_BY_UPDATE, withHeldVolume } from '../d
 import { preview } from '../engine';
 import { changeEntries } from '../repairs/repairs';
 import { DATA_DISK_TYPE, NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../state';
-import type { ChangeOptions } from '../stateChange';
+import type { StateEditOptions } from '../stateChange';
 
 /**
  * Makes ordinary VMs of those that a release up to 0.8 has adopted. It changes only the state, and then `prox-ops:adopted`, whose
  * lists `keep` protect the VMs until the state is written. A node that a run has begun to replace is left to that run.
  */
-export async function migrateAdoptedVms(stack: Stack, options: ChangeOptions): Promise<void> {
+export async function migrateAdoptedVms(stack: Stack, options: StateEditOptions): Promise<void> {
   const config = await stackConfig(stack);
   const listed = Object.entries(config.adopted.nodes).filter(([, { keep }]) => keep.length > 0);
   if (listed.length === 0) return;
@@ -44,7 +44,7 @@ export async function migrateAdoptedVms(stack: Stack, options: ChangeOptions): P
 }
 
 /** @param left what the entries of these nodes become. The section goes with its last entry. */
-export function editsOfEntries({ adopted }: StackConfig, left: Map<string, Mapping | undefined>): Edit[] {
+export function editsOfEntries({ adopted }: StackConfig, left: Map<string, Mapping | undefined>): StackFileEdit[] {
   const isLeft = Object.keys(adopted.nodes).some((name) => !left.has(name) || left.get(name) !== undefined);
   if (!isLeft && Object.keys(adopted.templates).length === 0) return [[['adopted'], undefined]];
   return [...left].map(([name, entry]) => [['adopted', 'nodes', name], entry]);
@@ -69,7 +69,7 @@ async function recordAsDescribed(
   stack: Stack,
   state: StackState,
   names: string[],
-  options: ChangeOptions,
+  options: StateEditOptions,
 ): Promise<void> {
   const config = await stackConfig(stack);
   const { adopted } = config;

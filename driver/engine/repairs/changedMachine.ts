@@ -6,7 +6,7 @@ import { mapping } from '../../../config/reading/values';
 import { nodeOf } from '../../run/urn';
 import { editedOutputs, secret, type StateEntry } from '../deployment';
 import { CONFIGURATION_TYPE, IDENTITY_TYPE, VM_TYPE } from '../state';
-import { type ChangeOptions, setInState } from '../stateChange';
+import { type StateEditOptions, setInState } from '../stateChange';
 
 /** What a node has since Talos has changed it. Undefined: as before. */
 export interface ChangedMachine {
@@ -25,7 +25,7 @@ export function recordMachine(
   stack: Stack,
   node: string,
   machine: ChangedMachine,
-  { first, ...options }: ChangeOptions & { first: () => Promise<void> },
+  { first, ...options }: StateEditOptions & { first: () => Promise<void> },
 ): Promise<void> {
   return setInState(stack, options, async (entries) => {
     await first();

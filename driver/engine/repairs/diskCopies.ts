@@ -7,7 +7,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { messageOf } from '../../run/exit';
 import type { Deployment, StateEntry } from '../deployment';
 import { StackState, VM_TYPE } from '../state';
-import { changeState, type ChangeOptions } from '../stateChange';
+import { changeState, type StateEditOptions } from '../stateChange';
 import { readVms, type ProxmoxVms } from './otherProxmox';
 import { ownerIn } from '../owner';
 
@@ -27,7 +27,7 @@ interface VmProperties {
 export async function settleDiskCopies(
   state: Deployment,
   { proxmox: { writer }, vms }: ProxmoxVms,
-  report: ChangeOptions['report'],
+  report: StateEditOptions['report'],
 ): Promise<boolean> {
   let changed = false;
   for (const entry of (state.deployment.resources ?? []).filter(({ type }) => type === VM_TYPE)) {
@@ -51,7 +51,7 @@ export async function settleDiskCopies(
 }
 
 /** The same, as a separate edit. After a killed engine it is left to `reconcile`, which needs the pending operations. */
-export function recordDiskCopies(stack: Stack, options: ChangeOptions): Promise<void> {
+export function recordDiskCopies(stack: Stack, options: StateEditOptions): Promise<void> {
   return changeState(stack, options, async (exported) => {
     const state = new StackState(exported);
     const found = state.pendingOperations().length === 0 ? await readVms(stack, state) : undefined;

@@ -6,7 +6,7 @@ import { nodeOf, siblingUrn } from '../../run/urn';
 import { editedOutputs, ordered, plain, secret, type StateEntry } from '../deployment';
 import { vmAddress } from '../doomed';
 import { CONFIGURATION_TYPE, guardOf, IDENTITY_TYPE, VM_TYPE } from '../state';
-import type { ChangeOptions } from '../stateChange';
+import type { StateEditOptions } from '../stateChange';
 import { changeEntries } from './repairs';
 import { hashOf } from './changedMachine';
 
@@ -19,7 +19,7 @@ export function recordJoined(
   stack: Stack,
   name: string,
   configuration: string | undefined,
-  options: ChangeOptions,
+  options: StateEditOptions,
 ): Promise<void> {
   return changeEntries(stack, options, (resources) => withJoined(resources, name, configuration));
 }

@@ -5,7 +5,7 @@ import { guestPath, readConfig } from '@prox-ops/operations/clients/proxmox/read
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { ATTACHED, diskOfHolder, fileIn, ownerOf } from '@prox-ops/operations/dataDisk/holder';
-import { checkDeletion, type LiveVm, type Witnesses } from '@prox-ops/operations/deletion/check';
+import { checkDeletion, type VmWithConfig, type Witnesses } from '@prox-ops/operations/deletion/check';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { counted } from '@prox-ops/operations/runtime/words';
@@ -17,14 +17,14 @@ import { editedOutputs, plain, type StateEntry } from '../deployment';
 import { doomedVm, ownVms, witnessesOf } from '../doomed';
 import { hasMark, ownerIn } from '../owner';
 import { readState, type StackState, type StateResource, VM_TYPE } from '../state';
-import { type ChangeOptions, setInState } from '../stateChange';
+import { type StateEditOptions, setInState } from '../stateChange';
 
 /**
  * Gives our mark to the VMs, templates and holders that lack it, as far as a machine proves that they are ours. That restarts
  * nothing. What is left gets its mark in a later run.
  * @throws Blocked if Proxmox refuses the tag, because it would also refuse the next VM of a node.
  */
-export async function markVms(stack: Stack, options: ChangeOptions): Promise<void> {
+export async function markVms(stack: Stack, options: StateEditOptions): Promise<void> {
   const state = await readState(stack);
   const [owner, vms] = [ownerIn(state), ownVms(state)];
   // A write would drop the operations of a killed engine.
@@ -60,7 +60,7 @@ export async function unmarkVms(stack: Stack): Promise<void> {
 }
 
 /** With the digest, Proxmox refuses the request if the VM is no longer the one that was read. */
-async function setTags(api: Witnesses['api'], { row, config }: LiveVm, tags: string[]): Promise<void> {
+async function setTags(api: Witnesses['api'], { row, config }: VmWithConfig, tags: string[]): Promise<void> {
   const change = new URLSearchParams({ tags: tags.join(';'), digest: String(config['digest']) });
   await api.call('PUT', `${guestPath(row)}/config?${change.toString()}`);
 }
@@ -153,7 +153,7 @@ class Marker {
       await this.mark({ row, config: await readConfig(api, row) });
   }
 
-  private async mark({ row, config }: LiveVm): Promise<void> {
+  private async mark({ row, config }: VmWithConfig): Promise<void> {
     if (markedAs(tagsIn(config.tags), this.owner, row.vmid) !== 'none') return;
     try {
       await setTags(this.witnesses.api, { row, config }, withMark(tagsIn(config.tags), this.owner, row.vmid));

@@ -6,7 +6,7 @@ import { nodeOf } from '../../run/urn';
 import { type Deployment, editedOutputs, type StateEntry } from '../deployment';
 import { type TargetedUpdate, withLoosened } from '../targets';
 import { NODE_READY_TYPE, StackState, VM_TYPE } from '../state';
-import { changeState, type ChangeOptions } from '../stateChange';
+import { changeState, type StateEditOptions } from '../stateChange';
 import { SECRETS_TYPE } from '../stateEntries';
 import { withBootstrap } from './bootstrap';
 import {
@@ -27,21 +27,30 @@ import { Blocked } from '../../run/exit';
  */
 
 /** Records resources that no longer exist. Their provider would fail to delete them. */
-export function recordDeleted(stack: Stack, gone: readonly { urn: string }[], options: ChangeOptions): Promise<void> {
+export function recordDeleted(
+  stack: Stack,
+  gone: readonly { urn: string }[],
+  options: StateEditOptions,
+): Promise<void> {
   return changeResources(stack, options, (state) => {
     for (const { urn } of gone) state.markDeleted(urn);
   });
 }
 
 /** Records that the leave steps of a node ran without the engine, so that the next update runs its join steps. */
-export function recordLeft(stack: Stack, node: string, options: ChangeOptions): Promise<void> {
+export function recordLeft(stack: Stack, node: string, options: StateEditOptions): Promise<void> {
   return changeResources(stack, options, (state) => {
     for (const { type, urn } of state.ofNode(node)) if (STEP_TYPES.has(type)) state.markDeleted(urn);
   });
 }
 
 /** Makes a VM that was upgraded in place a clone of its new release's template. Otherwise an update would replace it. */
-export function recordUpgrade(stack: Stack, node: string, templateVmId: number, options: ChangeOptions): Promise<void> {
+export function recordUpgrade(
+  stack: Stack,
+  node: string,
+  templateVmId: number,
+  options: StateEditOptions,
+): Promise<void> {
   return changeResources(stack, options, (state) => {
     const vm = state.ofNode(node).find(({ type }) => type === VM_TYPE);
     if (vm) state.markCloneOf(vm.urn, templateVmId);
@@ -52,7 +61,7 @@ export function recordUpgrade(stack: Stack, node: string, templateVmId: number, 
 export function recordVms(
   stack: Stack,
   vms: ReadonlyMap<string, Record<string, unknown>>,
-  options: ChangeOptions,
+  options: StateEditOptions,
 ): Promise<void> {
   return changeEntries(stack, options, (resources) =>
     resources.map((entry) => {
@@ -76,7 +85,7 @@ function overlaid(old: unknown, live: unknown): unknown {
 export function loosenDependencies(
   stack: Stack,
   loosened: TargetedUpdate['loosened'],
-  options: ChangeOptions,
+  options: StateEditOptions,
 ): Promise<void> {
   return changeEntries(stack, options, (resources) => withLoosened(resources, loosened));
 }
@@ -85,13 +94,13 @@ export function loosenDependencies(
 export function recordBootstrap(
   stack: Stack,
   first: { name: string; address: string },
-  options: ChangeOptions,
+  options: StateEditOptions,
 ): Promise<void> {
   return changeState(stack, options, (state) => withBootstrap(state, first));
 }
 
 /** Lets the next update bootstrap etcd again, and install the add-ons in it. Only before a node has joined. */
-export function forgetBootstrap(stack: Stack, options: ChangeOptions): Promise<void> {
+export function forgetBootstrap(stack: Stack, options: StateEditOptions): Promise<void> {
   return changeEntries(stack, options, (resources) => {
     if (resources.some(({ type }) => type === NODE_READY_TYPE))
       throw new Blocked('Another run has built the cluster since this one made its plan.');
@@ -100,7 +109,7 @@ export function forgetBootstrap(stack: Stack, options: ChangeOptions): Promise<v
 }
 
 /** Gives the stack the outputs that a killed first build has not written, although nodes have joined. */
-export function recordCredentials(stack: Stack, state: StackState, options: ChangeOptions): Promise<void> {
+export function recordCredentials(stack: Stack, state: StackState, options: StateEditOptions): Promise<void> {
   return changeEntries(stack, options, (resources) => withOutputs(resources, credentialsIn(state)));
 }
 
@@ -109,13 +118,13 @@ export function replaceAuthorities(
   stack: Stack,
   parts: [old: string, next: string][],
   [old, renewed]: [Credentials, Credentials],
-  options: ChangeOptions,
+  options: StateEditOptions,
 ): Promise<void> {
   return changeState(stack, options, (state) => withAuthorities(withRenewed(state, old, renewed), parts));
 }
 
 /** Allows the engine to delete the Talos secrets. */
-export function unprotectSecrets(stack: Stack, options: ChangeOptions): Promise<void> {
+export function unprotectSecrets(stack: Stack, options: StateEditOptions): Promise<void> {
   return changeEntries(stack, options, (resources) =>
     resources.map((resource) => (resource.type === SECRETS_TYPE ? { ...resource, protect: false } : resource)),
   );
@@ -126,7 +135,7 @@ export function renewCertificates(
   stack: Stack,
   old: Credentials,
   renewed: Credentials,
-  options: ChangeOptions,
+  options: StateEditOptions,
 ): Promise<void> {
   return changeState(stack, options, (state) => withRenewed(state, old, renewed));
 }
@@ -139,7 +148,7 @@ export async function rotateCredentials(
   stack: Stack,
   credentials: Credentials,
   verify: (before: Deployment, after: Deployment) => void,
-  options: ChangeOptions,
+  options: StateEditOptions,
 ): Promise<Deployment | undefined> {
   let before: Deployment | undefined;
   await changeState(stack, options, (state) => {
@@ -152,18 +161,18 @@ export async function rotateCredentials(
 }
 
 /** Reverts `rotateCredentials`. */
-export function restoreCredentials(stack: Stack, before: Deployment, options: ChangeOptions): Promise<void> {
+export function restoreCredentials(stack: Stack, before: Deployment, options: StateEditOptions): Promise<void> {
   return changeState(stack, options, (state) => withCredentialsOf(before, state));
 }
 
 /** Records that the Proxmox provider has just got a new token. */
-export function recordNewToken(stack: Stack, options: ChangeOptions): Promise<void> {
+export function recordNewToken(stack: Stack, options: StateEditOptions): Promise<void> {
   return changeState(stack, options, (state) => withTokenSince(state, new Date()));
 }
 
 export function changeEntries(
   stack: Stack,
-  options: ChangeOptions,
+  options: StateEditOptions,
   change: (all: StateEntry[]) => StateEntry[],
 ): Promise<void> {
   return changeState(stack, options, (exported: Deployment) => {
@@ -172,7 +181,7 @@ export function changeEntries(
   });
 }
 
-function changeResources(stack: Stack, options: ChangeOptions, change: (state: StackState) => void): Promise<void> {
+function changeResources(stack: Stack, options: StateEditOptions, change: (state: StackState) => void): Promise<void> {
   return changeState(stack, options, (exported) => {
     const state = new StackState(exported);
     change(state);

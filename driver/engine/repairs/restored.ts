@@ -5,7 +5,7 @@ import type { Release } from '../../../config/schema';
 import { isUsersResource, nodeOf } from '../../run/urn';
 import { type Deployment, editedOutputs, type StateEntry, withKnownDependencies } from '../deployment';
 import { guardOf, StackState, VM_TYPE } from '../state';
-import { changeState, type ChangeOptions } from '../stateChange';
+import { changeState, type StateEditOptions } from '../stateChange';
 import { armGuards } from './guards';
 import { withoutEtcd } from './lostEtcd';
 
@@ -34,7 +34,7 @@ type Properties = Record<string, unknown>;
  */
 export function restoreState(
   stack: Stack,
-  options: ChangeOptions,
+  options: StateEditOptions,
   choose: (existing: Deployment | undefined) => Promise<Deployment | undefined>,
 ): Promise<void> {
   return changeState(stack, options, (state: Deployment) =>

@@ -4,7 +4,7 @@ import type { Lease } from '@prox-ops/operations/clients/kubernetesObjects';
 import { STATE_LEASE_NAME } from '@prox-ops/operations/clients/permissions';
 import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { onError } from '@prox-ops/operations/runtime/errors';
-import { type Look, until } from '@prox-ops/operations/runtime/waiting';
+import { type PollResult, until } from '@prox-ops/operations/runtime/waiting';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -12,7 +12,7 @@ import type { Deployment } from '../deployment';
 import { ownership } from '../locks/owner';
 import { clusterPorts } from '../ports';
 import { StackState } from '../state';
-import type { ChangeOptions } from './store';
+import type { StateEditOptions } from './store';
 
 /** Seconds. A write takes a few, so the holder of an older lease was killed. */
 const LASTS = 120;
@@ -26,7 +26,7 @@ type Api = Pick<KubernetesClient, 'get' | 'create' | 'replace'>;
 export async function underEditLease(
   stack: Stack,
   state: Deployment,
-  options: ChangeOptions,
+  options: StateEditOptions,
   write: () => Promise<void>,
 ): Promise<void> {
   const { kubeconfig } = new StackState(structuredClone(state)).outputs();
@@ -39,7 +39,7 @@ export async function underEditLease(
 export async function underLease(
   api: Api,
   namespace: string,
-  { clock, report, signal }: ChangeOptions & { clock: Clock },
+  { clock, report, signal }: StateEditOptions & { clock: Clock },
   write: () => Promise<void>,
 ): Promise<void> {
   const leases = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases` as const;
@@ -52,7 +52,7 @@ export async function underLease(
   });
   let seen = { holder: '', since: 0 };
   const isTaken = (): boolean => isAtWork(seen.holder) && clock.elapsed() - seen.since < LASTS * 1000;
-  const look = async (): Promise<Look<Lease | undefined>> => {
+  const look = async (): Promise<PollResult<Lease | undefined>> => {
     const found = await api.get<Lease>(path);
     const holder = found?.spec?.holderIdentity ?? '';
     if (holder !== seen.holder) seen = { holder, since: clock.elapsed() };
@@ -67,7 +67,7 @@ export async function underLease(
     every: 1_000,
     look: () =>
       look().catch(
-        onError([KubernetesError, KubernetesUnreachable], (error): Look<undefined> => {
+        onError([KubernetesError, KubernetesUnreachable], (error): PollResult<undefined> => {
           const isRefused = error instanceof KubernetesError;
           // A failed request does not show that the run which was seen writing has finished.
           if (isTaken() || (isRefused && error.status === 409)) return { waiting: seen.holder };

@@ -4,7 +4,7 @@ import { processOf } from '../locks/owner';
 import type { StackLock, StackLocks } from '../locks/store';
 import { backendPorts } from '../ports';
 import { exportWithCli } from '../unreadableState';
-import { type Change, ofWholeState, type StateStore } from './store';
+import { type StateEdit, ofWholeState, type StateStore } from './store';
 
 /** A folder or an S3 bucket. The stack's lock is held from the read to the write, so no other run can change the state. */
 export function storeInFiles(stack: Stack, locks: StackLocks): StateStore {
@@ -18,7 +18,7 @@ export function storeInFiles(stack: Stack, locks: StackLocks): StateStore {
       await locks.remove(lock);
     }
   };
-  const edit = async (change: Change): Promise<void> => {
+  const edit = async (change: StateEdit): Promise<void> => {
     // What is written back comes from the CLI: a mistake in decrypting must never reach the state.
     const changed = await change(await exportWithCli(stack));
     if (changed) await ports.writeState(locks.files, stack, changed);

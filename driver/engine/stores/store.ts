@@ -1,14 +1,14 @@
 import type { Deployment } from '@pulumi/pulumi/automation';
 import type { StateEntry } from '../deployment';
 
-export interface ChangeOptions {
+export interface StateEditOptions {
   /** Gets a message when it waits, and when it clears a lock. */
   report: (what: string) => void;
   signal?: AbortSignal | undefined;
 }
 
 /** Returns the new state, or undefined to keep the old one. */
-export type Change = (state: Deployment) => Promise<Deployment | undefined> | Deployment | undefined;
+export type StateEdit = (state: Deployment) => Promise<Deployment | undefined> | Deployment | undefined;
 
 /** May find secrets encrypted, and may add new ones with `secret`. */
 export type ChangeOfEntries = (entries: StateEntry[]) => Promise<StateEntry[]>;
@@ -16,7 +16,7 @@ export type ChangeOfEntries = (entries: StateEntry[]) => Promise<StateEntry[]>;
 /** How the state of one backend is edited. The caller has waited for the stack's lock. */
 export interface StateStore {
   /** Writes nothing over the change of another run. @throws CommandError then. */
-  edit: (change: Change) => Promise<void>;
+  edit: (change: StateEdit) => Promise<void>;
   /** The same for an edit that reads no secret, which may be faster. */
   editEntries: (change: ChangeOfEntries) => Promise<void>;
 }

@@ -14,7 +14,7 @@ import { cliLocks } from '../locks/throughCli';
 import { withSecretsProvider } from '../secretsProvider';
 import { exportWithCli } from '../unreadableState';
 import { underEditLease } from './editLease';
-import { type Change, type ChangeOptions, ofWholeState, type StateStore } from './store';
+import { type StateEdit, type StateEditOptions, ofWholeState, type StateStore } from './store';
 
 /** Another run holds the lock for a moment when it only asks for it. */
 const IMPORT_ATTEMPTS = 3;
@@ -23,8 +23,8 @@ const IMPORT_ATTEMPTS = 3;
  * Every other backend. Pulumi has no call that holds the stack's lock from an export to an import. So the state is compared
  * right before the import, and read back after it.
  */
-export function storeThroughCli(stack: Stack, options: ChangeOptions): StateStore {
-  const edit = async (change: Change): Promise<void> => {
+export function storeThroughCli(stack: Stack, options: StateEditOptions): StateStore {
+  const edit = async (change: StateEdit): Promise<void> => {
     const before = await exportWithCli(stack);
     // A change may edit its argument.
     const changed = await change(structuredClone(before));
@@ -33,7 +33,12 @@ export function storeThroughCli(stack: Stack, options: ChangeOptions): StateStor
   return { edit, editEntries: (change) => edit(ofWholeState(change)) };
 }
 
-async function replace(stack: Stack, before: ExportedState, next: Deployment, options: ChangeOptions): Promise<void> {
+async function replace(
+  stack: Stack,
+  before: ExportedState,
+  next: Deployment,
+  options: StateEditOptions,
+): Promise<void> {
   const { name, workspace } = stack;
   const place = { directory: workspace.workDir, environment: workspace.envVars };
   const marked = withTime(await withSecretsProvider(stack, next), new Date());

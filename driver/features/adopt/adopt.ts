@@ -3,7 +3,7 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { withSecretPipe } from '@prox-ops/operations/clients/secretPipes';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
-import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
+import { type SiteDetails, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { failuresOf, problemOf } from '../../../config/failures/index';
@@ -11,8 +11,8 @@ import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';
 import { Blocked } from '../../run/exit';
 import type { Project } from '../../engine/project';
-import { compose, type Composed } from './compose';
-import { describeMachines, type Described } from './describe';
+import { compose, type ComposedStackFile } from './compose';
+import { describeMachines, type ClusterDescription } from './describe';
 import { draftProblems } from './draft';
 import { Findings } from './findings';
 import { readNodes, type LiveNode } from './liveCluster';
@@ -50,7 +50,7 @@ export interface AdoptOptions {
   report: (line: string) => void;
 }
 
-export interface Adoption extends Trial, Pick<Described, 'plaintexts' | 'differences'> {
+export interface Adoption extends Trial, Pick<ClusterDescription, 'plaintexts' | 'differences'> {
   /** With placeholders for its secrets. */
   stackFile: string;
   findings: Findings;
@@ -73,10 +73,10 @@ export class Refusal extends Blocked {
   }
 }
 
-interface Live extends Described {
+interface Live extends ClusterDescription {
   nodes: LiveNode[];
   pairs: Pair[];
-  composed: Composed;
+  composed: ComposedStackFile;
   kubeconfig: string;
   secrets: string;
 }
@@ -112,7 +112,7 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
   }
 }
 
-const NO_HOSTS: Details = { hosts: [], vms: [], containerIds: [], offline: [] };
+const NO_HOSTS: SiteDetails = { hosts: [], vms: [], containerIds: [], offline: [] };
 
 async function readLive(options: AdoptOptions, findings: Findings): Promise<Live> {
   const { proxmoxEndpoint: endpoint, certificate, proxmoxToken, imageFactory, linstorUrl } = options;
@@ -154,6 +154,6 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   return { nodes, pairs, composed, kubeconfig, secrets, ...described };
 }
 
-function refuse({ problems }: Findings, { raw }: Composed): void {
+function refuse({ problems }: Findings, { raw }: ComposedStackFile): void {
   if (problems.length > 0) throw new Refusal(problems, raw);
 }

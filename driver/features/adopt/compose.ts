@@ -2,14 +2,22 @@ import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { canStore } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { LinstorAccess } from '@prox-ops/operations/runtime/contract';
 import semver from 'semver';
-import type { Details, LiveHost } from '@prox-ops/operations/clients/proxmox/details';
+import type { SiteDetails, LiveHost } from '@prox-ops/operations/clients/proxmox/details';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { hasHostnameDocument, newestContract } from '../../../config/releases/contract';
 import type { Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
 import { composeImages } from './composeImages';
 import { apiAddress, clusterNetwork, noteLeases, patchedNetworks, withSharedBridge } from './composeNetwork';
-import { composeNode, dataDisksOf, mappingsOf, overrides, placesOf, roleHardware, type Places } from './composeNodes';
+import {
+  composeNode,
+  dataDisksOf,
+  mappingsOf,
+  overrides,
+  placesOf,
+  roleHardware,
+  type NodePlacement,
+} from './composeNodes';
 import { withSharedKeys } from './composeRoles';
 import { sharedServers } from './composeServers';
 import { noteOldTemplates, templateIds } from './composeTemplates';
@@ -36,13 +44,18 @@ export interface ComposeOptions {
   linstor: LiveLinstor | undefined;
 }
 
-export interface Composed {
+export interface ComposedStackFile {
   /** The sections of the stack file. */
   raw: Record<string, Mapping>;
 }
 
 /** Creates the stack file for the existing cluster, without `vm` and patches. Its problems are added to `findings`. */
-export function compose(pairs: Pair[], live: Details, options: ComposeOptions, findings: Findings): Composed {
+export function compose(
+  pairs: Pair[],
+  live: SiteDetails,
+  options: ComposeOptions,
+  findings: Findings,
+): ComposedStackFile {
   const { linstor, endpoint, certificate } = options;
   const variants = composeVariants(pairs);
   const releases = composeReleases(pairs, variants, findings);
@@ -83,7 +96,7 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
     addons: { driverAccess: false, nvidiaRuntimeClass: false },
   });
   // Drops the keys without a value.
-  return { raw: JSON.parse(JSON.stringify(raw)) as Composed['raw'] };
+  return { raw: JSON.parse(JSON.stringify(raw)) as ComposedStackFile['raw'] };
 }
 
 interface RawRelease {
@@ -122,9 +135,9 @@ function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: st
 }
 
 /** The bridge and storages of most nodes on a host; without a host, or without a node on it, those of the cluster. */
-function placesOn(host: string | undefined, pairs: Pair[]): Places {
+function placesOn(host: string | undefined, pairs: Pair[]): NodePlacement {
   const own = pairs.filter(({ vm }) => vm.host === host);
-  const common = (key: keyof Places): string | undefined =>
+  const common = (key: keyof NodePlacement): string | undefined =>
     mostCommon((own.length > 0 ? own : pairs).flatMap((pair) => placesOf(pair)[key] ?? []));
   return {
     bridge: common('bridge'),
@@ -133,7 +146,7 @@ function placesOn(host: string | undefined, pairs: Pair[]): Places {
   };
 }
 
-function composeProxmox(pairs: Pair[], live: Details, findings: Findings): Mapping {
+function composeProxmox(pairs: Pair[], live: SiteDetails, findings: Findings): Mapping {
   const imageStorage = mostCommon(live.hosts.flatMap(imageStorages)) ?? 'local';
   const usual = { ...placesOn(undefined, pairs), imageStorage };
   const hosts = live.hosts.map((host) => {

@@ -17,9 +17,9 @@ const TAG = /^[a-z0-9_][a-z0-9_.+-]*$/;
 /** Talos gives it to every control plane. */
 const OWN_LABEL = 'node.kubernetes.io/exclude-from-external-load-balancers';
 
-export type Places = Record<'bridge' | 'storage' | 'dataStorage', string | undefined>;
+export type NodePlacement = Record<'bridge' | 'storage' | 'dataStorage', string | undefined>;
 
-export function placesOf(pair: Pair): Places {
+export function placesOf(pair: Pair): NodePlacement {
   const [system, data] = [pair.options['system'], dataDisksOf(pair)[0]];
   return { bridge: nicsOf(pair)[0]?.bridge, storage: system?.['storage'], dataStorage: data?.storage };
 }
@@ -72,7 +72,7 @@ export interface NodeContext {
   ipv6Subnet: string | undefined;
   role: Mapping;
   /** Those of its host. */
-  places: Places;
+  places: NodePlacement;
   networks: Record<string, Mapping>;
   variant: Variant;
   release: 'b' | undefined;

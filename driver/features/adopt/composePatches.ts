@@ -13,8 +13,8 @@ import {
   onlyIn,
   patchesFrom,
   settingChanges,
-  type Edit,
-  type SettingChange,
+  type PatchStep,
+  type ValueChange,
 } from '../../plan/machines/settings';
 import { isSecret, mapTexts } from '../../plan/machines/shown';
 import type { LiveNode } from './liveCluster';
@@ -35,9 +35,9 @@ export async function nextDocuments(config: StackConfig, node: LiveNode, secrets
   return documentsOf(await render(config, node.name, secrets, installer ?? node.schematic));
 }
 
-async function changesByNode(raw: Mapping, pairs: Pair[], secrets: string): Promise<Map<LiveNode, SettingChange[]>> {
+async function changesByNode(raw: Mapping, pairs: Pair[], secrets: string): Promise<Map<LiveNode, ValueChange[]>> {
   const config = validate(raw);
-  const changes = new Map<LiveNode, SettingChange[]>();
+  const changes = new Map<LiveNode, ValueChange[]>();
   for (const { node } of pairs) {
     const all = settingChanges(node.documents, await nextDocuments(config, node, secrets));
     changes.set(
@@ -70,7 +70,7 @@ export async function withPatches(
     plaintexts.set(secure, text);
     return { secure };
   };
-  const isOwn = (change: SettingChange, node: LiveNode): boolean => {
+  const isOwn = (change: ValueChange, node: LiveNode): boolean => {
     const { name, live, next } = change;
     if (isOfNetwork(change)) return !sharesNetwork(node, changes);
     return (SET_LATE.test(name) && next !== undefined) || live === node.address || live === node.name;
@@ -96,7 +96,7 @@ function withServerDocuments(raw: Mapping, pairs: Pair[]): Mapping {
 }
 
 /** One key is easier to read than patches that delete each of our settings. */
-function withoutAdditions(raw: Mapping, changes: SettingChange[]): Mapping {
+function withoutAdditions(raw: Mapping, changes: ValueChange[]): Mapping {
   const additions = changes.filter(isAddition);
   const off = [
     ...(additions.some(({ name }) => PRESET.test(name)) ? [['talos', 'presets']] : []),
@@ -106,16 +106,16 @@ function withoutAdditions(raw: Mapping, changes: SettingChange[]): Mapping {
 }
 
 /** Whether prox-ops writes something that the node lacks. A patch can append to a list of ours. */
-function isAddition({ live, next, nic }: SettingChange): boolean {
+function isAddition({ live, next, nic }: ValueChange): boolean {
   if (!Array.isArray(live) || !Array.isArray(next)) return next !== undefined;
   return nic ? onlyIn(next, live).length > 0 : !isSame(live.slice(0, next.length), next);
 }
 
 /** The advice of `plan` only adds the missing entries to a list. Here, their order and their repetitions must match, too. */
-function exactEdits(change: SettingChange): Edit[] {
+function exactEdits(change: ValueChange): PatchStep[] {
   const { live, next, nic } = change;
   if (nic || !Array.isArray(live) || !Array.isArray(next) || !change.name.endsWith('.certSANs'))
     return editsFor(change);
-  const setTo = (value: unknown[] | undefined): Edit[] => editsFor({ ...change, live: value, next: undefined });
+  const setTo = (value: unknown[] | undefined): PatchStep[] => editsFor({ ...change, live: value, next: undefined });
   return isAddition(change) ? [...setTo(undefined), ...setTo(live)] : setTo(live.slice(next.length));
 }

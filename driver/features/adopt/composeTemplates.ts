@@ -1,4 +1,4 @@
-import type { Details } from '@prox-ops/operations/clients/proxmox/details';
+import type { SiteDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { named } from '@prox-ops/operations/runtime/words';
 import { templateName } from '../../../config/plan';
 import { BUILT_IN_VARIANTS } from '../../../config/nodes/variants';
@@ -7,7 +7,7 @@ import type { Findings } from './findings';
 import type { Pair } from './pairing';
 
 /** The first `up` creates templates, also for a cluster that prox-ops had built. Only the owner knows who else uses the old ones. */
-export function noteOldTemplates(pairs: Pair[], { vms }: Details, { of }: Variants, findings: Findings): void {
+export function noteOldTemplates(pairs: Pair[], { vms }: SiteDetails, { of }: Variants, findings: Findings): void {
   const names = pairs.map(({ node, vm }) => templateName(node.talos, of[node.name] ?? 'standard', vm.host));
   const ids = vms.filter(({ template, name }) => template && names.includes(name)).map(({ vmId }) => String(vmId));
   if (ids.length === 0) return;
@@ -22,7 +22,7 @@ export function noteOldTemplates(pairs: Pair[], { vms }: Details, { of }: Varian
 }
 
 /** First ids of the two slots and of named variants. Their ranges are free. */
-export function templateIds({ hosts, vms, containerIds }: Details, variants: Variants): Record<string, number> {
+export function templateIds({ hosts, vms, containerIds }: SiteDetails, variants: Variants): Record<string, number> {
   const width = hosts.length * 2;
   const step = Math.ceil(width / 10) * 10;
   const used = [...vms.map(({ vmId }) => vmId), ...containerIds];

@@ -13,7 +13,7 @@ import { withNicOrder } from './keepNicNames';
 import { withVmArguments } from './keepVmArguments';
 import { planned, type Pair } from './pairing';
 
-export interface Described {
+export interface ClusterDescription {
   /** The sections of the stack file. */
   raw: Mapping;
   plaintexts: Plaintexts;
@@ -32,14 +32,14 @@ export async function describeMachines(
   pairs: Pair[],
   secrets: string,
   check: (raw: Mapping) => unknown = validate,
-): Promise<Described> {
+): Promise<ClusterDescription> {
   check(composed);
   const vms = pairs.filter(({ metal }) => !metal);
   const withVms = withVmArguments(withNicOrder(withVmNames(composed, vms), vms), vms);
   const { raw, plaintexts } = await withPatches(withVms, pairs, secrets);
   check(raw);
   const config = withPlaintexts(validate(raw), plaintexts);
-  const differences: Described['differences'] = [];
+  const differences: ClusterDescription['differences'] = [];
   for (const [pair, plan] of planned(config, pairs)) {
     const node = plan.name;
     for (const one of pair.metal ? [] : compareVm(config, plan, pair.options)) {

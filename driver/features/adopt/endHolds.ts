@@ -5,9 +5,9 @@ import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import { valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { differenceOf } from '../../plan/machines/configuration';
-import { editsFor, onlyIn, patchesFrom, settingChanges, type SettingChange } from '../../plan/machines/settings';
+import { editsFor, onlyIn, patchesFrom, settingChanges, type ValueChange } from '../../plan/machines/settings';
 import type { MachineDifference } from '../../plan/rollPlan';
-import type { Edit } from '../../stack/stackFile';
+import type { StackFileEdit } from '../../stack/stackFile';
 
 export interface HeldNodes {
   config: StackConfig;
@@ -21,9 +21,9 @@ export interface HeldNodes {
 
 export interface EndOfHolds {
   /** Keys that get another value. */
-  replaced: Edit[];
+  replaced: StackFileEdit[];
   /** Lists of patches, each with the entries that it gets at its end. */
-  appended: [at: Edit[0], patches: Mapping[]][];
+  appended: [at: StackFileEdit[0], patches: Mapping[]][];
   /** What the next rollout then changes. */
   pending: MachineDifference[];
   /** The settings among these that need a drain or more. Only an edit of the owner has such a one. */
@@ -42,8 +42,8 @@ const GUESSED_TIME_SERVERS = ['time.cloudflare.com'];
  * edit that was held back becomes an ordinary one, which the next plan shows.
  */
 export async function endOfHolds({ config, applied, render, encrypted }: HeldNodes): Promise<EndOfHolds> {
-  const changesWith = async (edited: StackConfig): Promise<Map<string, [string, SettingChange[]]>> => {
-    const changes = new Map<string, [string, SettingChange[]]>();
+  const changesWith = async (edited: StackConfig): Promise<Map<string, [string, ValueChange[]]>> => {
+    const changes = new Map<string, [string, ValueChange[]]>();
     for (const [name, text] of applied) {
       const next = await render(edited, name);
       changes.set(name, [next, settingChanges(documentsOf(text), documentsOf(next))]);
@@ -53,7 +53,7 @@ export async function endOfHolds({ config, applied, render, encrypted }: HeldNod
   const before = new Map([...(await changesWith(config))].map(([name, [, changes]]) => [name, changes]));
   const replaced = guessedKeys(config, before);
   const appended = byList(config, new Map([...before].map(([name, own]) => [name, takingBack(config, name, own)])));
-  const lists = appended.map(([at, patches]): Edit => [at, [valueAt(config, at) ?? [], patches].flat()]);
+  const lists = appended.map(([at, patches]): StackFileEdit => [at, [valueAt(config, at) ?? [], patches].flat()]);
   const edited = [...replaced, ...lists].reduce(
     (all, [at, value]) => withValueAt(all, at, value) as StackConfig,
     config,
@@ -70,7 +70,7 @@ export async function endOfHolds({ config, applied, render, encrypted }: HeldNod
   return { replaced, appended, pending, disruptive: [...new Set(disruptive)] };
 }
 
-function guessedKeys({ cluster, nodes }: StackConfig, changes: Map<string, SettingChange[]>): Edit[] {
+function guessedKeys({ cluster, nodes }: StackConfig, changes: Map<string, ValueChange[]>): StackFileEdit[] {
   const lacksServers = (node: string): boolean =>
     changes.get(node)?.some(({ name, live }) => name === 'machine.time.servers' && live === undefined) === true;
   const isGuess =
@@ -79,7 +79,7 @@ function guessedKeys({ cluster, nodes }: StackConfig, changes: Map<string, Setti
 }
 
 /** The patches that take back what prox-ops would add to a node. What a patch adds is an edit of the owner. */
-function takingBack(config: StackConfig, name: string, changes: SettingChange[]): Mapping[] {
+function takingBack(config: StackConfig, name: string, changes: ValueChange[]): Mapping[] {
   const node = config.nodes[name];
   const patches = node ? patchesOf(config, node) : [];
   const unasked = changes.filter(({ name: setting, path, live, next }) => {

@@ -12,13 +12,13 @@ import { isSetByProxOps } from '../../plan/machines/configuration';
 import { configurationsOf } from '../../plan/machines/render';
 import { Blocked } from '../../run/exit';
 import { differenceLines } from '../../show/differences';
-import { type Edit, stackConfig, writeIfValid } from '../../stack/stackFile';
+import { type StackFileEdit, stackConfig, writeIfValid } from '../../stack/stackFile';
 import { oneLine } from '../../plan/machines/shown';
 import { endOfHolds, type EndOfHolds } from './endHolds';
 import type { Deviation } from './findings';
 import { valuesIn } from './write';
 
-export interface Finished extends EndOfHolds {
+export interface FinishedAdoption extends EndOfHolds {
   nodes: string[];
 }
 
@@ -32,7 +32,7 @@ export function hasHolds({ stackFile }: Project): boolean {
  * Finishes the adoption of a release up to 0.8 with one edit of the stack file. It only reads the state, and asks no machine.
  * @throws Blocked if the state cannot say what a node runs.
  */
-export async function finishAdoption(project: Project, dryRun: boolean): Promise<Finished> {
+export async function finishAdoption(project: Project, dryRun: boolean): Promise<FinishedAdoption> {
   const stack = readableStack(project);
   const [config, state, plaintexts] = await Promise.all([stackConfig(stack), readState(stack), nestedSecrets(stack)]);
   const entries = Object.entries(config.adopted.nodes).filter(([, { keepConfiguration }]) => keepConfiguration);
@@ -52,7 +52,7 @@ export async function finishAdoption(project: Project, dryRun: boolean): Promise
   const end = await endOfHolds({ config, applied, render, encrypted: [...plaintexts.values()] });
   // The lists as they are written, with the names of their files.
   const written = valueAt(valuesIn(project.stackFile), ['config']);
-  const lists = end.appended.map(([at, patches]): Edit => {
+  const lists = end.appended.map(([at, patches]): StackFileEdit => {
     const [section, ...keys] = at;
     return [at, [valueAt(written, [`prox-ops:${section}`, ...keys]) ?? [], patches].flat()];
   });
@@ -61,7 +61,7 @@ export async function finishAdoption(project: Project, dryRun: boolean): Promise
   return { ...end, nodes };
 }
 
-export function pendingDeviations({ pending }: Finished): Deviation[] {
+export function pendingDeviations({ pending }: FinishedAdoption): Deviation[] {
   return pending.map(({ node, setting, live = '(none)', next = '(none)' }) => ({
     what: `${node} machine configuration ${setting}`,
     live,
@@ -71,7 +71,7 @@ export function pendingDeviations({ pending }: Finished): Deviation[] {
   }));
 }
 
-export function finishedText({ stackFile }: Project, finished: Finished, dryRun: boolean): string {
+export function finishedText({ stackFile }: Project, finished: FinishedAdoption, dryRun: boolean): string {
   const { nodes, replaced, appended, pending, disruptive } = finished;
   const lines = [
     `${dryRun ? `Without --dry-run, ${stackFile} gets` : `No machine was changed. Commit ${stackFile}, which has got`} these edits:`,

@@ -1,5 +1,5 @@
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import type { Details, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
+import type { SiteDetails, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
 import { named } from '@prox-ops/operations/runtime/words';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
@@ -21,7 +21,7 @@ export interface Pair {
 }
 
 /** Finds the VM of each node by its SMBIOS UUID, the only reliable value that both Kubernetes and Proxmox have. */
-export function pairNodes(nodes: LiveNode[], { vms, offline }: Details, findings: Findings): Pair[] {
+export function pairNodes(nodes: LiveNode[], { vms, offline }: SiteDetails, findings: Findings): Pair[] {
   return nodes.flatMap((node) => {
     const fitting = vms.filter((vm) => !vm.template && vm.uuid !== '' && vm.uuid === node.uuid);
     const [vm] = fitting;

@@ -40,7 +40,7 @@ export interface ProjectFile {
 export type Bytes = AsyncIterable<Uint8Array>;
 
 /** An etcd snapshot. */
-export interface Snapshot {
+export interface ArchivedSnapshot {
   size: number;
   /** In hexadecimal. */
   sha256: string;
@@ -55,7 +55,7 @@ export interface Archive {
   state: Deployment;
   /** secrets.yaml of Talos. */
   secrets: string;
-  etcd: Snapshot;
+  etcd: ArchivedSnapshot;
   /** YAML with the objects of Flux, for a restore by hand. Absent if there are none. */
   flux?: string;
   files: ProjectFile[];
@@ -77,7 +77,7 @@ export function entryName(file: ProjectFile): string {
 }
 
 /** Reads a snapshot once, for its size and its hash. */
-export async function snapshotFrom(read: () => Bytes): Promise<Snapshot> {
+export async function snapshotFrom(read: () => Bytes): Promise<ArchivedSnapshot> {
   const hash = createHash('sha256');
   let size = 0;
   for await (const chunk of hashed(read(), hash)) size += chunk.length;
@@ -166,9 +166,9 @@ function projectFile(entry: ProjectFile): ProjectFile[] {
 
 async function contentsOf(
   packed: Bytes,
-): Promise<{ entries: ProjectFile[]; etcd: Omit<Snapshot, 'read'> | undefined }> {
+): Promise<{ entries: ProjectFile[]; etcd: Omit<ArchivedSnapshot, 'read'> | undefined }> {
   const entries: ProjectFile[] = [];
-  let etcd: Snapshot | undefined;
+  let etcd: ArchivedSnapshot | undefined;
   for await (const entry of filesIn(packed)) {
     const { name: path, mode = 0 } = entry.header;
     if (path === ETCD) etcd = await snapshotFrom(() => entry as Bytes);

@@ -25,7 +25,7 @@ import { stackConfig } from '../../stack/stackFile';
 import type { Archive } from './archive';
 import { followReleases } from './releases';
 import { ReadFailure, writePrivately } from './store';
-import { changeText, openPoints, type Survey, surveyProxmox } from './survey';
+import { changeText, openPoints, type RestoreSurvey, surveyProxmox } from './survey';
 import { checkFolder, otherCluster, writeProject } from './writeProject';
 import { machines as listVms } from '@prox-ops/operations/clients/proxmox/guests';
 import { markedAs, ownerHash } from '@prox-ops/operations/clients/proxmox/mark';
@@ -35,7 +35,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ownAuthorities, ownerIn } from '../../engine/owner';
 import { parseDocument } from 'yaml';
 
-export interface Restored {
+export interface RestoreResult {
   /** gone: no node has a VM. `rebuild` continues. */
   machines: 'exist' | 'gone';
   /** Path of the archive's etcd snapshot. */
@@ -57,7 +57,7 @@ export async function restore(
   archive: Archive,
   report: Report,
   name = project.stackName,
-): Promise<Restored> {
+): Promise<RestoreResult> {
   secrets.addToken(archive.access.proxmoxToken);
   secrets.addDocument(archive.secrets);
   await checkFolder(project, archive);
@@ -69,7 +69,7 @@ export async function restore(
   if (keychain !== undefined) report(keychain);
   const snapshot = await writeSnapshot(settingsOfSteps(stack, config).snapshotDirectory, archive);
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
-  const compare = ({ deployment }: Deployment): Promise<Survey> =>
+  const compare = ({ deployment }: Deployment): Promise<RestoreSurvey> =>
     surveyProxmox(proxmox, config.cluster.name, deployment.resources ?? []).catch((error: unknown) => {
       throw error instanceof ProxmoxError ? withoutProxmox(project, error) : error;
     });
@@ -77,7 +77,7 @@ export async function restore(
   const { changed } = sinceBackup;
   const held = await heldSecrets(stack);
   const authority = held ? fingerprint(held.bundle) : archive.manifest.authority;
-  const result: Restored = { machines: 'exist', snapshot, changed: changed.map(({ node }) => node), open: [] };
+  const result: RestoreResult = { machines: 'exist', snapshot, changed: changed.map(({ node }) => node), open: [] };
   await restoreState(stack, { report }, async (existing) => {
     if (existing) report('The stack has a state of this cluster, which is kept.');
     for (const change of changed) report(changeText(change, 'after the backup'));

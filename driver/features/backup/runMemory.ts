@@ -4,7 +4,7 @@ import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { shareDurations } from '../../plan/history';
 import { failedRelease, isWanted, releaseOf, type FailedRelease } from '../../rollout/common/failedReleases';
-import { isGood, type Recorded } from '../../run/events';
+import { isGood, type LoggedEvent } from '../../run/events';
 import { messageOf } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
 import { readStackFile } from '../../stack/stackFile';
@@ -42,7 +42,7 @@ export function withMemory<T>(
       failed = [...failed.filter((one) => one.node !== node || !isWanted(one, config, node)), ...entries];
       save('rollback', () => note.write(failed));
     };
-    log.listen((event: Recorded) => {
+    log.listen((event: LoggedEvent) => {
       if (event.type === 'rollback.started') {
         const { node, at, run: id } = event;
         const release = releaseOf(config, node);

@@ -24,11 +24,11 @@ import { secrets } from '../../run/secretFilter';
 import { bundleText, fingerprint } from '../secrets/bundle';
 import { heldSecrets } from '../secrets/held';
 import { stackConfig } from '../../stack/stackFile';
-import { type Archive, type Bytes, packArchive, type Snapshot, snapshotFrom, unpackArchive } from './archive';
+import { type Archive, type Bytes, packArchive, type ArchivedSnapshot, snapshotFrom, unpackArchive } from './archive';
 import { decrypt, encrypt, encrypterFor, type EncryptionKey } from './encryption';
 import { lastBackup } from './lastBackup';
 import { projectFiles } from './projectFiles';
-import { archiveName, type Place, prune, ReadFailure, storedBytes } from './store';
+import { archiveName, type ArchiveLocation, prune, ReadFailure, storedBytes } from './store';
 
 export interface SavedBackup {
   address: string;
@@ -61,7 +61,7 @@ export function unfinishedWork(state: StackState): string | undefined {
 }
 
 interface Target {
-  place: Place;
+  place: ArchiveLocation;
   key: EncryptionKey;
   /** How many archives stay in the folder. Undefined: all. */
   keep: number | undefined;
@@ -97,7 +97,7 @@ export function savedText({ address, bytes, pruned, warnings }: SavedBackup): st
 /** Encrypts and writes an archive, reads it back and opens it. @returns its size. @throws CommandError. */
 export async function writeArchive(
   archive: Archive,
-  { store, name }: Required<Place>,
+  { store, name }: Required<ArchiveLocation>,
   key: EncryptionKey,
 ): Promise<number> {
   const address = store.address(name);
@@ -178,7 +178,12 @@ async function fluxText(stack: Stack): Promise<string> {
 }
 
 /** One healthy member is enough: the rollout that repairs another one needs a backup, too. */
-async function etcdSnapshot(stack: Stack, cluster: string, addresses: string[], folder: string): Promise<Snapshot> {
+async function etcdSnapshot(
+  stack: Stack,
+  cluster: string,
+  addresses: string[],
+  folder: string,
+): Promise<ArchivedSnapshot> {
   const talos = new TalosCli(await talosAccess(stack));
   try {
     return await firstAnswer(addresses, async (address) => {

@@ -23,7 +23,7 @@ export interface Store {
 }
 
 /** An archive, or without `name` a folder of them. */
-export interface Place {
+export interface ArchiveLocation {
   store: Store;
   name?: string;
 }
@@ -60,7 +60,7 @@ export function folderInStateBucket(backend: string, { directory, stackName }: P
 }
 
 /** In a bucket, only a name that ends in .age is a file. */
-export function placeAt(address: string, from: string): Place {
+export function placeAt(address: string, from: string): ArchiveLocation {
   const store = folderAt(address, from);
   if (address.startsWith('s3://')) {
     const [, folder, name, query = ''] = /^(s3:\/\/[^?]+)\/([^/?]+\.age)(\?.*)?$/.exec(address) ?? [];
@@ -125,7 +125,7 @@ export class ReadFailure extends Blocked {
 }
 
 /** @throws ReadFailure. */
-export async function* storedBytes({ store, name }: Required<Place>): Bytes {
+export async function* storedBytes({ store, name }: Required<ArchiveLocation>): Bytes {
   try {
     yield* store.read(name);
   } catch (error) {
@@ -141,7 +141,7 @@ interface FoundArchive {
 }
 
 /** Finds an archive, or the newest one of a folder. @throws ReadFailure. */
-export async function findArchive({ store, name }: Place): Promise<FoundArchive> {
+export async function findArchive({ store, name }: ArchiveLocation): Promise<FoundArchive> {
   const unreadable = (error: unknown): Promise<never> => Promise.reject(new ReadFailure(store.address(''), error));
   const place = { store, name: name ?? (await store.list().then(newest).catch(unreadable)) };
   let start = Buffer.alloc(0);

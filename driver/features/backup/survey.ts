@@ -5,7 +5,7 @@ import { type GuestConfig, readConfig, readVolumes } from '@prox-ops/operations/
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { readDescription } from '../../../config/plan';
-import { type Machine, machinesOf } from '../destroy/machines';
+import { type VmOfState, machinesOf } from '../destroy/machines';
 import { plain, type StateEntry } from '../../engine/deployment';
 import type { ChangedNode, FoundTemplate } from '../../engine/repairs/restored';
 import { followMovedVms } from '../../engine/repairs/movedVms';
@@ -14,9 +14,9 @@ import { markedAs } from '@prox-ops/operations/clients/proxmox/mark';
 import { ownerIn } from '../../engine/owner';
 
 /** How Proxmox differs from a state that may be months old. */
-export interface Survey {
+export interface RestoreSurvey {
   /** The VMs of the state's nodes. */
-  nodes: (Machine & { node: string })[];
+  nodes: (VmOfState & { node: string })[];
   changed: ChangedNode[];
   /** Names of VMs with this cluster's tags that the state does not have. */
   added: string[];
@@ -29,11 +29,11 @@ export interface Survey {
 type Api = Pick<ProxmoxClient, 'site' | 'list' | 'vm' | 'get' | 'writer'>;
 
 /** Changes nothing in Proxmox. Gives the resources of a migrated VM its new host. @throws ProxmoxError without an answer. */
-export async function surveyProxmox(proxmox: Api, cluster: string, resources: StateEntry[]): Promise<Survey> {
+export async function surveyProxmox(proxmox: Api, cluster: string, resources: StateEntry[]): Promise<RestoreSurvey> {
   const [site, rows] = await Promise.all([proxmox.site(), proxmox.list()]);
   await followMovedVms(resources, { proxmox, vms: rows }, () => undefined);
   const owner = ownerIn({ resources: () => resources });
-  const survey: Survey = { nodes: [], changed: [], added: [], templates: [], missing: [] };
+  const survey: RestoreSurvey = { nodes: [], changed: [], added: [], templates: [], missing: [] };
   for (const machine of await machinesOf(resources, { api: proxmox.writer, owner }, site)) {
     const entry = resources.find(({ urn }) => urn === machine.urn);
     const node = nodeOf(machine.urn, entry?.parent);
@@ -118,7 +118,7 @@ async function missingImages(proxmox: Api, resources: StateEntry[], hosts: strin
 }
 
 /** What the user must decide before the next rollout. */
-export function openPoints({ nodes, added }: Survey): string[] {
+export function openPoints({ nodes, added }: RestoreSurvey): string[] {
   const newer = `Restore a newer archive in an empty folder, or read the cluster again: ${proxOps('adopt --overwrite')}`;
   const ofNodes = nodes.flatMap(({ node, vmId, found, evidence }) => {
     if (found === 'ours' || (found === 'gone' && added.includes(node))) return [];

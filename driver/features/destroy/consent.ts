@@ -3,16 +3,16 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { Blocked, StoppedBeforeChange } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
-import type { Machine } from './machines';
+import type { VmOfState } from './machines';
 
 /**
  * What the confirmation of a teardown gives up: the VMs of its table, with all that they hold.
  * @param named the values of `--lose-vm`: names or ids.
  * @throws Blocked for a VM with other authorities that the user has not named.
  */
-export function givenUpInTeardown(machines: Machine[], named: string[] = []): GivenUp {
+export function givenUpInTeardown(machines: VmOfState[], named: string[] = []): GivenUp {
   const words = named.flatMap((list) => list.split(',')).map((word) => word.trim());
-  const isNamedBy = ({ name, vmId }: Machine, word: string): boolean => [name, String(vmId)].includes(word);
+  const isNamedBy = ({ name, vmId }: VmOfState, word: string): boolean => [name, String(vmId)].includes(word);
   const unknown = words.find((word) => !machines.some((machine) => isNamedBy(machine, word)));
   if (unknown !== undefined)
     throw new StoppedBeforeChange(`--lose-vm: expected the name or id of a VM of this stack, found '${unknown}'.`);

@@ -5,7 +5,7 @@ import { cephLostWithVms } from '@prox-ops/operations/storage/rookCeph/teardown'
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import type { Machine } from './machines';
+import type { VmOfState } from './machines';
 
 /** What the data on kept disks depends on. */
 export interface KeptDisks {
@@ -18,7 +18,7 @@ export interface KeptDisks {
 /** Undefined if no VM with a data disk is deleted. Never throws. */
 export async function keptDisks(
   config: StackConfig,
-  machines: Pick<Machine, 'vmId' | 'found' | 'losesData'>[],
+  machines: Pick<VmOfState, 'vmId' | 'found' | 'losesData'>[],
   access: () => Promise<ClusterAccess>,
 ): Promise<KeptDisks | undefined> {
   const deleted = machines.filter(({ found, losesData }) => found === 'ours' && !losesData).map(({ vmId }) => vmId);

@@ -1,13 +1,13 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
-import { checkDeletion, furtherDisks, type Verdict, type Witnesses } from '@prox-ops/operations/deletion/check';
+import { checkDeletion, furtherDisks, type DeletionVerdict, type Witnesses } from '@prox-ops/operations/deletion/check';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { plain, type StateEntry } from '../../engine/deployment';
 import { doomedVm, isOwnVm, type VmEntry } from '../../engine/doomed';
 import { StackState, VM_TYPE } from '../../engine/state';
 
 /** A VM or template of the state, compared with Proxmox. */
-export interface Machine {
+export interface VmOfState {
   urn: string;
   vmId: number;
   name: string;
@@ -32,13 +32,13 @@ export interface Machine {
 type Site = Pick<ProxmoxSite, 'guests' | 'hosts'>;
 
 /** Asks the deletion check about every VM of a state. Reads only. */
-export function machinesOf(resources: StateEntry[], witnesses: Witnesses, site: Site): Promise<Machine[]> {
+export function machinesOf(resources: StateEntry[], witnesses: Witnesses, site: Site): Promise<VmOfState[]> {
   const state = new StackState({ version: 3, deployment: { resources } });
   // The engine has already deleted VMs with a pending replacement.
   const vms = state
     .resources()
     .filter(({ type, pendingReplacement }) => type === VM_TYPE && pendingReplacement !== true);
-  return fewAtOnce(vms, async (entry): Promise<Machine> => {
+  return fewAtOnce(vms, async (entry): Promise<VmOfState> => {
     const isUsers = !isOwnVm(entry);
     const vm = isUsers ? usersVm(entry) : doomedVm(state, entry);
     // A clone that was never configured has another UUID, and the state has its error.
@@ -46,7 +46,7 @@ export function machinesOf(resources: StateEntry[], witnesses: Witnesses, site: 
     const host = String(entry.inputs.nodeName);
     // For a host that is offline, the cluster's list shows the last known VMs.
     const where = site.guests.find(({ vmid }) => vmid === vm.vmId)?.host ?? host;
-    const verdict: Verdict = site.hosts.some(({ name, online }) => name === where && online)
+    const verdict: DeletionVerdict = site.hosts.some(({ name, online }) => name === where && online)
       ? await checkDeletion(vm, isUsers ? { ...witnesses, owner: undefined } : witnesses, 'owner')
       : { whose: { is: 'unanswered', because: `${where} does not answer` } };
     return machineOf({ urn: entry.urn, vm, verdict }, host);
@@ -64,7 +64,7 @@ function usersVm({ inputs }: VmEntry): DoomedVm {
   return { kind: template === true ? 'template' : 'node', vmId, name, ...(smbios?.uuid && { uuid: smbios.uuid }) };
 }
 
-const FOUND: Partial<Record<Verdict['whose']['is'], Machine['found']>> = {
+const FOUND: Partial<Record<DeletionVerdict['whose']['is'], VmOfState['found']>> = {
   gone: 'gone',
   foreign: 'foreign',
   unanswered: 'unknown',
@@ -72,9 +72,9 @@ const FOUND: Partial<Record<Verdict['whose']['is'], Machine['found']>> = {
 
 /** @param host where the state has the VM. */
 export function machineOf(
-  { urn, vm, verdict }: { urn: string; vm: DoomedVm; verdict: Verdict },
+  { urn, vm, verdict }: { urn: string; vm: DoomedVm; verdict: DeletionVerdict },
   host: string,
-): Machine {
+): VmOfState {
   const { whose, live } = verdict;
   const found = FOUND[whose.is] ?? (live?.row.node === host ? 'ours' : 'moved');
   return {

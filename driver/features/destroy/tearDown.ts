@@ -14,11 +14,11 @@ import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { Blocked, ExitCode, failAs } from '../../run/exit';
 import type { RunNode } from '../../run/runLog';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { stateEntries } from '../secrets/held';
 import { ownerIn } from '../../engine/owner';
 import { dataVmsIn } from './dataVms';
-import { type Machine, machineOf, machinesOf } from './machines';
+import { type VmOfState, machineOf, machinesOf } from './machines';
 import { danglingSettings, removeMemberships, waitForLocks } from './proxmoxSettings';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { witnessesOf } from '../../engine/doomed';
@@ -28,7 +28,7 @@ import { GUARD_TYPE, guardOf, readState } from '../../engine/state';
 import { splitUrn } from '../../run/urn';
 
 export interface TeardownPlan {
-  machines: Machine[];
+  machines: VmOfState[];
   scope: Scope;
   /** Hosts that do not answer. Resources on them are kept. */
   silent: string[];
@@ -59,13 +59,13 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
 }
 
 /** The machines of a plan as the user must see them: with the half-made ones, and with those whose authorities were rotated. */
-export async function shownMachines(stack: Stack, { machines, silent }: TeardownPlan): Promise<Machine[]> {
+export async function shownMachines(stack: Stack, { machines, silent }: TeardownPlan): Promise<VmOfState[]> {
   const state = await readState(stack);
   const [halfMade, rotated] = await Promise.all([
     silent.length === 0 ? halfMadeVms(stack, state, { destroys: true }) : [],
     authorityFindings(stack, state),
   ]);
-  const withAuthorities = (machine: Machine): Machine =>
+  const withAuthorities = (machine: VmOfState): VmOfState =>
     machine.hasOtherAuthorities ||
     !rotated.some(({ node = '' }) => state.ofNode(node).some(({ urn }) => urn === machine.urn))
       ? machine
@@ -74,7 +74,7 @@ export async function shownMachines(stack: Stack, { machines, silent }: Teardown
   return [...machines.map(withAuthorities), ...unlisted.map((one) => machineOf(one, one.verdict.live?.row.node ?? ''))];
 }
 
-function refuseForeign(machines: Machine[]): void {
+function refuseForeign(machines: VmOfState[]): void {
   const foreign = machines.filter(({ found }) => found === 'foreign');
   if (foreign.length === 0) return;
   const lines = foreign.map(({ vmId, name, evidence }) => `  VM ${vmId} is not ${name} of this cluster: ${evidence}`);
@@ -82,7 +82,7 @@ function refuseForeign(machines: Machine[]): void {
 }
 
 /** Keeps the Talos secrets, protected resources, and resources on hosts that do not answer. */
-function keepReason(resource: StateEntry, machines: Machine[], silent: string[]): string | undefined {
+function keepReason(resource: StateEntry, machines: VmOfState[], silent: string[]): string | undefined {
   if (resource.type === SECRETS_TYPE) return 'the Talos secrets';
   if (resource.protect === true) return 'protected';
   const machine = machines.find(({ urn }) => urn === resource.urn || guardOf(urn) === resource.urn);
@@ -97,7 +97,7 @@ function keepReason(resource: StateEntry, machines: Machine[], silent: string[])
  * Deletes the resources that `planTeardown` selects. Safe to repeat.
  * @throws UpdateError when a step fails. Run it again to continue.
  */
-export async function tearDown(stack: Stack, config: StackConfig, session: Session): Promise<TeardownPlan> {
+export async function tearDown(stack: Stack, config: StackConfig, session: RunSession): Promise<TeardownPlan> {
   const { log, signal, runId } = session;
   const before = await planTeardown(stack, config);
   if (before.silent.length === 0) await reconcile({ stack, log, signal, destroys: true });
@@ -124,7 +124,7 @@ export function deletedVms({ machines, scope }: TeardownPlan): number[] {
 }
 
 /** Removes VMs that no longer exist from the state. The provider would fail to delete them. */
-async function recordDeletedVms(stack: Stack, machines: Machine[], report: (what: string) => void): Promise<void> {
+async function recordDeletedVms(stack: Stack, machines: VmOfState[], report: (what: string) => void): Promise<void> {
   const gone = machines.filter(({ found }) => found === 'gone');
   if (gone.length === 0) return;
   await recordDeleted(stack, gone, { report });

@@ -1,12 +1,12 @@
 import { named, counted } from '@prox-ops/operations/runtime/words';
 import { type KeptDisks, keptDisksText } from './keptDisks';
-import type { Machine } from './machines';
+import type { VmOfState } from './machines';
 import type { SourceReport } from './survey';
 import { textTable } from '../../show/table';
 
 export interface DestroyPlan {
   cluster: string;
-  machines: Machine[];
+  machines: VmOfState[];
   /** Number of resources to delete. */
   deleted: number;
   /** Resources to keep, with the reason. */
@@ -17,7 +17,7 @@ export interface DestroyPlan {
   disks?: KeptDisks | undefined;
 }
 
-const ACTIONS: Record<Machine['found'], string> = {
+const ACTIONS: Record<VmOfState['found'], string> = {
   ours: 'delete',
   gone: 'already deleted',
   foreign: 'NOT OURS',

@@ -10,7 +10,7 @@ import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { historyOf, UPDATES_READ } from '../../engine/updateHistory';
 import { ExitCode, messageOf } from '../../run/exit';
-import { type Recorded, type RunLog, runsDirectory } from '../../run/runLog';
+import { type LoggedEvent, type RunLog, runsDirectory } from '../../run/runLog';
 import { readStackFile } from '../../stack/stackFile';
 import { expire, type GrowingFolder, type CleanUp, type FileGroup } from './expiring';
 
@@ -25,7 +25,7 @@ const KEPT_SNAPSHOTS = 10;
 const KEPT_LOGS = 20;
 
 /** The events of a run that has only looked. All other logs stay: they show who changed what, and `orphans` needs them. */
-const WITHOUT_CHANGE: Recorded['type'][] = ['run.opened', 'preflight', 'notice', 'run.finished'];
+const WITHOUT_CHANGE: LoggedEvent['type'][] = ['run.opened', 'preflight', 'notice', 'run.finished'];
 
 const names = z.array(z.string());
 

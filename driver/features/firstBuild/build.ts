@@ -7,11 +7,11 @@ import { endUpdates } from '../../engine/engineCommand';
 import { clusterPorts } from '../../engine/ports';
 import { forgetBootstrap, recordBootstrap } from '../../engine/repairs/repairs';
 import { readState } from '../../engine/state';
-import { type ChangeOptions, contextOf } from '../../rollout/common/update';
+import { type NodeUpdateOptions, contextOf } from '../../rollout/common/update';
 import { CommandError, ExitCode } from '../../run/exit';
 import { BuildWatch } from './buildWatch';
 import { diagnose, type Diagnosis } from './diagnosis';
-import { type Machines, machinesOf } from './machines';
+import { type FirstBuildClients, machinesOf } from './machines';
 import type { PlannedBuild } from './planBuild';
 import { hasUnrecordedEtcd, isConfigured } from './survey';
 
@@ -20,7 +20,7 @@ type Update = (options: Pick<UpdateOptions, 'replace' | 'run' | 'onEvent'>) => P
 
 /** Runs the update of `up`, with what new nodes need before and during it. */
 export async function build(
-  run: ChangeOptions,
+  run: NodeUpdateOptions,
   config: StackConfig,
   planned: PlannedBuild,
   update: Update,
@@ -55,7 +55,7 @@ export async function build(
   });
 }
 
-async function recordRunningEtcd({ stack, log }: ChangeOptions, config: StackConfig): Promise<void> {
+async function recordRunningEtcd({ stack, log }: NodeUpdateOptions, config: StackConfig): Promise<void> {
   const [state, { first }] = [await readState(stack), planCluster(config)];
   if (state.isBootstrapped() || !isConfigured(first.name, state)) return;
   await recordBootstrap(stack, first, { report: log.reconciled });
@@ -63,7 +63,11 @@ async function recordRunningEtcd({ stack, log }: ChangeOptions, config: StackCon
 }
 
 /** The engine deletes removed nodes last. By then they would have joined etcd, and taken memory from the others. */
-async function clearForBootstrap(run: ChangeOptions, { cluster }: StackConfig, { plan }: PlannedBuild): Promise<void> {
+async function clearForBootstrap(
+  run: NodeUpdateOptions,
+  { cluster }: StackConfig,
+  { plan }: PlannedBuild,
+): Promise<void> {
   const { stack, log, signal } = run;
   if ((await readState(stack)).isBootstrapped()) {
     await forgetBootstrap(stack, { report: log.reconciled });
@@ -79,13 +83,13 @@ async function clearForBootstrap(run: ChangeOptions, { cluster }: StackConfig, {
 }
 
 async function watched(
-  { stack, log, signal }: ChangeOptions,
+  { stack, log, signal }: NodeUpdateOptions,
   config: StackConfig,
   { plan, first }: PlannedBuild,
   update: (onEvent: (event: EngineEvent) => void) => Promise<void>,
 ): Promise<void> {
   const { nodes, endpoint } = planCluster(config);
-  let machines: Machines | undefined;
+  let machines: FirstBuildClients | undefined;
   const ask = async (node: NodePlan): Promise<Diagnosis> =>
     diagnose({ ...(machines ??= await machinesOf(stack, config)), node, cluster: config.cluster, endpoint });
   const added = nodes.filter((node) => plan.nodes.some(({ name, action }) => name === node.name && action === 'add'));

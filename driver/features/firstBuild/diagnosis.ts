@@ -8,7 +8,7 @@ import type { NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { hostOf } from '../../../config/values/ip';
 import { messageOf } from '../../run/exit';
-import type { Machines } from './machines';
+import type { FirstBuildClients } from './machines';
 
 const API_PORT = 6443;
 const LONGEST_QUOTE = 200;
@@ -25,7 +25,7 @@ export interface Diagnosis {
   cause?: string | undefined;
 }
 
-export interface Asked extends Machines {
+export interface NodeToDiagnose extends FirstBuildClients {
   node: NodePlan;
   cluster: StackConfig['cluster'];
   /** URL of the Kubernetes API. */
@@ -34,7 +34,7 @@ export interface Asked extends Machines {
 }
 
 /** Asks a machine that has not joined why that is. It changes nothing. */
-export async function diagnose(asked: Asked): Promise<Diagnosis> {
+export async function diagnose(asked: NodeToDiagnose): Promise<Diagnosis> {
   const { talos, node } = asked;
   try {
     const status = await talos.machineStatus(node.address);
@@ -53,7 +53,7 @@ export async function diagnose(asked: Asked): Promise<Diagnosis> {
   }
 }
 
-async function whySilent({ node, cluster, proxmox }: Asked): Promise<string> {
+async function whySilent({ node, cluster, proxmox }: NodeToDiagnose): Promise<string> {
   const { name, address, vmId, host, metal, nics } = node;
   const route = `that this computer reaches port ${TALOS_PORT} there`;
   if (metal)
@@ -70,7 +70,7 @@ async function whySilent({ node, cluster, proxmox }: Asked): Promise<string> {
 }
 
 /** Each of these also makes the later ones fail, so only the first is named. */
-async function causeOf(asked: Asked, { unmet }: MachineStatus): Promise<string | undefined> {
+async function causeOf(asked: NodeToDiagnose, { unmet }: MachineStatus): Promise<string | undefined> {
   const lacks = (condition: RegExp): boolean => unmet.some((one) => condition.test(one));
   const questions = [
     ...(unmet.length > 0 ? [gatewayTrouble(asked), nameTrouble(asked)] : []),
@@ -84,28 +84,28 @@ async function causeOf(asked: Asked, { unmet }: MachineStatus): Promise<string |
   return (await Promise.all(questions.map((one) => one.catch(() => undefined)))).find((one) => one !== undefined);
 }
 
-async function gatewayTrouble({ talos, node, cluster: { gateway } }: Asked): Promise<string | undefined> {
+async function gatewayTrouble({ talos, node, cluster: { gateway } }: NodeToDiagnose): Promise<string | undefined> {
   const table = parseArp(await talos.readFile(node.address, '/proc/net/arp'));
   if (!table.has(gateway) || table.get(gateway) !== undefined) return undefined;
   return `The gateway ${gateway} does not answer the machine. Check cluster.gateway.`;
 }
 
 /** No cache has this name, and no name server knows it. One that says so has answered. */
-async function nameTrouble({ talos, node, cluster }: Asked): Promise<string | undefined> {
+async function nameTrouble({ talos, node, cluster }: NodeToDiagnose): Promise<string | undefined> {
   const name = `prox-ops-${randomBytes(4).toString('hex')}.invalid`;
   const error = await talos.clock(node.address, name).then(() => '', messageOf);
   if (!/lookup |no answer within/.test(error) || error.includes('no such host')) return undefined;
   return `No name server answers the machine (${named(cluster.nameservers) || 'those of DHCP or cloud-init'}). Check cluster.nameservers, and that cluster.gateway lets DNS through.`;
 }
 
-async function timeTrouble({ talos, node, cluster }: Asked): Promise<string | undefined> {
+async function timeTrouble({ talos, node, cluster }: NodeToDiagnose): Promise<string | undefined> {
   const error = await talos.clock(node.address).then(() => undefined, messageOf);
   if (error === undefined) return undefined;
   return `No time server answers the machine (${named(cluster.timeServers) || 'that of DHCP or Talos'}: ${reasonIn(error)}). Check ${withNames('cluster.timeServers', error)}, and that cluster.gateway lets NTP (UDP port 123) through.`;
 }
 
 /** The log has the images and mirrors that the machine really uses. */
-async function imageTrouble({ talos, node }: Asked, log: string): Promise<string | undefined> {
+async function imageTrouble({ talos, node }: NodeToDiagnose, log: string): Promise<string | undefined> {
   const line = (await talos.logs(node.address, log)).findLast((one) => FAILED_PULL.test(one));
   if (line === undefined) return undefined;
   const check = line.includes('not found')
@@ -114,14 +114,14 @@ async function imageTrouble({ talos, node }: Asked, log: string): Promise<string
   return `The machine has failed to pull ${FAILED_PULL.exec(line)?.[1]} from its registry (${reasonIn(line)}). Check ${check}.`;
 }
 
-async function serviceTrouble({ talos, node }: Asked, service: string): Promise<string | undefined> {
+async function serviceTrouble({ talos, node }: NodeToDiagnose, service: string): Promise<string | undefined> {
   const state = await talos.serviceState(node.address, service);
   if (!state.includes('going to restart')) return undefined;
   const keys = service === 'kubelet' ? 'talos.kubelet and talos.patches' : 'talos.patches';
   return `The ${service} service ends after each start (${state.slice(-LONGEST_QUOTE)}). Check ${keys}.`;
 }
 
-async function endpointTrouble(asked: Asked): Promise<string | undefined> {
+async function endpointTrouble(asked: NodeToDiagnose): Promise<string | undefined> {
   const { node, cluster, endpoint, accepts = acceptsConnection } = asked;
   if (node.role !== 'controlplane' || !(await accepts(node.address, API_PORT))) return undefined;
   if (await accepts(hostOf(endpoint), Number(new URL(endpoint).port || 443))) return undefined;

@@ -8,13 +8,13 @@ import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
 import { readState } from '../../engine/state';
 import { secrets } from '../../run/secretFilter';
 
-export interface Machines {
+export interface FirstBuildClients {
   talos: TalosCli;
   proxmox: ProxmoxClient;
 }
 
 /** The clients for a cluster that has no outputs yet. Call it once the state has a node. */
-export async function machinesOf(stack: Stack, config: StackConfig): Promise<Machines> {
+export async function machinesOf(stack: Stack, config: StackConfig): Promise<FirstBuildClients> {
   const { talosconfig } = credentialsIn(await readState(stack));
   if (talosconfig === undefined) throw new Error('The state has no talosconfig yet.');
   secrets.addDocument(talosconfig);

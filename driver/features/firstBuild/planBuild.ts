@@ -5,7 +5,7 @@ import { NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../../engi
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { type PlannedNode, planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planUp, withoutBegun } from '../../rollout/commands/withoutDrain';
-import { type ChangeOptions, contextOf } from '../../rollout/common/update';
+import { type NodeUpdateOptions, contextOf } from '../../rollout/common/update';
 import { refuse, requirePreflight } from '../../rollout/guards/blockers';
 import { doing } from '../../run/activity';
 import { type Continuation, continuation } from './halfBuilt';
@@ -26,7 +26,7 @@ export interface PlannedBuild {
  * @param halfMade VMs that are removed if this plan has no blocker. Another plan follows then. @throws Blocked.
  */
 export async function planBuild(
-  run: ChangeOptions,
+  run: NodeUpdateOptions,
   config: StackConfig,
   halfMade: HalfMade[] = [],
 ): Promise<PlannedBuild> {
@@ -34,7 +34,7 @@ export async function planBuild(
   return (isBuilt ? planMore : planFirst)(run, config, halfMade);
 }
 
-async function planMore(run: ChangeOptions, config: StackConfig, halfMade: HalfMade[]): Promise<PlannedBuild> {
+async function planMore(run: NodeUpdateOptions, config: StackConfig, halfMade: HalfMade[]): Promise<PlannedBuild> {
   const { plan, changes } = await planUp(run, config, halfMade);
   const state = await readState(run.stack);
   const corrected = await correctedWorkers(run, config, state, plan);
@@ -44,7 +44,7 @@ async function planMore(run: ChangeOptions, config: StackConfig, halfMade: HalfM
   return { plan: renewed, changes };
 }
 
-async function planFirst(run: ChangeOptions, config: StackConfig, halfMade: HalfMade[]): Promise<PlannedBuild> {
+async function planFirst(run: NodeUpdateOptions, config: StackConfig, halfMade: HalfMade[]): Promise<PlannedBuild> {
   const { stack, policyPacks } = run;
   const state = await readState(stack);
   const context = { ...contextOf(run), ...(halfMade.length > 0 && { acceptUsedIds: true }) };
@@ -65,7 +65,7 @@ async function planFirst(run: ChangeOptions, config: StackConfig, halfMade: Half
 
 /** Workers with a new configuration that Kubernetes has never seen, so that nothing can be on their VMs. */
 async function correctedWorkers(
-  { stack }: ChangeOptions,
+  { stack }: NodeUpdateOptions,
   config: StackConfig,
   state: StackState,
   plan: RollPlan,
@@ -81,7 +81,7 @@ async function correctedWorkers(
 }
 
 async function withNewVms(
-  { stack }: ChangeOptions,
+  { stack }: NodeUpdateOptions,
   plan: RollPlan,
   names: string[],
   state: StackState,

@@ -23,7 +23,7 @@ import {
 import { recordedNodes } from '../../plan/renamedNodes';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { BegunMachine, HalfBuilt } from './halfBuilt';
-import { type Machines, machinesOf } from './machines';
+import { type FirstBuildClients, machinesOf } from './machines';
 import { isInUse } from '@prox-ops/operations/vm/inCluster';
 
 /** Asks the machines that earlier runs of a first build have left. */
@@ -100,7 +100,7 @@ function hasOtherCilium({ workspace }: Stack, config: StackConfig, state: StackS
 }
 
 /** It asks the machine itself, because the VIP may be the mistake. */
-async function isUsed({ address }: NodeTarget, { talos }: Machines): Promise<boolean> {
+async function isUsed({ address }: NodeTarget, { talos }: FirstBuildClients): Promise<boolean> {
   const kubeconfig = (await talos.kubeconfig(address)).replace(/(?<=\bserver: )\S+/, apiServerUrl(address));
   return isInUse(new KubernetesClient(kubeconfig, realClock, 0));
 }

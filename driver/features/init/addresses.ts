@@ -7,9 +7,9 @@ import { addressNumber, addressText, parseNetwork } from '../../../config/values
 const TRIED = 254;
 
 /** Whether a machine uses an address. */
-export type Probe = (address: string) => Promise<boolean>;
+export type AddressProbe = (address: string) => Promise<boolean>;
 
-export const probe: Probe = async (address) => (await signOfUse(address)) !== undefined;
+export const probe: AddressProbe = async (address) => (await signOfUse(address)) !== undefined;
 
 export interface FreeAddresses {
   /** Addresses of the part of the subnet that was tried. */
@@ -24,7 +24,7 @@ export async function findUsed(
   subnet: string,
   known: ReadonlySet<string>,
   wanted: string | undefined,
-  isUsed: Probe = probe,
+  isUsed: AddressProbe = probe,
 ): Promise<FreeAddresses> {
   const { first, last } = parseNetwork(subnet);
   const inside = Number(last - first);

@@ -2,23 +2,23 @@ import { isIP, isIPv4 } from 'node:net';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
-import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
+import { type SiteDetails, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { contains, hostOf, networkOf, parseNetwork } from '../../../config/values/ip';
 import { numbered } from '../adopt/properties';
 
 /** What a new cluster can use. */
-export interface InitFacts extends Details {
+export interface InitFacts extends SiteDetails {
   /** Ids of all guests. */
   usedIds: Set<number>;
   idRules: IdRules | undefined;
   /** The network that the hosts are in; undefined if no bridge has an address. */
-  network: Network | undefined;
+  network: NodeNetwork | undefined;
   nameservers: string[];
   /** Addresses of hosts and guests, also of those that are off. */
   addresses: Set<string>;
 }
 
-export interface Network {
+export interface NodeNetwork {
   bridge: string;
   /** The VLAN on this bridge that has the network. */
   vlan?: number;
@@ -61,10 +61,10 @@ export async function readInitFacts(client: ProxmoxClient): Promise<InitFacts> {
  * The bridge, or a VLAN on one, with the default route; if several have one, that of the Proxmox API's address.
  * @param interfaces of all hosts. @param api host name or address.
  */
-export function findNetwork(interfaces: Interface[], api: string): Network | undefined {
+export function findNetwork(interfaces: Interface[], api: string): NodeNetwork | undefined {
   const isBridge = (name: string): boolean =>
     interfaces.some(({ iface, type }) => iface === name && /bridge$/i.test(type));
-  const found = interfaces.flatMap((row): Network[] => {
+  const found = interfaces.flatMap((row): NodeNetwork[] => {
     const { iface, cidr, gateway } = row;
     if (cidr === undefined || gateway === undefined) return [];
     const network = { subnet: networkOf(cidr), gateway };
@@ -88,7 +88,7 @@ async function readNameservers(client: ProxmoxClient, host: string): Promise<str
 const HOST_ONLY = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '100.64.0.0/10'].map(parseNetwork);
 
 /** Those of a host's name servers that nodes can reach, or else the gateway. */
-export function nameserversFor({ subnet, gateway }: Network, ofHost: string[]): string[] {
+export function nameserversFor({ subnet, gateway }: NodeNetwork, ofHost: string[]): string[] {
   const reachable = ofHost.filter(
     (address) => contains(parseNetwork(subnet), address) || !HOST_ONLY.some((range) => contains(range, address)),
   );

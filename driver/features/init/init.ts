@@ -16,7 +16,7 @@ import { Blocked } from '../../run/exit';
 import { findUsed, freeBlock, hasRoom, range } from './addresses';
 import { askAccess, type AccessAnswers } from './access';
 import { refused, untilRight, type Dialog } from './dialog';
-import { place, proposeSize, type Size } from './placement';
+import { place, proposeSize, type NodeCounts } from './placement';
 import { folderOfCiliumValues } from './scaffold';
 import { nameserversFor, readInitFacts, type InitFacts } from './facts';
 import { stackText, type NewStack } from './stackText';
@@ -151,7 +151,7 @@ function configOf(text: string, { directory }: Project): StackConfig {
   );
 }
 
-async function chooseSize(storages: Storages, answers: Answers, dialog: Dialog): Promise<Size> {
+async function chooseSize(storages: Storages, answers: Answers, dialog: Dialog): Promise<NodeCounts> {
   const { hosts } = storages;
   const proposed = proposeSize(storages);
   const { controlPlanes, workers } = answers;

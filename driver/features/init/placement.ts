@@ -6,7 +6,7 @@ import type { CommandError } from '../../run/exit';
 import { Blocked } from '../../run/exit';
 
 /** The number of nodes of a cluster. */
-export interface Size {
+export interface NodeCounts {
   controlPlanes: number;
   workers: number;
 }
@@ -28,14 +28,14 @@ interface Hosts {
 }
 
 /** What a host has for nodes, and the nodes that it has got. */
-interface Room extends Size {
+interface Room extends NodeCounts {
   host: LiveHost;
   memory: number;
   /** One object for all hosts if they share the storage. */
   pool: { free: number; nodes: number };
 }
 
-type Hardware = Omit<Placement, keyof Size>;
+type Hardware = Omit<Placement, keyof NodeCounts>;
 
 const GIB = 1024;
 /** What Talos recommends for a control plane. */
@@ -56,13 +56,13 @@ const GROWTH: [part: keyof Hardware, step: number, most: number][] = [
 const USABLE = 0.9;
 /** GiB for a host's templates of both release slots, on storage that allocates a whole disk at once. */
 const THICK_TEMPLATES = 20;
-const ONE_NODE: Size = { controlPlanes: 1, workers: 0 };
+const ONE_NODE: NodeCounts = { controlPlanes: 1, workers: 0 };
 
 /**
  * The largest useful cluster that fits: three control planes, so that each node can be replaced while the cluster runs,
  * and one worker per host. @throws CommandError if not even one node fits.
  */
-export function proposeSize(site: Hosts): Size {
+export function proposeSize(site: Hosts): NodeCounts {
   const candidates = [
     { controlPlanes: 3, workers: Math.max(2, site.hosts.length) },
     { controlPlanes: 3, workers: 2 },
@@ -76,7 +76,7 @@ export function proposeSize(site: Hosts): Size {
 }
 
 /** Spreads the nodes over the hosts. @throws CommandError if they do not fit. */
-export function place(site: Hosts, size: Size): Placement {
+export function place(site: Hosts, size: NodeCounts): Placement {
   const placement = tryToPlace(site, size, USEFUL) ?? tryToPlace(site, size, LEAST);
   if (placement) return placement;
   const { controlPlanes, workers } = proposeSize(site);
@@ -87,7 +87,7 @@ export function hasRoomForNode(host: LiveHost, disks: string): boolean {
   return tryToPlace({ hosts: [host], disks }, ONE_NODE, LEAST) !== undefined;
 }
 
-function tryToPlace(site: Hosts, size: Size, least: Hardware): Placement | undefined {
+function tryToPlace(site: Hosts, size: NodeCounts, least: Hardware): Placement | undefined {
   const rooms = roomsOf(site);
   const most = controlPlanesPerHost(size.controlPlanes, rooms.length);
   const controlPlanes = spread(rooms, 'controlPlanes', size.controlPlanes, least);
@@ -131,7 +131,7 @@ function memoryLeft({ memory, controlPlanes, workers }: Room, { workerMemory }: 
 }
 
 /** Adds each node to the host with the fewest of its role, then to the one with the most memory. */
-function spread(rooms: Room[], role: keyof Size, count: number, hardware: Hardware): string[] | undefined {
+function spread(rooms: Room[], role: keyof NodeCounts, count: number, hardware: Hardware): string[] | undefined {
   const takesOne = (room: Room): boolean =>
     fits({ ...room, [role]: room[role] + 1, pool: { ...room.pool, nodes: room.pool.nodes + 1 } }, hardware);
   const chosen: string[] = [];
@@ -147,7 +147,7 @@ function spread(rooms: Room[], role: keyof Size, count: number, hardware: Hardwa
   return chosen;
 }
 
-function noRoom(site: Hosts, { controlPlanes, workers }: Size, remedy: string): CommandError {
+function noRoom(site: Hosts, { controlPlanes, workers }: NodeCounts, remedy: string): CommandError {
   const amounts = (memory: number, cores: number, disk: number): string =>
     `${Math.floor(memory / GIB)} GiB of memory, ${cores} virtual cores and ${disk} GiB of ${site.disks}`;
   const needed = amounts(

@@ -8,7 +8,7 @@ import type { Release } from '../../../config/schema';
 import { Blocked } from '../../run/exit';
 import { range } from './addresses';
 import { CONTROL_PLANE_MEMORY, type Placement } from './placement';
-import type { Network } from './facts';
+import type { NodeNetwork } from './facts';
 import type { Storages } from './storages';
 
 const TRIM = `
@@ -23,7 +23,7 @@ export interface NewStack {
   endpoint: string;
   /** PEM. */
   certificate: string | undefined;
-  network: Network;
+  network: NodeNetwork;
   nameservers: string[];
   /** The VIP, followed by the nodes. */
   firstAddress: string;

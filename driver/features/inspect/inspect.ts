@@ -1,5 +1,5 @@
 import { admissionFindings } from '@prox-ops/operations/preflight/admission';
-import { costsOf, type Costs, type Outage } from '@prox-ops/operations/preflight/costs';
+import { costsOf, type Costs, type PredictedOutage } from '@prox-ops/operations/preflight/costs';
 import { findProblems } from '@prox-ops/operations/preflight/findProblems';
 import { systemsOf, type NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { NodeChange, PreflightRequest } from '@prox-ops/operations/preflight/request';
@@ -12,7 +12,7 @@ import { obstaclesOf } from '../adopt/obstacles';
 import { controlPlanesOf, readLiveCluster, type Clients, type Gap, type InspectedNode, type LiveCluster } from './read';
 
 /** The releases to upgrade to. Without them, the path between releases is not checked. */
-export interface Target {
+export interface TargetReleases {
   talos?: string;
   kubernetes?: string;
 }
@@ -29,7 +29,7 @@ export interface Outlook {
 
 export interface Inspection extends Omit<Costs, 'lost'> {
   nodes: InspectedNode[];
-  target: Target;
+  target: TargetReleases;
   inPlace: Outlook;
   replacement: Outlook;
   /** Why `adopt` would refuse the cluster, as far as the Kubernetes API shows it. */
@@ -40,7 +40,7 @@ export interface Inspection extends Omit<Costs, 'lost'> {
 const { blocker } = findingsAbout('version');
 
 /** The preflight of `plan` for every node of a cluster, once in place and once as a replacement. Stores nothing. */
-export async function inspectCluster(clients: Clients, target: Target, clock: Clock): Promise<Inspection> {
+export async function inspectCluster(clients: Clients, target: TargetReleases, clock: Clock): Promise<Inspection> {
   const live = await readLiveCluster(clients, clock);
   const { nodes, snapshot, state } = live;
   const [inPlace, replacement] = [requestOf(live, target, true), requestOf(live, target, false)];
@@ -74,7 +74,7 @@ export async function inspectCluster(clients: Clients, target: Target, clock: Cl
   };
 }
 
-function requestOf(live: LiveCluster, target: Target, keepsVm: boolean): PreflightRequest {
+function requestOf(live: LiveCluster, target: TargetReleases, keepsVm: boolean): PreflightRequest {
   const { nodes, settings, linstorController } = live;
   const changes = nodes.map(({ name, role, address, talos, kubernetes }): NodeChange => ({
     ...{ name, role, address, action: keepsVm ? 'upgrade' : 'replace' },
@@ -95,7 +95,7 @@ function hasDataDisk(node: string, { snapshot }: LiveCluster): boolean {
 }
 
 /** For a plan, the stack file's validation refuses these releases. */
-function unsupported(nodes: InspectedNode[], target: Target): Finding[] {
+function unsupported(nodes: InspectedNode[], target: TargetReleases): Finding[] {
   const pairs = nodes.map((node) => ({ ...node, ...target }));
   return distinct(
     pairs.flatMap(({ talos, kubernetes }) => {
@@ -118,7 +118,7 @@ function unsupported(nodes: InspectedNode[], target: Target): Finding[] {
   );
 }
 
-function apiOutage(nodes: InspectedNode[]): Outage[] {
+function apiOutage(nodes: InspectedNode[]): PredictedOutage[] {
   const [only, ...others] = nodes.filter(({ role }) => role === 'controlplane');
   if (!only || others.length > 0) return [];
   const cause = 'this is the only control plane';
@@ -150,7 +150,7 @@ function whyNoEtcd(trouble: string): string {
   return trouble.replace(/\.$/, '');
 }
 
-function outOfReach({ talos, kubernetes }: Target): Gap[] {
+function outOfReach({ talos, kubernetes }: TargetReleases): Gap[] {
   const path = { what: 'The path to a certain release', why: 'name one with --talos or --kubernetes' };
   return [
     ...((talos ?? kubernetes) === undefined ? [path] : []),

@@ -5,7 +5,7 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { linstorTransport, type Session } from '@prox-ops/operations/clients/session';
 import { isBroken } from '@prox-ops/operations/cluster/nodes';
 import { readCluster } from '@prox-ops/operations/preflight/findProblems';
-import type { KubernetesState, Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import type { KubernetesState, ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import type { Clock, ClusterAccess, Settings } from '@prox-ops/operations/runtime/contract';
 import { DEFAULT_SETTINGS } from '@prox-ops/operations/runtime/settings';
 import { realDeps } from '@prox-ops/operations/step/step';
@@ -14,7 +14,7 @@ import { CommandError } from '../../run/exit';
 import { Findings } from '../adopt/findings';
 import { CONTROLLER, readLinstor } from '../adopt/liveLinstor';
 import { mostCommon } from '../adopt/properties';
-import { readOnly, type Refused } from './readOnly';
+import { readOnly, type DeniedAccess } from './readOnly';
 
 export type Clients = Pick<Session, 'kubernetes' | 'talos' | 'apiServers'>;
 
@@ -38,13 +38,13 @@ export interface Gap {
 export interface LiveCluster {
   /** In the order of a rollout. */
   nodes: InspectedNode[];
-  snapshot: Snapshot;
+  snapshot: ClusterSnapshot;
   state: KubernetesState;
   settings: Settings;
   linstorController?: { namespace: string; selector: string };
   /** Cannot write. It adds to `refused`. */
   kubernetes: Kubernetes;
-  refused: Refused;
+  refused: DeniedAccess;
   gaps: Gap[];
 }
 
@@ -59,7 +59,7 @@ class NoProxmox extends ProxmoxClient {
 
 /** The snapshot of a plan, for a cluster without a stack file. @throws CommandError if Kubernetes cannot be read. */
 export async function readLiveCluster(clients: Clients, clock: Clock): Promise<LiveCluster> {
-  const refused: Refused = { kinds: new Set(), dryRuns: false };
+  const refused: DeniedAccess = { kinds: new Set(), dryRuns: false };
   const kubernetes = readOnly(clients.kubernetes, refused);
   const nodes = await readNodes(clients.kubernetes);
   const gaps: Gap[] = [];

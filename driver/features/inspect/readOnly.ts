@@ -4,7 +4,7 @@ import type { KubeObject } from '@prox-ops/operations/clients/kubernetesObjects'
 import type { ApiPath } from '@prox-ops/operations/clients/permissions';
 
 /** What the credentials do not allow. */
-export interface Refused {
+export interface DeniedAccess {
   /** Kinds that the cluster has, named as for `kubectl get`. */
   kinds: Set<string>;
   dryRuns: boolean;
@@ -14,7 +14,7 @@ export interface Refused {
  * A client that cannot store anything. A kind that it may not read looks as if it did not exist, and is noted in
  * `refused`, so that one run can name all that is missing.
  */
-export function readOnly(client: Kubernetes, refused: Refused): Kubernetes {
+export function readOnly(client: Kubernetes, refused: DeniedAccess): Kubernetes {
   const never = (path: string): Promise<never> => Promise.reject(new Error(`inspect must not write to ${path}`));
   const noting =
     (path: string) =>

@@ -1,4 +1,4 @@
-import type { Outage } from '@prox-ops/operations/preflight/costs';
+import type { PredictedOutage } from '@prox-ops/operations/preflight/costs';
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted } from '@prox-ops/operations/runtime/words';
@@ -165,10 +165,10 @@ function keptLines({ storage }: Outlook): string[] {
   });
 }
 
-function outageLines(outages: Outage[]): string[] {
+function outageLines(outages: PredictedOutage[]): string[] {
   const long = outages.filter(({ until }) => until === 'the node is back');
   const brief = outages.filter((outage) => !long.includes(outage));
-  const names = (same: Outage[]): string => same.map(({ workload }) => workload).join(', ');
+  const names = (same: PredictedOutage[]): string => same.map(({ workload }) => workload).join(', ');
   return [
     ...[...groupedBy(long, ({ node }) => node)].flatMap(([node, here]) =>
       under(

@@ -3,10 +3,10 @@ import { isIP } from 'node:net';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { KubeObject, EndpointSlice } from '@prox-ops/operations/clients/kubernetesObjects';
 import { ask, type Evidence } from './evidence';
-import type { Leftover, Machine, Survey } from './leftover';
-import type { Own } from './own';
+import type { Leftover, FormerMachine, LeftoverSurvey } from './leftover';
+import type { OwnedByStack } from './own';
 
-type Gone = Pick<Machine, 'name' | 'address'>;
+type Gone = Pick<FormerMachine, 'name' | 'address'>;
 type DnsEndpoint = KubeObject<{ endpoints?: { dnsName?: string; targets?: string[] }[] }>;
 type Lister = Pick<Kubernetes, 'list'>;
 
@@ -22,7 +22,12 @@ const PRIVATE = /^(10\.|127\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|
 const CONTROLLERS = ['endpointslice-controller.k8s.io', 'controller-manager'];
 
 /** Nodes that the cluster or an event log knows, and that no host has. */
-export function goneMachines(members: Leftover[], logged: Iterable<string>, found: Evidence, own: Own): Gone[] {
+export function goneMachines(
+  members: Leftover[],
+  logged: Iterable<string>,
+  found: Evidence,
+  own: OwnedByStack,
+): Gone[] {
   if (found.unknown.length > 0) return [];
   const addresses = new Map([...logged].map((name) => [name, '']));
   for (const { name, where, verdict } of members)
@@ -36,8 +41,8 @@ export function goneMachines(members: Leftover[], logged: Iterable<string>, foun
 export async function staleRecords(
   gone: Gone[],
   { kubernetes, nameservers, query = resolve }: DnsSources,
-): Promise<Survey> {
-  const survey: Survey = { leftovers: [], unknown: [] };
+): Promise<LeftoverSurvey> {
+  const survey: LeftoverSurvey = { leftovers: [], unknown: [] };
   if (gone.length === 0) return survey;
   await ask(survey, 'DNS records in Kubernetes', async () => {
     const client = await kubernetes();

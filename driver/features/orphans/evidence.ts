@@ -1,7 +1,7 @@
 import { messageOf } from '../../run/exit';
 
 /** A file or an image on a storage. */
-export interface Volume {
+export interface StorageVolume {
   volid: string;
   storage: string;
   /** A host that lists it. Several hosts list a shared storage. */
@@ -14,12 +14,12 @@ export interface Volume {
 }
 
 /** A disk image. */
-export interface Image extends Volume {
+export interface Image extends StorageVolume {
   /** The id in its name, which is the VM that it was created for. */
   vmId: number;
 }
 
-export interface StoredFile extends Volume {
+export interface StoredFile extends StorageVolume {
   content: 'snippets' | 'import' | 'iso';
 }
 

@@ -10,7 +10,7 @@ import {
   type StorageRow,
   type VolumeRow,
 } from '@prox-ops/operations/clients/proxmox/reads';
-import { ask, type Evidence, type Guest, noEvidence, type Volume } from './evidence';
+import { ask, type Evidence, type Guest, noEvidence, type StorageVolume } from './evidence';
 import { ATTACHED, fileIn, ownerOf } from '@prox-ops/operations/dataDisk/holder';
 
 /** Reads every host, guest and job of the Proxmox cluster. Changes nothing and never throws. */
@@ -133,13 +133,13 @@ async function gatherVolumes(found: Evidence, proxmox: ProxmoxClient, host: stri
   return true;
 }
 
-function noteImage(found: Evidence, volume: Volume, { volid, vmid, parent }: VolumeRow): void {
+function noteImage(found: Evidence, volume: StorageVolume, { volid, vmid, parent }: VolumeRow): void {
   if (parent !== undefined) found.bases.add(`${volume.storage}:${parent}`);
   // For a linked clone, `base-9000-disk-0/vm-105-disk-0`, the last part has its id.
   const vmId = Number(/[:/](?:vm|base)-(\d+)-[^/]*$/.exec(volid)?.[1] ?? vmid);
   if (Number.isInteger(vmId)) found.images.push({ ...volume, vmId });
 }
 
-function volumeOf({ volid, size = 0, ctime }: VolumeRow, host: string, { storage, shared }: StorageRow): Volume {
+function volumeOf({ volid, size = 0, ctime }: VolumeRow, host: string, { storage, shared }: StorageRow): StorageVolume {
   return { volid, storage, host, shared: shared === 1, size, ...(ctime !== undefined && { created: Number(ctime) }) };
 }

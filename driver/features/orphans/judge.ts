@@ -5,8 +5,8 @@ import { holderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { releaseInDescription } from '../../../config/plan';
 import type { Evidence, Guest } from './evidence';
 import { judgeBootImages, judgeImages, judgeSnippets } from './judgeVolumes';
-import { byKind, type Leftover, type Verdict } from './leftover';
-import type { Own } from './own';
+import { byKind, type Leftover, type LeftoverVerdict } from './leftover';
+import type { OwnedByStack } from './own';
 import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 
@@ -14,7 +14,7 @@ import { shellWord } from '@prox-ops/operations/runtime/shellWord';
  * Volumes and templates on Proxmox without an owner. If one source could not be read, nothing counts as an orphan.
  * Pure.
  */
-export function judge(found: Evidence, own: Own): Leftover[] {
+export function judge(found: Evidence, own: OwnedByStack): Leftover[] {
   const judges = [judgeDataDisks, judgeOldDisks, judgeImages, judgeSnippets, judgeBootImages, judgeTemplates];
   return judges.flatMap((one) => one(found, own)).sort(byKind);
 }
@@ -23,7 +23,7 @@ export function judge(found: Evidence, own: Own): Leftover[] {
  * Data disks that are neither in the stack file nor in the state, or whose node moved to another host. They may have
  * the only copy of someone's data, so `--delete` never removes them.
  */
-function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
+function judgeDataDisks(found: Evidence, own: OwnedByStack): Leftover[] {
   return found.machines.flatMap((guest): Leftover | [] => {
     const { vmId, host, name, tags } = guest;
     const held = diskOfHolder(tags, own.cluster);
@@ -44,7 +44,7 @@ function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
 }
 
 /** What a node had before its disk was moved or restored. Nothing uses it, but it may be newer than the restored copy. */
-function judgeOldDisks(found: Evidence, own: Own): Leftover[] {
+function judgeOldDisks(found: Evidence, own: OwnedByStack): Leftover[] {
   const { machines, images } = found;
   return machines.flatMap((guest) => {
     const { vmId, host, name, tags } = guest;
@@ -60,23 +60,23 @@ function judgeOldDisks(found: Evidence, own: Own): Leftover[] {
 }
 
 /** Not if it has the mark of another cluster, or if another VM has one of its disks: the state may lack that node. */
-function mayBeUnused(guest: Guest, { machines }: Evidence, own: Own): boolean {
+function mayBeUnused(guest: Guest, { machines }: Evidence, own: OwnedByStack): boolean {
   return !isOthers(guest, own) && !machines.some(({ usesDisksOf = [] }) => usesDisksOf.includes(guest.vmId));
 }
 
-function isOthers({ vmId, tags }: Pick<Guest, 'vmId' | 'tags'>, { owner }: Own): boolean {
+function isOthers({ vmId, tags }: Pick<Guest, 'vmId' | 'tags'>, { owner }: OwnedByStack): boolean {
   return ['other cluster', 'copy'].includes(markedAs(tags, owner, vmId));
 }
 
 /** The advice for a VM that nothing proves to be ours. Undefined for one that has our mark. */
-function withoutMark({ vmId, host, tags }: Guest, { owner }: Own): string | undefined {
+function withoutMark({ vmId, host, tags }: Guest, { owner }: OwnedByStack): string | undefined {
   if (markedAs(tags, owner, vmId) === 'ours') return undefined;
   const doubt = `VM ${vmId} has no mark of this cluster, so it may belong to another one`;
   if (owner === undefined) return doubt;
   return `${doubt}. If you know that it does not, run on ${host}: qm set ${vmId} --tags ${shellWord(withMark(tags, owner, vmId).join(';'))}`;
 }
 
-function destroying(guest: Guest, what: string, { unknown }: Evidence, own: Own): string {
+function destroying(guest: Guest, what: string, { unknown }: Evidence, own: OwnedByStack): string {
   const { vmId, host } = guest;
   if (unknown.length > 0) return 'a guest that cannot be read may still use it';
   return (
@@ -94,7 +94,7 @@ function whyUnused(
   disk: { node: string; slot: number },
   host: string,
   { machines }: Evidence,
-  own: Own,
+  own: OwnedByStack,
 ): { why: string; nextUser: string } | undefined {
   const { node, slot } = disk;
   if (!own.nodes.has(node) && !own.nodesInState.has(node))
@@ -117,7 +117,7 @@ function whyUnused(
  * Templates of unused releases. Only templates of this stack are listed: those with an id in its range, its tags, and
  * the name that the stack gives to a template with this id and release.
  */
-function judgeTemplates(found: Evidence, own: Own): Leftover[] {
+function judgeTemplates(found: Evidence, own: OwnedByStack): Leftover[] {
   return found.machines.flatMap((guest) => {
     const release = releaseInDescription(guest.description);
     if (!guest.template || release === undefined || !isOurs(guest, release, own)) return [];
@@ -125,7 +125,7 @@ function judgeTemplates(found: Evidence, own: Own): Leftover[] {
   });
 }
 
-function isOurs({ vmId, name, tags }: Guest, release: string, own: Own): boolean {
+function isOurs({ vmId, name, tags }: Guest, release: string, own: OwnedByStack): boolean {
   const nameOf = own.templates.get(vmId);
   return (
     nameOf?.(release) === name &&
@@ -135,19 +135,19 @@ function isOurs({ vmId, name, tags }: Guest, release: string, own: Own): boolean
   );
 }
 
-function isUsed({ vmId }: Guest, release: string, { bases, machines, jobs }: Evidence, own: Own): boolean {
+function isUsed({ vmId }: Guest, release: string, { bases, machines, jobs }: Evidence, own: OwnedByStack): boolean {
   const hasLinkedClone = [...bases].some((base) => new RegExp(`[:/]base-${vmId}-`).test(base));
   const runs = machines.some(({ template, description }) => !template && releaseInDescription(description) === release);
   return own.releases.has(release) || own.inState.has(vmId) || hasLinkedClone || runs || jobs.has(vmId);
 }
 
-function judged(guest: Guest, release: string, found: Evidence, own: Own): Leftover {
+function judged(guest: Guest, release: string, found: Evidence, own: OwnedByStack): Leftover {
   const { vmId, host, name } = guest;
   const disks = found.images.filter((image) => image.vmId === vmId);
   const doubt =
     withoutMark(guest, own) ??
     (guest.protected ? `it is protected: qm set ${vmId} --protection 0, then run the same command again` : undefined);
-  const verdict: Verdict = found.unknown.length > 0 ? 'unknown' : doubt === undefined ? 'orphan' : 'stale';
+  const verdict: LeftoverVerdict = found.unknown.length > 0 ? 'unknown' : doubt === undefined ? 'orphan' : 'stale';
   const proof = `Talos ${release} is not in the stack file and no guest runs it; id, name and tags are those of this stack's templates; no linked clone, no job, not in the state`;
   return {
     kind: 'template',

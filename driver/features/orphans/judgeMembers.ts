@@ -6,14 +6,14 @@ import { counted } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { ClusterEvidence } from './clusterEvidence';
 import type { Evidence } from './evidence';
-import type { Leftover, Machine, Target, Verdict } from './leftover';
-import type { Own } from './own';
+import type { Leftover, FormerMachine, DeletionTarget, LeftoverVerdict } from './leftover';
+import type { OwnedByStack } from './own';
 import { messageOf } from '../../run/exit';
 
 export interface MemberEvidence {
   proxmox: Evidence;
   cluster: ClusterEvidence;
-  own: Own;
+  own: OwnedByStack;
   /** Nodes in the logs of earlier runs of this stack, each with the run. */
   history: Map<string, string>;
 }
@@ -102,7 +102,7 @@ function quorumBarrier(etcd: EtcdView, member: EtcdMember): string | undefined {
 }
 
 interface Judged {
-  verdict: Verdict;
+  verdict: LeftoverVerdict;
   evidence: string;
   /** Replaces the usual remedy. */
   remedy?: string;
@@ -116,7 +116,7 @@ interface Judged {
  */
 function judgeOne(
   { proxmox, own, history }: MemberEvidence,
-  machine: Machine,
+  machine: FormerMachine,
   node: KubernetesNode | undefined,
   alive: string | undefined,
   barrier?: string,
@@ -150,7 +150,12 @@ function judgeOne(
  * Proof that this stack created the machine. Our UUIDs are derived from the names of cluster and node, so the UUID of
  * the Kubernetes node decides. Without such a node, the log of an earlier run is proof.
  */
-function proofOf(name: string, node: KubernetesNode | undefined, own: Own, history: MemberEvidence['history']) {
+function proofOf(
+  name: string,
+  node: KubernetesNode | undefined,
+  own: OwnedByStack,
+  history: MemberEvidence['history'],
+) {
   const uuid = node?.status?.nodeInfo?.systemUUID.toLowerCase();
   if (uuid !== undefined)
     return uuid === own.uuidOf(name) ? `its UUID is the one that this stack gives ${name}` : undefined;
@@ -158,7 +163,7 @@ function proofOf(name: string, node: KubernetesNode | undefined, own: Own, histo
   return run === undefined ? undefined : `run ${run} of this stack had it`;
 }
 
-function machineOf(node: KubernetesNode): Machine {
+function machineOf(node: KubernetesNode): FormerMachine {
   const { metadata, status } = node;
   const address = talosAddress(node) ?? '';
   return { name: metadata.name, uuid: status?.nodeInfo?.systemUUID.toLowerCase() ?? '', address };
@@ -166,9 +171,9 @@ function machineOf(node: KubernetesNode): Machine {
 
 function leftover(
   kind: Leftover['kind'],
-  { name, address }: Machine,
+  { name, address }: FormerMachine,
   { verdict, evidence, remedy: own }: Judged,
-  { proof, remedy, target, created }: { proof: string; remedy: string; target: Target; created?: number },
+  { proof, remedy, target, created }: { proof: string; remedy: string; target: DeletionTarget; created?: number },
 ): Leftover {
   return {
     kind,

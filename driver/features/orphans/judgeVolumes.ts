@@ -1,9 +1,9 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { TEMPLATE_DISK } from '../../../config/plan';
 import { groupedBy } from '../../run/format';
-import type { Evidence, Image, Volume } from './evidence';
+import type { Evidence, Image, StorageVolume } from './evidence';
 import type { Kind, Leftover } from './leftover';
-import type { Own } from './own';
+import type { OwnedByStack } from './own';
 
 const GIB = 2 ** 30;
 /** Bytes. A storage rounds a size up by less, and the volumes for cloud-init, EFI and a TPM are smaller. */
@@ -13,7 +13,7 @@ const SMALL = 32 * 2 ** 20;
  * Disk images without an owner. A volume carries no mark, and another VM may have had one of the stack's ids. So an image
  * belongs to this stack only if it also has a size that the stack gives to that VM.
  */
-export function judgeImages(found: Evidence, own: Own): Leftover[] {
+export function judgeImages(found: Evidence, own: OwnedByStack): Leftover[] {
   return once(found.images)
     .filter((image) => !hasOwner(image, found, own))
     .map((image) => {
@@ -23,14 +23,14 @@ export function judgeImages(found: Evidence, own: Own): Leftover[] {
     });
 }
 
-function whyForeign({ vmId, size }: Image, { planned }: Own): string | undefined {
+function whyForeign({ vmId, size }: Image, { planned }: OwnedByStack): string | undefined {
   const disk = planned.get(vmId);
   if (disk === undefined) return `no guest ${vmId}; this stack does not use the id`;
   const fits = [0, TEMPLATE_DISK, disk].some((one) => Math.abs(size - one * GIB) <= SMALL);
   return fits ? undefined : `no guest ${vmId}; this stack uses the id, but with a system disk of ${disk} GiB`;
 }
 
-function hasOwner({ volid, vmId }: Image, { guests, bases, attached, jobs }: Evidence, own: Own): boolean {
+function hasOwner({ volid, vmId }: Image, { guests, bases, attached, jobs }: Evidence, own: OwnedByStack): boolean {
   const isInState = own.inState.has(vmId) || own.volumesInState.has(volid);
   return guests.has(vmId) || isInState || bases.has(volid) || attached.has(volid) || jobs.has(vmId);
 }
@@ -39,7 +39,7 @@ function hasOwner({ volid, vmId }: Image, { guests, bases, attached, jobs }: Evi
  * Snippets that no guest uses. prox-ops creates none, but the tool that built an adopted cluster may have. These have
  * the id of one of the stack's VMs in their name (`vm-8001-user.yaml`), or the names of the cluster and a node.
  */
-export function judgeSnippets(found: Evidence, own: Own): Leftover[] {
+export function judgeSnippets(found: Evidence, own: OwnedByStack): Leftover[] {
   return once(found.files.filter(({ content }) => content === 'snippets'))
     .filter(({ volid }) => !found.attached.has(volid))
     .flatMap((snippet) => {
@@ -51,7 +51,7 @@ export function judgeSnippets(found: Evidence, own: Own): Leftover[] {
     });
 }
 
-function snippetOwner(volid: string, own: Own): { why: string; vmId?: number } | undefined {
+function snippetOwner(volid: string, own: OwnedByStack): { why: string; vmId?: number } | undefined {
   const name = volid.slice(volid.lastIndexOf('/') + 1);
   const vmId = Number(/^vm-(\d+)-/.exec(name)?.[1]);
   if (own.planned.has(vmId)) return { why: `created for VM ${vmId} of this stack, which does not exist`, vmId };
@@ -72,7 +72,7 @@ const BOOT_IMAGE = /:(?:import|iso)\/talos-(v\d[\w.-]*)-([0-9a-f]{12})(?:\.[a-z\
  * Downloaded images of unused releases. The description of a guest or template has the release and schematic that it
  * was created from, so images that another stack uses are not listed.
  */
-export function judgeBootImages(found: Evidence, own: Own): Leftover[] {
+export function judgeBootImages(found: Evidence, own: OwnedByStack): Leftover[] {
   const files = found.files.filter(({ content, storage }) => content !== 'snippets' && own.imageStorages.has(storage));
   return once(files).flatMap((file) => {
     const [, release = '', schematic = ''] = BOOT_IMAGE.exec(file.volid) ?? [];
@@ -86,7 +86,7 @@ export function judgeBootImages(found: Evidence, own: Own): Leftover[] {
 }
 
 /** Removes duplicates: every host lists the files of a shared storage. Files of local storages are different ones. */
-function once<T extends Volume>(volumes: T[]): T[] {
+function once<T extends StorageVolume>(volumes: T[]): T[] {
   const copies = groupedBy(volumes, ({ volid, host, shared }) => (shared ? volid : `${host} ${volid}`));
   return [...copies.values()].flatMap((same) => same.slice(0, 1));
 }
@@ -94,9 +94,9 @@ function once<T extends Volume>(volumes: T[]): T[] {
 /** @param proof that it has no owner. @param foreign why it does not belong to this stack. */
 function judged(
   kind: Kind,
-  { volid, host, shared, storage, size, created }: Volume,
+  { volid, host, shared, storage, size, created }: StorageVolume,
   { unknown }: Evidence,
-  { exclusive }: Own,
+  { exclusive }: OwnedByStack,
   { proof, foreign }: { proof: string; foreign: string | undefined },
 ): Leftover {
   const common = { kind, name: volid, where: shared ? 'every host' : host, size, created };

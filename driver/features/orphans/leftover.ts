@@ -18,17 +18,17 @@ export type Kind = (typeof KINDS)[number];
  * person must decide. unknown: a source could not be read. foreign: does not belong to this stack. Objects with an
  * owner are not listed.
  */
-export type Verdict = 'orphan' | 'stale' | 'unknown' | 'foreign';
+export type LeftoverVerdict = 'orphan' | 'stale' | 'unknown' | 'foreign';
 
 /** How to delete an orphan. */
-export type Target =
+export type DeletionTarget =
   | { kind: 'file'; host: string; storage: string; volid: string }
   | { kind: 'vm'; host: string; vmId: number; name: string }
-  | { kind: 'node'; what: 'Kubernetes node' | 'LINSTOR node'; machine: Machine }
-  | { kind: 'node'; what: 'etcd member'; id: string; machine: Machine };
+  | { kind: 'node'; what: 'Kubernetes node' | 'LINSTOR node'; machine: FormerMachine }
+  | { kind: 'node'; what: 'etcd member'; id: string; machine: FormerMachine };
 
 /** A machine that no longer exists. */
-export interface Machine {
+export interface FormerMachine {
   name: string;
   /** SMBIOS UUID, lower case; empty if not known. */
   uuid: string;
@@ -41,7 +41,7 @@ export interface Leftover {
   name: string;
   /** A host, `every host` for a shared storage, or the address of a cluster member. */
   where: string;
-  verdict: Verdict;
+  verdict: LeftoverVerdict;
   evidence: string;
   /** Bytes. */
   size?: number | undefined;
@@ -50,7 +50,7 @@ export interface Leftover {
   /** What the operator should do if prox-ops does not delete it. */
   remedy?: string;
   /** Only orphans have this. */
-  target?: Target;
+  target?: DeletionTarget;
 }
 
 /** Whether two surveys found the same object. */
@@ -64,7 +64,7 @@ export function byKind(left: Leftover, right: Leftover): number {
   return `${left.name} ${left.where}` < `${right.name} ${right.where}` ? -1 : 1;
 }
 
-export interface Survey {
+export interface LeftoverSurvey {
   leftovers: Leftover[];
   /** Sources that could not be read. */
   unknown: string[];

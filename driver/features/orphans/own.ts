@@ -9,7 +9,7 @@ import { BUILT_IN_VARIANTS, templateId, variantsWithIds } from '../../../config/
 import { ownerIn } from '../../engine/owner';
 
 /** What belongs to the stack, according to its file and its state. */
-export interface Own {
+export interface OwnedByStack {
   cluster: string;
   /** See `ownerHash`. */
   owner?: string | undefined;
@@ -39,7 +39,7 @@ export interface Own {
   uuidOf: (node: string) => string;
 }
 
-export async function ownOf(stack: Stack, config: StackConfig, exclusive: readonly string[]): Promise<Own> {
+export async function ownOf(stack: Stack, config: StackConfig, exclusive: readonly string[]): Promise<OwnedByStack> {
   const { nodes, templates } = planCluster(config);
   const state = await readState(stack);
   const resources = state.resources();
@@ -75,7 +75,7 @@ function fileKey({ nodeName, datastoreId, contentType, fileName }: Record<string
 }
 
 /** All combinations of slot, host and variant, because earlier configurations may have used them. */
-function templateIds({ proxmox }: StackConfig): Own['templates'] {
+function templateIds({ proxmox }: StackConfig): OwnedByStack['templates'] {
   const variants = [...BUILT_IN_VARIANTS, ...variantsWithIds(proxmox)];
   const entries = proxmox.hosts.flatMap(({ name: host }) =>
     (['a', 'b'] as const).flatMap((slot) =>

@@ -1,13 +1,13 @@
 import { type DeviceMapping, type Reader, readMappings } from '@prox-ops/operations/clients/proxmox/reads';
 import { ask, type Evidence } from './evidence';
-import type { Leftover, Survey } from './leftover';
+import type { Leftover, LeftoverSurvey } from './leftover';
 
 /**
  * PCI mappings that are broken or unused, and devices of guests whose mapping is missing. People create mappings, so none
  * is ever deleted. @param planned mappings in the stack file.
  */
-export async function stalePci(proxmox: Reader, found: Evidence, planned: string[]): Promise<Survey> {
-  const survey: Survey = { leftovers: [], unknown: [] };
+export async function stalePci(proxmox: Reader, found: Evidence, planned: string[]): Promise<LeftoverSurvey> {
+  const survey: LeftoverSurvey = { leftovers: [], unknown: [] };
   const mappings = (await ask(survey, 'PCI mappings', () => readMappings(proxmox, 'pci'))) ?? [];
   // A token without Mapping.Audit sees none, although they may exist.
   if (mappings.length === 0) return survey;
@@ -31,7 +31,11 @@ export async function stalePci(proxmox: Reader, found: Evidence, planned: string
 }
 
 /** Only the host of a device can check it. @returns the errors, by mapping. */
-async function problemsOf(proxmox: Reader, mappings: DeviceMapping[], survey: Survey): Promise<Map<string, string[]>> {
+async function problemsOf(
+  proxmox: Reader,
+  mappings: DeviceMapping[],
+  survey: LeftoverSurvey,
+): Promise<Map<string, string[]>> {
   const problems = new Map<string, string[]>();
   for (const host of new Set(mappings.flatMap(({ hosts }) => hosts))) {
     const rows = await ask(survey, `PCI mappings on ${host}`, () => readMappings(proxmox, 'pci', host));

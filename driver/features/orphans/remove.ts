@@ -8,10 +8,10 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { clusterAccess, proxmoxToken, settingsOfSteps } from '../../engine/access';
 import { CommandError, ExitCode, failAs } from '../../run/exit';
 import { tryReadLease } from '../../rollout/common/lease';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { bytesText } from '../../run/format';
-import { isSame, type Leftover, type Machine, type Target } from './leftover';
-import { survey, type Surveyed } from './survey';
+import { isSame, type Leftover, type FormerMachine, type DeletionTarget } from './leftover';
+import { survey, type SurveyInput } from './survey';
 import { requireDeletable } from '@prox-ops/operations/deletion/refusal';
 import { NO_CONSENT } from '@prox-ops/operations/runtime/consent';
 import { ownerIn } from '../../engine/owner';
@@ -21,7 +21,7 @@ import { readState } from '../../engine/state';
 const LAST = 'Kubernetes node';
 
 /** Deletes the listed orphans. Each is checked again right before it is deleted. */
-export async function removeOrphans(surveyed: Surveyed, listed: Leftover[], session: Session): Promise<ExitCode> {
+export async function removeOrphans(surveyed: SurveyInput, listed: Leftover[], session: RunSession): Promise<ExitCode> {
   const ordered = [...listed.filter(({ kind }) => kind !== LAST), ...listed.filter(({ kind }) => kind === LAST)];
   for (const leftover of ordered) {
     if (session.signal.aborted) return ExitCode.interrupted;
@@ -35,7 +35,10 @@ export async function removeOrphans(surveyed: Surveyed, listed: Leftover[], sess
 }
 
 /** @throws CommandError if it may have an owner now. It is not deleted, and neither are the following ones. */
-async function confirmOrphan(surveyed: Surveyed, leftover: Leftover): Promise<Leftover & { target: Target }> {
+async function confirmOrphan(
+  surveyed: SurveyInput,
+  leftover: Leftover,
+): Promise<Leftover & { target: DeletionTarget }> {
   const now = (await survey(surveyed, true)).leftovers.find((found) => isSame(found, leftover));
   if (now?.target !== undefined) return { ...now, target: now.target };
   const why = now === undefined ? 'it no longer exists, or has an owner now' : now.evidence;
@@ -47,7 +50,7 @@ async function confirmOrphan(surveyed: Surveyed, leftover: Leftover): Promise<Le
 }
 
 /** @throws CommandError. */
-async function remove(surveyed: Surveyed, target: Target, session: Session): Promise<void> {
+async function remove(surveyed: SurveyInput, target: DeletionTarget, session: RunSession): Promise<void> {
   if (target.kind === 'node') {
     // This takes the rollout lease, so that no other run changes the cluster.
     await forgetOrphan(await inputsOf(surveyed, target.machine), target, contextOf(session)).catch(unfinished);
@@ -68,13 +71,13 @@ async function remove(surveyed: Surveyed, target: Target, session: Session): Pro
 }
 
 /** The machine whose removal was interrupted; undefined if there is none, or if the cluster does not answer. */
-export async function interruptedRemoval(stack: Stack): Promise<Machine | undefined> {
+export async function interruptedRemoval(stack: Stack): Promise<FormerMachine | undefined> {
   const node = (await tryReadLease(stack))?.inProgress[0];
   return node?.step === ORPHAN_STEP ? { name: node.node, uuid: node.vm, address: '' } : undefined;
 }
 
 /** Releases the lease of an interrupted removal. All records of the machine must be removed. @throws CommandError. */
-export async function finishRemoval(surveyed: Surveyed, machine: Machine, session: Session): Promise<void> {
+export async function finishRemoval(surveyed: SurveyInput, machine: FormerMachine, session: RunSession): Promise<void> {
   await releaseOrphanLease(await inputsOf(surveyed, machine), contextOf(session)).catch(unfinished);
   session.log.reconciled(`released the lease that an interrupted run held for ${machine.name}`);
 }
@@ -82,13 +85,13 @@ export async function finishRemoval(surveyed: Surveyed, machine: Machine, sessio
 const unfinished = failAs([StepError], ExitCode.outOfService);
 
 /** Inputs for a machine that no host has, so it has no VM id. */
-async function inputsOf({ stack, config }: Surveyed, { name, uuid, address }: Machine) {
+async function inputsOf({ stack, config }: SurveyInput, { name, uuid, address }: FormerMachine) {
   const access = await clusterAccess(stack, config);
   const settings = { ...settingsOfSteps(stack, config), linstorGuardEnabled: true };
   const node = { name, uuid, address, role: 'worker' as const, vmId: 0, host: '', satellite: false };
   return { node, access, settings };
 }
 
-function contextOf({ runId, holder, log, signal }: Session) {
+function contextOf({ runId, holder, log, signal }: RunSession) {
   return { runId, holder, signal, report: log.progress };
 }

@@ -12,12 +12,12 @@ import { goneMachines, staleRecords } from './dnsRecords';
 import { gather } from './gather';
 import { judge } from './judge';
 import { judgeMembers } from './judgeMembers';
-import { byKind, type Survey } from './leftover';
+import { byKind, type LeftoverSurvey } from './leftover';
 import { ownOf } from './own';
 import { stalePci } from './pciMappings';
 import { hasProxmox } from '../../../config/nodes/metal';
 
-export interface Surveyed {
+export interface SurveyInput {
   stack: Stack;
   config: StackConfig;
   /** Project directory. Its event logs show which nodes existed earlier. */
@@ -28,9 +28,9 @@ export interface Surveyed {
 
 /** Reads Proxmox, the cluster and the run logs. Changes nothing. @throws CommandError if the stack cannot be read. */
 export async function survey(
-  { stack, config, directory, exclusive }: Surveyed,
+  { stack, config, directory, exclusive }: SurveyInput,
   onlyDeletable = false,
-): Promise<Survey> {
+): Promise<LeftoverSurvey> {
   const own = await ownOf(stack, config, exclusive);
   const client = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
   const proxmox = await gather(client);

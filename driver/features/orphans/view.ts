@@ -1,10 +1,10 @@
 import { counted } from '@prox-ops/operations/runtime/words';
 import { bytesText } from '../../run/format';
-import type { Leftover, Survey } from './leftover';
+import type { Leftover, LeftoverSurvey } from './leftover';
 import { textTable } from '../../show/table';
 
 /** The survey as text. */
-export function surveyText({ leftovers, unknown }: Survey, now: Date): string {
+export function surveyText({ leftovers, unknown }: LeftoverSurvey, now: Date): string {
   const lines: string[] = [];
   if (leftovers.length > 0) lines.push(tableText(leftovers, now));
   const orphans = leftovers.filter(({ verdict }) => verdict === 'orphan');

@@ -8,17 +8,17 @@ import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
 import { stepOptions } from '../../rollout/node/procedureRun';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { blockerLines, refusalText } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
-import { changeAsUnit, type Unit } from './unit';
+import { changeAsUnit, type ShutdownUnit } from './unit';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
 import { named } from '@prox-ops/operations/runtime/words';
 import { diagnoseIfPossible, warnOfCauses } from '../../rollout/guards/causes';
 
 /** A run that needs only the stack file and these credentials. Those that are not known are empty. */
-export interface PowerRun extends Pick<Session, 'log' | 'runId' | 'holder'> {
+export interface PowerRun extends Pick<RunSession, 'log' | 'runId' | 'holder'> {
   stack: ReadableStack;
   access: ClusterAccess;
   /** The machines that exist, if the state can be read. The stack file may have edits that no rollout has made yet. */
@@ -104,7 +104,7 @@ async function unitOf(
   { stack, access: given, built, log, runId }: PowerRun,
   command: string,
   seconds: number,
-): Promise<{ method: ClusterPower; unit: Unit }> {
+): Promise<{ method: ClusterPower; unit: ShutdownUnit }> {
   const ports = clusterPorts(stack);
   const { clock } = ports;
   const config = await stackConfig(stack, { runsSops: false });

@@ -22,11 +22,11 @@ import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
 import { isActive, isInUse, leaseIn, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
 import { stepOptions } from '../../rollout/node/procedureRun';
 import { inputsFromState, nodeInputs } from '../../rollout/node/runningNode';
-import type { ChangeOptions } from '../../rollout/common/update';
+import type { NodeUpdateOptions } from '../../rollout/common/update';
 import { Blocked, CommandError, ExitCode, messageOf, StoppedBeforeChange } from '../../run/exit';
 import { blockerLines, refusalText, warningLines } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
-import { changeAsUnit, type Unit } from './unit';
+import { changeAsUnit, type ShutdownUnit } from './unit';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { permitting } from '../../plan/permissions';
@@ -75,7 +75,7 @@ export function hostPlanText(host: string, plan: HostPlan): string {
 }
 
 /** Drains the nodes of the plan and shuts them down. The rollout lease names them until `resumeHost`. */
-export async function drainHost(run: ChangeOptions, host: string, plan: HostPlan): Promise<ExitCode> {
+export async function drainHost(run: NodeUpdateOptions, host: string, plan: HostPlan): Promise<ExitCode> {
   const { blockers } = bySeverity(plan);
   if (blockers.length > 0)
     throw new StoppedBeforeChange(
@@ -96,7 +96,7 @@ export async function drainHost(run: ChangeOptions, host: string, plan: HostPlan
 }
 
 /** Starts the nodes of a drained host, and returns them to service. @param givesUp only ends the drain. */
-export async function resumeHost(run: ChangeOptions, host: string, givesUp = false): Promise<ExitCode> {
+export async function resumeHost(run: NodeUpdateOptions, host: string, givesUp = false): Promise<ExitCode> {
   const config = await stackConfig(run.stack);
   const { kubernetes, proxmox } = await connectCluster(run.stack, config);
   const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace).catch((error: unknown) => {
@@ -132,7 +132,7 @@ export async function resumeHost(run: ChangeOptions, host: string, givesUp = fal
   return ExitCode.ok;
 }
 
-async function giveUp({ log }: ChangeOptions, method: HostDrain): Promise<ExitCode> {
+async function giveUp({ log }: NodeUpdateOptions, method: HostDrain): Promise<ExitCode> {
   await method.giveUp().catch((error: unknown) => {
     throw new CommandError(messageOf(error), ExitCode.outOfService);
   });
@@ -156,11 +156,11 @@ function refuseUnknownHost({ proxmox: { hosts } }: StackConfig, host: string): v
 }
 
 async function unitOf(
-  run: ChangeOptions,
+  run: NodeUpdateOptions,
   command: string,
   host: string,
   names: string[],
-): Promise<{ method: HostDrain; unit: Unit }> {
+): Promise<{ method: HostDrain; unit: ShutdownUnit }> {
   const { stack } = run;
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   const planned = planCluster(config).nodes.map(targetOf);

@@ -2,9 +2,9 @@ import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
 import { exitCodeOf } from '../../rollout/common/outcome';
 import { CommandError } from '../../run/exit';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 
-export interface Unit {
+export interface ShutdownUnit {
   command: string;
   stack: string;
   /** With their Talos releases, for the event log. */
@@ -19,8 +19,8 @@ export interface Unit {
  * @throws CommandError with the exit code of its ending, unless it succeeds.
  */
 export async function changeAsUnit(
-  { log, runId, holder }: Pick<Session, 'log' | 'runId' | 'holder'>,
-  { command, stack, nodes, signal, isLocked }: Unit,
+  { log, runId, holder }: Pick<RunSession, 'log' | 'runId' | 'holder'>,
+  { command, stack, nodes, signal, isLocked }: ShutdownUnit,
   half: (run: Run) => Promise<Ending | undefined>,
 ): Promise<void> {
   const planned = nodes.map(({ name, role, talos }) => ({ name, role, from: talos, to: talos }));

@@ -17,7 +17,7 @@ import { preview, update } from '../../engine/engine';
 import { contextOf } from '../../rollout/common/update';
 import type { RunNode } from '../../run/runLog';
 import { forgetOutputs } from '../../engine/stackSecrets';
-import { type Session, stage } from '../../run/session';
+import { type RunSession, stage } from '../../run/session';
 import { CONFIGURATION_TYPE, HEALTH_GATE_TYPE, readState, type StackState } from '../../engine/state';
 import { fingerprint } from '../secrets/bundle';
 import type { HeldSecrets } from '../secrets/held';
@@ -89,7 +89,7 @@ async function runsEtcd(talos: TalosCli, address: string): Promise<boolean> {
 }
 
 /** Builds the missing nodes with the existing secrets. Resumes an interrupted run. Call `reconcile` first. */
-export async function rebuild(options: RebuildOptions, session: Session): Promise<ExitCode> {
+export async function rebuild(options: RebuildOptions, session: RunSession): Promise<ExitCode> {
   const { stack, config, record } = options;
   const { log, runId, holder, signal } = session;
   const plan = planCluster(config);
@@ -153,7 +153,7 @@ export async function keptDataDisks(stack: Stack, config: StackConfig, nodes: st
   return [...(await withDataDisk(api, users)), ...ownDisks];
 }
 
-async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], session: Session): Promise<void> {
+async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], session: RunSession): Promise<void> {
   const { stack, config, policyPacks, snapshot } = options;
   const { log, signal } = session;
   const progress = new ClusterProgress(log, nodes, 'health', kept);
@@ -173,7 +173,7 @@ async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], 
 }
 
 /** A preview loads the charts that an empty etcd gets. So a missing one stops the rebuild before its first VM. */
-async function previewCharts({ stack, config }: RebuildOptions, session: Session): Promise<void> {
+async function previewCharts({ stack, config }: RebuildOptions, session: RunSession): Promise<void> {
   const { cilium, gitops, bootstrap } = planCluster(config).addons;
   if (!(cilium || gitops || bootstrap) || (await readState(stack)).isBootstrapped()) return;
   await preview(stack, { run: { ...contextOf(session), planOnly: true }, signal: session.signal });
@@ -194,7 +194,7 @@ async function adoptBootstrap({ stack, config }: RebuildOptions, report: (what: 
 }
 
 /** Checks the identity, health and volumes of the rebuilt cluster. Runs all checks, also after a failure. */
-async function checkRebuilt(options: RebuildOptions, saved: RebuildRecord, session: Session): Promise<boolean> {
+async function checkRebuilt(options: RebuildOptions, saved: RebuildRecord, session: RunSession): Promise<boolean> {
   const { stack, config } = options;
   const { log } = session;
   forgetOutputs(stack);
@@ -209,7 +209,7 @@ async function checkIdentity(
   { config, held, snapshot }: RebuildOptions,
   now: ClusterAccess,
   old: OldAccess,
-  { log }: Session,
+  { log }: RunSession,
 ): Promise<boolean> {
   const { endpoint, first } = planCluster(config);
   const checks = await identityChecks(held.bundle, endpoint, now, old, first.address);

@@ -5,7 +5,7 @@ import { recoverEtcd } from '@prox-ops/operations/etcd/recoverEtcd';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
-import { type Look, silent, until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
+import { type PollResult, silent, until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -18,7 +18,7 @@ import { recordBootstrap } from '../../engine/repairs/repairs';
 import { contextOf } from '../../rollout/common/update';
 import { Blocked, CommandError, ExitCode, failAs } from '../../run/exit';
 import { CLUSTER_TARGETS } from '../../run/urn';
-import { type Session, stage } from '../../run/session';
+import { type RunSession, stage } from '../../run/session';
 
 export interface RecoveryOptions {
   stack: Stack;
@@ -37,7 +37,7 @@ const retry = (): string => `To continue, run the same command again: ${proxOps(
  * cleans up operations that were in progress when the snapshot was taken. Safe to repeat.
  * @throws CommandError if etcd does not start from the snapshot. It never bootstraps an empty etcd instead.
  */
-export async function recoverCluster(options: RecoveryOptions, session: Session): Promise<void> {
+export async function recoverCluster(options: RecoveryOptions, session: RunSession): Promise<void> {
   const { stack } = options;
   const { log } = session;
   if (!(await readState(stack, ExitCode.blocked)).isBootstrapped()) {
@@ -51,7 +51,7 @@ export async function recoverCluster(options: RecoveryOptions, session: Session)
 /**
  * Builds everything below Kubernetes. Policies check the whole cluster first: a partial one would violate some of them.
  */
-async function buildMachines(options: RecoveryOptions, session: Session): Promise<void> {
+async function buildMachines(options: RecoveryOptions, session: RunSession): Promise<void> {
   const { stack, policyPacks, permissions, onEvent } = options;
   const { signal } = session;
   const state = await readState(stack, ExitCode.blocked);
@@ -71,7 +71,7 @@ async function buildMachines(options: RecoveryOptions, session: Session): Promis
   );
 }
 
-async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, signal }: Session): Promise<void> {
+async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, signal }: RunSession): Promise<void> {
   const { name, address } = planCluster(config).first;
   const talos = new TalosCli(await talosAccess(stack));
   const { etcdTimeout, nodeReadyTimeout } = stepSettings(config);
@@ -90,12 +90,12 @@ async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, 
 /**
  * Waits for the API server. Reads the kubeconfig from the machine: one from the environment may be of another cluster.
  */
-async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal }: Session): Promise<void> {
+async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal }: RunSession): Promise<void> {
   const { leaseNamespace, nodeReadyTimeout } = stepSettings(config);
   const { nodes, first } = planCluster(config);
   const talos = new TalosCli(await talosAccess(stack));
   const expected = { nodes: nodes.map(({ name }) => name), leaseNamespace };
-  const look = async (): Promise<Look<Leftovers>> => {
+  const look = async (): Promise<PollResult<Leftovers>> => {
     try {
       const kubernetes = new KubernetesClient(await talos.kubeconfig(first.address), realClock, 0);
       return { done: await endRestoredRollout(kubernetes, expected) };

@@ -16,7 +16,7 @@ import { counted } from '@prox-ops/operations/runtime/words';
 import { CHECKS, healthText } from '@prox-ops/operations/checks/runner';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { messageOf } from '../../run/exit';
 import type { RebuildRecord } from './record';
 
@@ -24,7 +24,11 @@ import type { RebuildRecord } from './record';
  * Waits until the GitOps tool and the operators have restored the workloads. Runs the same health checks as after a replacement,
  * follows the restores of VolSync, and logs the progress of Flux. @returns whether all checks pass.
  */
-export async function awaitWorkloads(access: ClusterAccess, config: StackConfig, session: Session): Promise<boolean> {
+export async function awaitWorkloads(
+  access: ClusterAccess,
+  config: StackConfig,
+  session: RunSession,
+): Promise<boolean> {
   const { log, signal } = session;
   const cluster = await connect(access, realClock);
   const finished = new AbortController();
@@ -58,7 +62,7 @@ export async function reportStorage(
   access: ClusterAccess,
   config: StackConfig,
   rebuilt: RebuildRecord,
-  { log }: Session,
+  { log }: RunSession,
 ): Promise<boolean> {
   const { kubernetes, linstor, talos } = await connect(access, realClock);
   if (!linstor) return true;

@@ -17,7 +17,7 @@ const ROTATED = [
   { name: 'Kubernetes', key: 'k8s', part: 'cluster' },
 ] as const;
 
-export interface Rotated {
+export interface RotatedCluster {
   talos: Pick<TalosCli, 'machineConfiguration' | 'secretsOf'>;
   nodes: Pick<NodeTarget, 'name' | 'role' | 'address'>[];
   held: SecretsBundle;
@@ -29,7 +29,7 @@ export interface Rotated {
  * Reads the secrets of a cluster whose authorities were rotated. Changes nothing.
  * @returns them, and the names of the authorities that differ from `held`. @throws Blocked unless the rotation is finished.
  */
-export async function readRotation(rotated: Rotated): Promise<{ bundle: SecretsBundle; names: string[] }> {
+export async function readRotation(rotated: RotatedCluster): Promise<{ bundle: SecretsBundle; names: string[] }> {
   const { talos, nodes, held, applied } = rotated;
   const configurations = await readConfigurations(rotated);
   const source = nodes.find(({ role }) => role === 'controlplane')?.name ?? '';
@@ -55,7 +55,7 @@ export async function readRotation(rotated: Rotated): Promise<{ bundle: SecretsB
   return { bundle, names };
 }
 
-async function readConfigurations({ talos, nodes }: Rotated): Promise<Map<string, string>> {
+async function readConfigurations({ talos, nodes }: RotatedCluster): Promise<Map<string, string>> {
   const answers = await askNodes(nodes, ({ address }) => talos.machineConfiguration(address));
   const found = new Map<string, string>();
   for (const [name, answer] of answers) {

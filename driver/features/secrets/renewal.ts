@@ -6,7 +6,7 @@ import { expiredOn, nearExpiry, warnOfExpiry } from '../../engine/expiry';
 import { decryptedOutputs, forgetOutputs } from '../../engine/stackSecrets';
 import { renewCertificates } from '../../engine/repairs/repairs';
 import { Blocked, messageOf } from '../../run/exit';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { stackConfig } from '../../stack/stackFile';
 import { heldSecrets } from './held';
 import { newCredentials, newTalosconfig } from './newCredentials';
@@ -17,7 +17,7 @@ import { type Credentials, withClient } from '../../engine/repairs/credentials';
  * resources only in an update of the whole stack, and a node leaves with the credentials that it has in the state.
  * A failure is only reported, because the command may be the one that repairs the cluster.
  */
-export async function renewIfDue(stack: Stack, { log, signal }: Session): Promise<void> {
+export async function renewIfDue(stack: Stack, { log, signal }: RunSession): Promise<void> {
   const outputs = await decryptedOutputs(stack);
   if (!nearExpiry(outputs)) return;
   const notice = (message: string): void => void log.emit({ type: 'notice', subject: 'client certificates', message });

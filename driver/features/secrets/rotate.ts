@@ -5,7 +5,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import type { Deployment } from '../../engine/deployment';
-import type { Change } from '../../engine/changes';
+import type { ResourceChange } from '../../engine/changes';
 import { splitUrn } from '../../run/urn';
 import { update } from '../../engine/engine';
 import { Blocked, CommandError } from '../../run/exit';
@@ -13,7 +13,7 @@ import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { recordNewToken, restoreCredentials, rotateCredentials } from '../../engine/repairs/repairs';
 import { decryptedOutputs, forgetOutputs, setSecret } from '../../engine/stackSecrets';
 import { contextOf } from '../../rollout/common/update';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { differences } from './bundle';
 import { mustBeSame } from './copy';
 import { heldSecrets, type HeldSecrets, stateEntries } from './held';
@@ -60,7 +60,7 @@ export async function refusePendingChanges(stack: Stack, interrupted: boolean): 
  * that uses them. Safe to repeat: after an interrupt, it continues with the update.
  * @throws CommandError. If it happens before the update, nothing is changed.
  */
-export async function rotate(rotation: Rotation, interrupted: boolean, session: Session): Promise<void> {
+export async function rotate(rotation: Rotation, interrupted: boolean, session: RunSession): Promise<void> {
   const { stack, config, held } = rotation;
   const token = rotation.token?.from === rotation.token?.to ? undefined : rotation.token;
   const { progress: report } = session.log;
@@ -110,7 +110,7 @@ export async function refuseLostConfiguration(stack: Stack): Promise<void> {
 }
 
 /** Updates everything that uses the credentials. @throws CommandError. The old credentials stay valid. */
-async function updateUsers(stack: Stack, session: Session): Promise<void> {
+async function updateUsers(stack: Stack, session: RunSession): Promise<void> {
   const options = { run: contextOf(session), signal: session.signal, message: 'prox-ops secrets rotate' };
   try {
     await update(stack, { ...options, permissions: {} }, session.log.reconciled);
@@ -150,6 +150,6 @@ function notInPlace({ nodes, prepare, remaining }: RollPlan): string[] {
   return [...nodes.map(({ name }) => `the node ${name}`), ...more.map(named)];
 }
 
-function named({ urn, ops }: Change): string {
+function named({ urn, ops }: ResourceChange): string {
   return `${ops.join(', ')} ${splitUrn(urn).name}`;
 }

@@ -4,13 +4,13 @@
  */
 
 /** `blocks`: until the way out was taken, the node's VM is not deleted. */
-export type Outcome = 'no matter' | 'keep or undo' | 'blocks';
+export type DriftOutcome = 'no matter' | 'keep or undo' | 'blocks';
 
-export interface Action {
+export interface ProxmoxAction {
   of: 'VM' | 'disk' | 'holder' | 'template' | 'storage' | 'host';
   /** In the words of the web interface. */
   does: string;
-  outcome: Outcome;
+  outcome: DriftOutcome;
   /** What follows, or the way out. */
   then: string;
   /** The code of its finding. */
@@ -23,19 +23,30 @@ export interface Action {
   beforeStart?: true;
 }
 
-const harmless = (of: Action['of'], does: string, then: string, more: Partial<Action> = {}): Action => ({
+const harmless = (
+  of: ProxmoxAction['of'],
+  does: string,
+  then: string,
+  more: Partial<ProxmoxAction> = {},
+): ProxmoxAction => ({
   of,
   does,
   outcome: 'no matter',
   then,
   ...more,
 });
-const open = (of: Action['of'], does: string, code: string, then: string, more: Partial<Action> = {}): Action => ({
+const open = (
+  of: ProxmoxAction['of'],
+  does: string,
+  code: string,
+  then: string,
+  more: Partial<ProxmoxAction> = {},
+): ProxmoxAction => ({
   ...harmless(of, does, then, more),
   outcome: 'keep or undo',
   code,
 });
-const blocking = (...row: Parameters<typeof open>): Action => ({ ...open(...row), outcome: 'blocks' });
+const blocking = (...row: Parameters<typeof open>): ProxmoxAction => ({ ...open(...row), outcome: 'blocks' });
 
 const FIRST = { beforeStart: true } as const;
 const OTHER_VM = { refusedAs: 'vm-id-reused' };
@@ -168,7 +179,7 @@ export const ACTIONS = {
   'host-remove': open('host', 'Remove it from the cluster', DOWN, 'Give its nodes another `host`, and run `roll`.'),
   'bridge-remove': blocking('host', 'Remove a bridge', 'bridge-missing', 'Create it again.', FIRST),
   'mapping-remove': blocking('host', 'Remove a resource mapping', 'mapping-missing', 'Create it again.', FIRST),
-} satisfies Record<string, Action>;
+} satisfies Record<string, ProxmoxAction>;
 
 export type ActionId = keyof typeof ACTIONS;
 

@@ -9,14 +9,14 @@ import { slotFor } from '../../../config/releases/slots';
 import type { Release, StackConfig } from '../../../config/schema';
 import { differenceOf, isSetByProxOps } from '../machines/configuration';
 import { byHardwareAddress } from '../machines/documents';
-import { changesWithStaged, isSame, type SettingChange } from '../machines/settings';
+import { changesWithStaged, isSame, type ValueChange } from '../machines/settings';
 import { oneLine } from '../machines/shown';
 import { compareVm } from '../machines/vm';
 import { actionFor } from './actions';
 import { clonesByHand } from './clones';
 import { detaching, disksByHand } from './disks';
 import { type Drift, driftOf } from './drift';
-import { type Live, liveSchematic, type Sides } from './sides';
+import { type ObservedNode, liveSchematic, type Sides } from './sides';
 import { vmByHand } from './vmState';
 import { command } from '@prox-ops/operations/runtime/ways';
 import { keeping } from './ways';
@@ -119,11 +119,11 @@ function imageByHand({ ofImage }: HandSources, sides: Sides): Drift[] {
 }
 
 function changedSettings(
-  live: Live,
+  live: ObservedNode,
   applied: string | undefined,
   next = applied,
   macs: string[] = [],
-): SettingChange[] {
+): ValueChange[] {
   const { configuration: active } = live;
   if (active === undefined || applied === undefined || next === undefined) return [];
   const { stored = active } = live;
@@ -134,14 +134,14 @@ function changedSettings(
   );
 }
 
-function settingsByHand({ next }: HandSources, { wanted, live, recorded }: Sides): SettingChange[] {
+function settingsByHand({ next }: HandSources, { wanted, live, recorded }: Sides): ValueChange[] {
   if (next === undefined) return [];
   const macs = wanted.nics.map(({ mac }) => mac.toLowerCase());
   return changedSettings(live, recorded.configuration, next, macs);
 }
 
 /** The version in the images of the kubelet and the control plane, which `talosctl upgrade-k8s` sets. */
-function kubernetesIn(changes: SettingChange[]): string | undefined {
+function kubernetesIn(changes: ValueChange[]): string | undefined {
   const images = changes.filter(
     (one) => isSetByProxOps(one) && /^(cluster\..*|machine\.kubelet)\.image$/.test(one.name),
   );

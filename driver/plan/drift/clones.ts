@@ -5,7 +5,7 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { hasAddress, liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { type Drift, driftBy } from './drift';
-import type { Readers, Recorded, Sides } from './sides';
+import type { Readers, RecordedNode, Sides } from './sides';
 import { onHost } from '@prox-ops/operations/runtime/ways';
 import { marksIn } from '@prox-ops/operations/clients/proxmox/mark';
 
@@ -15,7 +15,7 @@ import { marksIn } from '@prox-ops/operations/clients/proxmox/mark';
  */
 
 /** The copies of a node's VM that run in its network, or will with their host. @throws ProxmoxError. */
-export async function readClones(readers: Readers, { node, vm = {} }: Recorded): Promise<ProxmoxRow[]> {
+export async function readClones(readers: Readers, { node, vm = {} }: RecordedNode): Promise<ProxmoxRow[]> {
   const { proxmox, rows = [], cluster, ownIds } = readers;
   const own = plannedOptions(vm);
   const hasItsMark = ({ tags }: ProxmoxRow): boolean => marksIn(tagsIn(tags)).some(({ vmId }) => vmId === node.vmId);

@@ -4,7 +4,7 @@ import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferen
 import { type TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
-import { type Facts, guestOf, isPaused, type NodeFacts, nodeOf } from '@prox-ops/operations/diagnosis/facts';
+import { type DiagnosisFacts, guestOf, isPaused, type NodeFacts, nodeOf } from '@prox-ops/operations/diagnosis/facts';
 import { type NodeState, nodeState } from '@prox-ops/operations/node/status';
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import { onError } from '@prox-ops/operations/runtime/errors';
@@ -25,7 +25,7 @@ import type { MachineDifference } from '../rollPlan';
 import { builtSchematic, schematicTextOf } from '../../engine/schematics';
 import { changesByHand, hasOtherImage, hasOtherSettings } from './byHand';
 import type { Drift } from './drift';
-import { type Known, readClusterFacts } from './facts';
+import { type StackAndState, readClusterFacts } from './facts';
 import { withDiagnosis } from './outages';
 import { editsOf } from './edits';
 import { hostPartsByHand } from './hostParts';
@@ -37,7 +37,7 @@ import { newerReleases } from '../../engine/repairs/staleState';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
-  facts: Facts;
+  facts: DiagnosisFacts;
   /** What is wrong, in the order in which it is put right. */
   causes: Cause[];
   /** Of the nodes that have joined, by name. They have secrets. */
@@ -65,7 +65,7 @@ type Joined = Omit<Sides, 'live' | 'isOut'>;
 /** Changes nothing, and needs neither a preview nor the Kubernetes API. */
 export async function compareCluster(
   stack: ReadableStack,
-  known: Known,
+  known: StackAndState,
   what: Depth,
 ): Promise<Comparison & WithValues> {
   const { config, state } = known;
@@ -118,7 +118,7 @@ export async function compareCluster(
  * id is another, `sides` gets the recorded one.
  */
 async function otherImage(
-  { config, state }: Known,
+  { config, state }: StackAndState,
   talos: Pick<TalosCli, 'specs'>,
   sides: Sides,
 ): Promise<OptionDifference[] | undefined> {
@@ -136,16 +136,16 @@ async function otherImage(
   return undefined;
 }
 
-function joinedNodes({ config, state }: Known): Joined[] {
+function joinedNodes({ config, state }: StackAndState): Joined[] {
   return planCluster(config).nodes.flatMap((wanted) => {
     const recorded = recordedOf(state, wanted.name);
     return recorded ? [{ wanted, recorded }] : [];
   });
 }
 
-type Reading = { read: Facts; all: Sides[]; ofHosts: Drift[] } & Pick<Comparison, 'proxmoxTrouble'>;
+type Reading = { read: DiagnosisFacts; all: Sides[]; ofHosts: Drift[] } & Pick<Comparison, 'proxmoxTrouble'>;
 
-async function readSides(stack: ReadableStack, known: Known, joined: Joined[], what: Depth): Promise<Reading> {
+async function readSides(stack: ReadableStack, known: StackAndState, joined: Joined[], what: Depth): Promise<Reading> {
   const { config, state } = known;
   const ports = clusterPorts(stack);
   const proxmox = ports.proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
@@ -178,7 +178,7 @@ async function readSides(stack: ReadableStack, known: Known, joined: Joined[], w
 }
 
 function whyUnasked(
-  facts: Facts,
+  facts: DiagnosisFacts,
   { member, vm, machine }: NodeFacts,
   node: NodeState | undefined,
   what: Depth,
@@ -200,7 +200,7 @@ function isAbout(byHand: Drift, edit: Drift): boolean {
 }
 
 /** The nodes that only the stack file has, or only the cluster. */
-function membership({ config, state }: Known): Drift[] {
+function membership({ config, state }: StackAndState): Drift[] {
   const about = { of: 'node', setting: 'node' } as const;
   // The health checks are the last step of a join.
   const isBuilt = (name: string): boolean =>

@@ -1,4 +1,4 @@
-import type { Facts, Lists, Member } from '@prox-ops/operations/diagnosis/facts';
+import type { DiagnosisFacts, Lists, Member } from '@prox-ops/operations/diagnosis/facts';
 import { readFacts } from '@prox-ops/operations/diagnosis/readFacts';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { type NodePlan, planCluster } from '../../../config/plan';
@@ -16,7 +16,7 @@ import { objects } from '../machines/documents';
 import { planPorts } from '../ports';
 import { readInstallations } from './installations';
 
-export interface Known {
+export interface StackAndState {
   config: StackConfig;
   state: StackState;
   /** What the caller has read already. */
@@ -24,7 +24,10 @@ export interface Known {
 }
 
 /** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */
-export async function readClusterFacts(stack: ReadableStack, { config, state, lists }: Known): Promise<Facts> {
+export async function readClusterFacts(
+  stack: ReadableStack,
+  { config, state, lists }: StackAndState,
+): Promise<DiagnosisFacts> {
   const isBetweenVms = planCluster(config).controlPlanes.length === 1 && savedEtcd(stack, config) !== undefined;
   const members = membersOf(config, state, isBetweenVms);
   const installations = async (read: Lists): Promise<Map<string, string>> => {

@@ -4,11 +4,11 @@ import { isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { type Difference, methodOf, needing, ofKind, type Size } from '../../../config/planner/differences';
+import { type Difference, methodOf, needing, ofKind, type SizeChange } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { objects } from '../machines/documents';
 import { isMapping, mapping } from '../../../config/reading/values';
-import type { Change } from '../../engine/changes';
+import type { ResourceChange } from '../../engine/changes';
 import { VM_TYPE } from '../../engine/state';
 import { type PlannedNode, releaseOf } from '../rollPlan';
 import { SIZES } from './byHand';
@@ -23,17 +23,17 @@ import { propertyWith, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/option
  * already, and the changes by hand that the user wants undone.
  */
 
-export interface Machine {
+export interface FollowedMachine {
   sides: Sides;
   /** Its changes by hand that `rollout.acceptMissing` lets go. */
   undone: Drift[];
   /** Its resources in the preview. */
-  resources: Change[];
+  resources: ResourceChange[];
   /** The machine configuration that it would get with its current release, if the machine has another one than the state. */
   next: string | undefined;
 }
 
-export function followMachine(node: PlannedNode, machine: Machine): PlannedNode {
+export function followMachine(node: PlannedNode, machine: FollowedMachine): PlannedNode {
   const placed = onLiveStorage(onLiveHost(node, machine), machine);
   if (machine.sides.isOut || node.action === 'add' || node.action === 'finish') return placed;
   const followed = [
@@ -54,7 +54,7 @@ export function followMachine(node: PlannedNode, machine: Machine): PlannedNode 
   return hasSome && !isLeft && !followed.forced ? { ...followed, action: 'apply' } : followed;
 }
 
-function onLiveHost(node: PlannedNode, { sides: { wanted, recorded, live } }: Machine): PlannedNode {
+function onLiveHost(node: PlannedNode, { sides: { wanted, recorded, live } }: FollowedMachine): PlannedNode {
   const { host, home = host } = recorded.node;
   const now = live.row?.node ?? host;
   if (now === home) return { ...node, ...(node.vmHost !== undefined && { vmHost: now }) };
@@ -73,13 +73,13 @@ function onLiveHost(node: PlannedNode, { sides: { wanted, recorded, live } }: Ma
 }
 
 /** A person may have moved its system disk. */
-function onLiveStorage(node: PlannedNode, { sides: { live } }: Machine): PlannedNode {
+function onLiveStorage(node: PlannedNode, { sides: { live } }: FollowedMachine): PlannedNode {
   const vmStorage = live.options?.[SYSTEM_DISK]?.['storage'];
   return vmStorage === undefined ? node : { ...node, vmStorage };
 }
 
 /** Leaves out the parts of its wanted release that the machine runs already. */
-function withoutInstalled(node: PlannedNode, { sides, resources }: Machine): PlannedNode {
+function withoutInstalled(node: PlannedNode, { sides, resources }: FollowedMachine): PlannedNode {
   const { wanted, live } = sides;
   const schematic = liveSchematic(live);
   // A machine cannot report an own installer.
@@ -102,7 +102,7 @@ function withoutInstalled(node: PlannedNode, { sides, resources }: Machine): Pla
 /** Starts from the Talos and the image that the machine got by hand. */
 function withOtherTalos(
   node: PlannedNode,
-  { sides: { wanted, recorded, live }, undone, resources }: Machine,
+  { sides: { wanted, recorded, live }, undone, resources }: FollowedMachine,
 ): PlannedNode {
   const { talos = recorded.release.talos } = live;
   const isOther = talos !== recorded.release.talos && talos !== wanted.release.talos;
@@ -129,7 +129,7 @@ function hasOtherImages({ wanted, live: { configuration } }: Sides): boolean {
   return !versions || versions.some((version) => version !== wanted.release.kubernetes);
 }
 
-function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, resources }: Machine): PlannedNode {
+function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, resources }: FollowedMachine): PlannedNode {
   const { options } = live;
   const [applied, after] = [recorded.vm, resources.find(({ type }) => type === VM_TYPE)?.after];
   if (!options || !applied || !after) return node;
@@ -163,7 +163,7 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
     const [property, key, unit] = setting === 'memory' ? ['memory', 'dedicated', 1024] : ['cpu', setting, 1];
     const [from, to] = [Number(found ?? 1), Number(wanted ?? 1)];
     liveVm[property] = { ...mapping(liveVm[property] ?? applied[property]), [key]: from };
-    const sizes = [{ of: setting as Size['of'], from: from / unit, to: to / unit }];
+    const sizes = [{ of: setting as SizeChange['of'], from: from / unit, to: to / unit }];
     differences.push({ kind: 'vm', path: `${property}.${key}`, method: 'restart', sizes });
   }
   return isDeepStrictEqual(liveVm, {}) ? node : { ...node, differences, liveVm };
@@ -179,7 +179,10 @@ function withoutDefaults(inputs: unknown): unknown {
 }
 
 /** Another storage needs a new VM, unless the system disk is already on it. */
-function withMovedSystemDisk(node: PlannedNode, { sides: { recorded, live }, resources }: Machine): PlannedNode {
+function withMovedSystemDisk(
+  node: PlannedNode,
+  { sides: { recorded, live }, resources }: FollowedMachine,
+): PlannedNode {
   const after = resources.find(({ type }) => type === VM_TYPE)?.after;
   const [[system, ...others], [next]] = [objects(recorded.vm?.['disks']), objects(after?.['disks'])];
   const datastoreId = live.options?.[SYSTEM_DISK]?.['storage'];
@@ -192,21 +195,21 @@ function withMovedSystemDisk(node: PlannedNode, { sides: { recorded, live }, res
 }
 
 /** Proxmox gives a disk to its holder only while the VM is off. A replacement does that, too. */
-function withProtection(node: PlannedNode, { sides }: Machine): PlannedNode {
+function withProtection(node: PlannedNode, { sides }: FollowedMachine): PlannedNode {
   if (!awaitsProtection(sides)) return node;
   const why = 'its data disk gets its protection back';
   return { ...node, differences: [...node.differences, { kind: 'vm', path: 'disks', method: 'restart', why }] };
 }
 
 /** The properties of a node's VM that Proxmox has as wanted, and that take effect only with a restart. */
-export function pendingProperties({ sides, resources }: Pick<Machine, 'sides' | 'resources'>): string[] {
+export function pendingProperties({ sides, resources }: Pick<FollowedMachine, 'sides' | 'resources'>): string[] {
   const after = resources.find(({ type }) => type === VM_TYPE)?.after;
   const waiting = after ? awaitingRestart(sides.live, after) : [];
   return [...new Set(waiting.flatMap(({ option }) => propertyWith(option) ?? []))];
 }
 
 /** The state may have such a property already, so that the preview shows nothing. */
-function withRestart(node: PlannedNode, machine: Machine): PlannedNode {
+function withRestart(node: PlannedNode, machine: FollowedMachine): PlannedNode {
   const planned = ofKind(needing(node.differences, 'restart', 'replace'), 'vm').map(({ path }) => propertyOf(path));
   const more = pendingProperties(machine)
     .filter((property) => !planned.includes(property))
@@ -221,7 +224,7 @@ function mayWait({ effect, staged }: SettingChange, { recorded, live }: Sides): 
   return !hasBooted && (effect === 'next boot' || effect === 'new pods');
 }
 
-function withLiveSettings(node: PlannedNode, { sides, undone, next }: Machine): PlannedNode {
+function withLiveSettings(node: PlannedNode, { sides, undone, next }: FollowedMachine): PlannedNode {
   const { live } = sides;
   if (live.configuration === undefined || next === undefined) return node;
   const left = riskyChanges(live.configuration, next);

@@ -14,7 +14,7 @@ import { handFinding } from './findings';
 import { firstOn } from './ways';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { propertyOf } from '../../../config/planner/vmProperties';
-import { type Change, isTouched } from '../../engine/changes';
+import { type ResourceChange, isTouched } from '../../engine/changes';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../../engine/state';
 import { unanswered } from '../unanswered';
 
@@ -35,7 +35,7 @@ export function findingsOfPlan(
   config: StackConfig,
   machines: Compared,
   changes: PlannedNode[],
-  updated: Change[],
+  updated: ResourceChange[],
 ): Finding[] {
   const { drifts, sides } = machines;
   const byHand = drifts.filter(isByHand).flatMap((drift) => {
@@ -90,7 +90,7 @@ function beforeOtherHost(drift: Drift & { ways: Ways }, host: string): Finding {
   return handFinding({ ...drift, message, ways: { undo: firstOn(drift.node, host, 'protect the disk') } }, true);
 }
 
-function isTouchedMachine(change: Change): boolean {
+function isTouchedMachine(change: ResourceChange): boolean {
   return [VM_TYPE, CONFIGURATION_TYPE].includes(change.type) && isTouched(change);
 }
 
@@ -109,7 +109,7 @@ function unreadFindings(
 }
 
 /** The provider sends a property as a whole: all tags for a new one, or the cores with the type of the CPU. */
-function overwrites(updated: Change[], { node, of, setting }: Drift): boolean {
+function overwrites(updated: ResourceChange[], { node, of, setting }: Drift): boolean {
   // Even for a new label, the machine gets its whole configuration, which names the images of Kubernetes.
   if (of === 'release' && setting === 'kubernetes')
     return updated.some((one) => one.node === node && one.type === CONFIGURATION_TYPE && isTouched(one));

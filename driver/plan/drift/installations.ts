@@ -2,7 +2,7 @@ import type { Lists } from '@prox-ops/operations/diagnosis/facts';
 import { isHeld } from '@prox-ops/operations/preflight/lease';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
-import type { Recorded } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
 import { planPorts } from '../ports';
 
 /**
@@ -26,7 +26,7 @@ export async function readInstallations(stack: ReadableStack, lists: Lists): Pro
 const OPEN = ['unfinished', 'refused', 'locked'];
 
 /** @param events oldest first. */
-export function installationsIn(events: readonly Recorded[]): Map<string, string> {
+export function installationsIn(events: readonly LoggedEvent[]): Map<string, string> {
   const installed = new Map<string, string>();
   const pulled = new Set<string>();
   let upgrades: { name: string; to: string }[] = [];

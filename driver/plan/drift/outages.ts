@@ -1,6 +1,6 @@
 import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
 import { causesOf, OF_OBSTACLE } from '@prox-ops/operations/diagnosis/causes';
-import { type Facts, guestOf, type NodeFacts, type Obstacle } from '@prox-ops/operations/diagnosis/facts';
+import { type DiagnosisFacts, guestOf, type NodeFacts, type StartObstacle } from '@prox-ops/operations/diagnosis/facts';
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import { secrets } from '../../run/secretFilter';
 import { type ActionId, ACTIONS } from './actions';
@@ -16,10 +16,10 @@ const REGISTRATION = 'registration';
  * @param compared the nodes that should be in service.
  */
 export function withDiagnosis(
-  read: Facts,
+  read: DiagnosisFacts,
   { changes, ofHosts, shown }: { changes: Drift[]; ofHosts: Drift[]; shown: boolean },
   compared: string[],
-): { facts: Facts; causes: Cause[]; drifts: Drift[] } {
+): { facts: DiagnosisFacts; causes: Cause[]; drifts: Drift[] } {
   const facts = withObstacles(read, inOrder([...changes, ...ofHosts]));
   const causes = secrets.clean(causesOf(facts));
   const nodes = facts.nodes.filter(({ member }) => compared.includes(member.name));
@@ -37,14 +37,14 @@ function explainedBy(causes: Cause[]): (drift: Drift) => Drift {
       : drift;
 }
 
-function placeOf({ of }: Drift): Obstacle['of'] {
+function placeOf({ of }: Drift): StartObstacle['of'] {
   return of === 'site' ? 'host' : of === 'disk' ? 'disk' : 'vm';
 }
 
 /** The facts with the changes by hand that keep a VM from starting. */
-function withObstacles(facts: Facts, drifts: Drift[]): Facts {
+function withObstacles(facts: DiagnosisFacts, drifts: Drift[]): DiagnosisFacts {
   const first = drifts.filter(isByHand).filter((drift) => comesBeforeStart(drift, drifts));
-  const obstaclesOf = ({ member }: NodeFacts): Obstacle[] =>
+  const obstaclesOf = ({ member }: NodeFacts): StartObstacle[] =>
     first
       .filter(({ node }) => node === member.name)
       .map((drift) => {
@@ -79,7 +79,7 @@ const OUTAGES: Partial<Record<Cause['kind'], [action: ActionId, found: string]>>
 };
 
 /** The stack file cannot keep a node off, so there is only one way out: the first step for that node. */
-function outagesOf(node: NodeFacts, facts: Facts, causes: Cause[]): Drift[] {
+function outagesOf(node: NodeFacts, facts: DiagnosisFacts, causes: Cause[]): Drift[] {
   const { name } = node.member;
   const ways = { undo: firstCause(causes, name)?.way ?? { text: '' } };
   return causes.flatMap(({ kind, node: own, because, message }): Drift | [] => {

@@ -6,16 +6,16 @@ import type { NodeState } from '@prox-ops/operations/node/status';
 import { schematicIn } from '@prox-ops/operations/preflight/installed';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { readVm } from './readVm';
-import type { Live, Readers, Recorded } from './sides';
+import type { ObservedNode, Readers, RecordedNode } from './sides';
 
 /** Changes nothing. @param unasked why its machine is not asked. A request to a silent one takes until its time limit. */
 export async function readLive(
   readers: Readers,
-  recorded: Recorded,
+  recorded: RecordedNode,
   node: NodeState | undefined,
   unasked?: string,
-): Promise<Live> {
-  const [machine, vm]: [Live, Live] = await Promise.all([
+): Promise<ObservedNode> {
+  const [machine, vm]: [ObservedNode, ObservedNode] = await Promise.all([
     unasked === undefined ? readMachine(readers, recorded) : { image: { trouble: unasked } },
     recorded.node.metal
       ? {}
@@ -32,7 +32,7 @@ export async function readLive(
   };
 }
 
-async function readMachine({ talos }: Readers, { node, release }: Recorded): Promise<Live> {
+async function readMachine({ talos }: Readers, { node, release }: RecordedNode): Promise<ObservedNode> {
   try {
     const [extensions, { active, stored }] = await Promise.all([
       talos.extensions(node.address),

@@ -7,14 +7,14 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import { liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { readClones } from './clones';
 import { readDisks } from './liveDisks';
-import type { Live, Readers, Recorded } from './sides';
+import type { ObservedNode, Readers, RecordedNode } from './sides';
 import { markedAs, withMark } from '@prox-ops/operations/clients/proxmox/mark';
 import { hasOtherAddress, vmAddress } from '../../engine/doomed';
 import { hasMark } from '../../engine/owner';
 import { whyNotOurs } from '@prox-ops/operations/deletion/identity';
 
 /** What Proxmox shows about the VM of a node, its disks and its clones. @throws ProxmoxError. */
-export async function readVm(readers: Readers, recorded: Recorded): Promise<Live> {
+export async function readVm(readers: Readers, recorded: RecordedNode): Promise<ObservedNode> {
   const [own, ofClones] = await Promise.all([
     readOwnVm(readers, recorded),
     readClones(readers, recorded).then(
@@ -25,7 +25,7 @@ export async function readVm(readers: Readers, recorded: Recorded): Promise<Live
   return { ...ofClones, ...own };
 }
 
-async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
+async function readOwnVm(readers: Readers, recorded: RecordedNode): Promise<ObservedNode> {
   const { proxmox, rows, cluster, site } = readers;
   const { node } = recorded;
   if (!rows) return { vmTrouble: 'Proxmox did not list its VMs' };
@@ -76,11 +76,11 @@ async function readOwnVm(readers: Readers, recorded: Recorded): Promise<Live> {
 async function readStorage(
   { proxmox: { writer }, cluster, owner }: Readers,
   rows: ProxmoxRow[],
-  { node: { name, vmId, host, keepsDataDisk, dataSlots }, volumes = {} }: Recorded,
-  { row, config }: Live = {},
-): Promise<Live> {
+  { node: { name, vmId, host, keepsDataDisk, dataSlots }, volumes = {} }: RecordedNode,
+  { row, config }: ObservedNode = {},
+): Promise<ObservedNode> {
   const user = { cluster, owner, node: name, vmId, host: row?.node ?? host, slots: dataSlots };
-  const live: Live = {};
+  const live: ObservedNode = {};
   if (keepsDataDisk) live.disks = await readDisks(writer, rows, user, config, volumes);
   if (keepsDataDisk && config?.['parent'] !== undefined) live.snapshots = await readSnapshotNames(writer, user);
   if (!Object.keys(config ?? {}).some((key) => key.startsWith('unused'))) return live;

@@ -17,7 +17,7 @@ import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory
 import type { IdentityMismatch } from '@prox-ops/operations/deletion/identity';
 
 /** What the last update has given a node. The configuration is a secret. */
-export interface Recorded {
+export interface RecordedNode {
   node: NodeTarget;
   release: ReleaseTarget;
   taints: unknown;
@@ -30,7 +30,7 @@ export interface Recorded {
 }
 
 /** What Kubernetes, Talos and Proxmox report about a node. What they did not report is undefined. */
-export interface Live {
+export interface ObservedNode {
   isReady?: boolean | undefined;
   talos?: string | undefined;
   kubelet?: string | undefined;
@@ -72,8 +72,8 @@ export interface Live {
 /** The three descriptions of a node that has joined the cluster. */
 export interface Sides {
   wanted: NodePlan;
-  recorded: Recorded;
-  live: Live;
+  recorded: RecordedNode;
+  live: ObservedNode;
   /** A run has it out of service, so it may be anywhere between the other two. */
   isOut: boolean;
 }
@@ -93,10 +93,10 @@ export interface Readers {
 }
 
 /** Undefined for a node that has never joined. */
-export function recordedOf(state: Pick<StackState, 'ofNode' | 'dataVolumes'>, name: string): Recorded | undefined {
+export function recordedOf(state: Pick<StackState, 'ofNode' | 'dataVolumes'>, name: string): RecordedNode | undefined {
   const joined = inputsOf(state, name, NODE_READY_TYPE);
   if (!joined) return undefined;
-  const { node, release, taints } = joined as Pick<Recorded, 'node' | 'release' | 'taints'>;
+  const { node, release, taints } = joined as Pick<RecordedNode, 'node' | 'release' | 'taints'>;
   const vm = appliedVm(state, name);
   return {
     node,
@@ -110,13 +110,13 @@ export function recordedOf(state: Pick<StackState, 'ofNode' | 'dataVolumes'>, na
 }
 
 /** The id of the schematic that the machine runs, `none` for an image without one. Undefined if it did not answer. */
-export function liveSchematic({ image }: Live): string | undefined {
+export function liveSchematic({ image }: ObservedNode): string | undefined {
   if (!image) return undefined;
   return 'id' in image ? image.id : image.hasNone && 'none';
 }
 
 /** The options that a VM has as wanted, but only from its next start on. @param wanted arguments of the provider. */
-export function awaitingRestart({ options, running = options }: Live, wanted: object): VmDifference[] {
+export function awaitingRestart({ options, running = options }: ObservedNode, wanted: object): VmDifference[] {
   if (!options || !running) return [];
   const undecided = vmDifferences(options, plannedOptions(wanted)).map(({ setting }) => setting);
   return vmDifferences(running, options).filter(

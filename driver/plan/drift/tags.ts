@@ -4,7 +4,7 @@ import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import { onHost } from '@prox-ops/operations/runtime/ways';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import type { Drift } from './drift';
-import type { Live } from './sides';
+import type { ObservedNode } from './sides';
 
 /* Tags change while a VM runs, so their way back is `qm set`, never a new VM. That command replaces all tags of the VM. */
 
@@ -17,7 +17,7 @@ function isAboutTag({ setting }: Pick<Drift, 'setting'>): boolean {
 /** The sentence and the way back for a tag that was added or removed in Proxmox. @param all differences of the VM. */
 export function tagChange(
   node: string,
-  { row, config }: Live,
+  { row, config }: ObservedNode,
   difference: OptionDifference,
   all: OptionDifference[],
 ): { message: string; undo: WayOut } | undefined {

@@ -24,7 +24,7 @@ import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { appliedVm, inputsOf } from '../../engine/appliedVm';
 import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 
-export interface Sources {
+export interface ComparisonSources {
   config: StackConfig;
   state: Pick<StackState, 'ofNode'>;
   /** The text of a schematic of the state, by its id. */
@@ -39,7 +39,7 @@ export interface Sources {
 /** What a node gets. Each includes those before it. */
 export type Renewal = 'configuration' | 'image' | 'vm';
 
-export interface Compared extends Record<Renewal, OptionDifference[]> {
+export interface MachineComparison extends Record<Renewal, OptionDifference[]> {
   /** Why the machine was not read. Its configuration is then that of the last update. */
   unread?: string;
   /** Why its VM was not read. */
@@ -53,11 +53,11 @@ export interface Compared extends Record<Renewal, OptionDifference[]> {
  * @param answers false for a machine that is known to be down.
  */
 export async function compareMachine(
-  sources: Sources,
+  sources: ComparisonSources,
   node: NodePlan,
   gets: Renewal,
   answers = true,
-): Promise<Compared> {
+): Promise<MachineComparison> {
   const { config, state } = sources;
   const applied = appliedVm(state, node.name);
   let unreadVm: string | undefined;
@@ -84,7 +84,7 @@ export async function compareMachine(
 
 /** A VM attaches a data disk by its path, so the options of the VM do not show a new size. */
 export function resizedDataDisks(
-  state: Sources['state'],
+  state: ComparisonSources['state'],
   node: NodePlan,
 ): Record<'setting' | 'live' | 'next', string>[] {
   const sizes = state.ofNode(node.name).filter(({ type }) => type === DATA_DISK_SIZE_TYPE);
@@ -95,7 +95,7 @@ export function resizedDataDisks(
 }
 
 /** The machine configuration of the last update. */
-export function appliedConfiguration(state: Sources['state'], node: string): string | undefined {
+export function appliedConfiguration(state: ComparisonSources['state'], node: string): string | undefined {
   const text = inputsOf(state, node, CONFIGURATION_TYPE)?.['machineConfigurationInput'];
   return typeof text === 'string' && /^machine:/m.test(text) ? text : undefined;
 }
@@ -109,19 +109,22 @@ export function macsOf(options: VmOptions): string[] {
 }
 
 /** Undefined for a VM that is missing or is another one: these have their own findings. */
-async function readVm({ proxmox }: Sources, { vmId, name }: Record<string, unknown>): Promise<VmOptions | undefined> {
+async function readVm(
+  { proxmox }: ComparisonSources,
+  { vmId, name }: Record<string, unknown>,
+): Promise<VmOptions | undefined> {
   const vm = await proxmox.vm(Number(vmId));
   if (!vm?.config || !looksLikeOurs({ kind: 'node', vmId: vm.vmid, name: String(name) }, vm.config)) return undefined;
   return liveOptions(vm.config, vm.vmid);
 }
 
 async function compareTalos(
-  { config, state, talos, nextConfiguration, encrypted, schematicText }: Sources,
+  { config, state, talos, nextConfiguration, encrypted, schematicText }: ComparisonSources,
   node: NodePlan,
   gets: Renewal,
   macs: string[],
   answers: boolean,
-): Promise<Omit<Compared, 'vm'>> {
+): Promise<Omit<MachineComparison, 'vm'>> {
   const applied = appliedConfiguration(state, node.name);
   if (applied === undefined) return { configuration: [], image: [] };
   const address = String(inputsOf(state, node.name, CONFIGURATION_TYPE)?.['node']);

@@ -1,7 +1,7 @@
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { decryptedValues } from '../../../config/reading/sops';
 import { INTERFACES } from './documents';
-import { editsFor, isSame, onlyIn, patchesFrom, type Edit, type SettingChange } from './settings';
+import { editsFor, isSame, onlyIn, patchesFrom, type PatchStep, type ValueChange } from './settings';
 import { HIDDEN, oneLine, withoutSecrets } from './shown';
 
 /** How Talos is installed, the node's name and role, how its NICs are selected, and what has no effect. */
@@ -10,7 +10,7 @@ const SET_BY_PROX_OPS =
 const IMAGE_OF_RELEASE = /^(ghcr\.io\/siderolabs\/kubelet|registry\.k8s\.io\/kube-[a-z-]+):v[\d.]+$/;
 
 /** Whether the next value follows from the release and the node, so that no patch should keep the live one. */
-export function isSetByProxOps({ name, live }: Pick<SettingChange, 'name' | 'live'>): boolean {
+export function isSetByProxOps({ name, live }: Pick<ValueChange, 'name' | 'live'>): boolean {
   if (SET_BY_PROX_OPS.test(name)) return true;
   return name.endsWith('.image') && (live === undefined || (typeof live === 'string' && IMAGE_OF_RELEASE.test(live)));
 }
@@ -19,7 +19,7 @@ export function isSetByProxOps({ name, live }: Pick<SettingChange, 'name' | 'liv
  * A change of the machine configuration, without its secrets.
  * @param encrypted the values that the stack file has as secrets.
  */
-export function differenceOf(node: string, change: SettingChange, encrypted: string[] = []): OptionDifference {
+export function differenceOf(node: string, change: ValueChange, encrypted: string[] = []): OptionDifference {
   const { name: setting, live, next, applied } = change;
   const isList = Array.isArray(live);
   const vanishes = !isSetByProxOps(change) && (isList ? onlyIn(live, next).length > 0 : live !== undefined);
@@ -39,7 +39,7 @@ export function differenceOf(node: string, change: SettingChange, encrypted: str
   return { setting, ...values, vanishes, isIntended, ...toKeep(node, change, isEncrypted) };
 }
 
-function wholePath({ document, nic, path }: Edit): string[] {
+function wholePath({ document, nic, path }: PatchStep): string[] {
   const { kind } = document;
   return [...(nic ? INTERFACES : typeof kind === 'string' ? [kind] : []), ...path];
 }
@@ -55,7 +55,7 @@ const OWN_KEYS: [setting: RegExp, key: string][] = [
   [/^machine\.time\.servers$/, 'cluster.timeServers'],
 ];
 
-function toKeep(node: string, change: SettingChange, isEncrypted: boolean): Pick<OptionDifference, 'toKeep' | 'edit'> {
+function toKeep(node: string, change: ValueChange, isEncrypted: boolean): Pick<OptionDifference, 'toKeep' | 'edit'> {
   const { name, live, path } = change;
   const own = OWN_KEYS.find(([setting]) => setting.test(name));
   if (own && live !== undefined && !isEncrypted) {

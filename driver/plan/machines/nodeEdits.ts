@@ -1,9 +1,9 @@
 import type { NodeEdit } from '@prox-ops/operations/preflight/placement';
 import { taintsOf } from '../../../config/values/taints';
-import type { SettingChange } from './settings';
+import type { ValueChange } from './settings';
 
 /** What these changes of a machine configuration do to the Node. A worker has its taints as a setting of the kubelet. */
-export function nodeEditOf(changes: SettingChange[]): NodeEdit {
+export function nodeEditOf(changes: ValueChange[]): NodeEdit {
   const texts = (key: string): [string, string | undefined][] =>
     changes
       .filter(({ name }) => name.startsWith(`machine.${key}.`))

@@ -19,7 +19,7 @@ import { secrets } from '../../run/secretFilter';
 import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
 import { kubernetesIn, proxmoxOf, type RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
-import { compareMachine, type Renewal, resizedDataDisks, type Sources } from './compare';
+import { compareMachine, type Renewal, resizedDataDisks, type ComparisonSources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
@@ -74,7 +74,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
   const report: MachineReport = { differences: [], findings: [] };
   if ((!token && hasProxmox(config)) || !live) return report;
   const { nodes, lease } = live;
-  let sources: (Sources & NicSources) | undefined;
+  let sources: (ComparisonSources & NicSources) | undefined;
   const edits = new Map<string, NodeEdit>();
   // One at a time, because each starts three talosctl processes.
   for (const planned of planCluster(config).nodes) {
@@ -139,17 +139,17 @@ async function sourcesOf(
   stack: ReadableStack,
   { prepare }: ComparedPlan,
   { config, state, causes }: RolloutContext,
-): Promise<Sources & NicSources> {
+): Promise<ComparisonSources & NicSources> {
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const plaintexts = await nestedSecrets(stack);
   const render = configurationsOf(stack, config, state, plaintexts);
-  const nextConfiguration: Sources['nextConfiguration'] = ({ name, variant, installer }) => {
+  const nextConfiguration: ComparisonSources['nextConfiguration'] = ({ name, variant, installer }) => {
     const isNew = prepare.some((one) => one.type === SCHEMATIC_TYPE && one.name === `schematic-${variant}`);
     return render(name, isNew && installer === undefined ? { schematic: NEW_SCHEMATIC } : {});
   };
   const proxmox = await proxmoxOf(stack, config);
   const kubernetes: NicSources['kubernetes'] = () => connectKubernetes(stack, config);
-  const schematicText: Sources['schematicText'] = (id) => schematicTextOf(state, id);
+  const schematicText: ComparisonSources['schematicText'] = (id) => schematicTextOf(state, id);
   const encrypted = [...plaintexts.values()];
   return { config, state, causes, proxmox, talos, kubernetes, nextConfiguration, schematicText, encrypted };
 }

@@ -4,7 +4,7 @@ import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../../..
 import { INTERFACES, objects } from './documents';
 
 /** A value in which two machine configurations differ. It may be a secret. A list is one value. */
-export interface SettingChange {
+export interface ValueChange {
   /** `machine.sysctls.vm.nr_hugepages`, `UserVolumeConfig/data.provisioning.maxSize` */
   name: string;
   /** What identifies its document. Empty for the v1alpha1 document. */
@@ -18,7 +18,7 @@ export interface SettingChange {
   applied: unknown;
 }
 
-type Place = Pick<SettingChange, 'name' | 'document' | 'nic' | 'path'>;
+type Place = Pick<ValueChange, 'name' | 'document' | 'nic' | 'path'>;
 type Sides<T> = [live: T, next: T, applied: T];
 
 /** Talos replaces these with the value of a patch. It merges other mappings, and appends other lists. */
@@ -27,7 +27,7 @@ const REPLACED = /^(auditPolicy|podSubnets|serviceSubnets|ingress|ports)$/;
 const TEXTS = /^(node(Labels|Annotations|Taints)|extraArgs|env|variables|headers|sysctls|sysfs)$/;
 
 /** @param applied the configuration of the last update. */
-export function settingChanges(live: Mapping[], next: Mapping[], applied = next): SettingChange[] {
+export function settingChanges(live: Mapping[], next: Mapping[], applied = next): ValueChange[] {
   return paired([live, next, applied], ['apiVersion', 'kind', 'name']).flatMap(([document, sides]) => {
     const place = {
       name: [document['kind'] ?? [], document['name'] ?? []].flat().map(String).join('/'),
@@ -45,9 +45,9 @@ export function changesWithStaged(
   [active, stored]: [Mapping[], Mapping[]],
   next: Mapping[],
   applied: Mapping[],
-): SettingChange[] {
+): ValueChange[] {
   const ofActive = settingChanges(active, next, applied);
-  const isListed = ({ name }: SettingChange): boolean =>
+  const isListed = ({ name }: ValueChange): boolean =>
     ofActive.some((one) => one.name === name && !isSame(one.live, one.applied));
   const staged = settingChanges(stored, next, applied).filter(
     (one) => !isSame(one.live, one.applied) && !isListed(one),
@@ -64,7 +64,7 @@ function paired(lists: Mapping[][], keys: string[]): [Mapping, Sides<unknown>][]
   ]);
 }
 
-function changesAt(place: Place, sides: unknown[]): SettingChange[] {
+function changesAt(place: Place, sides: unknown[]): ValueChange[] {
   const { name, path, nic } = place;
   if (name === INTERFACES.join('.'))
     return paired(sides.map(objects), ['interface', 'deviceSelector']).flatMap(([id, entries]) => {
@@ -130,12 +130,12 @@ export function onlyIn(list: unknown, ...others: unknown[]): unknown[] {
 }
 
 /** One step of a patch. Without a value, it deletes. */
-export interface Edit extends Place {
+export interface PatchStep extends Place {
   value?: unknown;
 }
 
 /** What turns the next value into the live one. */
-export function editsFor({ live, next, name, document, nic, path }: SettingChange): Edit[] {
+export function editsFor({ live, next, name, document, nic, path }: ValueChange): PatchStep[] {
   const place = { name, document, path, ...(nic && { nic }) };
   // Talos cannot delete within an entry of a list.
   if (live === undefined) return nic ? [] : [place];
@@ -148,9 +148,9 @@ export function editsFor({ live, next, name, document, nic, path }: SettingChang
 }
 
 /** Strategic merge patches: for each document, one that deletes and then one that sets. */
-export function patchesFrom(edits: Edit[]): Mapping[] {
+export function patchesFrom(edits: PatchStep[]): Mapping[] {
   const patches = new Map<string, Mapping>();
-  const deletes = ({ value }: Edit): number => Number(value === undefined);
+  const deletes = ({ value }: PatchStep): number => Number(value === undefined);
   for (const edit of edits.toSorted((left, right) => deletes(right) - deletes(left))) {
     const { document, nic, path, value = { $patch: 'delete' } } = edit;
     const id = JSON.stringify([deletes(edit), document]);

@@ -11,7 +11,7 @@ import { currentSchematicId } from '../../engine/schematics';
 import { render, withPlaintexts } from './render';
 import { HIDDEN, withoutSecrets } from './shown';
 
-export interface Sources {
+export interface RenderingSources {
   config: StackConfig;
   state: Pick<StackState, 'resources'>;
   /** The text of a secrets.yaml. */
@@ -23,7 +23,7 @@ export interface Sources {
  * The documents of the machine configuration that the stack file gives a node. They hide what a plan hides, and each value of
  * the bundle or of an encrypted patch, wherever it is. @throws Blocked.
  */
-export async function shownConfiguration(sources: Sources, name: string): Promise<unknown[]> {
+export async function shownConfiguration(sources: RenderingSources, name: string): Promise<unknown[]> {
   const { config, bundle, plaintexts } = sources;
   const text = await render(withPlaintexts(config, plaintexts), name, bundle, schematicOf(sources, name));
   const known = new Set([...textsIn(parse(bundle)), ...plaintexts.values(), ...decryptedValues()]);
@@ -40,7 +40,7 @@ export async function shownConfiguration(sources: Sources, name: string): Promis
 }
 
 /** Undefined if the image factory has yet to compute the id. */
-function schematicOf({ config, state }: Sources, name: string): string | undefined {
+function schematicOf({ config, state }: RenderingSources, name: string): string | undefined {
   const node = config.nodes[name];
   if (!node) return undefined;
   const own = ownImageOf(config, imageKeyOf(config, node))?.installer;

@@ -4,14 +4,14 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { isHeld } from '../../../config/migrations/adopted';
 import { editsOfEntries, migrateAdoptedVms, releaseOf, withoutHold } from '../../engine/migrations/adoptedVms';
 import { readState } from '../../engine/state';
-import type { ChangeOptions } from '../../engine/stateChange';
+import type { StateEditOptions } from '../../engine/stateChange';
 import { stackConfig, stackFileOf, writeIfValid } from '../../stack/stackFile';
 import { appliedConfiguration } from '../machines/compare';
 import { configurationsOf } from '../machines/render';
 import { settingChanges } from '../machines/settings';
 
 /** Removes what `prox-ops:adopted` no longer has to say about nodes. It changes no machine, and can be repeated. */
-export async function migrateAdoptedNodes(stack: Stack, options: ChangeOptions): Promise<void> {
+export async function migrateAdoptedNodes(stack: Stack, options: StateEditOptions): Promise<void> {
   await migrateAdoptedVms(stack, options);
   await dropIdleHolds(stack, options);
 }
@@ -20,7 +20,7 @@ export async function migrateAdoptedNodes(stack: Stack, options: ChangeOptions):
  * A node that has got a new VM, by whichever command, runs what the stack file renders. The hold of a machine without a VM ends
  * with its next release, and must not apply again in a rollback.
  */
-async function dropIdleHolds(stack: Stack, { report }: ChangeOptions): Promise<void> {
+async function dropIdleHolds(stack: Stack, { report }: StateEditOptions): Promise<void> {
   const config = await stackConfig(stack);
   const entries = Object.entries(config.adopted.nodes).filter(
     ([name, { keepConfiguration }]) => keepConfiguration || !(name in config.nodes),

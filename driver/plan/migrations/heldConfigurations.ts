@@ -7,7 +7,7 @@ import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { isHeld } from '../../../config/migrations/adopted';
 import { type Difference, needing, ofKind } from '../../../config/planner/differences';
 import type { StackConfig } from '../../../config/schema';
-import type { Change } from '../../engine/changes';
+import type { ResourceChange } from '../../engine/changes';
 import { CONFIGURATION_TYPE } from '../../engine/state';
 import type { PlannedNode } from '../rollPlan';
 
@@ -20,7 +20,7 @@ export function endOfHold(): WayOut {
   return command('finish the adoption, which restarts nothing', 'adopt');
 }
 
-type SettingsOf = (name: string, resources: Change[]) => Promise<SettingChange[]>;
+type SettingsOf = (name: string, resources: ResourceChange[]) => Promise<SettingChange[]>;
 
 /** A held node gets no setting. But its next VM would, and must not get one that the cluster or a volume cannot take. */
 export function withoutHeldSettings(config: StackConfig, settingsOf: SettingsOf): SettingsOf {

@@ -8,7 +8,7 @@ import { bestEffort } from '../common/bestEffort';
 import { FluxSuspension } from './fluxSuspension';
 import { readLease, isLeaseHeldByAnotherRun } from '../common/lease';
 import type { Result } from '../common/outcome';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 
 /** The condition's reason when a run has ended. */
@@ -30,7 +30,7 @@ export class RolloutStatus {
 
   constructor(
     private readonly kubernetes: Kubernetes,
-    private readonly run: Pick<ChangeOptions, 'log' | 'runId'>,
+    private readonly run: Pick<NodeUpdateOptions, 'log' | 'runId'>,
   ) {
     this.flux = new FluxSuspension(kubernetes, run);
   }
@@ -65,7 +65,7 @@ export class RolloutStatus {
  * Cleans up after a crashed run if this one replaces no node. Best effort.
  * @param result to report in the cluster. Undefined: a blocked run only resumes Flux, and changes nothing else.
  */
-export async function cleanUpAfterCrash(run: ChangeOptions, config: StackConfig, result?: Result): Promise<void> {
+export async function cleanUpAfterCrash(run: NodeUpdateOptions, config: StackConfig, result?: Result): Promise<void> {
   const cleanUp = async (): Promise<void> => {
     if (await isLeaseHeldByAnotherRun(run, readLease)) return;
     const status = new RolloutStatus(await connectKubernetes(run.stack, config), run);

@@ -1,5 +1,5 @@
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
-import { compareManifests, type Component } from '@prox-ops/operations/manifests/compare';
+import { compareManifests, type ManifestComponent } from '@prox-ops/operations/manifests/compare';
 import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -10,15 +10,15 @@ import { messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { bestEffort } from '../common/bestEffort';
 import { tryReadLease } from '../common/lease';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 import { clusterPorts } from '../../engine/ports';
 import { warn } from '../../../tools/print';
 import { secrets } from '../../run/secretFilter';
 
-type Options = Pick<ChangeOptions, 'stack' | 'log' | 'signal'>;
+type Options = Pick<NodeUpdateOptions, 'stack' | 'log' | 'signal'>;
 
 /** None while a node is in progress. */
-async function outdatedComponents(stack: Options['stack']): Promise<Component[]> {
+async function outdatedComponents(stack: Options['stack']): Promise<ManifestComponent[]> {
   const access = await clusterAccess(stack, await stackConfig(stack));
   const { deps, clock } = clusterPorts(stack);
   const components = await compareManifests(await deps.connect(access, clock), access.controlPlanes);
@@ -34,7 +34,7 @@ export async function hasOutdatedComponents(stack: Options['stack']): Promise<bo
   );
 }
 
-function changeOf({ name, runs, wanted }: Component): string {
+function changeOf({ name, runs, wanted }: ManifestComponent): string {
   return `${name} from ${runs} to ${wanted}`;
 }
 
@@ -60,7 +60,7 @@ export async function plannedComponents(
 /** One after the other. Call when no node is left to change. @returns why it stopped; undefined if it did not. */
 export async function updateComponents(options: Options): Promise<string | undefined> {
   const { stack, log, signal } = options;
-  const outdated: Component[] = [];
+  const outdated: ManifestComponent[] = [];
   const left = `kube-proxy, flannel and CoreDNS may be outdated. Next: ${proxOps('roll')}`;
   await bestEffort(log, 'cluster', async () => outdated.push(...(await outdatedComponents(stack))), left);
   for (const component of outdated) {

@@ -1,9 +1,9 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
-import { type Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import { type ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import { sameName } from '@prox-ops/operations/storage/linstor/rules';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import type { Change } from '../../engine/changes';
+import type { ResourceChange } from '../../engine/changes';
 import { UpdateError } from '../../engine/engine';
 import { CONFIGURATION_TYPE } from '../../engine/state';
 import type { RollPlan } from '../../plan/rollPlan';
@@ -20,7 +20,7 @@ export function urgentConfigurations(
   { remaining }: Pick<RollPlan, 'remaining'>,
   context: Pick<RolloutContext, 'snapshot'>,
   { stack, nodes, log }: Pick<RollOptions, 'stack' | 'nodes' | 'log'>,
-): Change[] {
+): ResourceChange[] {
   const { snapshot } = context;
   const lease = leaseIn(context);
   if ('unbuilt' in snapshot || isActive(stack, lease)) return [];
@@ -38,7 +38,7 @@ export function urgentConfigurations(
   return urgent;
 }
 
-function unhealthyNodes({ kubernetes, linstor, apiServers = [] }: Snapshot): string[] {
+function unhealthyNodes({ kubernetes, linstor, apiServers = [] }: ClusterSnapshot): string[] {
   const nodes = valueOf(kubernetes)?.nodes ?? [];
   const satellites = valueOf(linstor)?.nodes ?? [];
   return [
@@ -52,7 +52,7 @@ function unhealthyNodes({ kubernetes, linstor, apiServers = [] }: Snapshot): str
  * A node that cannot be configured does not stop the rollout: a step that needs it fails later, with a better message.
  * @returns whether all were applied.
  */
-export async function configureFirst(options: RollOptions, urgent: Change[]): Promise<boolean> {
+export async function configureFirst(options: RollOptions, urgent: ResourceChange[]): Promise<boolean> {
   if (urgent.length === 0) return false;
   const { log, signal } = options;
   const message = `prox-ops roll: configure ${namesOf(urgent)}`;
@@ -70,12 +70,16 @@ export async function configureFirst(options: RollOptions, urgent: Change[]): Pr
 }
 
 /** @returns why the rollout is blocked, and what to do next. */
-export async function configureBlocked(options: RollOptions, urgent: Change[], blocked: string): Promise<string> {
+export async function configureBlocked(
+  options: RollOptions,
+  urgent: ResourceChange[],
+  blocked: string,
+): Promise<string> {
   if (urgent.length === 0 || !(await options.confirm({ nodes: [], prepare: [], remaining: urgent }))) return blocked;
   if (!(await configureFirst(options, urgent))) return blocked;
   return `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this. Next: ${proxOps('roll')}`;
 }
 
-function namesOf(changes: Change[]): string {
+function namesOf(changes: ResourceChange[]): string {
   return changes.map(({ node }) => node).join(', ');
 }

@@ -7,7 +7,7 @@ import { exitCodeOf } from '../common/outcome';
 import { requirePreflight } from '../guards/blockers';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
-import { type ChangeOptions, permitted } from '../common/update';
+import { type NodeUpdateOptions, permitted } from '../common/update';
 import { absenceOf } from '../../plan/preflightRequest';
 import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
 import { permitting } from '../../plan/permissions';
@@ -20,7 +20,7 @@ export interface RebootOptions {
 
 /** Drains a node, reboots it through Talos and returns it to service. */
 export async function rebootNode(
-  run: ChangeOptions,
+  run: NodeUpdateOptions,
   { config, planned, inputs }: RunningNode,
   { mode, timeout }: RebootOptions,
   confirm: (question: string) => Promise<boolean>,

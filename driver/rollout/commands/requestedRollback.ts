@@ -1,4 +1,4 @@
-import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/bootEntry';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
@@ -6,7 +6,7 @@ import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { noDiskFor, noNewVm, ownImageOf } from '../../../config/nodes/images';
 import { planCluster } from '../../../config/plan';
-import { oppositeOf, type Running, slotOf, slotWith } from '../../../config/releases/slots';
+import { oppositeOf, type RunningRelease, slotOf, slotWith } from '../../../config/releases/slots';
 import type { StackConfig } from '../../../config/schema';
 import { readState, type StackState } from '../../engine/state';
 import { templatesOf, withPreview } from '../common/prepare';
@@ -32,7 +32,7 @@ import { readProgress } from '../node/progress';
 import { forRollback, rollBack } from '../methods/rollback';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs, type RunningNode, runningNode, runningUnlessDown } from '../node/runningNode';
-import { type ChangeOptions, permitted } from '../common/update';
+import { type NodeUpdateOptions, permitted } from '../common/update';
 import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { recordInState } from '../methods/recordInState';
@@ -44,7 +44,7 @@ import { findingsOfPlan } from '../../plan/drift/inTheWay';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
-  run: ChangeOptions,
+  run: NodeUpdateOptions,
   name: string,
   confirm: (question: string) => Promise<boolean>,
 ): Promise<ExitCode> {
@@ -109,7 +109,7 @@ export async function rollBackOnRequest(
 }
 
 /** Judges the cluster as it is, and the next VM as the stack file will have it. @throws Blocked. */
-async function preflight(run: ChangeOptions, { config }: WayBack, plan: PreflightPlan): Promise<void> {
+async function preflight(run: NodeUpdateOptions, { config }: WayBack, plan: PreflightPlan): Promise<void> {
   const replaced = plan.nodes.filter(({ present }) => !present);
   const read = await readRolloutContext(run.stack);
   const context = await compareMachines(run.stack, read, replaced.length > 0 ? 'by hand' : 'causes');
@@ -122,9 +122,14 @@ async function preflight(run: ChangeOptions, { config }: WayBack, plan: Prefligh
  * The release with which the node last joined, if the machine or the stack file has another one by now. Otherwise the one before.
  * @param runs its Talos, if it answers.
  */
-function previousRelease(config: StackConfig, state: StackState, name: string, runs?: string): Running | undefined {
+function previousRelease(
+  config: StackConfig,
+  state: StackState,
+  name: string,
+  runs?: string,
+): RunningRelease | undefined {
   const [joined, own] = [state.releaseOf(name), slotOf(config, name)];
-  const isWanted = (release: Running): boolean => slotWith(config, name, release) === own;
+  const isWanted = (release: RunningRelease): boolean => slotWith(config, name, release) === own;
   if (joined && (!isWanted(joined) || (runs ?? joined.talos) !== joined.talos)) return joined;
   const other = oppositeOf(own);
   const inSlot = config.releases[other];
@@ -136,11 +141,11 @@ function previousRelease(config: StackConfig, state: StackState, name: string, r
 }
 
 async function methodFor(
-  given: ChangeOptions,
+  given: NodeUpdateOptions,
   name: string,
   way: WayBack,
   forced?: string[],
-): Promise<{ method: Method; from: string; replacement?: Pick<PreflightPlan, 'nodes' | 'prepare'> }> {
+): Promise<{ method: ChangeMethod; from: string; replacement?: Pick<PreflightPlan, 'nodes' | 'prepare'> }> {
   const { stack, policyPacks } = given;
   const { talos: to } = way.release;
   const plan = await planRoll(stack, way.run, policyPacks, forced);
@@ -164,7 +169,7 @@ async function methodFor(
   // The state gets a change in place only when the node is healthy.
   const running = await runningUnlessDown(stack, name);
   const runs = running?.inputs.release;
-  const install = (node: RunningNode): { method: Method; from: string } => ({
+  const install = (node: RunningNode): { method: ChangeMethod; from: string } => ({
     method: talosRollback(options, node, node.inputs.release),
     from: node.inputs.release.talos,
   });
@@ -184,7 +189,7 @@ async function methodFor(
   return methodFor(options, name, way, [name]);
 }
 
-function mayBootOther(options: ChangeOptions, { inputs }: RunningNode): Promise<boolean> {
+function mayBootOther(options: NodeUpdateOptions, { inputs }: RunningNode): Promise<boolean> {
   const steps = new NodeSteps(inputs, stepOptions(options, inputs.node.name));
   return steps.withoutLease('roll back', hasPendingInstallation);
 }
@@ -194,10 +199,10 @@ function mayBootOther(options: ChangeOptions, { inputs }: RunningNode): Promise<
  * @throws Blocked if Kubernetes differs, too.
  */
 async function inPlace(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   node: PlannedNode,
   { slot, config }: WayBack,
-): Promise<{ method: Method; from: string }> {
+): Promise<{ method: ChangeMethod; from: string }> {
   const { name, to, kubernetes } = node;
   if (kubernetes)
     throw new Blocked(
@@ -218,7 +223,7 @@ async function inPlace(
       `The state has no schematic for slot ${slot}. Set nodes.${name}.release: ${slot} and run ${proxOps('roll')}`,
     );
   const previous = { ...joined, talos: to, schematic };
-  const method: Method = talosRollback(options, { ...running, joined: previous }, release);
+  const method: ChangeMethod = talosRollback(options, { ...running, joined: previous }, release);
   // The state gets the schematic that was installed, not a newer one of the stack file.
   const inRun = { slot, inPlace: { release: previous } };
   const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), inRun };

@@ -2,7 +2,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { kustomizations } from '../../../config/values/kustomizations';
 import { planCluster } from '../../../config/plan';
 import { connectKubernetes } from '../../engine/access';
-import type { Change } from '../../engine/changes';
+import type { ResourceChange } from '../../engine/changes';
 import type { HalfMade } from '../../engine/halfMade';
 import { clusterPorts } from '../../engine/ports';
 import { reconcile } from '../../engine/repairs/reconcile';
@@ -64,7 +64,7 @@ interface Planning {
   plan: FullPlan;
   /** Set by `preflight`. */
   estimates: Pick<PreflightReport, 'expected' | 'replicas'>;
-  urgent: Change[];
+  urgent: ResourceChange[];
 }
 
 /** A stage that ends this plan returns the result of the run. It may get that from another plan. */

@@ -20,7 +20,7 @@ import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { firstOfEachKind } from '../../../config/planner/order';
 import { prepareFor, templatesOf, withPreview } from '../common/prepare';
-import { contextOf, type ChangeOptions } from '../common/update';
+import { contextOf, type NodeUpdateOptions } from '../common/update';
 import type { Permissions } from '../../engine/engine';
 import { permissionsOf } from '../../plan/permissions';
 import { refuseOtherProgram } from '../guards/otherProgram';
@@ -43,7 +43,7 @@ export class NeedsRollout extends Blocked {
  * @param halfMade VMs that are removed if this plan has no blocker. Another plan follows then.
  * @returns the changes of settings among the plan. @throws Blocked if one of its changes needs a rollout. */
 export async function planUp(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   config: StackConfig,
   halfMade: HalfMade[] = [],
 ): Promise<{ plan: RollPlan; changes: PlannedNode[] }> {
@@ -111,12 +111,12 @@ const ORDER = ['broken', 'working', 'silent'] as const;
  * @returns the nodes that were recorded without the engine. @throws CommandError at the first node that does not get them.
  */
 export async function applyWithoutDrain(
-  given: ChangeOptions,
+  given: NodeUpdateOptions,
   config: StackConfig,
   { plan, changes: nodes }: Awaited<ReturnType<typeof planUp>>,
-): Promise<ChangeOptions['awaitingUpdate']> {
+): Promise<NodeUpdateOptions['awaitingUpdate']> {
   // The update of the whole stack follows.
-  const options: ChangeOptions = { ...withPreview(given, plan), awaitingUpdate: new Map() };
+  const options: NodeUpdateOptions = { ...withPreview(given, plan), awaitingUpdate: new Map() };
   const { log, runId, holder, stack } = options;
   if (nodes.length === 0) return undefined;
   const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
@@ -142,7 +142,7 @@ export async function applyWithoutDrain(
   return options.awaitingUpdate;
 }
 
-async function conditionOfNode(options: ChangeOptions, name: string): Promise<(typeof ORDER)[number]> {
+async function conditionOfNode(options: NodeUpdateOptions, name: string): Promise<(typeof ORDER)[number]> {
   const { ctx, deps } = stepOptions(options, name);
   return conditionOf(await openStep('apply', (await nodeInputs(options.stack, name)).inputs, ctx, deps));
 }

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { planCluster } from '../../../config/plan';
-import { isTouched, type Change } from '../../engine/changes';
+import { isTouched, type ResourceChange } from '../../engine/changes';
 import { CONFIGURATION_TYPE, CREDENTIALS, readState } from '../../engine/state';
 import { isUsersResource } from '../../run/urn';
 import { stackConfig } from '../../stack/stackFile';
-import type { ChangeOptions } from './update';
+import type { NodeUpdateOptions } from './update';
 import type { StateEntry } from '../../engine/deployment';
 import { setInState } from '../../engine/stateChange';
 import { messageOf } from '../../run/exit';
@@ -18,7 +18,7 @@ import { messageOf } from '../../run/exit';
  * preview does not prove that the update can be skipped. The same program must also have written the current state.
  */
 
-type Run = Pick<ChangeOptions, 'stack' | 'planDigest' | 'programDigest' | 'policyPacks'>;
+type Run = Pick<NodeUpdateOptions, 'stack' | 'planDigest' | 'programDigest' | 'policyPacks'>;
 
 /** Call it after a successful update of the whole stack, or after a rollout that has left no change. */
 export async function noteFullUpdate(run: Run): Promise<void> {
@@ -30,7 +30,7 @@ export async function noteFullUpdate(run: Run): Promise<void> {
 }
 
 /** Whether an update of the whole stack would leave the state as it is. @param changes all resources of its preview. */
-export async function isUpToDate(run: Run, changes: Change[] = []): Promise<boolean> {
+export async function isUpToDate(run: Run, changes: ResourceChange[] = []): Promise<boolean> {
   if (!changes.some(({ outputs }) => outputs) || !changes.every(staysTheSame)) return false;
   return (await readNote(run)).includes(await digestOf(run));
 }
@@ -39,12 +39,12 @@ export async function isUpToDate(run: Run, changes: Change[] = []): Promise<bool
  * Finishes a run without its last update, if that would change nothing.
  * @param recorded the nodes that the run has recorded without the engine. @returns false if the update must run.
  */
-export type SkipUpdate = (recorded: ChangeOptions['awaitingUpdate']) => Promise<boolean>;
+export type SkipUpdate = (recorded: NodeUpdateOptions['awaitingUpdate']) => Promise<boolean>;
 
 /** Call it before the first change of a run. @param changes all resources of its preview. */
 export async function prepareSkip(
-  run: Run & Pick<ChangeOptions, 'log' | 'signal'>,
-  changes: Change[] = [],
+  run: Run & Pick<NodeUpdateOptions, 'log' | 'signal'>,
+  changes: ResourceChange[] = [],
 ): Promise<SkipUpdate> {
   const provider = changes.find(getsOtherSettings);
   const others = changes.filter((one) => one !== provider && !(staysTheSame(one) && keepsInputs(one)));
@@ -66,7 +66,7 @@ export async function prepareSkip(
 }
 
 /** The engine also stores inputs in which a provider sees no difference. Its lists of defaults vary between two updates. */
-function keepsInputs({ before, after }: Change): boolean {
+function keepsInputs({ before, after }: ResourceChange): boolean {
   const [was, is] = [before, after].map((inputs) =>
     JSON.stringify(inputs ?? {}, (key, value: unknown) => (key === '__defaults' ? undefined : value)),
   );
@@ -74,7 +74,7 @@ function keepsInputs({ before, after }: Change): boolean {
 }
 
 /** The default provider of dynamic resources gets all keys of the stack file as its inputs, although it reads none. */
-function getsOtherSettings(change: Change): boolean {
+function getsOtherSettings(change: ResourceChange): boolean {
   const isUpdated = change.type === 'pulumi:providers:pulumi-nodejs' && isDeepStrictEqual(change.ops, ['update']);
   if (!isUpdated || change.name !== 'default') return false;
   const edited = Object.values(editedInputs(change));
@@ -83,14 +83,14 @@ function getsOtherSettings(change: Change): boolean {
 }
 
 /** A key that is removed has the value undefined. */
-function editedInputs({ before = {}, after = {} }: Change): Record<string, unknown> {
+function editedInputs({ before = {}, after = {} }: ResourceChange): Record<string, unknown> {
   const keys = Object.keys({ ...before, ...after }).filter((key) => !isDeepStrictEqual(before[key], after[key]));
   return Object.fromEntries(keys.map((key) => [key, after[key]]));
 }
 
 function recordSettings(
-  { stack, log, signal }: Pick<ChangeOptions, 'stack' | 'log' | 'signal'>,
-  provider: Change,
+  { stack, log, signal }: Pick<NodeUpdateOptions, 'stack' | 'log' | 'signal'>,
+  provider: ResourceChange,
 ): Promise<void> {
   const edited = editedInputs(provider);
   const withEdits = (entry: StateEntry): StateEntry =>
@@ -100,8 +100,8 @@ function recordSettings(
   return setInState(stack, { report: log.reconciled, signal }, (entries) => Promise.resolve(entries.map(withEdits)));
 }
 
-function isNewConfiguration({ type, ops, paths = [], before, after, hasOtherOptions }: Change): boolean {
-  const rest = (inputs: Change['after']): object => ({ ...inputs, machineConfigurationInput: undefined });
+function isNewConfiguration({ type, ops, paths = [], before, after, hasOtherOptions }: ResourceChange): boolean {
+  const rest = (inputs: ResourceChange['after']): object => ({ ...inputs, machineConfigurationInput: undefined });
   return (
     type === CONFIGURATION_TYPE &&
     isDeepStrictEqual(ops, ['update']) &&
@@ -112,7 +112,7 @@ function isNewConfiguration({ type, ops, paths = [], before, after, hasOtherOpti
 }
 
 /** The user's resources and outputs may come from files or variables that the digest of the program does not cover. */
-function staysTheSame(change: Change): boolean {
+function staysTheSame(change: ResourceChange): boolean {
   const { urn, type, name, outputs, hasOtherOptions } = change;
   if (isTouched(change) || hasOtherOptions) return false;
   if (!outputs) return !isUsersResource(urn) || (type.startsWith('pulumi:providers:') && name.startsWith('default'));

@@ -4,11 +4,11 @@ import { clusterPorts } from '../../engine/ports';
 import type { StackState } from '../../engine/state';
 import type { Deletion } from '../../engine/doomed';
 import { lateNodes } from '../../plan/deletions';
-import type { ChangeOptions } from './update';
+import type { NodeUpdateOptions } from './update';
 
 /** Finishes the join of the nodes that a plan would delete as half built. @returns whether that plan is outdated now. */
 export async function finishLateJoins(
-  { stack, log, signal }: ChangeOptions,
+  { stack, log, signal }: NodeUpdateOptions,
   state: StackState,
   deletions: Deletion[],
 ): Promise<boolean> {

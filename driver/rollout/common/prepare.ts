@@ -1,16 +1,16 @@
 import { isOnlyDeleted, type RollPlan } from '../../plan/rollPlan';
 import { recordVms } from '../../engine/repairs/repairs';
 import { GUARD_TYPE, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
-import { applyUpdate, type ChangeOptions } from './update';
+import { applyUpdate, type NodeUpdateOptions } from './update';
 
 /** The options for the updates of a run with this plan. */
-export function withPreview<T extends ChangeOptions>(options: T, { changes }: Pick<RollPlan, 'changes'>): T {
+export function withPreview<T extends NodeUpdateOptions>(options: T, { changes }: Pick<RollPlan, 'changes'>): T {
   return changes ? { ...options, deleted: changes.filter(isOnlyDeleted).map(({ urn }) => urn) } : options;
 }
 
 /** Creates what the updates of single nodes depend on. Call it before the first of them. @throws CommandError. */
 export async function prepareFor(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   { prepare, nodes }: Pick<RollPlan, 'prepare' | 'nodes'>,
   command: string,
 ): Promise<void> {

@@ -23,7 +23,7 @@ import { withoutReadBack } from '../../engine/repairs/readBack';
 import { combined, eachPermission } from '../../plan/permissions';
 import { Blocked } from '../../run/exit';
 
-export interface ChangeOptions {
+export interface NodeUpdateOptions {
   stack: Stack;
   log: RunLog;
   runId: string;
@@ -57,7 +57,7 @@ export interface ChangeOptions {
   deleted?: readonly string[];
 }
 
-export interface RollOptions extends ChangeOptions, PlanOptions {
+export interface RollOptions extends NodeUpdateOptions, PlanOptions {
   /** The command that the user ran. Default: roll. */
   command?: string;
   /** The preview that `up` has just made, and the `digestOf` what it has read. */
@@ -76,23 +76,23 @@ export interface RollOptions extends ChangeOptions, PlanOptions {
   /** Asked before each batch. With a reason, the run begins no further node. */
   whyPaused?: () => Promise<string | undefined>;
   /** Called when the state has everything that the stack file describes. */
-  afterLastUpdate?: (options: ChangeOptions) => Promise<void>;
+  afterLastUpdate?: (options: NodeUpdateOptions) => Promise<void>;
   /** Asks the user to confirm the plan. Nothing is changed when it returns false. */
   confirm: (plan: RollPlan) => Promise<boolean>;
 }
 
 /** The context that all updates of a run share. */
-export function contextOf({ runId, batch }: Pick<ChangeOptions, 'runId' | 'batch'>): RunContext {
+export function contextOf({ runId, batch }: Pick<NodeUpdateOptions, 'runId' | 'batch'>): RunContext {
   return { runId, ...(batch && { batch }) };
 }
 
 /** The options of a run that may also do this. */
-export function permitted<T extends ChangeOptions>(options: T, permissions: Permissions): T {
+export function permitted<T extends NodeUpdateOptions>(options: T, permissions: Permissions): T {
   return { ...options, permissions: combined(options.permissions, permissions) };
 }
 
 /** For what must finish once it has begun: Ctrl-C does not interrupt it. */
-export function unstoppable(options: ChangeOptions): ChangeOptions {
+export function unstoppable(options: NodeUpdateOptions): NodeUpdateOptions {
   return { ...options, signal: new AbortController().signal };
 }
 
@@ -101,7 +101,7 @@ export function unstoppable(options: ChangeOptions): ChangeOptions {
  * this run. It runs again when that preview had unknown values, or when the program or the stack's files have changed
  * since.
  */
-export function policyPacksFor(options: ChangeOptions, nodes: PlannedNode[]): string[] {
+export function policyPacksFor(options: NodeUpdateOptions, nodes: PlannedNode[]): string[] {
   const { stack, planDigest, policyPacks = [] } = options;
   const again = nodes.some(({ known }) => !known) || planDigest !== planPorts(stack).planDigest(stack);
   return again ? policyPacks : policyPacks.filter((pack) => pack !== OWN_PACK);
@@ -118,7 +118,7 @@ interface RollUpdate extends Omit<UpdateOptions, 'signal'> {
 }
 
 /** Runs one engine update with the run's id, policies and log. All updates of single nodes and templates start here. */
-export async function applyUpdate(options: ChangeOptions, rollUpdate: RollUpdate): Promise<void> {
+export async function applyUpdate(options: NodeUpdateOptions, rollUpdate: RollUpdate): Promise<void> {
   const { stack, log } = options;
   const { signal, policyPacks = options.policyPacks, isBetweenChanges, deletes = [], ...rest } = rollUpdate;
   const permissions = eachPermission(options.permissions, (own, node) =>
@@ -161,7 +161,7 @@ async function refuseUnplannedRemoval(stack: Stack, state: StackState, permissio
 
 /** Makes sure that the engine accepts an update of these resources. @returns its targets. */
 async function acceptedTargets(
-  { stack, log, deleted }: ChangeOptions,
+  { stack, log, deleted }: NodeUpdateOptions,
   state: StackState,
   { targets = [], run: { onlyNodes } = {} }: UpdateOptions,
 ): Promise<string[]> {

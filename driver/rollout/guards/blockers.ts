@@ -10,7 +10,7 @@ import type { RolloutContext } from '../../plan/rolloutContext';
 import { failureFindings } from '../../plan/failures';
 import { Blocked, type CommandError } from '../../run/exit';
 import { preflightEvent } from '../../run/publishedFindings';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 import { refusalText } from '../../show/findings';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { proxmoxCause } from '@prox-ops/operations/diagnosis/causes';
@@ -22,7 +22,7 @@ import { unknownOf } from '@prox-ops/operations/runtime/read';
  * held stack lock does not block: the roll waits for it, and names its holder when it gives up.
  */
 export async function findBlockers(
-  { log, stack }: ChangeOptions,
+  { log, stack }: NodeUpdateOptions,
   plan: PreflightPlan,
   context: RolloutContext,
 ): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas' | 'differences'>> {
@@ -36,7 +36,7 @@ export async function findBlockers(
 
 /** The same for a command that shows no plan. It logs only if there is a finding. @throws Blocked. */
 export async function requirePreflight(
-  { log, stack }: ChangeOptions,
+  { log, stack }: NodeUpdateOptions,
   plan: PreflightPlan,
   context: RolloutContext,
 ): Promise<PreflightReport> {
@@ -50,7 +50,7 @@ export async function requirePreflight(
 }
 
 /** For `up` and `rebuild`, before their preview. @throws CommandError if a node is certain to fail. */
-export async function refuseFailures(stack: ChangeOptions['stack'], config: StackConfig): Promise<void> {
+export async function refuseFailures(stack: NodeUpdateOptions['stack'], config: StackConfig): Promise<void> {
   const findings = await failureFindings(stack, { config, state: await readState(stack) });
   refuse(findings.filter(({ severity }) => severity === 'blocker'));
 }

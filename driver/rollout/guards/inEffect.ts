@@ -6,14 +6,14 @@ import type { Drift } from '../../plan/drift/drift';
 import { unreadText } from '../../plan/drift/findings';
 import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { messageOf } from '../../run/exit';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /**
  * Asks the machines at the end of a run, because an update can succeed without an effect. A machine that does not answer is
  * only named: it has passed its health checks. @returns why the run is not done; undefined if no planned change is missing.
  */
 export async function whyNotDone(
-  { stack, log }: Pick<ChangeOptions, 'stack' | 'log'>,
+  { stack, log }: Pick<NodeUpdateOptions, 'stack' | 'log'>,
   plan: RollPlan,
 ): Promise<string | undefined> {
   const { nodes } = plan;

@@ -1,14 +1,14 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planPorts } from '../../plan/ports';
 import { Blocked } from '../../run/exit';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /**
  * A run keeps its stack file and the files that this names, but Pulumi loads the program again for each update. Call this
  * between two nodes. @param before what the run would do next. @throws Blocked if the plan was made with another program.
  */
 export function refuseOtherProgram(
-  { stack, programDigest }: Pick<ChangeOptions, 'stack' | 'programDigest'>,
+  { stack, programDigest }: Pick<NodeUpdateOptions, 'stack' | 'programDigest'>,
   before: string,
   command: string,
 ): void {

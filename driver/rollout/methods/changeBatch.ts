@@ -1,4 +1,4 @@
-import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
+import { changeNodes, type Ending, type ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { changesSettings } from '../../../config/planner/change';
 import { SUCCESS } from '../../plan/history';
@@ -7,17 +7,27 @@ import { withDiskCopies } from './diskCopies';
 import { kubernetesUpdate, talosUpgrade } from './inPlace';
 import { Replacement } from './replace';
 import { settingsMethod } from './settings';
-import { procedureRun, type Place } from '../node/procedureRun';
+import { procedureRun, type PositionInRun } from '../node/procedureRun';
 import { repeatAllSteps } from './repeatInterruptedLeave';
 import { withRollback } from './rollback';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /** Runs the procedure with the method of the planned action. Only replacements share a batch. */
-export function changeBatch(given: ChangeOptions, nodes: PlannedNode[], place: Place, limit = 1): Promise<Ending> {
+export function changeBatch(
+  given: NodeUpdateOptions,
+  nodes: PlannedNode[],
+  place: PositionInRun,
+  limit = 1,
+): Promise<Ending> {
   return withDiskCopies(given, nodes, (options) => runProcedure(options, nodes, place, limit));
 }
 
-async function runProcedure(given: ChangeOptions, nodes: PlannedNode[], place: Place, limit: number): Promise<Ending> {
+async function runProcedure(
+  given: NodeUpdateOptions,
+  nodes: PlannedNode[],
+  place: PositionInRun,
+  limit: number,
+): Promise<Ending> {
   const [first] = nodes as [PlannedNode];
   const options = { ...given, watch: Math.max(...nodes.map(({ watch = 0 }) => watch)) };
   const described = nodes.map((node) => ({ ...node, changes: changesOf(node) }));
@@ -33,14 +43,14 @@ async function runProcedure(given: ChangeOptions, nodes: PlannedNode[], place: P
   return changeNodes(replacements({ ...options, batch }, nodes), run);
 }
 
-async function methodOf(options: ChangeOptions, node: PlannedNode): Promise<Method[]> {
+async function methodOf(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod[]> {
   if (changesSettings(node)) return [await settingsMethod(options, node)];
   if (node.action === 'upgrade') return [await talosUpgrade(options, node)];
   if (node.action === 'kubernetes') return [await kubernetesUpdate(options, node)];
   return replacements(options, [node]);
 }
 
-export function replacements(options: ChangeOptions, nodes: PlannedNode[]): Method[] {
+export function replacements(options: NodeUpdateOptions, nodes: PlannedNode[]): ChangeMethod[] {
   return Replacement.together(options, nodes).map((method, index) => {
     const node = nodes[index] as PlannedNode;
     if (node.metal) return method;

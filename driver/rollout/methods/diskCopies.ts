@@ -11,16 +11,16 @@ import { proxmoxOf } from '../../plan/rolloutContext';
 import { messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { bestEffort } from '../common/bestEffort';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /**
  * Copies the templates of a batch while its nodes still serve, and cleans up after `change`. A node without such a copy
  * gets a full clone while it is away.
  */
 export async function withDiskCopies<T>(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   nodes: PlannedNode[],
-  change: (options: ChangeOptions) => Promise<T>,
+  change: (options: NodeUpdateOptions) => Promise<T>,
 ): Promise<T> {
   const { stack, log, copyable = [] } = options;
   const candidates = nodes.filter(
@@ -42,7 +42,7 @@ export async function withDiskCopies<T>(
   }
 }
 
-async function copyFor({ stack, log, signal }: ChangeOptions, name: string, begin: () => void): Promise<boolean> {
+async function copyFor({ stack, log, signal }: NodeUpdateOptions, name: string, begin: () => void): Promise<boolean> {
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   const planned = planCluster(config).nodes.find((node) => node.name === name);
   const vm = state.ofNode(name).find(({ type }) => type === VM_TYPE);

@@ -1,7 +1,7 @@
 import { Upgrade } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernetesInPlace';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
-import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
@@ -21,12 +21,12 @@ import { stepOptions } from '../node/procedureRun';
 import { keeping, keptKubernetes } from './keptKubernetes';
 import { withRollback } from './rollback';
 import { runningNode, type RunningNode } from '../node/runningNode';
-import { applyUpdate, type ChangeOptions } from '../common/update';
+import { applyUpdate, type NodeUpdateOptions } from '../common/update';
 import { talosRollback } from './wayBack';
 import { withRecord } from './recordAtOnce';
-import type { Recorded } from './recordInState';
+import type { ChangeToRecord } from './recordInState';
 
-export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): Promise<Method> {
+export async function talosUpgrade(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
   const { stack } = options;
   const { name, keepsRelease } = node;
   const [running, state] = await Promise.all([runningNode(stack, name), readState(stack)]);
@@ -42,7 +42,7 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
   const next = readsNewForm(inputs.release.talos) || !readsNewForm(release.talos) ? '' : await render();
   const configuration = forOlderTalos(next) === next ? undefined : next;
   const upgrade = new Upgrade({ ...inputs, release }, stepOptions(options, name), image, configuration);
-  const recorded: Recorded = {
+  const recorded: ChangeToRecord = {
     what: `Talos ${node.to}`,
     again: proxOps(`roll --strategy in-place --nodes ${name}`),
     inRun: keepsRelease ? keeping(release, kept) : { isUpgraded: true },
@@ -62,7 +62,7 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
 }
 
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
-export async function kubernetesUpdate(options: ChangeOptions, node: PlannedNode): Promise<Method> {
+export async function kubernetesUpdate(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
   const { name, part, kubernetes } = node;
   options.log.progress(whyOf(node).join('; '), name);
   const running = await runningNode(options.stack, name);
@@ -85,7 +85,7 @@ export async function kubernetesUpdate(options: ChangeOptions, node: PlannedNode
 
 /** @param back for a rollback: the slot to which the node returns. `withoutApi`: see `isWithoutApi`. */
 function kubernetesPart(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   { name, urns, part = 'kubelet' }: PlannedNode,
   { planned, inputs }: RunningNode,
   back?: { slot: Slot; release: Release; withoutApi: boolean },

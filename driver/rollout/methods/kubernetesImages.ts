@@ -10,13 +10,16 @@ import { CommandError, messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { tryReadLease } from '../common/lease';
 import { namesInProgress } from './nodesInProgress';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /**
  * Talos stops the old kubelet or API server before it pulls the new one. So every node that gets another Kubernetes in
  * place pulls its images before the first one is changed. @throws CommandError if one cannot.
  */
-export async function pullKubernetesImages({ stack, log, signal }: ChangeOptions, nodes: PlannedNode[]): Promise<void> {
+export async function pullKubernetesImages(
+  { stack, log, signal }: NodeUpdateOptions,
+  nodes: PlannedNode[],
+): Promise<void> {
   const updated = nodes.filter(({ action, part }) => action === 'kubernetes' && part === 'kubelet');
   if (updated.length === 0) return;
   const [config, state, lease] = await Promise.all([stackConfig(stack), readState(stack), tryReadLease(stack)]);

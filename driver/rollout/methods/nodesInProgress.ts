@@ -1,6 +1,6 @@
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
-import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
-import { decideRecovery, type Facts } from '@prox-ops/operations/procedure/recovery';
+import { returnToService, type Ending, type ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
+import { decideRecovery, type RecoveryFacts } from '@prox-ops/operations/procedure/recovery';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -18,7 +18,7 @@ import { Restorable, removedNode } from './restorable';
 import { exitCodeOf, type Result } from '../common/outcome';
 import { progressIn, type NodeProgress } from '../node/progress';
 import { runningNode } from '../node/runningNode';
-import { type ChangeOptions, permitted } from '../common/update';
+import { type NodeUpdateOptions, permitted } from '../common/update';
 import { toRestore } from '../../plan/permissions';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
@@ -29,7 +29,7 @@ export { namesInProgress };
  * Restores every node that is out of service, or only `node`. Call `reconcile` first.
  * @throws CommandError when a node cannot be restored, after all others were.
  */
-export async function abortRollout(options: ChangeOptions, node?: string): Promise<void> {
+export async function abortRollout(options: NodeUpdateOptions, node?: string): Promise<void> {
   const { stack, log } = options;
   if (node !== undefined) await removedNode(stack, node);
   const state = await readState(stack);
@@ -51,7 +51,11 @@ export async function abortRollout(options: ChangeOptions, node?: string): Promi
  * Only one node or batch may be out of service, so a rollout begins with what earlier runs have left.
  * @param nodes of this run. @returns them in the order in which they continue. @throws CommandError when none can.
  */
-export async function resume(run: ChangeOptions, pending: PlannedNode[], nodes: PlannedNode[]): Promise<PlannedNode[]> {
+export async function resume(
+  run: NodeUpdateOptions,
+  pending: PlannedNode[],
+  nodes: PlannedNode[],
+): Promise<PlannedNode[]> {
   const lease = await tryReadLease(run.stack);
   const batch = lease?.batch ? namesInProgress(lease) : [];
   const finished = batch.length > 0 ? await resumeBatch(run, lease, pending) : [];
@@ -67,7 +71,7 @@ export async function resume(run: ChangeOptions, pending: PlannedNode[], nodes: 
 }
 
 /** Gives the recovery table the facts about a node, and does what it decides. @returns the changes that must come first. */
-async function resumeNode(run: ChangeOptions, found: NodeProgress, nodes: PlannedNode[]): Promise<PlannedNode[]> {
+async function resumeNode(run: NodeUpdateOptions, found: NodeProgress, nodes: PlannedNode[]): Promise<PlannedNode[]> {
   const { stack, log } = run;
   const { name } = found;
   // A node may be in the list several times. Only its first change of release moves, with the settings before it.
@@ -79,7 +83,7 @@ async function resumeNode(run: ChangeOptions, found: NodeProgress, nodes: Planne
   const next = startsOver ? undefined : due;
   const mayWait = next === 'same change' && node?.action === 'replace' && !found.isPastLastCheck;
   const hasOldConfiguration = mayWait && (await method.hasOldConfiguration(found));
-  const facts: Facts = { ...(await method.inspect()), cause: 'resume', next, hasOldConfiguration };
+  const facts: RecoveryFacts = { ...(await method.inspect()), cause: 'resume', next, hasOldConfiguration };
   const { action } = decideRecovery(name, facts);
   if (action === 'restore') {
     const why = hasOldConfiguration ? ' with an old machine configuration' : '';
@@ -100,7 +104,7 @@ async function resumeNode(run: ChangeOptions, found: NodeProgress, nodes: Planne
 }
 
 /** A replacement continues only if the run begins with it. If only the lease has the node, it was changed in place. */
-function nextFor(found: NodeProgress, node: PlannedNode | undefined, [first]: PlannedNode[]): Facts['next'] {
+function nextFor(found: NodeProgress, node: PlannedNode | undefined, [first]: PlannedNode[]): RecoveryFacts['next'] {
   if (found.isHalfReplaced) return found.name === first?.name ? 'same change' : undefined;
   return node && (node.action === 'upgrade' || node.action === 'kubernetes' ? 'same change' : 'other change');
 }
@@ -137,7 +141,7 @@ export function interruptedSettings(options: Asker, lease: RolloutLease | undefi
  * What worked before such a change is no longer known, so no health gate could judge it. It is taken back, and then begun
  * again. @throws CommandError if a node stays in progress.
  */
-export async function takeBackInterrupted(options: ChangeOptions, names: string[]): Promise<void> {
+export async function takeBackInterrupted(options: NodeUpdateOptions, names: string[]): Promise<void> {
   options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: taking it back first`);
   options.log.noteChange();
   const methods = names.map((name) => new Restorable(permitted(options, toRestore([name])), name));
@@ -151,7 +155,7 @@ function noOther(): string {
 
 /** All of its nodes return before one of them can leave again. @returns those that have their new VM. */
 async function resumeBatch(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   lease: RolloutLease | undefined,
   pending: PlannedNode[],
 ): Promise<string[]> {
@@ -172,8 +176,8 @@ async function resumeBatch(
 }
 
 async function recover(
-  { log }: ChangeOptions,
-  methods: Method[],
+  { log }: NodeUpdateOptions,
+  methods: ChangeMethod[],
   cause: 'resume' | 'abort',
 ): Promise<{ ending: Ending; problems: string[]; changed: string[] }> {
   const problems: string[] = [];
@@ -190,11 +194,11 @@ async function recover(
   return { ending, problems, changed };
 }
 
-function inBatchOf(lease: RolloutLease | undefined, name: string, options: ChangeOptions): ChangeOptions {
+function inBatchOf(lease: RolloutLease | undefined, name: string, options: NodeUpdateOptions): NodeUpdateOptions {
   return lease?.batch && namesInProgress(lease).includes(name) ? { ...options, batch: lease.batch } : options;
 }
 
-async function unfinished(run: ChangeOptions, lines: string[]): Promise<CommandError> {
+async function unfinished(run: NodeUpdateOptions, lines: string[]): Promise<CommandError> {
   const isLocked = isInUse(run, await tryReadLease(run.stack));
   return new CommandError(lines.join('\n'), exitCodeOf(isLocked ? 'locked' : 'unfinished'));
 }

@@ -1,22 +1,22 @@
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
-import { type Running, type SlotChoice, slotFor } from '../../../config/releases/slots';
+import { type RunningRelease, type SlotChoice, slotFor } from '../../../config/releases/slots';
 import { ConfigError } from '../../../config/problem';
 import { inRun } from '../../../config/run/overrides';
 import type { StackConfig } from '../../../config/schema';
 import { planRoll } from '../../plan/rollPlan';
 import { prepareFor, templatesOf, withPreview } from '../common/prepare';
-import { type ChangeOptions, contextOf } from '../common/update';
+import { type NodeUpdateOptions, contextOf } from '../common/update';
 
 /** How the stack file gives a node the release that it ran before. */
 export interface WayBack extends SlotChoice {
-  release: Running;
+  release: RunningRelease;
   /** The stack file as it is afterwards, and the context that shows it to a preview. */
   config: StackConfig;
   run: RunContext;
 }
 
 /** @returns why the stack file cannot give the node this release, as the end of a sentence. */
-export function wayBackTo(config: StackConfig, node: string, release: Running): WayBack | string {
+export function wayBackTo(config: StackConfig, node: string, release: RunningRelease): WayBack | string {
   const choice = slotFor(config, node, release);
   if (typeof choice === 'string') return choice;
   const { slot, write } = choice;
@@ -32,7 +32,7 @@ export function wayBackTo(config: StackConfig, node: string, release: Running): 
 }
 
 /** Builds the templates of a slot that was just written. @throws CommandError. */
-export async function prepareSlot(options: ChangeOptions): Promise<void> {
+export async function prepareSlot(options: NodeUpdateOptions): Promise<void> {
   const plan = await planRoll(options.stack, contextOf(options));
   await prepareFor(withPreview(options, plan), templatesOf(plan), 'rollback');
 }

@@ -1,5 +1,5 @@
 import type { InPlace } from '@prox-ops/operations/methods/inPlace/inPlace';
-import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
@@ -7,8 +7,8 @@ import type { NodePlan } from '../../../config/plan';
 import { type ChangedMachine, recordMachine } from '../../engine/repairs/changedMachine';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
-import { applyUpdate, type ChangeOptions, policyPacksFor } from '../common/update';
-import { type Recorded, recordInState } from './recordInState';
+import { applyUpdate, type NodeUpdateOptions, policyPacksFor } from '../common/update';
+import { type ChangeToRecord, recordInState } from './recordInState';
 import { describeVm, newDescription } from './vmNotes';
 
 /*
@@ -25,10 +25,10 @@ type Machine = Pick<ChangedMachine, 'configuration'> & { release: ReleaseTarget;
  */
 export function withRecord(
   method: InPlace,
-  options: ChangeOptions,
-  { planned, node, recorded }: { planned: NodePlan; node: PlannedNode; recorded: Recorded },
+  options: NodeUpdateOptions,
+  { planned, node, recorded }: { planned: NodePlan; node: PlannedNode; recorded: ChangeToRecord },
   read: () => Promise<Machine | undefined>,
-): Method {
+): ChangeMethod {
   const { stack, log, awaitingUpdate } = options;
   const report = (message: string): void => log.progress(message, node.name);
   let isRecorded = false;
@@ -57,7 +57,7 @@ export function withRecord(
 }
 
 /** Gives the nodes that were recorded without the engine what cannot hurt them, like tags. @throws CommandError. */
-export async function updateRecorded(options: ChangeOptions): Promise<void> {
+export async function updateRecorded(options: NodeUpdateOptions): Promise<void> {
   const waiting = [...(options.awaitingUpdate?.values() ?? [])];
   const nodes = waiting.map(({ node }) => node);
   const names = nodes.map(({ name }) => name);

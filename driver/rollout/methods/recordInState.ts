@@ -5,10 +5,10 @@ import { schematicFor } from '../../engine/schematics';
 import { readState } from '../../engine/state';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
-import { applyUpdate, policyPacksFor, type ChangeOptions } from '../common/update';
+import { applyUpdate, policyPacksFor, type NodeUpdateOptions } from '../common/update';
 import { keepNotes } from './vmNotes';
 
-export interface Recorded {
+export interface ChangeToRecord {
   /** What the node runs now, in words. */
   what: string;
   /** The command that repeats the change. */
@@ -20,10 +20,10 @@ export interface Recorded {
 
 /** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
 export async function recordInState(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   planned: NodePlan,
   node: PlannedNode,
-  { what, again, inRun, isChange }: Recorded,
+  { what, again, inRun, isChange }: ChangeToRecord,
 ): Promise<void> {
   const { name, urns, keepsRelease, newTemplate } = node;
   const report = (message: string): void => options.log.progress(message, name);

@@ -17,7 +17,7 @@ import type { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import { readProgress, type NodeProgress } from '../node/progress';
 import { inputsFromState, nodeInputs } from '../node/runningNode';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /**
  * Call before an update that replaces a VM. The engine skips the leave steps that an earlier update has deleted and not
@@ -25,7 +25,7 @@ import type { ChangeOptions } from '../common/update';
  * @throws StepError when the VM must not be deleted now.
  */
 export async function repeatLeftSteps(
-  run: ChangeOptions,
+  run: NodeUpdateOptions,
   { name, keepsDataDisk }: PlannedNode,
   tracker: PhaseTracker,
 ): Promise<void> {
@@ -76,7 +76,7 @@ function ownerOfVm({ vm, ready, identity }: NodeProgress): NodeTarget | undefine
  *   but not let it join, because nothing else differs.
  * @throws CommandError when the node must not leave now.
  */
-export async function repeatAllSteps(run: ChangeOptions, node: PlannedNode): Promise<void> {
+export async function repeatAllSteps(run: NodeUpdateOptions, node: PlannedNode): Promise<void> {
   const { stack, log, signal } = run;
   const { name, action } = node;
   const { state, identity, isLeaving, ready, isPastLastCheck, vm } = await readProgress(stack, name);

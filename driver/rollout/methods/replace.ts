@@ -1,7 +1,7 @@
 import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
 import { replacesVm } from '@prox-ops/operations/preflight/action';
 import type { NodeInRun } from '@prox-ops/operations/runtime/runContext';
-import type { Progress } from '@prox-ops/operations/procedure/recovery';
+import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
 import { driverSteps, entryOf } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { needsOf } from '../../../config/machines/vmHardware';
@@ -12,7 +12,7 @@ import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { readProgress } from '../node/progress';
 import { nodeInputs } from '../node/runningNode';
 import { provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
-import { applyUpdate, policyPacksFor, unstoppable, type ChangeOptions } from '../common/update';
+import { applyUpdate, policyPacksFor, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { Restorable } from './restorable';
 import { saveEtcdBeforeAdding } from '../node/newControlPlane';
 
@@ -28,14 +28,14 @@ export class Replacement extends Restorable {
 
   /** @param withoutApi its VM is that of the only control plane, whose API server has never started. */
   constructor(
-    options: ChangeOptions,
+    options: NodeUpdateOptions,
     private readonly node: PlannedNode,
     private readonly withoutApi = false,
   ) {
     super(options, node.name);
   }
 
-  static together(options: ChangeOptions, nodes: PlannedNode[]): Replacement[] {
+  static together(options: NodeUpdateOptions, nodes: PlannedNode[]): Replacement[] {
     const batch = { members: nodes.map((node) => new Replacement(options, node)) };
     for (const member of batch.members) member.batch = batch;
     return batch.members;
@@ -76,7 +76,7 @@ export class Replacement extends Restorable {
     if (this.driverSteps.length > 0) await (await this.steps()).finish(this.driverSteps);
   }
 
-  override async inspect(): Promise<Progress> {
+  override async inspect(): Promise<ChangeProgress> {
     const { stack, log } = this.options;
     const { name, tracker, hasBegun } = this;
     const { failed, done } = tracker;
@@ -99,7 +99,7 @@ export class Replacement extends Restorable {
     ).withoutLease('roll back', (step) => discardNewVm({ ...step, ctx: { ...step.ctx, needs } }));
   }
 
-  private async repeatLeave(options: ChangeOptions): Promise<void> {
+  private async repeatLeave(options: NodeUpdateOptions): Promise<void> {
     const { node, tracker } = this;
     if (replacesVm(node) && !this.hasNoOldVm()) await repeatLeftSteps(options, node, tracker);
   }

@@ -5,8 +5,8 @@ import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods
 import { lacksNewParts } from '@prox-ops/operations/methods/inPlace/otherForm';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
-import type { Method } from '@prox-ops/operations/procedure/changeNodes';
-import type { Progress } from '@prox-ops/operations/procedure/recovery';
+import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
+import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { StepError } from '@prox-ops/operations/runtime/errors';
 import type { Step, StepInputs } from '@prox-ops/operations/step/step';
@@ -32,18 +32,18 @@ import { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import { readProgress, type NodeProgress } from '../node/progress';
 import { inputsFromState, nodeInputs, runningNode } from '../node/runningNode';
-import { applyUpdate, contextOf, unstoppable, type ChangeOptions } from '../common/update';
+import { applyUpdate, contextOf, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { noWayBack, talosRollback } from './wayBack';
 import { takeBackSettings } from './settings';
 
 type Described = { talos: string; kubernetes?: string | undefined; schematic?: string | undefined };
 
 /** Returns a node to service as it is, whichever run or method has taken it out. A replacement builds on that. */
-export class Restorable implements Method {
+export class Restorable implements ChangeMethod {
   protected readonly tracker: PhaseTracker;
 
   constructor(
-    protected readonly options: ChangeOptions,
+    protected readonly options: NodeUpdateOptions,
     readonly name: string,
   ) {
     this.tracker = new PhaseTracker(name, options.log);
@@ -83,7 +83,7 @@ export class Restorable implements Method {
     if (!progress.isHalfReplaced || options.batch) await (await this.steps()).undoDrain();
   }
 
-  async inspect(): Promise<Progress> {
+  async inspect(): Promise<ChangeProgress> {
     const progress = await readProgress(this.options.stack, this.name);
     if (!progress.isHalfReplaced) return { machine: 'old' };
     const isThere = progress.hasVm && !progress.mustBeFinished && !(await this.isVmGone(progress));
@@ -124,7 +124,7 @@ export class Restorable implements Method {
   }
 
   /** That VM cannot return to service if it was the last etcd member of its version, and has left. */
-  protected async withOldVm(progress: NodeProgress): Promise<Progress> {
+  protected async withOldVm(progress: NodeProgress): Promise<ChangeProgress> {
     const talos = runningOf(progress)?.talos;
     return { machine: 'old', onlyForwards: talos && (await noWayBack(this.options.stack, this.name, talos, 'finish')) };
   }

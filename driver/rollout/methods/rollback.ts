@@ -1,6 +1,6 @@
 import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
-import { changeNodes, type Ending, type Method, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
+import { changeNodes, type Ending, type ChangeMethod, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { named, sentence } from '@prox-ops/operations/runtime/words';
@@ -10,7 +10,7 @@ import type { SlotChoice } from '../../../config/releases/slots';
 import type { Slot } from '../../../config/schema';
 import type { PlannedNode } from '../../plan/rollPlan';
 import type { Phase } from '../../run/phases';
-import { type Edit, filePorts, slotEdits, stackConfig, stackFileOf } from '../../stack/stackFile';
+import { type StackFileEdit, filePorts, slotEdits, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { releaseText } from '../../stack/undoRelease';
 import { prepareSlot, wayBackTo } from './previousSlot';
 import { tryReadLease } from '../common/lease';
@@ -18,16 +18,16 @@ import { Replacement } from './replace';
 import { keptLines } from '../common/outcome';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
-import { unstoppable, type ChangeOptions } from '../common/update';
+import { unstoppable, type NodeUpdateOptions } from '../common/update';
 import { noWayBack } from './wayBack';
 import { afterFailure } from '@prox-ops/operations/runtime/permission';
 import { eachPermission } from '../../plan/permissions';
 
 /** The method that gives a node its previous release back, or why there is none. @param way.slot has it by then. */
 type Reverse = (
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   way: { slot: Slot; release: ReleaseTarget; withoutApi: boolean },
-) => Method | string;
+) => ChangeMethod | string;
 
 interface Reversal {
   /** Undefined: the stack file cannot keep the node on its previous release, which only an installer can do without. */
@@ -38,20 +38,25 @@ interface Reversal {
 }
 
 /** A node is rolled back alone, and Ctrl-C does not interrupt that. */
-export function forRollback(options: ChangeOptions): ChangeOptions {
+export function forRollback(options: NodeUpdateOptions): NodeUpdateOptions {
   const alone = unstoppable(options);
   delete alone.batch;
   delete alone.watch;
   return { ...alone, permissions: eachPermission(options.permissions, afterFailure) };
 }
 
-export function withRollback(method: Method, options: ChangeOptions, node: PlannedNode, reverse: Reverse): Method {
+export function withRollback(
+  method: ChangeMethod,
+  options: NodeUpdateOptions,
+  node: PlannedNode,
+  reverse: Reverse,
+): ChangeMethod {
   method.planRollback = (failed) => planRollback(forRollback(options), node, failed, reverse);
   return method;
 }
 
 async function planRollback(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   node: PlannedNode,
   failed: Phase | undefined,
   reverse: Reverse,
@@ -93,15 +98,15 @@ async function planRollback(
  * does not undo the rollback. If the node keeps its release, the file is as before.
  */
 export async function rollBack(
-  options: ChangeOptions,
-  method: Method,
+  options: NodeUpdateOptions,
+  method: ChangeMethod,
   { way, from, to, why }: Reversal,
 ): Promise<Ending> {
   const { stack, log } = options;
   const { name } = method;
   const { slot, write, needsTemplates = write !== undefined } = way ?? {};
-  const edit = (edits: Edit[]): Promise<void> => filePorts(stack).writeIfValid(stackFileOf(stack), edits);
-  const keptOn = (kept: Slot | undefined): Edit => [['nodes', name, 'release'], kept];
+  const edit = (edits: StackFileEdit[]): Promise<void> => filePorts(stack).writeIfValid(stackFileOf(stack), edits);
+  const keptOn = (kept: Slot | undefined): StackFileEdit => [['nodes', name, 'release'], kept];
   const { nodes, releases } = await stackConfig(stack);
   const [written, restored] = slot && write ? [slotEdits(slot, write), slotEdits(slot, releases[slot])] : [[], []];
   const giveUp = (): Promise<void> => edit([keptOn(nodes[name]?.release), ...restored]);
@@ -133,7 +138,7 @@ export async function rollBack(
 }
 
 /** The final message of a run that has rolled back a node of this batch. */
-export async function afterRollback({ stack, log }: ChangeOptions, batch: PlannedNode[]): Promise<string> {
+export async function afterRollback({ stack, log }: NodeUpdateOptions, batch: PlannedNode[]): Promise<string> {
   const isRolledBack = (name: string): boolean =>
     batch.length === 1 || log.events.some((event) => event.type === 'rollback.started' && event.node === name);
   const names = batch.map(({ name }) => name).filter(isRolledBack);

@@ -3,7 +3,7 @@ import { type InPlaceOptions, NodeSteps } from '@prox-ops/operations/lifecycle/n
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { Undo } from '@prox-ops/operations/lease/leaseRecord';
 import { openStep, type StepInputs } from '@prox-ops/operations/step/step';
-import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import { SettingsChange, type NewSettings } from '@prox-ops/operations/methods/settings/settingsChange';
@@ -24,21 +24,21 @@ import type { PlannedNode } from '../../plan/rollPlan';
 import { isInUse, tryReadLease } from '../common/lease';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
-import { applyUpdate, unstoppable, type ChangeOptions } from '../common/update';
+import { applyUpdate, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { keeping, keptKubernetes } from './keptKubernetes';
 import { withRecord } from './recordAtOnce';
-import { type Recorded, recordInState } from './recordInState';
+import { type ChangeToRecord, recordInState } from './recordInState';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { SAVED_AGAIN } from '../../plan/drift/followMachines';
 
 /** The method for an entry of the plan that changes settings. */
-export async function settingsMethod(options: ChangeOptions, node: PlannedNode): Promise<Method> {
+export async function settingsMethod(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
   const { stack, log } = options;
   const { name, differences } = node;
   const [known, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
   const { config, planned, inputs, joined } = known;
   const kubernetes = differences.length > 0 ? await keptKubernetes(stack, state, known) : {};
-  const recorded: Recorded = {
+  const recorded: ChangeToRecord = {
     what: 'its new settings',
     again: proxOps(`roll --nodes ${name}`),
     inRun: node.keepsRelease && joined ? keeping(joined, kubernetes) : { inPlace: {} },
@@ -102,7 +102,7 @@ function staysPending(previous: Record<string, unknown>, next: object): boolean 
 
 /** @returns why the engine may apply the settings without the procedure; undefined if it may not. */
 async function needsNoGate(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   inputs: StepInputs,
   { ctx, deps }: InPlaceOptions,
   { method, configuration, previousVm: vm, grows, savesAgain }: NewSettings,
@@ -125,7 +125,7 @@ async function needsNoGate(
 }
 
 /** Only updates the node's resources. Their hooks still check a machine that works and would change. */
-function recording(name: string, change: () => Promise<void>): Method {
+function recording(name: string, change: () => Promise<void>): ChangeMethod {
   return { name, change, join: nothing, restore: nothing, inspect: () => Promise.resolve({ machine: 'untouched' }) };
 }
 
@@ -134,7 +134,7 @@ function nothing(): Promise<void> {
 }
 
 /** Gives a node whose change of settings was interrupted what the state and the lease have of it. @throws StepError. */
-export async function takeBackSettings(options: ChangeOptions, name: string, undo: Undo): Promise<void> {
+export async function takeBackSettings(options: NodeUpdateOptions, name: string, undo: Undo): Promise<void> {
   const [{ inputs, joined }, state] = await Promise.all([nodeInputs(options.stack, name), readState(options.stack)]);
   const steps = new NodeSteps(inputs, stepOptions(unstoppable(options), name));
   await steps.underLease(undo.drained ? 'take back' : 'apply', nothing);
@@ -159,7 +159,7 @@ function vmInputs(state: StackState, name: string): Record<string, unknown> {
 
 /** Only the VM and the sizes of its disks. Its description names the release and the patches, which follow later. */
 async function updateVm(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   name: string,
   release: ReleaseTarget | undefined,
   kept: Record<string, unknown> = {},

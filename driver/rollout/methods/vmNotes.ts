@@ -14,13 +14,13 @@ import { readState, VM_TYPE } from '../../engine/state';
 import { withPlaintexts } from '../../plan/machines/render';
 import { CommandError } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /* The notes of a VM have one line of prox-ops, its description. The rest is the owner's, and never reaches the state. */
 
 /** As the program describes the node's VM. Undefined if the state has that already, or if there is no VM. */
 export async function newDescription(
-  { stack }: ChangeOptions,
+  { stack }: NodeUpdateOptions,
   { name, variant }: NodePlan,
   release: ReleaseTarget,
 ): Promise<string | undefined> {
@@ -39,7 +39,7 @@ interface Notes {
 }
 
 /** @returns undefined if the node's VM is not there. */
-async function notesOf({ stack }: ChangeOptions, { vmId, uuid }: NodePlan): Promise<Notes | undefined> {
+async function notesOf({ stack }: NodeUpdateOptions, { vmId, uuid }: NodePlan): Promise<Notes | undefined> {
   const proxmox = clusterPorts(stack).proxmox((await stackConfig(stack)).proxmox.endpoint, await proxmoxToken(stack));
   const vm = await proxmox.vm(vmId);
   if (!vm?.config || !looksLikeOurs({ kind: 'node', vmId: vm.vmid, uuid }, vm.config)) return undefined;
@@ -53,14 +53,14 @@ async function notesOf({ stack }: ChangeOptions, { vmId, uuid }: NodePlan): Prom
 }
 
 /** @throws CommandError if the VM is another one. */
-export async function describeVm(options: ChangeOptions, planned: NodePlan, description: string): Promise<void> {
+export async function describeVm(options: NodeUpdateOptions, planned: NodePlan, description: string): Promise<void> {
   const notes = await notesOf(options, planned);
   if (!notes) throw new CommandError(`VM ${planned.vmId} is not the VM of this node.`);
   await notes.describe(description);
 }
 
 /** Call it before an update that records a change in place. The provider would replace all notes by the new description. */
-export async function keepNotes(options: ChangeOptions, planned: NodePlan, release: ReleaseTarget): Promise<void> {
+export async function keepNotes(options: NodeUpdateOptions, planned: NodePlan, release: ReleaseTarget): Promise<void> {
   const description = await newDescription(options, planned, release);
   const notes = description === undefined ? undefined : await notesOf(options, planned);
   if (description === undefined || !notes?.hasOthers) return;

@@ -14,7 +14,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../../engine/ports';
 import { stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /**
  * Why etcd keeps a node from going back to a Talos release; undefined if it does not. Asks the cluster only if a release
@@ -49,7 +49,7 @@ export async function noWayBack(
 
 /** Installs the release that the state still has for the node. @param release the one that it was upgraded to. */
 export function talosRollback(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   running: RunningNode,
   release: ReleaseTarget,
   withoutApi = false,

@@ -4,10 +4,10 @@ import { readState } from '../../engine/state';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { nodeInputs } from './runningNode';
 import { stepOptions } from './procedureRun';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 
 /** A new control plane has no step in which it leaves, but may bring the first API server of a newer release. */
-export async function saveEtcdBeforeAdding(options: ChangeOptions, nodes: PlannedNode[]): Promise<void> {
+export async function saveEtcdBeforeAdding(options: NodeUpdateOptions, nodes: PlannedNode[]): Promise<void> {
   const added = nodes.find(({ action, role }) => action === 'add' && role === 'controlplane');
   if (!added) return;
   const { name } = added;

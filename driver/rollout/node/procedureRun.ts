@@ -1,22 +1,22 @@
 import type { InPlaceOptions } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { Run } from '@prox-ops/operations/procedure/changeNodes';
-import type { Outcome, RunNode } from '../../run/events';
+import type { RunOutcome, RunNode } from '../../run/events';
 import { CommandError, ExitCode } from '../../run/exit';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { PhaseTracker, stepReport } from './phaseTracker';
-import type { ChangeOptions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 import { clusterPorts } from '../../engine/ports';
 import { NOTHING } from '@prox-ops/operations/runtime/permission';
 
 /** The position of a batch's first node in the run, and the number of all nodes. */
-export type Place = [index: number, of: number];
+export type PositionInRun = [index: number, of: number];
 
 /** Connects the procedure to the run's log and Ctrl-C. @param success the outcome of a node that was changed. */
 export function procedureRun(
-  options: ChangeOptions,
+  options: NodeUpdateOptions,
   nodes: (Pick<RunNode, 'name' | 'from' | 'to'> & { changes?: string[] })[],
-  success: Outcome,
-  [first, of]: Place = [0, nodes.length],
+  success: RunOutcome,
+  [first, of]: PositionInRun = [0, nodes.length],
 ): Required<Run> {
   const { log, signal } = options;
   const since = new Map<string, number>();
@@ -38,7 +38,7 @@ export function procedureRun(
   };
 }
 
-type StepRun = Pick<ChangeOptions, 'runId' | 'log' | 'batch' | 'watch' | 'permissions'> & {
+type StepRun = Pick<NodeUpdateOptions, 'runId' | 'log' | 'batch' | 'watch' | 'permissions'> & {
   stack: object;
   signal?: AbortSignal;
 };

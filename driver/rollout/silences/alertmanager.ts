@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { printable } from '../../run/format';
-import type { Transport } from './transport';
+import type { AlertmanagerTransport } from './transport';
 
 export interface Matcher {
   name: string;
@@ -26,7 +26,7 @@ const created = z.object({ silenceID: z.string() });
 export class Alertmanager {
   /** @param login USER:PASSWORD, or a bearer token. */
   constructor(
-    private readonly transport: Transport,
+    private readonly transport: AlertmanagerTransport,
     private readonly login?: string,
   ) {}
 

@@ -1,7 +1,7 @@
 import type { StackConfig } from '../../../config/schema';
-import type { Recorded } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
 import { messageOf } from '../../run/exit';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import type { Alertmanager, Matcher } from './alertmanager';
 
 export type SilenceSettings = NonNullable<StackConfig['rollout']['silences']>;
@@ -35,7 +35,7 @@ export class NodeSilences {
 
   /** @param addresses of the nodes, by name. */
   constructor(
-    private readonly session: Pick<Session, 'log' | 'runId' | 'holder'>,
+    private readonly session: Pick<RunSession, 'log' | 'runId' | 'holder'>,
     private readonly alertmanager: Alertmanager,
     private readonly settings: Pick<SilenceSettings, 'labels' | 'alerts' | 'match'>,
     private readonly addresses: Record<string, string[]>,
@@ -57,7 +57,7 @@ export class NodeSilences {
     this.isClosed = true;
   }
 
-  private add(event: Recorded): void {
+  private add(event: LoggedEvent): void {
     if (event.type === 'node.started') this.nodes.set(event.node, { ids: this.nodes.get(event.node)?.ids ?? [] });
     // A rollback may follow a node that is unfinished.
     else if (event.type === 'node.finished' && event.outcome !== 'unfinished') {

@@ -4,14 +4,14 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { firstNicAddresses } from '../../../config/nodes/nodeAddresses';
 import { connectKubernetes } from '../../engine/access';
 import { decryptedConfig } from '../../engine/stackSecrets';
-import type { Session } from '../../run/session';
+import type { RunSession } from '../../run/session';
 import { stackConfig } from '../../stack/stackFile';
 import { Alertmanager } from './alertmanager';
 import { NodeSilences } from './nodeSilences';
 import { serviceTransport, urlTransport } from './transport';
 
 /** Undefined without `rollout.silences`. Sends nothing before the first node. */
-export async function startSilences(stack: Stack, session: Session): Promise<NodeSilences | undefined> {
+export async function startSilences(stack: Stack, session: RunSession): Promise<NodeSilences | undefined> {
   // The command itself reports an invalid stack file.
   const config = await stackConfig(stack).catch(() => undefined);
   const settings = config?.rollout.silences;

@@ -7,12 +7,12 @@ import { exchange, type HttpAnswer } from '@prox-ops/operations/clients/http';
 import type { EndpointSlice } from '@prox-ops/operations/clients/kubernetesObjects';
 
 /** Sends one request to Alertmanager. */
-export type Transport = (options: RequestOptions & { path: string }, body?: string) => Promise<HttpAnswer>;
+export type AlertmanagerTransport = (options: RequestOptions & { path: string }, body?: string) => Promise<HttpAnswer>;
 
 /** Milliseconds. */
 const TIMEOUT = 5_000;
 
-export function urlTransport(address: string): Transport {
+export function urlTransport(address: string): AlertmanagerTransport {
   const url = new URL(address);
   const request = url.protocol === 'https:' ? httpsRequest : httpRequest;
   const prefix = url.pathname.replace(/\/$/, '');
@@ -35,7 +35,7 @@ export interface ServiceAccess {
 }
 
 /** Asks the first Ready pod that answers; they share their silences. A drain may move them, so they are looked up each time. */
-export function serviceTransport(connect: () => Promise<Kubernetes>, access: ServiceAccess): Transport {
+export function serviceTransport(connect: () => Promise<Kubernetes>, access: ServiceAccess): AlertmanagerTransport {
   const { service, port, pathPrefix = '', isInCluster } = access;
   const [namespace = '', name = ''] = service.split('/');
   return async (options, body) => {

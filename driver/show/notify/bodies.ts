@@ -1,6 +1,6 @@
-import type { Recorded } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
 import type { Message } from './messages';
-import type { Target } from './targets';
+import type { NotificationTarget } from './targets';
 
 /** A POST request. Its URL is a secret. */
 export interface Post {
@@ -20,7 +20,7 @@ const MOODS: Record<Message['mood'], { colour: number; mark: string; priority: n
 };
 
 /** The message in the form of its receiver. None of them formats its text or notifies anyone who is named in it. */
-export function postFor({ kind, url }: Target, message: Message, event: Recorded): Post {
+export function postFor({ kind, url }: NotificationTarget, message: Message, event: LoggedEvent): Post {
   if (kind === 'ntfy') return ntfyPost(url, message);
   if (kind === 'webhook') return { url, body: { ...message, event } };
   return { url, body: kind === 'slack' ? slackBody(message) : discordBody(message) };

@@ -1,5 +1,5 @@
 import { counted } from '@prox-ops/operations/runtime/words';
-import { type Finished, isGood, type Outcome, type Recorded, type RunNode } from '../../run/events';
+import { type RunFinishedEvent, isGood, type RunOutcome, type LoggedEvent, type RunNode } from '../../run/events';
 import { ExitCode } from '../../run/exit';
 import { shownOutcome } from '../direction';
 import { outcomeText, parallelText } from '../text';
@@ -18,18 +18,18 @@ export interface Message {
 export interface RunSoFar {
   stack: string;
   started: boolean;
-  events: readonly Recorded[];
+  events: readonly LoggedEvent[];
 }
 
 type Versions = Pick<RunNode, 'from' | 'to' | 'kubernetes'>;
 
-function moodOf(outcome: Outcome): Message['mood'] {
+function moodOf(outcome: RunOutcome): Message['mood'] {
   if (isGood(outcome)) return 'good';
   return outcome === 'unfinished' ? 'bad' : 'warning';
 }
 
 /** Notifications are sent for the start and the end of a run, each finished node and each rollback. */
-export function messageFor(event: Recorded, run: RunSoFar): Message | undefined {
+export function messageFor(event: LoggedEvent, run: RunSoFar): Message | undefined {
   const { at } = event;
   switch (event.type) {
     case 'run.started': {
@@ -88,7 +88,7 @@ function estimateText(nodes: RunNode[]): string | undefined {
 }
 
 /** It may be the only message that is read, so it repeats what happened to each node. */
-function completion(event: Finished, { stack, events }: RunSoFar): Message {
+function completion(event: RunFinishedEvent, { stack, events }: RunSoFar): Message {
   const { nodes } = reportOf(events);
   const lines = [...groupedBy(nodes, resultOf)].map(([result, same]) => `${namesOf(same)}: ${result}`);
   const reasons = nodes.filter(({ outcome }) => !isGood(outcome)).map((node) => node.rollbacks[0]?.why ?? node.message);
@@ -106,7 +106,7 @@ function resultOf(node: NodeReport): string {
   return [shownOutcome(node), versions && versionsText(versions)].filter(Boolean).join(', ');
 }
 
-function headline({ outcome, ms, exitCode }: Finished, nodes: NodeReport[]): string {
+function headline({ outcome, ms, exitCode }: RunFinishedEvent, nodes: NodeReport[]): string {
   const changed = nodes.filter((node) => isGood(node.outcome));
   if (outcome === 'paused')
     return nodes.length === 0
@@ -124,7 +124,7 @@ function newVersions({ from, to, kubernetes }: Versions): string {
   return [isNew && `Talos ${to}`, kubernetes && `Kubernetes ${kubernetes.to}`].filter(Boolean).join(' and ');
 }
 
-function endMood({ outcome, exitCode }: Finished, nodes: NodeReport[]): Message['mood'] {
+function endMood({ outcome, exitCode }: RunFinishedEvent, nodes: NodeReport[]): Message['mood'] {
   // If each window ends like this, the rollout never begins.
   if (outcome === 'paused') return nodes.some((node) => isGood(node.outcome)) ? 'news' : 'warning';
   if (exitCode === ExitCode.ok) return 'good';

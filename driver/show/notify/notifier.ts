@@ -1,20 +1,20 @@
-import type { Finished, Recorded } from '../../run/events';
+import type { RunFinishedEvent, LoggedEvent } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
 import { postFor, type Post } from './bodies';
 import { messageFor, type RunSoFar } from './messages';
 import { send, type SendOptions } from './send';
-import { TARGET_KINDS, type Target } from './targets';
+import { TARGET_KINDS, type NotificationTarget } from './targets';
 
 /** Milliseconds. */
 export const LIMITS = { timeout: 5_000, longestPause: 30_000 };
 
 export interface NotifierOptions extends SendOptions {
   /** Whether an earlier run has sent this ending. Asked only of a run that has changed nothing. */
-  isRepeat: (event: Finished) => boolean;
+  isRepeat: (event: RunFinishedEvent) => boolean;
 }
 
 /** Whether the event reports a notification that was not sent. */
-export function isUndelivered(event: Recorded): boolean {
+export function isUndelivered(event: LoggedEvent): boolean {
   return event.type === 'notice' && TARGET_KINDS.some((kind) => kind === event.subject);
 }
 
@@ -26,12 +26,12 @@ export class Notifier {
   private readonly run: RunSoFar;
   private readonly gaveUp = new AbortController();
   /** The end of the last notification to each target. The next one waits for it. */
-  private readonly pending = new Map<Target, Promise<void>>();
+  private readonly pending = new Map<NotificationTarget, Promise<void>>();
 
   constructor(
     private readonly log: RunLog,
     stack: string,
-    targets: readonly Target[],
+    targets: readonly NotificationTarget[],
     private readonly options: Partial<NotifierOptions> = {},
   ) {
     this.run = { stack, started: false, events: log.events };
@@ -46,7 +46,7 @@ export class Notifier {
     clearTimeout(timer);
   }
 
-  private add(event: Recorded): void {
+  private add(event: LoggedEvent): void {
     if (event.type === 'node.started' || event.type === 'run.started') this.run.started = true;
     if (event.type === 'run.finished' && !this.run.started && this.options.isRepeat?.(event)) return;
     const message = messageFor(event, this.run);
@@ -58,7 +58,7 @@ export class Notifier {
     }
   }
 
-  private async send({ kind }: Target, { url, body }: Post): Promise<void> {
+  private async send({ kind }: NotificationTarget, { url, body }: Post): Promise<void> {
     try {
       await send(url, body, { ...LIMITS, ...this.options, signal: this.gaveUp.signal });
     } catch (error) {

@@ -2,7 +2,7 @@ import type { ConfigMap } from '@pulumi/pulumi/automation';
 import { secrets, type SecretFilter } from '../../run/secretFilter';
 
 /** A receiver of notifications. Its URL is a secret: anyone who has it can post. */
-export interface Target {
+export interface NotificationTarget {
   kind: 'discord' | 'slack' | 'ntfy' | 'webhook';
   url: string;
 }
@@ -26,8 +26,8 @@ export function targetsFrom(
   config: ConfigMap,
   environment: Readonly<Record<string, string | undefined>> = process.env,
   filter: SecretFilter = secrets,
-): { targets: Target[]; problems: string[] } {
-  const targets: Target[] = [];
+): { targets: NotificationTarget[]; problems: string[] } {
+  const targets: NotificationTarget[] = [];
   const problems: string[] = [];
   for (const { kind, key, variable } of SOURCES) {
     const given = environment[variable] ?? '';
@@ -46,7 +46,7 @@ export function targetsFrom(
 }
 
 /** Plain HTTP is only allowed on this machine: the URL is a credential. */
-function urlProblem(url: string, kind: Target['kind'], name: string): string | undefined {
+function urlProblem(url: string, kind: NotificationTarget['kind'], name: string): string | undefined {
   const expected = `${name}: expected an https:// address`;
   if (!URL.canParse(url)) return `${expected}, found an invalid URL`;
   const { protocol, hostname, pathname } = new URL(url);

@@ -1,4 +1,4 @@
-import { isGood, type Recorded } from '../../run/events';
+import { isGood, type LoggedEvent } from '../../run/events';
 import { duration, fromTo, printable } from '../../run/format';
 import { changedReleases, shownOutcome } from '../direction';
 import { eventText, outcomeText } from '../text';
@@ -9,7 +9,7 @@ import { actorText, commandLine, phaseCell, phaseGroups } from './table';
 import { type Bar, runTimeline, spansOf, type Timeline, nodeTimelines } from './timeline';
 
 /** A run as a single HTML file without scripts, fonts or links. */
-export function htmlReport(report: RunReport, events: readonly Recorded[]): string {
+export function htmlReport(report: RunReport, events: readonly LoggedEvent[]): string {
   const title = `${report.command} ${report.stack}: ${report.outcome}`;
   return `<!doctype html>
 <html lang="en">
@@ -57,7 +57,7 @@ ${report.message === undefined ? '' : `<pre class="message">${escaped(report.mes
 </header>`;
 }
 
-function changes({ nodes }: RunReport, events: readonly Recorded[]): string {
+function changes({ nodes }: RunReport, events: readonly LoggedEvent[]): string {
   const rows = nodes.map((node) => {
     const down = outagesOf(node, events).map(({ what, ms, isOver }) =>
       isOver ? `${what}, about ${duration(ms)}` : `${what}, still after ${duration(ms)}`,
@@ -93,7 +93,7 @@ function legend(bars: Bar[]): string {
   return `<ul class="legend" aria-label="Phases">${items.join('')}</ul>`;
 }
 
-function timelines(report: RunReport, events: readonly Recorded[]): string {
+function timelines(report: RunReport, events: readonly LoggedEvent[]): string {
   const run = runTimeline(report, events);
   const nodes = nodeTimelines(report, events);
   const compared = nodes.rows.length > 1 ? chart('Nodes side by side', nodes) : '';
@@ -120,7 +120,7 @@ function barHtml({ left, width, phase, state, ms }: Bar): string {
   return `<i class="${classes}" style="left:${percent(left)};width:${percent(width)}" title="${tip}" aria-label="${tip}"></i>`;
 }
 
-function times(report: RunReport, events: readonly Recorded[]): string {
+function times(report: RunReport, events: readonly LoggedEvent[]): string {
   const used = phaseGroups(report.nodes);
   const head = ['Total', ...used.map(({ title }) => title), 'Pulumi'].map((title) => `<th class="time">${title}</th>`);
   const rows = report.nodes.map((node) => {
@@ -146,7 +146,7 @@ function notes(report: RunReport): string {
 }
 
 /** The complete event log. */
-function trail({ nodes }: RunReport, events: readonly Recorded[]): string {
+function trail({ nodes }: RunReport, events: readonly LoggedEvent[]): string {
   const rows = events.map((event) => {
     const text =
       event.type === 'phase.started' ? `${event.node}: ${event.phase}` : (eventText(event, undefined, nodes) ?? '');

@@ -1,9 +1,9 @@
-import type { Recorded } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
 import type { Phase } from '../../run/phases';
 import type { NodeReport } from '../../run/runReport';
 
 /** Something that only one node can serve, and for how long that node could not. */
-export interface Outage {
+export interface MeasuredOutage {
   what: string;
   ms: number;
   /** False: the node was not back when the run ended. */
@@ -15,7 +15,7 @@ const OF_PODS: [Phase[], Phase] = [['drain'], 'uncordon'];
 const OF_API: [Phase[], Phase] = [['last check', 'change'], 'etcd join'];
 
 /** What the preflight has announced as down, with the times of the node's phases. */
-export function outagesOf({ name, spans }: NodeReport, events: readonly Recorded[]): Outage[] {
+export function outagesOf({ name, spans }: NodeReport, events: readonly LoggedEvent[]): MeasuredOutage[] {
   const announced = events
     .flatMap((event) => (event.type === 'preflight' ? event.warnings : []))
     .filter(({ effect, node }) => effect === 'downtime' && node === name)

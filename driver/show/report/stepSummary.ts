@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { isGood, type Recorded } from '../../run/events';
+import { isGood, type LoggedEvent } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
 import { duration } from '../../run/format';
 import { changedReleases, shownOutcome } from '../direction';
@@ -9,7 +9,7 @@ import { markdownTable, markdownText } from '../markdown';
 import { reportOf, type NodeReport, type RunReport } from '../../run/runReport';
 
 /** Events that change the summary. */
-const RELEVANT: Recorded['type'][] = [
+const RELEVANT: LoggedEvent['type'][] = [
   'run.started',
   'run.interrupted',
   'prepare.finished',
@@ -39,7 +39,7 @@ export function keepStepSummary(log: RunLog, file: string): void {
 }
 
 /** Formats a run as Markdown: progress, nodes, and how to continue if it stopped. */
-export function stepSummary(events: readonly Recorded[]): string {
+export function stepSummary(events: readonly LoggedEvent[]): string {
   const report = reportOf(events);
   const rows = report.nodes.map((node) => [node.name, node.role, changedReleases(node), ...stateOf(node)]);
   return [

@@ -5,7 +5,7 @@ import { changedReleases, shownOutcome } from '../direction';
 import { fluxTable } from '../flux';
 import { bytesText, duration } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
-import type { Recorded } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
 import { textTable } from '../table';
 
 interface PhaseGroup {
@@ -119,7 +119,7 @@ function endings(report: RunReport): string[] {
 }
 
 /** The closing summary: tables of the run, and the files with details. */
-export function closingText(events: readonly Recorded[], files: ReportFiles): string {
+export function closingText(events: readonly LoggedEvent[], files: ReportFiles): string {
   const shown = events.length === 0 ? [] : tables(reportOf(events));
   const report = files.html === undefined ? [] : [`Report: ${files.html}`];
   return ['', ...shown, `Event log: ${files.log}`, ...report, ''].join('\n');

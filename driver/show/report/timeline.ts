@@ -1,4 +1,4 @@
-import type { Recorded } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
 import { shownPhase, type Phase } from '../../run/phases';
 import type { NodeReport, RunReport, Span } from '../../run/runReport';
 
@@ -30,7 +30,7 @@ const MOST_TICKS = 10;
 const SHORTEST_GAP = 100;
 
 /** The phases of each node on the time axis of the run, in the order in which the nodes started. */
-export function runTimeline(report: RunReport, events: readonly Recorded[]): Timeline {
+export function runTimeline(report: RunReport, events: readonly LoggedEvent[]): Timeline {
   const start = Date.parse(report.startedAt);
   const length = Math.max(1, report.ms);
   const begun = report.nodes.filter(({ startedAt }) => startedAt !== undefined);
@@ -44,7 +44,7 @@ export function runTimeline(report: RunReport, events: readonly Recorded[]): Tim
 }
 
 /** The phases of each node from its own start, on one axis, to compare the nodes. */
-export function nodeTimelines(report: RunReport, events: readonly Recorded[]): Timeline {
+export function nodeTimelines(report: RunReport, events: readonly LoggedEvent[]): Timeline {
   const begun = report.nodes
     .filter(({ spans }) => spans.length > 0)
     .map((node) => ({
@@ -62,8 +62,8 @@ function timeline(lanes: { name: string; start: number; spans: Timed[] }[], leng
 }
 
 /** The phases of a node and the time between them, in order. */
-export function spansOf(node: NodeReport, { nodes, endedAt }: RunReport, events: readonly Recorded[]): Timed[] {
-  const timesOf = (type: Recorded['type']): number[] =>
+export function spansOf(node: NodeReport, { nodes, endedAt }: RunReport, events: readonly LoggedEvent[]): Timed[] {
+  const timesOf = (type: LoggedEvent['type']): number[] =>
     events.flatMap((one) => (one.type === type && 'node' in one && one.node === node.name ? Date.parse(one.at) : []));
   const ends = timesOf('node.finished');
   const turns = timesOf('node.started').map((from, index): Interval => [from, ends[index] ?? Date.parse(endedAt)]);

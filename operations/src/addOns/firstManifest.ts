@@ -4,7 +4,7 @@ import { exchange, type HttpAnswer } from '../clients/http.js';
 import { readKubeconfig } from '../clients/kubeconfig.js';
 import type { Clock } from '../runtime/contract.js';
 import { messageOf, orUndefined } from '../runtime/errors.js';
-import { until, type Look } from '../runtime/waiting.js';
+import { until, type PollResult } from '../runtime/waiting.js';
 
 export interface ManifestObject {
   apiVersion: string;
@@ -42,7 +42,7 @@ export async function applyManifest(
     const refuse = (why: string): never => {
       throw new Error(`Kubernetes did not accept the ${object.kind} ${object.metadata.name}: ${why}`);
     };
-    const look = async (): Promise<Look<undefined>> => {
+    const look = async (): Promise<PollResult<undefined>> => {
       const { status, text } = await apply(send, object).catch((error: unknown) => ({
         status: 503,
         text: messageOf(error),

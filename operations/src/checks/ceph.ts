@@ -1,4 +1,4 @@
-import { fullName, type Conditioned, type Node, type Pod } from '../clients/kubernetesObjects.js';
+import { fullName, type ObjectWithConditions, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import type { NodesAndPods } from '../workloads/objects.js';
 import { crashes, daemonsOf, idOf, OSD, outdated, purgeCommand } from '../storage/rookCeph/daemons.js';
 import {
@@ -29,7 +29,7 @@ export const cephCheck: Check = {
 /** @returns undefined without Ceph. */
 export async function cephProblems({ session, settings }: CheckContext): Promise<Symptom[] | undefined> {
   const { kubernetes } = session;
-  const clusters = await kubernetes.list<Conditioned>('/apis/ceph.rook.io/v1/cephclusters');
+  const clusters = await kubernetes.list<ObjectWithConditions>('/apis/ceph.rook.io/v1/cephclusters');
   if (!clusters || clusters.length === 0) return undefined;
   const [pods = [], nodes = []] = await Promise.all([
     kubernetes.list<Pod>('/api/v1/pods'),
@@ -45,7 +45,7 @@ export async function cephProblems({ session, settings }: CheckContext): Promise
 }
 
 function problemOf(
-  ceph: Conditioned,
+  ceph: ObjectWithConditions,
   cluster: NodesAndPods,
   accepted: readonly string[],
 ): Omit<Symptom, 'key'> | undefined {
@@ -81,7 +81,7 @@ function remedyOf(warnings: readonly string[], node: string | undefined): string
 }
 
 /** An OSD whose disk is gone crashes for ever. */
-function lostDisks(ceph: Conditioned, pods: readonly Pod[]): string {
+function lostDisks(ceph: ObjectWithConditions, pods: readonly Pod[]): string {
   const osds = daemonsOf(OSD, ceph, pods).filter(crashes);
   if (osds.length === 0) return '';
   return ` (OSD ${osds.map(idOf).join(', ')} crashes. Only if its disk was deleted: ${purgeCommand(ceph, osds)})`;

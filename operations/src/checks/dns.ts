@@ -1,4 +1,4 @@
-import type { Conditioned, EndpointSlice } from '../clients/kubernetesObjects.js';
+import type { ObjectWithConditions, EndpointSlice } from '../clients/kubernetesObjects.js';
 import { skipped, verdict, type Check } from '../cluster/check.js';
 import { counted } from '../runtime/words.js';
 
@@ -14,7 +14,7 @@ export const dnsCheck: Check = {
   run: async ({ session }) => {
     const query = { labelSelector: SELECTOR };
     const [deployments, slices] = await Promise.all([
-      session.kubernetes.list<Conditioned>(`/apis/apps/v1/namespaces/${NAMESPACE}/deployments`, query),
+      session.kubernetes.list<ObjectWithConditions>(`/apis/apps/v1/namespaces/${NAMESPACE}/deployments`, query),
       session.kubernetes.list<EndpointSlice>(`/apis/discovery.k8s.io/v1/namespaces/${NAMESPACE}/endpointslices`, {
         labelSelector: 'kubernetes.io/service-name=kube-dns',
       }),

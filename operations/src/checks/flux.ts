@@ -1,10 +1,10 @@
-import { fullName, holds, type Conditioned } from '../clients/kubernetesObjects.js';
+import { fullName, holds, type ObjectWithConditions } from '../clients/kubernetesObjects.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
 import type { Clock } from '../runtime/contract.js';
-import { until, type Look, type Watcher } from '../runtime/waiting.js';
+import { until, type PollResult, type Watcher } from '../runtime/waiting.js';
 import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { readRolloutStatus } from '../lease/rolloutStatus.js';
-import { checksOurNamespace, conditionOf, fluxStateOf, nextTryOf, type Reconciled } from './fluxState.js';
+import { checksOurNamespace, conditionOf, fluxStateOf, nextTryOf, type ReconciledObject } from './fluxState.js';
 import { onError } from '../runtime/errors.js';
 import { counted, ended } from '../runtime/words.js';
 
@@ -48,7 +48,7 @@ export async function fluxObjects(kubernetes: Kubernetes): Promise<FluxObject[]>
 
 /** @returns undefined if the cluster does not have this kind. */
 async function objectsOf(kubernetes: Kubernetes, { kind, path }: Kind): Promise<FluxObject[] | undefined> {
-  const objects = await kubernetes.list<Conditioned>(path);
+  const objects = await kubernetes.list<ObjectWithConditions>(path);
   return objects?.map((object) => ({
     kind,
     name: fullName(object),
@@ -59,7 +59,7 @@ async function objectsOf(kubernetes: Kubernetes, { kind, path }: Kind): Promise<
 }
 
 /** A HelmRepository of type oci is only an address: Flux writes no status for it. */
-function isStatic(kind: string, { spec }: Conditioned & { spec?: { type?: string } }): boolean {
+function isStatic(kind: string, { spec }: ObjectWithConditions & { spec?: { type?: string } }): boolean {
   return kind === 'HelmRepository' && spec?.type === 'oci';
 }
 
@@ -82,7 +82,7 @@ export async function followFlux(
       // A watch of a missing kind ends immediately, and would be restarted in a busy loop.
       served.has(path) ? kubernetes.watch(path, {}, onChange, stop) : clock.delay(LOOK_EVERY, stop);
   let reported = '';
-  const look = async (): Promise<Look<never>> => {
+  const look = async (): Promise<PollResult<never>> => {
     const lists = await Promise.all(FLUX_KINDS.map((kind) => objectsOf(kubernetes, kind)));
     FLUX_KINDS.forEach(({ path }, index) => (lists[index] ? served.add(path) : served.delete(path)));
     const objects = lists.flatMap((objects) => objects ?? []);
@@ -109,7 +109,7 @@ export async function fluxProblems(
   now: number,
 ): Promise<{ problems: FluxSymptom[]; count: number }> {
   const lists = WORKLOADS.map(async ({ kind, path }) =>
-    ((await kubernetes.list<Reconciled>(path)) ?? []).map((object) => ({ ...object, kind })),
+    ((await kubernetes.list<ReconciledObject>(path)) ?? []).map((object) => ({ ...object, kind })),
   );
   const all = (await Promise.all(lists)).flat();
   const rollout = all.some(checksOurNamespace) ? await readRolloutStatus(kubernetes) : undefined;
@@ -127,7 +127,7 @@ export async function fluxProblems(
 }
 
 /** As `flux reconcile` does. A driver in the cluster may not: with that permission, it would control the cluster. */
-async function askToRetry(kubernetes: Kubernetes, { metadata }: Reconciled, now: number): Promise<boolean> {
+async function askToRetry(kubernetes: Kubernetes, { metadata }: ReconciledObject, now: number): Promise<boolean> {
   const annotations = { 'reconcile.fluxcd.io/requestedAt': new Date(now).toISOString() };
   const path = `/apis/${KUSTOMIZE}/namespaces/${metadata.namespace ?? ''}/kustomizations/${metadata.name}` as const;
   const refused = onError([KubernetesError, KubernetesUnreachable], () => false);
@@ -155,7 +155,7 @@ function fluxCheckOf(counts: (problem: FluxSymptom) => boolean): Check {
   };
 }
 
-function reason(object: Conditioned): string {
+function reason(object: ObjectWithConditions): string {
   const ready = conditionOf(object, 'Ready');
   return ready?.message ?? ready?.reason ?? 'no Ready condition';
 }

@@ -21,7 +21,7 @@ interface Spec {
 }
 
 /** A Kustomization or a HelmRelease. */
-export type Reconciled = KubeObject<Spec, { conditions?: Condition[] }> & { kind: string };
+export type ReconciledObject = KubeObject<Spec, { conditions?: Condition[] }> & { kind: string };
 
 /** paused: it waits for the end of the rollout, or for an object that is suspended. No wait of ours would end that. */
 export type FluxState = 'ready' | 'suspended' | 'paused' | 'at work' | 'failed';
@@ -31,19 +31,19 @@ const APPLIED_BY = 'kustomize.toolkit.fluxcd.io';
 /** What the state of an object depends on. */
 export interface Surroundings {
   /** The objects that it may wait for. */
-  all: Reconciled[];
+  all: ReconciledObject[];
   now: number;
   /** The condition with which rollouts close the gate. Absent: none has ever closed it. */
   rollout: Condition | undefined;
 }
 
 /** @param path the objects that wait for it, to end a circle. */
-export function fluxStateOf(object: Reconciled, around: Surroundings, path: Reconciled[] = []): FluxState {
+export function fluxStateOf(object: ReconciledObject, around: Surroundings, path: ReconciledObject[] = []): FluxState {
   const { all, now, rollout } = around;
   if (object.spec?.suspend === true) return 'suspended';
   if (holds(object, 'Ready')) return 'ready';
   if (path.includes(object)) return 'failed';
-  const stateOf = (other: Reconciled | undefined): FluxState =>
+  const stateOf = (other: ReconciledObject | undefined): FluxState =>
     other ? fluxStateOf(other, around, [...path, object]) : 'failed';
   const { reason, message = '' } = conditionOf(object, 'Ready') ?? {};
   if (reason === 'DependencyNotReady') {
@@ -66,11 +66,11 @@ export function fluxStateOf(object: Reconciled, around: Surroundings, path: Reco
   return paused.length > 0 && late.every((name) => paused.includes(name)) ? 'paused' : own;
 }
 
-export function conditionOf({ status }: Pick<Reconciled, 'status'>, type: string): Condition | undefined {
+export function conditionOf({ status }: Pick<ReconciledObject, 'status'>, type: string): Condition | undefined {
   return status?.conditions?.find((condition) => condition.type === type);
 }
 
-function isAtWork(object: Reconciled, now: number): boolean {
+function isAtWork(object: ReconciledObject, now: number): boolean {
   if (holds(object, 'Stalled')) return false;
   const { reason, message = '' } = conditionOf(object, 'Reconciling') ?? {};
   // Flux keeps this condition between two attempts, and while a HelmRelease lacks its chart or its values.
@@ -82,14 +82,14 @@ function isAtWork(object: Reconciled, now: number): boolean {
 }
 
 /** After the end of a rollout, an object stays as it is until its next try. */
-function metClosedGate(object: Reconciled, rollout: Condition | undefined): boolean {
+function metClosedGate(object: ReconciledObject, rollout: Condition | undefined): boolean {
   if (!rollout) return false;
   const since = conditionOf(object, 'Ready')?.lastTransitionTime;
   return rollout.status === 'True' || Date.parse(since ?? '') <= Date.parse(rollout.lastTransitionTime ?? '');
 }
 
 /** When Flux tries a failed object again, in milliseconds since the epoch; undefined if it has no such plan. */
-export function nextTryOf(object: Reconciled): number | undefined {
+export function nextTryOf(object: ReconciledObject): number | undefined {
   const { reason, lastTransitionTime = '' } = conditionOf(object, 'Ready') ?? {};
   if (reason === 'DependencyNotReady' || holds(object, 'Stalled')) return undefined;
   const seconds = secondsOf(object.spec?.retryInterval ?? object.spec?.interval ?? '');
@@ -97,18 +97,18 @@ export function nextTryOf(object: Reconciled): number | undefined {
   return Number.isNaN(at) ? undefined : at;
 }
 
-export function checksOurNamespace({ spec }: Reconciled): boolean {
+export function checksOurNamespace({ spec }: ReconciledObject): boolean {
   return spec?.healthChecks?.some(({ kind, name }) => kind === 'Namespace' && name === STATUS_NAMESPACE) === true;
 }
 
-function checksHealthOf(object: Reconciled, other: Reconciled): boolean {
+function checksHealthOf(object: ReconciledObject, other: ReconciledObject): boolean {
   if (object.kind !== 'Kustomization') return false;
   if (object.spec?.wait !== true) return object.spec?.healthChecks?.some((one) => isNamed(other, one, object)) === true;
   const { labels = {} } = other.metadata;
   return `${labels[`${APPLIED_BY}/namespace`]}/${labels[`${APPLIED_BY}/name`]}` === fullName(object);
 }
 
-function isNamed({ kind, metadata }: Reconciled, reference: Reference, from: Reconciled): boolean {
+function isNamed({ kind, metadata }: ReconciledObject, reference: Reference, from: ReconciledObject): boolean {
   const { name, namespace = from.metadata.namespace } = reference;
   return kind === reference.kind && metadata.name === name && metadata.namespace === namespace;
 }

@@ -1,5 +1,5 @@
 import { holds } from '../clients/kubernetesObjects.js';
-import { verdict, type CheckContext, type CheckResult, type Probe } from '../cluster/check.js';
+import { verdict, type CheckContext, type CheckResult, type WritingProbe } from '../cluster/check.js';
 import type { NamePath } from '../lease/leaseRecord.js';
 import { recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { readNode } from '../node/cordon.js';
@@ -38,7 +38,7 @@ export async function workingNamePaths(step: Step): Promise<NamePath[]> {
 }
 
 /** The network probe after a change. Pods must also resolve outside names on each path that worked before it. */
-export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pullsImage = false): Probe {
+export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pullsImage = false): WritingProbe {
   const network = probeDuringJoin(step, pullsImage);
   if (!isWanted(step)) return network;
   let lookups = new Lookups(step);
@@ -69,7 +69,7 @@ export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pu
 
 /** One probe for each resolver. A probe that has passed does not run again. */
 class Lookups {
-  private readonly probes = new Map<string, Probe>();
+  private readonly probes = new Map<string, WritingProbe>();
 
   constructor(private readonly step: Step) {}
 
@@ -81,7 +81,7 @@ class Lookups {
     return results.filter((result) => result.outcome === 'fail');
   }
 
-  private probeOf(resolver: Resolver): Probe {
+  private probeOf(resolver: Resolver): WritingProbe {
     const key = JSON.stringify(resolver);
     const probe = this.probes.get(key) ?? probeDuringJoin(this.step, false, resolver);
     this.probes.set(key, probe);

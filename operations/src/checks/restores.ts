@@ -11,7 +11,7 @@ import { TalosError, type TalosCli } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { skipped, verdict, type Check, type CheckContext, symptom } from '../cluster/check.js';
 import { onError } from '../runtime/errors.js';
-import type { Left } from '../runtime/waiting.js';
+import type { RemainingWork } from '../runtime/waiting.js';
 import { installedByArgo } from './applications.js';
 import { fluxObjects } from './flux.js';
 import type { Writer } from './retries.js';
@@ -76,7 +76,7 @@ class Restores {
   isCopying = false;
   /** The largest size of each volume so far. A restore that starts again advances only once it gets further. */
   private readonly sizes = new Map<string, number>();
-  private totals: Left = { restores: 0, 'restored data': 0, 'Flux objects': 0, applications: 0 };
+  private totals: RemainingWork = { restores: 0, 'restored data': 0, 'Flux objects': 0, applications: 0 };
   private due = 0;
 
   constructor(
@@ -85,12 +85,12 @@ class Restores {
   ) {}
 
   /** Negative totals of what is done, because the work is not known: Flux creates the restores one after the other. */
-  async left(): Promise<Left> {
+  async left(): Promise<RemainingWork> {
     this.totals = await this.measure().catch(onError([KubernetesError, KubernetesUnreachable], () => this.totals));
     return this.totals;
   }
 
-  private async measure(): Promise<Left> {
+  private async measure(): Promise<RemainingWork> {
     const { session, clock } = this.ctx;
     const [restores, flux] = await Promise.all([restoresIn(this.ctx), fluxObjects(session.kubernetes)]);
     if (restores.every(isDone)) this.isCopying = false;

@@ -1,5 +1,5 @@
 import { LeaseLost, messageOf, mismatchText } from '../runtime/errors.js';
-import { OVER, Progress, until, WaitTimeout, type Left, type Look } from '../runtime/waiting.js';
+import { OVER, Progress, until, WaitTimeout, type RemainingWork, type PollResult } from '../runtime/waiting.js';
 import { withoutKnown, type Baseline } from '../cluster/baseline.js';
 import { textOf, type Check, type CheckContext, type CheckResult, type Symptom, fail } from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
@@ -138,7 +138,7 @@ interface HealthWait {
   checks?: readonly Check[];
   baseline?: Baseline | undefined;
   /** Measures progress that no check sees. */
-  left?: () => Promise<Left>;
+  left?: () => Promise<RemainingWork>;
   /** Whether data is copied that all problems may be waiting for. They then get the time of recovering storage. */
   isRecovering?: () => boolean;
   /** Called in each round while storage recovers. It may throw. */
@@ -231,7 +231,7 @@ class Rounds {
     return reasons;
   }
 
-  async look(): Promise<Look<HealthReport>> {
+  async look(): Promise<PollResult<HealthReport>> {
     const report = await runChecks(this.ctx, this.options.checks, this.options.baseline);
     if (!report.ok || this.shown.ok) this.shown = report;
     this.problems = report.checks.flatMap(({ result }) => (result.outcome === 'fail' ? (result.problems ?? {}) : []));

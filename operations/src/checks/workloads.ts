@@ -2,16 +2,16 @@ import { missingLinks } from '../node/attachedLinks.js';
 import { whyUnusable } from '../node/usable.js';
 import { isAccepted } from '../workloads/accepted.js';
 import { missingOf, readServing } from '../workloads/missing.js';
-import { isEmpty, type Served } from '../workloads/served.js';
+import { isEmpty, type ServedByNode } from '../workloads/served.js';
 import { skipped, textOf, verdict, type Check } from '../cluster/check.js';
 
 /** The checks after a change of nodes that served this: `checks`, and that all of it is back. */
-export function afterChange(checks: readonly Check[], records: readonly Served[]): Check[] {
+export function afterChange(checks: readonly Check[], records: readonly ServedByNode[]): Check[] {
   const own = checks.map((check) => (check.id === 'nodes' ? withUsableNodes(check, records) : check));
   return [...own, workloadsCheck(records)].map(withoutAcceptedProblems);
 }
 
-function withUsableNodes(check: Check, records: readonly Served[]): Check {
+function withUsableNodes(check: Check, records: readonly ServedByNode[]): Check {
   const run: Check['run'] = async (ctx) => {
     const result = await check.run(ctx);
     if (result.outcome === 'fail' && result.problems === undefined) return result;
@@ -23,7 +23,7 @@ function withUsableNodes(check: Check, records: readonly Served[]): Check {
   return { ...check, run };
 }
 
-function workloadsCheck(records: readonly Served[]): Check {
+function workloadsCheck(records: readonly ServedByNode[]): Check {
   return {
     id: 'workloads',
     describe: 'the workloads, devices, networks and CSI drivers that the node served are back',

@@ -1,6 +1,6 @@
 import { messageOf } from '../runtime/errors.js';
 
-export type Answer<T> = { found: T } | { trouble: string };
+export type NodeAnswer<T> = { found: T } | { trouble: string };
 
 /** Nodes that are asked at the same time. Each request starts a talosctl process. */
 const AT_ONCE = 4;
@@ -25,8 +25,8 @@ export async function fewAtOnce<T, N>(nodes: readonly N[], question: (node: N) =
 export async function askNodes<T, N extends { name: string }>(
   nodes: readonly N[],
   question: (node: N) => Promise<T>,
-): Promise<Map<string, Answer<T>>> {
-  const ask = async (node: N): Promise<[string, Answer<T>]> => {
+): Promise<Map<string, NodeAnswer<T>>> {
+  const ask = async (node: N): Promise<[string, NodeAnswer<T>]> => {
     try {
       return [node.name, { found: await question(node) }];
     } catch (error) {

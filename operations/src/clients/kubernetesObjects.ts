@@ -62,7 +62,7 @@ export type VolumeAttachment = KubeObject<
   Partial<library.V1VolumeAttachmentSpec>,
   { detachError?: { message?: string } }
 >;
-export type Claim = KubeObject<library.V1PersistentVolumeClaimSpec, { phase?: string }>;
+export type VolumeClaim = KubeObject<library.V1PersistentVolumeClaimSpec, { phase?: string }>;
 export type Volume = KubeObject<library.V1PersistentVolumeSpec, { phase?: string }>;
 export type CsiNode = KubeObject<{ drivers?: Pick<library.V1CSINodeDriver, 'name' | 'allocatable'>[] }>;
 export type Budget = KubeObject<library.V1PodDisruptionBudgetSpec, Partial<library.V1PodDisruptionBudgetStatus>>;
@@ -81,7 +81,7 @@ export type Lease = KubeObject<{
 }>;
 
 /** Objects that report their health in the status: Deployments, Kustomizations, HelmReleases, CephClusters. */
-export interface Conditioned extends KubeObject {
+export interface ObjectWithConditions extends KubeObject {
   spec?: { replicas?: number; suspend?: boolean };
   status?: {
     conditions?: Condition[];

@@ -13,14 +13,14 @@ export type Verb = 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'd
  * cluster: a kind without namespaces. everywhere: a kind with namespaces, in all of them. kube-system, lease, linstor:
  * only in one namespace; the last two are settings. suspended: only the objects of a list in the settings.
  */
-export type Where = 'cluster' | 'everywhere' | 'kube-system' | 'lease' | 'linstor' | 'suspended';
+export type PermissionScope = 'cluster' | 'everywhere' | 'kube-system' | 'lease' | 'linstor' | 'suspended';
 
-export interface Permission {
+export interface KubernetesPermission {
   readonly group: string;
   readonly version: string;
   readonly resource: string;
   readonly subresource?: string;
-  readonly where: Where;
+  readonly where: PermissionScope;
   /** Limits the permission to one object. RBAC cannot do this for `create`. */
   readonly name?: string;
   readonly verbs: readonly Verb[];
@@ -36,7 +36,7 @@ export const STATE_LEASE_NAME = 'prox-ops-state';
 export const STATUS_NAMESPACE = 'prox-ops';
 
 /** `resource` may have a subresource, and `verbs` are separated by spaces. */
-type Row = readonly [where: Where, api: `/api${string}`, resource: string, verbs: string, name?: string];
+type Row = readonly [where: PermissionScope, api: `/api${string}`, resource: string, verbs: string, name?: string];
 
 const TABLE = [
   // Health; cordon and uncordon; delete removed nodes.
@@ -165,10 +165,10 @@ const STATE_LEASE = [
   STATE_LEASE_NAME,
 ] as const satisfies Row;
 
-export const PERMISSIONS: readonly Permission[] = TABLE.map(permissionOf);
+export const PERMISSIONS: readonly KubernetesPermission[] = TABLE.map(permissionOf);
 export const CLIENT_SECRET = permissionOf(SECRET);
 
-function permissionOf([where, api, kind, verbs, name]: Row): Permission {
+function permissionOf([where, api, kind, verbs, name]: Row): KubernetesPermission {
   const [version = '', group = ''] = api.split('/').slice(2).reverse();
   const [resource = '', subresource] = kind.split('/');
   return {
@@ -183,7 +183,7 @@ function permissionOf([where, api, kind, verbs, name]: Row): Permission {
 }
 
 type Words<Text> = Text extends `${infer First} ${infer Rest}` ? First | Words<Rest> : Text;
-type Scope<W extends Where> = W extends 'cluster'
+type Scope<W extends PermissionScope> = W extends 'cluster'
   ? ''
   : W extends 'everywhere'
     ? '' | `/namespaces/${string}`
@@ -203,7 +203,7 @@ type PathTo<P extends Row, V extends Verb> = P extends Row
 export type ApiPath<V extends Verb> = PathTo<(typeof TABLE)[number] | typeof SECRET | typeof STATE_LEASE, V>;
 
 /** The permission for a request; undefined if the table has none. */
-export function permissionFor(verb: Verb, path: string): Permission | undefined {
+export function permissionFor(verb: Verb, path: string): KubernetesPermission | undefined {
   const target = parseApiPath(path);
   return (
     target &&
@@ -219,11 +219,11 @@ export function assertPermitted(verb: Verb, path: string): void {
   );
 }
 
-function ofCollections({ subresource }: Permission, verb: Verb): boolean {
+function ofCollections({ subresource }: KubernetesPermission, verb: Verb): boolean {
   return subresource === undefined && (verb === 'list' || verb === 'watch' || verb === 'create');
 }
 
-function covers(permission: Permission, verb: Verb, target: ApiTarget): boolean {
+function covers(permission: KubernetesPermission, verb: Verb, target: ApiTarget): boolean {
   const { group, version, resource, subresource, where, name, verbs } = permission;
   const same = group === target.group && version === target.version && resource === target.resource;
   if (!same || subresource !== target.subresource || !verbs.includes(verb)) return false;

@@ -1,5 +1,5 @@
 import type { OwnCheck } from '../runtime/ownCheckDefinition.js';
-import { CLIENT_SECRET, PERMISSIONS, type Permission } from './permissions.js';
+import { CLIENT_SECRET, PERMISSIONS, type KubernetesPermission } from './permissions.js';
 
 /** An RBAC rule. */
 export interface RoleRule {
@@ -30,9 +30,12 @@ export interface RoleSettings {
  * The roles with the least permissions that prox-ops needs. There is one role per namespace, and one rule per entry of
  * the table, in the same order.
  */
-export function driverRoles(settings: RoleSettings, permissions: readonly Permission[] = PERMISSIONS): DriverRole[] {
+export function driverRoles(
+  settings: RoleSettings,
+  permissions: readonly KubernetesPermission[] = PERMISSIONS,
+): DriverRole[] {
   const roles = new Map<string, DriverRole>();
-  const allow = (permission: Permission, { namespace, names }: Scope): void => {
+  const allow = (permission: KubernetesPermission, { namespace, names }: Scope): void => {
     const role = roles.get(namespace) ?? { ...(namespace !== '' && { namespace }), rules: [] };
     role.rules.push(rule(permission, names));
     roles.set(namespace, role);
@@ -45,7 +48,7 @@ export function driverRoles(settings: RoleSettings, permissions: readonly Permis
 }
 
 /** The cluster may not exist yet, so the name of the resource is derived from the kind. */
-function permissionOfCheck({ apiVersion, kind }: OwnCheck): Permission[] {
+function permissionOfCheck({ apiVersion, kind }: OwnCheck): KubernetesPermission[] {
   if (apiVersion === undefined || kind === undefined) return [];
   const [version = '', group = ''] = apiVersion.split('/').reverse();
   const stem = kind
@@ -65,7 +68,7 @@ interface Scope {
 }
 
 /** Empty if the settings do not need the permission. */
-function scopesOf({ where, name }: Permission, settings: RoleSettings): Scope[] {
+function scopesOf({ where, name }: KubernetesPermission, settings: RoleSettings): Scope[] {
   const { leaseNamespace, linstorNamespace, suspended = [] } = settings;
   const names = name === undefined ? {} : { names: [name] };
   if (where === 'cluster' || where === 'everywhere') return [{ namespace: '', ...names }];
@@ -81,7 +84,7 @@ function byNamespace(objects: readonly { namespace: string; name: string }[]): S
   return namespaces.map((namespace) => ({ namespace, names: namesIn(namespace) }));
 }
 
-function rule({ group, resource, subresource, verbs }: Permission, names?: string[]): RoleRule {
+function rule({ group, resource, subresource, verbs }: KubernetesPermission, names?: string[]): RoleRule {
   return {
     apiGroups: [group],
     resources: [subresource === undefined ? resource : `${resource}/${subresource}`],

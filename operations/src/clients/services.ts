@@ -22,7 +22,7 @@ type Advertisement = KubeObject<{
 }>;
 
 /** The objects that give pods a name or an address outside the cluster. */
-export interface Exposed {
+export interface ExposingObjects {
   services: Service[];
   ingresses: Ingress[];
   routes: Route[];
@@ -30,7 +30,7 @@ export interface Exposed {
   metalLb: { pools: KubeObject[]; advertisements: Advertisement[] };
 }
 
-export async function readExposed(kubernetes: Kubernetes): Promise<Exposed> {
+export async function readExposed(kubernetes: Kubernetes): Promise<ExposingObjects> {
   const [services, ingresses, routes, announcements, pools, l2, bgp] = await Promise.all([
     listIfAllowed<Service>(kubernetes, '/api/v1/services'),
     listIfAllowed<Ingress>(kubernetes, '/apis/networking.k8s.io/v1/ingresses'),

@@ -4,7 +4,7 @@ import { messageOf } from '../runtime/errors.js';
 import { apiServersOf, apiServerUrl, type ApiServers } from './apiServers.js';
 import { identityFrom } from './identity.js';
 import { KubernetesClient, type Kubernetes } from './kubernetes.js';
-import { httpTransport, LinstorClient, type Linstor, type Transport } from './linstor/client.js';
+import { httpTransport, LinstorClient, type Linstor, type LinstorTransport } from './linstor/client.js';
 import { forwardTransport } from './linstor/forward.js';
 import { readClientCertificate } from './linstor/tls.js';
 import { ProxmoxClient, type Proxmox } from './proxmox/client.js';
@@ -69,7 +69,7 @@ async function open(
 }
 
 /** Connects to the controller's URL if it is set, otherwise through the API server. */
-export function linstorTransport(kubernetes: Kubernetes, access: LinstorAccess): Transport {
+export function linstorTransport(kubernetes: Kubernetes, access: LinstorAccess): LinstorTransport {
   const { url, namespace, clientSecret } = access;
   if (url === undefined) return forwardTransport(kubernetes, access);
   if (clientSecret === undefined) return httpTransport(url);

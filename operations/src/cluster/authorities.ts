@@ -30,7 +30,7 @@ export function authoritiesIn(configuration: string): Authorities {
   return Object.fromEntries(NAMES.map((name) => [name, at(PLACES[name]).find((value) => typeof value === 'string')]));
 }
 
-export type Answer<T> =
+export type AuthenticatedAnswer<T> =
   | { machine: 'ours'; value: T }
   | { machine: 'in maintenance' }
   | { machine: 'of other authority' }
@@ -41,8 +41,8 @@ export async function answerOf<T>(
   talos: Pick<TalosCli, 'maintenanceStatus'>,
   address: string,
   request: () => Promise<T>,
-): Promise<Answer<T>> {
-  const ask = (): Promise<Answer<T>> =>
+): Promise<AuthenticatedAnswer<T>> {
+  const ask = (): Promise<AuthenticatedAnswer<T>> =>
     request().then(
       (value) => ({ machine: 'ours', value }),
       (error: unknown) =>
@@ -75,7 +75,10 @@ function isOfOtherAuthority(error: unknown): boolean {
 export type AuthorityReader = Pick<TalosCli, 'maintenanceStatus' | 'machineConfiguration'>;
 
 /** What a machine has answered to the question for its authorities. */
-export async function readAuthorities(talos: AuthorityReader, address: string): Promise<Answer<Authorities>> {
+export async function readAuthorities(
+  talos: AuthorityReader,
+  address: string,
+): Promise<AuthenticatedAnswer<Authorities>> {
   const answer = await answerOf(talos, address, () => talos.machineConfiguration(address));
   return answer.machine === 'ours' ? { machine: 'ours', value: authoritiesIn(answer.value) } : answer;
 }
@@ -84,7 +87,11 @@ export async function readAuthorities(talos: AuthorityReader, address: string): 
 const ANSWER_TIMEOUT = 120_000;
 
 /** The same for a machine that is about to get a configuration: silence is no answer. @throws Error. */
-export function awaitAuthorities(talos: AuthorityReader, address: string, clock: Clock): Promise<Answer<Authorities>> {
+export function awaitAuthorities(
+  talos: AuthorityReader,
+  address: string,
+  clock: Clock,
+): Promise<AuthenticatedAnswer<Authorities>> {
   return until({
     clock,
     timeout: ANSWER_TIMEOUT,
@@ -103,7 +110,7 @@ export function awaitAuthorities(talos: AuthorityReader, address: string, clock:
 }
 
 /** The authorities in which a machine differs from ours. A silent or new machine differs in none. */
-export function otherAuthorities(answer: Answer<Authorities>, own: Authorities): string[] {
+export function otherAuthorities(answer: AuthenticatedAnswer<Authorities>, own: Authorities): string[] {
   if (answer.machine !== 'ours') return answer.machine === 'of other authority' ? ['Talos'] : [];
   const live = answer.value;
   return NAMES.filter((name) => live[name] && own[name] && pemOf(live[name]) !== pemOf(own[name]));

@@ -1,6 +1,6 @@
 import type { Session } from '../clients/session.js';
 import type { Clock, ClusterAccess, NodeTarget, Settings } from '../runtime/contract.js';
-import type { Left } from '../runtime/waiting.js';
+import type { RemainingWork } from '../runtime/waiting.js';
 import { listed, type Mismatch } from '../runtime/errors.js';
 import { firstMessages } from '../runtime/finding.js';
 import { ended } from '../runtime/words.js';
@@ -13,7 +13,7 @@ export interface CheckContext {
   settings: Settings;
   clock: Clock;
   /** Absent: nothing may be written to the cluster, so the check that needs a Job is skipped. */
-  probe?: Probe;
+  probe?: WritingProbe;
   /** Names of nodes that this run has drained: problems with them and their pods are expected. */
   excused?: readonly string[];
   /** Those of them that are in the same batch. They return with their replicas, and are checked then. */
@@ -33,7 +33,7 @@ export function isChecked({ excused = [], only }: CheckContext, node: string | u
 }
 
 /** A test that must write to the cluster. */
-export interface Probe {
+export interface WritingProbe {
   look: (ctx: CheckContext) => Promise<CheckResult>;
   /** Discards the last result, so that the next look runs the test again. */
   forget: () => void;
@@ -61,7 +61,7 @@ export interface Symptom {
   /** Its controller tries again `at` this time, in milliseconds since the epoch. `ask` returns false if that is forbidden. */
   retry?: { at: number; ask: () => Promise<boolean> };
   /** How far it is from being solved, if that can be measured. */
-  left?: Left;
+  left?: RemainingWork;
   /** The broken node that causes it. It does not stop the replacement of that node. */
   curedBy?: string;
   /** What to do if it blocks a rollout. */

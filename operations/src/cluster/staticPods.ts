@@ -6,13 +6,13 @@ const MIRROR = 'kubernetes.io/config.mirror';
 const COMPONENT = /\/(kube-apiserver|kube-controller-manager|kube-scheduler):(v\d+\.(\d+)[^@/:]*)/;
 
 /** A component of the control plane, from its mirror pod. */
-export interface Component {
+export interface StaticPodComponent {
   name: string;
   version: string;
   minor: number;
 }
 
-export function componentOf({ metadata, spec }: Pod): Component | undefined {
+export function componentOf({ metadata, spec }: Pod): StaticPodComponent | undefined {
   const [, name, version, minor] = COMPONENT.exec(spec?.containers?.[0]?.image ?? '') ?? [];
   if (metadata.annotations?.[MIRROR] === undefined || name === undefined || version === undefined) return undefined;
   return { name, version, minor: Number(minor) };

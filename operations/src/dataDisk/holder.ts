@@ -15,7 +15,7 @@ import {
 import { isHostDown, ProxmoxError } from '../clients/proxmox/request.js';
 import { readStorageEntries, storageOf, volumeExists } from '../clients/proxmox/volumes.js';
 import { fileIn, ownerOf } from '../clients/proxmox/drives.js';
-import { isMark, type Marked, markedAs, withMark } from '../clients/proxmox/mark.js';
+import { isMark, type OwnerByTag, markedAs, withMark } from '../clients/proxmox/mark.js';
 
 export { DISK, fileIn, ownerOf } from '../clients/proxmox/drives.js';
 
@@ -277,7 +277,7 @@ export async function findHolder(api: Api, rows: ProxmoxRow[], order: DiskUser):
   return undefined;
 }
 
-const LIKELY_OURS: Marked[] = ['ours', 'none', 'copy', 'other cluster'];
+const LIKELY_OURS: OwnerByTag[] = ['ours', 'none', 'copy', 'other cluster'];
 
 /** The VMs with the tags of the node's holder, the likeliest first. One with our mark is the only one of its host. */
 async function candidates(api: Api, rows: ProxmoxRow[], order: DiskUser): Promise<ProxmoxRow[]> {
@@ -290,7 +290,7 @@ async function candidates(api: Api, rows: ProxmoxRow[], order: DiskUser): Promis
     const { description = '' } = isUnclear ? await readConfig(api, row) : {};
     if ((OF_CLUSTER.exec(description)?.[1] ?? order.cluster) === order.cluster) found.push(row);
   }
-  const markOn = ({ tags, vmid }: ProxmoxRow): Marked => markedAs(tagsIn(tags), order.owner, vmid);
+  const markOn = ({ tags, vmid }: ProxmoxRow): OwnerByTag => markedAs(tagsIn(tags), order.owner, vmid);
   const hosts = found.filter((row) => markOn(row) === 'ours').map(({ node }) => node);
   return found
     .filter((row) => markOn(row) === 'ours' || !hosts.includes(row.node))

@@ -20,7 +20,7 @@ export const AWAITS_DISK = 'prox-ops-awaits-disk';
 const TASKS = 500;
 
 /** A fact, with its evidence as a clause about the VM. */
-export interface Shown<T> {
+export interface FactWithEvidence<T> {
   is: T;
   because: string;
 }
@@ -30,20 +30,20 @@ export interface Shown<T> {
  * - `other authorities`: it looks like ours, but its machine refuses our certificate.
  * - `foreign`: another guest has the id. `unanswered`: Proxmox does not show it.
  */
-export type Ownership = 'gone' | 'marked' | 'proven' | 'unproven' | 'other authorities' | 'foreign' | 'unanswered';
+export type VmOwnership = 'gone' | 'marked' | 'proven' | 'unproven' | 'other authorities' | 'foreign' | 'unanswered';
 
 /** `hasJoined`: Kubernetes, etcd or LINSTOR knows its node. */
-export type Held = Shown<Contents> & { hasJoined?: true };
+export type ContentsOfVm = FactWithEvidence<Contents> & { hasJoined?: true };
 
-export interface Verdict {
-  whose: Shown<Ownership>;
+export interface DeletionVerdict {
+  whose: FactWithEvidence<VmOwnership>;
   /** Absent: that was not asked, or the VM is not ours. */
-  holds?: Held;
+  holds?: ContentsOfVm;
   /** Where the VM is, and its options. Absent if Proxmox has not shown them. */
-  live?: LiveVm;
+  live?: VmWithConfig;
 }
 
-export interface LiveVm {
+export interface VmWithConfig {
   row: ProxmoxRow;
   config: GuestConfig;
 }
@@ -55,13 +55,13 @@ export interface Witnesses {
   /** Only a node needs these two. */
   talos?: Pick<TalosCli, 'maintenanceStatus' | 'specs' | 'systemUuid'> | undefined;
   /** What its cluster knows of the node. Undefined: nothing. */
-  askCluster?: ((vm: DoomedVm, isConfigured: boolean) => Promise<Held | undefined>) | undefined;
+  askCluster?: ((vm: DoomedVm, isConfigured: boolean) => Promise<ContentsOfVm | undefined>) | undefined;
 }
 
 /** What the machine in a VM has answered. `off`: it was not asked. */
 type Machine = 'off' | 'ours' | 'new' | 'other' | 'silent';
 
-type Seen = LiveVm & { machine: Machine };
+type Seen = VmWithConfig & { machine: Machine };
 
 /**
  * The one check before a VM is deleted: whose is it, and what does it hold? It asks Proxmox, the machine and the cluster,
@@ -72,7 +72,7 @@ export async function checkDeletion(
   vm: DoomedVm,
   witnesses: Witnesses,
   asks: 'owner' | 'all' = 'all',
-): Promise<Verdict> {
+): Promise<DeletionVerdict> {
   try {
     const live = await readVm(witnesses.api, vm.vmId);
     if ('is' in live) return { whose: live };
@@ -89,7 +89,7 @@ export async function checkDeletion(
 }
 
 /** The list omits containers, and guests that the token may not see. So a VM is gone only if its id is free. */
-async function readVm(api: Witnesses['api'], vmId: number): Promise<LiveVm | Shown<Ownership>> {
+async function readVm(api: Witnesses['api'], vmId: number): Promise<VmWithConfig | FactWithEvidence<VmOwnership>> {
   const rows = await machines(api);
   const row = rows.find(({ vmid }) => vmid === vmId);
   if (!row) {
@@ -106,7 +106,11 @@ async function readVm(api: Witnesses['api'], vmId: number): Promise<LiveVm | Sho
 }
 
 /** Only an answer with the VM's UUID counts: another machine may have the address. */
-async function askMachine({ node }: DoomedVm, { row, config }: LiveVm, { api, talos }: Witnesses): Promise<Machine> {
+async function askMachine(
+  { node }: DoomedVm,
+  { row, config }: VmWithConfig,
+  { api, talos }: Witnesses,
+): Promise<Machine> {
   if (!node || (await readStatus(api, row)) === 'stopped') return 'off';
   if (!talos) return 'silent';
   const { address } = node;
@@ -118,7 +122,11 @@ async function askMachine({ node }: DoomedVm, { row, config }: LiveVm, { api, ta
   return (await talos.systemUuid(address).then(isThisVm, () => false)) ? 'new' : 'silent';
 }
 
-function ownership({ vmId, node }: DoomedVm, { config, machine }: Seen, owner: string | undefined): Shown<Ownership> {
+function ownership(
+  { vmId, node }: DoomedVm,
+  { config, machine }: Seen,
+  owner: string | undefined,
+): FactWithEvidence<VmOwnership> {
   if (machine === 'other')
     return {
       is: 'other authorities',
@@ -137,7 +145,7 @@ const MACHINE: Record<Machine, string> = {
   silent: 'its machine does not answer',
 };
 
-async function contents(vm: DoomedVm, seen: Seen, { api, askCluster }: Witnesses): Promise<Held> {
+async function contents(vm: DoomedVm, seen: Seen, { api, askCluster }: Witnesses): Promise<ContentsOfVm> {
   const { row, config, machine } = seen;
   for (const { key, volume } of furtherDisks(vm, config))
     // A holder may still list a disk that was moved to another storage.

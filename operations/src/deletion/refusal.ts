@@ -1,9 +1,9 @@
 import { takingNewSecrets } from '../cluster/authorities.js';
 import { type Consent, isMore } from '../runtime/consent.js';
-import { PreconditionFailed, type Refusal } from '../runtime/errors.js';
+import { PreconditionFailed, type RefusalDetails } from '../runtime/errors.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
-import { checkDeletion, type LiveVm, type Verdict, type Witnesses } from './check.js';
+import { checkDeletion, type VmWithConfig, type DeletionVerdict, type Witnesses } from './check.js';
 import { type DoomedVm, vmText } from './doomed.js';
 import { guestPath, readStatus } from '../clients/proxmox/reads.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
@@ -11,9 +11,9 @@ import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 /** Why a VM with this verdict must stay. Undefined if the plan has given up all that would prevent its deletion. */
 export function refusalOf(
   vm: DoomedVm,
-  { whose, holds }: Verdict,
+  { whose, holds }: DeletionVerdict,
   consent: Consent,
-): (Refusal & { remedy: string }) | undefined {
+): (RefusalDetails & { remedy: string }) | undefined {
   const kept = (why: string, because: string): string =>
     `${vmText(vm)} is not deleted, because ${why}: ${ended(because)}`;
   const plansAgain = `let prox-ops look at that VM, and ask before it deletes anything: ${proxOps('up')}`;
@@ -48,8 +48,8 @@ export async function requireDeletable(
   vm: DoomedVm,
   witnesses: Witnesses,
   consent: Consent,
-): Promise<LiveVm | undefined> {
-  const check = async (): Promise<LiveVm | undefined> => {
+): Promise<VmWithConfig | undefined> {
+  const check = async (): Promise<VmWithConfig | undefined> => {
     const verdict = await checkDeletion(vm, witnesses, consent.holds === 'data' ? 'owner' : 'all');
     const refusal = refusalOf(vm, verdict, consent);
     if (refusal) throw new PreconditionFailed(refusal);

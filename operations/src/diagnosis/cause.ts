@@ -1,10 +1,10 @@
 import { type Finding, findingsAbout, type WayOut } from '../runtime/finding.js';
-import type { Subject } from '../runtime/subject.js';
-import type { NodeFacts, Obstacle } from './facts.js';
+import type { FindingSubject } from '../runtime/subject.js';
+import type { NodeFacts, StartObstacle } from './facts.js';
 
 /** In the order in which things are put right: each needs those before it. */
 export const LAYERS = ['proxmox', 'host', 'vm', 'disks', 'power', 'talos', 'etcd', 'kubernetes'] as const;
-export type Layer = (typeof LAYERS)[number];
+export type SystemLayer = (typeof LAYERS)[number];
 
 export type NodeKind =
   | `host ${'changed' | 'statistics' | 'removed' | 'lost' | 'offline' | 'silent'}`
@@ -41,9 +41,9 @@ export type ClusterKind =
   | 'api silent';
 
 /** Something that is wrong with a node or with the whole cluster, and its way out. It has no secret. */
-export interface Cause extends Told {
+export interface Cause extends CauseDescription {
   kind: NodeKind | ClusterKind;
-  layer: Layer;
+  layer: SystemLayer;
   /** Absent: it is about the whole cluster. */
   node?: string;
   /** The node, or the cluster, does not serve. */
@@ -53,28 +53,28 @@ export interface Cause extends Told {
 }
 
 /** What a row of the table says about one case. */
-export interface Told {
+export interface CauseDescription {
   /** That of its finding. */
   code: string;
   object: string;
-  subject?: Subject;
+  subject?: FindingSubject;
   message: string;
   /** Only for a node that is down: a clause that can follow "because". */
   because?: string;
   way: WayOut;
 }
 
-export interface Row<Case> {
-  layer: Layer;
+export interface CauseRow<Case> {
+  layer: SystemLayer;
   isDown?: true;
-  tell: (about: Case) => Told;
+  tell: (about: Case) => CauseDescription;
 }
 
 /** A cause of a node, before it has its words. */
-export interface Found {
+export interface NodeCause {
   kind: NodeKind;
   node: NodeFacts;
-  obstacle?: Obstacle;
+  obstacle?: StartObstacle;
 }
 
 /** The cause that is put right first on this node. */
@@ -89,7 +89,7 @@ export function following({ kind, node, way }: Cause): Required<Pick<Finding, 'c
   return { cause: { kind, ...(node !== undefined && { node }) }, next: way };
 }
 
-const TOPICS: Record<Layer, Finding['topic']> = {
+const TOPICS: Record<SystemLayer, Finding['topic']> = {
   proxmox: 'proxmox',
   host: 'proxmox',
   vm: 'proxmox',

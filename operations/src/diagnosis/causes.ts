@@ -3,10 +3,10 @@ import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
 import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
-import { type Unknown, valueOf } from '../runtime/read.js';
-import { type Cause, type ClusterKind, type Found, LAYERS, type NodeKind } from './cause.js';
+import { type UnreadFact, valueOf } from '../runtime/read.js';
+import { type Cause, type ClusterKind, type NodeCause, LAYERS, type NodeKind } from './cause.js';
 import { CLUSTER_ROWS, quotaOf, refusedForTime } from './clusterRows.js';
-import { type Facts, guestOf, isPaused, lacksVm, type NodeFacts, nodeOf } from './facts.js';
+import { type DiagnosisFacts, guestOf, isPaused, lacksVm, type NodeFacts, nodeOf } from './facts.js';
 import { NODE_ROWS } from './nodeRows.js';
 import { canSpareRestored, findQuorumCause, needsApi } from './quorum.js';
 
@@ -14,7 +14,7 @@ import { canSpareRestored, findQuorumCause, needsApi } from './quorum.js';
  * What is wrong with a cluster, in the order in which it is put right. What only follows from another cause is left out: a paused
  * VM is not also a silent machine. Causes that need their own repair are all there. Pure.
  */
-export function causesOf(facts: Facts): Cause[] {
+export function causesOf(facts: DiagnosisFacts): Cause[] {
   const found = facts.nodes.flatMap((node) => foundOn(node, facts));
   const ofNodes = inOrder(
     facts,
@@ -49,7 +49,7 @@ export function causesOf(facts: Facts): Cause[] {
 const BEFORE_NODES: Cause['kind'][] = ['clock wrong', 'state outdated', 'etcd lost', 'etcd quorum lost'];
 
 /** First the causes of the whole cluster, then what brings the Kubernetes API back. Otherwise from the hosts up to Kubernetes. */
-function inOrder(facts: Facts, causes: Cause[]): Cause[] {
+function inOrder(facts: DiagnosisFacts, causes: Cause[]): Cause[] {
   const rank = (cause: Cause): number =>
     [
       cause.layer === 'proxmox',
@@ -68,7 +68,7 @@ function inOrder(facts: Facts, causes: Cause[]): Cause[] {
  * Why no machine can be asked from here. A clock that is far ahead also makes our certificates look expired, and new ones
  * would not be valid yet.
  */
-function findAccessCause(facts: Facts): ClusterKind[] {
+function findAccessCause(facts: DiagnosisFacts): ClusterKind[] {
   const { nodes, kubernetes, expiredOn } = facts;
   const answers = nodes.some(({ machine, etcd }) => machine?.machine === 'ours' || valueOf(etcd));
   if (!answers && refusedForTime(facts) !== undefined) return ['clock wrong'];
@@ -76,7 +76,7 @@ function findAccessCause(facts: Facts): ClusterKind[] {
 }
 
 /** The cause for a caller that has asked only Proxmox. Undefined if that answers, and has its quorum. */
-export function proxmoxCause(proxmox: Facts['proxmox']): Cause | undefined {
+export function proxmoxCause(proxmox: DiagnosisFacts['proxmox']): Cause | undefined {
   const facts = { proxmox, kubernetes: { value: [] }, nodes: [] };
   return causesOf(facts)[0];
 }
@@ -90,7 +90,7 @@ export function hostCause(site: ProxmoxSite, name: string, host: string, vmId = 
 
 export const OF_OBSTACLE = { host: 'host changed', vm: 'vm changed', disk: 'disk changed' } as const;
 
-function foundOn(node: NodeFacts, facts: Facts): Found[] {
+function foundOn(node: NodeFacts, facts: DiagnosisFacts): NodeCause[] {
   if (node.member.isLeftover) return [{ kind: 'leftover node', node }];
   const { obstacles = [] } = node;
   const isOtherGuest = obstacles.some((one) => one.isOtherGuest);
@@ -104,16 +104,16 @@ function foundOn(node: NodeFacts, facts: Facts): Found[] {
   ];
 }
 
-function hostOf({ member }: NodeFacts, facts: Facts): ProxmoxSite['hosts'][number] | undefined {
+function hostOf({ member }: NodeFacts, facts: DiagnosisFacts): ProxmoxSite['hosts'][number] | undefined {
   const name = guestOf(facts, member)?.host ?? member.vm?.host;
   return valueOf(facts.proxmox)?.hosts.find((host) => host.name === name);
 }
 
-function staleHost(node: NodeFacts, facts: Facts): NodeKind[] {
+function staleHost(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
   return hostOf(node, facts)?.isStale ? ['host statistics'] : [];
 }
 
-function hostOutage(node: NodeFacts, facts: Facts): NodeKind | undefined {
+function hostOutage(node: NodeFacts, facts: DiagnosisFacts): NodeKind | undefined {
   const [site, host] = [valueOf(facts.proxmox), hostOf(node, facts)];
   if (!site || !node.member.vm || host?.online) return undefined;
   // Without a quorum, Proxmox may list only the host that answers.
@@ -122,7 +122,7 @@ function hostOutage(node: NodeFacts, facts: Facts): NodeKind | undefined {
   return node.member.isOut ? undefined : 'host lost';
 }
 
-function vmOutage({ member, vm, etcd }: NodeFacts, facts: Facts): NodeKind | undefined {
+function vmOutage({ member, vm, etcd }: NodeFacts, facts: DiagnosisFacts): NodeKind | undefined {
   const [guest, details] = [guestOf(facts, member), valueOf(vm)];
   if (guest?.running && isPaused(details)) return 'vm paused';
   if (member.isOut) return undefined;
@@ -141,7 +141,7 @@ function vmOutage({ member, vm, etcd }: NodeFacts, facts: Facts): NodeKind | und
 }
 
 /** A node that a run has out of service need not work. But that run may be why it does not. */
-function inNode(node: NodeFacts, facts: Facts): NodeKind[] {
+function inNode(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
   const { member, machine, installed } = node;
   const listed = nodeOf(facts, member);
   const isReady = listed !== undefined && holds(listed, 'Ready');
@@ -153,7 +153,7 @@ function inNode(node: NodeFacts, facts: Facts): NodeKind[] {
   return bootID !== installBoot && !osImage.includes(`(${installed})`) ? ['release reverted'] : [];
 }
 
-function inMachine(node: NodeFacts, facts: Facts): NodeKind[] {
+function inMachine(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
   const { member, machine } = node;
   const listed = nodeOf(facts, member);
   const isReady = listed !== undefined && holds(listed, 'Ready');
@@ -170,12 +170,12 @@ function inMachine(node: NodeFacts, facts: Facts): NodeKind[] {
   return pressuresOn(listed).length > 0 ? [...ofControlPlane, 'pressure'] : ofControlPlane;
 }
 
-function answersAnything({ kubernetes, nodes }: Facts): boolean {
+function answersAnything({ kubernetes, nodes }: DiagnosisFacts): boolean {
   return 'value' in kubernetes || nodes.some(({ machine }) => machine !== undefined && machine.machine !== 'silent');
 }
 
 /** An API server that fails with etcd is not at fault, and neither is a member that only lacks the others or space. */
-function inControlPlane({ etcd, apiServer }: NodeFacts, facts: Facts): NodeKind[] {
+function inControlPlane({ etcd, apiServer }: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
   if (!etcd) return [];
   const status = valueOf(etcd);
   if (status && (isFull(status) || (!hasLeader(status) && !statusesIn(facts).some(hasLeader)))) return [];
@@ -183,7 +183,7 @@ function inControlPlane({ etcd, apiServer }: NodeFacts, facts: Facts): NodeKind[
   return apiServer !== undefined && !isRefused(facts.kubernetes) ? ['api server down'] : [];
 }
 
-function statusesIn({ nodes }: Facts): EtcdStatus[] {
+function statusesIn({ nodes }: DiagnosisFacts): EtcdStatus[] {
   return nodes.flatMap(({ etcd }) => valueOf(etcd) ?? []);
 }
 
@@ -192,10 +192,10 @@ function isFull({ errors }: EtcdStatus): boolean {
 }
 
 function isRefused(fact: object): boolean {
-  return (fact as Unknown).status === 401;
+  return (fact as UnreadFact).status === 401;
 }
 
-function ofProxmox({ proxmox }: Facts): ClusterKind[] {
+function ofProxmox({ proxmox }: DiagnosisFacts): ClusterKind[] {
   if (!proxmox) return [];
   if ('value' in proxmox) {
     const { quorate, hosts } = proxmox.value;
@@ -208,7 +208,7 @@ function ofProxmox({ proxmox }: Facts): ClusterKind[] {
 /** The part of its quota from which etcd counts as nearly full. */
 const NEARLY_FULL = 0.8;
 
-function ofEtcd(facts: Facts, found: Found[]): ClusterKind[] {
+function ofEtcd(facts: DiagnosisFacts, found: NodeCause[]): ClusterKind[] {
   const statuses = statusesIn(facts);
   if (statuses.some(isFull)) return ['etcd full'];
   const hasNoLeader = statuses.length > 0 && !statuses.some(hasLeader) && !hasControlPlaneDown(found);
@@ -218,11 +218,11 @@ function ofEtcd(facts: Facts, found: Found[]): ClusterKind[] {
   ];
 }
 
-function hasControlPlaneDown(found: Found[]): boolean {
+function hasControlPlaneDown(found: NodeCause[]): boolean {
   return found.some(({ kind, node }) => node.member.role === 'controlplane' && NODE_ROWS[kind].isDown);
 }
 
-function ofApi(facts: Facts, found: Found[]): ClusterKind[] {
+function ofApi(facts: DiagnosisFacts, found: NodeCause[]): ClusterKind[] {
   if ('value' in facts.kubernetes || hasControlPlaneDown(found)) return [];
   if (isRefused(facts.kubernetes)) return ['api refuses'];
   return ofEtcd(facts, found).includes('no leader') ? [] : ['api silent'];

@@ -1,11 +1,11 @@
 import type { WayOut } from '../runtime/finding.js';
-import { type Unknown, valueOf } from '../runtime/read.js';
+import { type UnreadFact, valueOf } from '../runtime/read.js';
 import { proxOps } from '../runtime/remedy.js';
 import { FULL_ETCD } from '../runtime/runbooks.js';
 import { after, command, inTurn, onHost, person, withText } from '../runtime/ways.js';
 import { ended, named } from '../runtime/words.js';
-import type { Cause, ClusterKind, Row, Told } from './cause.js';
-import { type Facts, guestOf, type NewerRelease } from './facts.js';
+import type { Cause, ClusterKind, CauseRow, CauseDescription } from './cause.js';
+import { type DiagnosisFacts, guestOf, type NewerRelease } from './facts.js';
 import { describeLostEtcd, describeLostQuorum } from './quorum.js';
 
 export const MAKE_REACHABLE = 'Make it reachable from this machine, and try again.';
@@ -14,7 +14,7 @@ export const RENEW_OWN_CERTIFICATE = 'pvecm updatecerts --force && systemctl res
 export const RENEW_ACME_CERTIFICATE = 'pvenode acme cert renew --force';
 
 /** What each cause of the whole cluster says, and its way out. `causes` are those of the nodes. */
-export const CLUSTER_ROWS: Record<ClusterKind, Row<Facts & { causes: Cause[] }>> = {
+export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { causes: Cause[] }>> = {
   'proxmox silent': withoutProxmox('does not answer', () =>
     person(`${MAKE_REACHABLE} If the host in proxmox.endpoint is down, set that key to another host.`),
   ),
@@ -117,12 +117,12 @@ export const CLUSTER_ROWS: Record<ClusterKind, Row<Facts & { causes: Cause[] }>>
 };
 
 /** What talosctl says if it refuses the certificate of a machine for its dates. A machine that refuses ours says something else. */
-export function refusedForTime({ nodes }: Facts): string | undefined {
+export function refusedForTime({ nodes }: DiagnosisFacts): string | undefined {
   const troubles = nodes.map(({ machine }) => (machine?.machine === 'silent' ? machine.why : ''));
   return /x509: certificate has expired or is not yet valid[^"\n]*/.exec(troubles.join('\n'))?.[0];
 }
 
-export function describeOutdatedState(releases: NewerRelease[]): Told {
+export function describeOutdatedState(releases: NewerRelease[]): CauseDescription {
   const alike = ({ of, found, recorded }: NewerRelease): string => `${of} ${found} instead of ${recorded}`;
   const differences = [...new Set(releases.map(alike))].map((text) => {
     const names = releases.filter((one) => alike(one) === text).map(({ node }) => node);
@@ -136,23 +136,24 @@ export function describeOutdatedState(releases: NewerRelease[]): Told {
   };
 }
 
-function unreachable(system: string, what: string, { trouble }: Unknown, way: WayOut): Told {
+function unreachable(system: string, what: string, { trouble }: UnreadFact, way: WayOut): CauseDescription {
   const message = `The ${system} ${what}, so no node can be changed safely: ${ended(trouble)}`;
   return { code: 'unreachable', object: `the ${system}`, message, way };
 }
 
-function withoutProxmox(what: string, way: (why: Unknown) => WayOut): Row<Facts> {
-  const tell = ({ proxmox }: Facts): Told =>
-    unreachable('Proxmox API', what, proxmox as Unknown, way(proxmox as Unknown));
+function withoutProxmox(what: string, way: (why: UnreadFact) => WayOut): CauseRow<DiagnosisFacts> {
+  const tell = ({ proxmox }: DiagnosisFacts): CauseDescription =>
+    unreachable('Proxmox API', what, proxmox as UnreadFact, way(proxmox as UnreadFact));
   return { layer: 'proxmox', tell };
 }
 
-function withoutApi(what: string, way: (facts: Facts) => WayOut): Row<Facts> {
-  const tell = (facts: Facts): Told => unreachable('Kubernetes API', what, facts.kubernetes as Unknown, way(facts));
+function withoutApi(what: string, way: (facts: DiagnosisFacts) => WayOut): CauseRow<DiagnosisFacts> {
+  const tell = (facts: DiagnosisFacts): CauseDescription =>
+    unreachable('Kubernetes API', what, facts.kubernetes as UnreadFact, way(facts));
   return { layer: 'kubernetes', isDown: true, tell };
 }
 
-function withoutQuorum(why: string, way: (facts: Facts) => WayOut): Row<Facts> {
+function withoutQuorum(why: string, way: (facts: DiagnosisFacts) => WayOut): CauseRow<DiagnosisFacts> {
   return {
     layer: 'proxmox',
     tell: (facts) => ({
@@ -168,11 +169,11 @@ const DEFAULT_QUOTA = 2 * 2 ** 30;
 /** With more of the quota in use, a defragmentation frees too little. */
 const WORTH_DEFRAGMENTING = 0.7;
 
-export function quotaOf({ etcdQuota }: Facts): number {
+export function quotaOf({ etcdQuota }: DiagnosisFacts): number {
   return etcdQuota ?? DEFAULT_QUOTA;
 }
 
-function largest({ nodes }: Facts, part: 'size' | 'used'): number {
+function largest({ nodes }: DiagnosisFacts, part: 'size' | 'used'): number {
   return Math.max(0, ...nodes.map(({ etcd }) => valueOf(etcd)?.[part] ?? 0));
 }
 
@@ -181,12 +182,12 @@ function sizeText(bytes: number): string {
   return bytes >= 1e9 ? `${(bytes / 1e9).toFixed(1)} GB` : `${Math.round(bytes / 1e6)} MB`;
 }
 
-function usageOf(facts: Facts): string {
+function usageOf(facts: DiagnosisFacts): string {
   return `Its database has ${sizeText(largest(facts, 'size'))}, of which ${sizeText(largest(facts, 'used'))} are in use.`;
 }
 
 /** A rollout needs to write its lease, so it can raise the quota only before etcd is full. */
-function makingRoom(facts: Facts, hasAlarm: boolean): WayOut {
+function makingRoom(facts: DiagnosisFacts, hasAlarm: boolean): WayOut {
   const members = facts.nodes.filter(({ etcd }) => valueOf(etcd)).map(({ member }) => member);
   if (largest(facts, 'used') > WORTH_DEFRAGMENTING * quotaOf(facts))
     return person(

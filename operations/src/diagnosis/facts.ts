@@ -1,7 +1,7 @@
 import { type Node, talosAddress } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite, SiteGuest } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
-import type { Answer } from '../cluster/authorities.js';
+import type { AuthenticatedAnswer } from '../cluster/authorities.js';
 import type { Symptom } from '../cluster/check.js';
 import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import type { NodeTarget } from '../runtime/contract.js';
@@ -38,7 +38,7 @@ export interface VmFacts {
 }
 
 /** A change by hand that must be put right before the node's VM starts. */
-export interface Obstacle {
+export interface StartObstacle {
   of: 'host' | 'vm' | 'disk';
   code: string;
   object: string;
@@ -52,9 +52,9 @@ export interface Obstacle {
 export interface NodeFacts {
   member: Member;
   vm?: Read<VmFacts>;
-  obstacles?: Obstacle[];
+  obstacles?: StartObstacle[];
   /** Its value names the authorities in which the machine differs from the state. */
-  machine?: Answer<string[]>;
+  machine?: AuthenticatedAnswer<string[]>;
   etcd?: Read<EtcdStatus>;
   /** Why its API server is not ready. */
   apiServer?: string | undefined;
@@ -63,7 +63,7 @@ export interface NodeFacts {
 }
 
 /** What Proxmox, Talos and Kubernetes say about a cluster. */
-export interface Facts {
+export interface DiagnosisFacts {
   /** Absent: it was not asked, or the cluster has no VM. */
   proxmox?: Read<ProxmoxSite> | undefined;
   /** Its `status` is 401 if an API server runs, and refuses our credentials. */
@@ -89,13 +89,13 @@ export interface NewerRelease {
 }
 
 /** What a caller has read already. */
-export interface Lists extends Pick<Facts, 'proxmox' | 'kubernetes' | 'lease'> {
+export interface Lists extends Pick<DiagnosisFacts, 'proxmox' | 'kubernetes' | 'lease'> {
   etcd?: Read<EtcdView> | undefined;
   apiServers?: Symptom[] | undefined;
 }
 
 /** The facts that those lists have about these nodes. Pure. */
-export function listedFacts(lists: Lists, members: Member[]): Facts {
+export function listedFacts(lists: Lists, members: Member[]): DiagnosisFacts {
   const { proxmox, kubernetes, lease, etcd, apiServers = [] } = lists;
   const nodes = members.map((given): NodeFacts => {
     const isJoining = given.isNew === true && (given.role === 'worker' || 'value' in kubernetes);
@@ -136,12 +136,15 @@ export function listedMembers({ kubernetes, etcd, proxmox }: Lists, gone: readon
   });
 }
 
-export function guestOf({ proxmox }: Pick<Facts, 'proxmox'>, { vm }: Member): SiteGuest | undefined {
+export function guestOf({ proxmox }: Pick<DiagnosisFacts, 'proxmox'>, { vm }: Member): SiteGuest | undefined {
   return valueOf(proxmox)?.guests.find(({ vmid }) => vmid === vm?.vmId);
 }
 
 /** Undefined if Kubernetes does not list it, or does not answer. */
-export function nodeOf({ kubernetes }: Pick<Facts, 'kubernetes'>, { name }: Pick<Member, 'name'>): Node | undefined {
+export function nodeOf(
+  { kubernetes }: Pick<DiagnosisFacts, 'kubernetes'>,
+  { name }: Pick<Member, 'name'>,
+): Node | undefined {
   return valueOf(kubernetes)?.find(({ metadata }) => metadata.name === name);
 }
 

@@ -15,7 +15,7 @@ export type Command = 'up' | 'roll' | 'reboot' | 'rollback' | 'abort' | 'start' 
  * - `same node`: the node can return with its present disks, etcd member and Node.
  * - `new vm`, `deletion`: Proxmox creates a VM, or shows whose VM is deleted.
  */
-export type Need = 'host' | 'vm' | 'machine' | 'same node' | 'new vm' | 'deletion';
+export type ChangeRequirement = 'host' | 'vm' | 'machine' | 'same node' | 'new vm' | 'deletion';
 
 interface Gate {
   /** The commands that it blocks, whatever they change. */
@@ -23,7 +23,7 @@ interface Gate {
   /** The commands that it blocks on its own node. */
   own?: Command[];
   /** It blocks each change that needs one of these. A node's cause blocks only the changes of that node. */
-  lacks?: Need[];
+  lacks?: ChangeRequirement[];
   /** What it blocks on the other nodes, unless its own node goes first. */
   others?: 'changes' | 'drains';
   /** `rollout.acceptMissing` may name its node. */
@@ -113,7 +113,7 @@ export interface GatedChange {
   name: string;
   /** Default: `drain`, after which the node keeps its VM. `apply` and `kubernetes` evict no pod. */
   does?: 'apply' | 'kubernetes' | 'add' | 'drain' | 'replace' | 'remove';
-  needs?: Need[];
+  needs?: ChangeRequirement[];
   /** It has no pods left: a run has it out of service, or its VM is gone. */
   isOut?: boolean;
   /** Its next VM is not on the host of its present one. */

@@ -9,15 +9,15 @@ import { after, command, inTurn, onHost, person, withText } from '../runtime/way
 import { ended, named } from '../runtime/words.js';
 import { aboutNode, aboutHost } from '../runtime/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
-import type { Found, NodeKind, Row, Told } from './cause.js';
-import { type Facts, guestOf, type NodeFacts, nodeOf } from './facts.js';
+import type { NodeCause, NodeKind, CauseRow, CauseDescription } from './cause.js';
+import { type DiagnosisFacts, guestOf, type NodeFacts, nodeOf } from './facts.js';
 import { wayToPreviousTalos } from './previousTalos.js';
 
 /** @property found the causes of all nodes. */
-type Case = Found & { facts: Facts; found: Found[] };
+type Case = NodeCause & { facts: DiagnosisFacts; found: NodeCause[] };
 
 /** What each cause of a node says, and its way out. */
-export const NODE_ROWS: Record<NodeKind, Row<Case>> = {
+export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
   'host changed': { layer: 'host', tell: byHand },
   'host statistics': {
     layer: 'host',
@@ -188,7 +188,7 @@ function leavingHost(about: Case): string[] {
   );
 }
 
-function down(layer: Row<Case>['layer'], tell: (about: Case) => [because: string, way: WayOut]): Row<Case> {
+function down(layer: CauseRow<Case>['layer'], tell: (about: Case) => [because: string, way: WayOut]): CauseRow<Case> {
   return {
     layer,
     isDown: true,
@@ -200,7 +200,7 @@ function down(layer: Row<Case>['layer'], tell: (about: Case) => [because: string
   };
 }
 
-function broken(layer: Row<Case>['layer'], code: string, tell: (about: Case) => [string, WayOut]): Row<Case> {
+function broken(layer: CauseRow<Case>['layer'], code: string, tell: (about: Case) => [string, WayOut]): CauseRow<Case> {
   return {
     layer,
     isDown: true,
@@ -211,12 +211,12 @@ function broken(layer: Row<Case>['layer'], code: string, tell: (about: Case) => 
   };
 }
 
-function byHand({ obstacle }: Case): Told {
+function byHand({ obstacle }: Case): CauseDescription {
   const { code, object, message, way } = obstacle!;
   return { code, object, message, way };
 }
 
-function nameOf({ node }: Found): string {
+function nameOf({ node }: NodeCause): string {
   return node.member.name;
 }
 
@@ -271,7 +271,7 @@ function newVm({ node: { member } }: Case, purpose: string): WayOut {
 }
 
 /** The flags without which the other broken nodes would block the repair of this one. */
-function excusingOthers(found: Found[], name: string): string[] {
+function excusingOthers(found: NodeCause[], name: string): string[] {
   const others = new Set(found.filter((one) => NODE_ROWS[one.kind].isDown && nameOf(one) !== name).map(nameOf));
   return others.size > 0 ? ['--set', `rollout.acceptMissing=${[...others].map(nodeSubject).join(',')}`] : [];
 }
@@ -308,7 +308,7 @@ const NEED_NEW_VM: NodeKind[] = [
 ];
 
 /** A machine that does not answer has no logs to read. */
-function repairWithoutApi(facts: Facts, node: NodeFacts): WayOut {
+function repairWithoutApi(facts: DiagnosisFacts, node: NodeFacts): WayOut {
   const guest = guestOf(facts, node.member);
   const last = 'No node can be replaced without the Kubernetes API.';
   if (node.machine?.machine !== 'silent')
@@ -336,7 +336,7 @@ function removalOfEmptyVms({ facts, found, node }: Case): WayOut | undefined {
 
 /** Nothing says why the node does not work, so a new VM is the cure. Only one node can get it first. */
 function repair({ facts, found, node }: Case): WayOut {
-  const having = (...kinds: NodeKind[]): Found[] => found.filter(({ kind }) => kinds.includes(kind));
+  const having = (...kinds: NodeKind[]): NodeCause[] => found.filter(({ kind }) => kinds.includes(kind));
   if (!('value' in facts.kubernetes)) return repairWithoutApi(facts, node);
   const gone = goneNodes({ found });
   if (gone.length > 0) return command('give the nodes without a VM a new one first', 'roll', '--replace', ...gone);

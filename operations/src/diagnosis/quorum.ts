@@ -6,8 +6,8 @@ import { REBUILD } from '../runtime/runbooks.js';
 import { shellWord } from '../runtime/shellWord.js';
 import { person } from '../runtime/ways.js';
 import { named } from '../runtime/words.js';
-import { type Cause, type ClusterKind, firstCause, type Told } from './cause.js';
-import { type Facts, guestOf, type NodeFacts } from './facts.js';
+import { type Cause, type ClusterKind, firstCause, type CauseDescription } from './cause.js';
+import { type DiagnosisFacts, guestOf, type NodeFacts } from './facts.js';
 
 /* No node can be replaced without etcd. So while it has no quorum, the first step is one that needs no Kubernetes API. */
 
@@ -19,15 +19,15 @@ export function needsApi({ kind, way }: Cause): boolean {
   return WITHOUT_DISK.includes(kind) || ['roll', 'rollback'].includes(way.command?.[1] ?? '');
 }
 
-function controlPlanes({ nodes }: Facts): NodeFacts[] {
+function controlPlanes({ nodes }: DiagnosisFacts): NodeFacts[] {
   return nodes.filter(({ member }) => member.role === 'controlplane');
 }
 
-function leavesNoMajority(names: unknown[], facts: Facts): boolean {
+function leavesNoMajority(names: unknown[], facts: DiagnosisFacts): boolean {
   return names.length > 0 && 2 * names.length >= controlPlanes(facts).length;
 }
 
-function isServing(facts: Facts): boolean {
+function isServing(facts: DiagnosisFacts): boolean {
   const statuses = controlPlanes(facts).flatMap(({ etcd }) => valueOf(etcd) ?? []);
   return 'value' in facts.kubernetes || statuses.some(hasLeader);
 }
@@ -36,7 +36,7 @@ function isServing(facts: Facts): boolean {
  * Whether etcd has a quorum, or can get one, without the control planes that were restored. A leader crashes a member that has
  * forgotten what it had confirmed. After a lost quorum there is a new leader, which knows nothing of that.
  */
-export function canSpareRestored(facts: Facts): boolean {
+export function canSpareRestored(facts: DiagnosisFacts): boolean {
   const unusable = controlPlanes(facts).filter(
     ({ member, vm }) => valueOf(vm)?.wasReset ?? (member.vm !== undefined && !guestOf(facts, member)),
   );
@@ -53,21 +53,21 @@ const lostMembers = (causes: readonly Cause[]): string[] =>
   membersWith(causes, ({ kind }) => WITHOUT_DISK.includes(kind));
 
 /** The causes of the only control plane say it all, unless its disk is gone. @param causes those of the nodes. */
-export function findQuorumCause(facts: Facts, causes: readonly Cause[]): ClusterKind[] {
+export function findQuorumCause(facts: DiagnosisFacts, causes: readonly Cause[]): ClusterKind[] {
   if (isServing(facts)) return [];
   if (leavesNoMajority(lostMembers(causes), facts)) return ['etcd lost'];
   return controlPlanes(facts).length > 1 && leavesNoMajority(downMembers(causes), facts) ? ['etcd quorum lost'] : [];
 }
 
 /** A sentence about the control planes that have an old copy of etcd. Empty if there are none. */
-export function restoredText(facts: Facts): string {
+export function restoredText(facts: DiagnosisFacts): string {
   const names = controlPlanes(facts)
     .filter(({ member, vm }) => valueOf(vm)?.wasReset && guestOf(facts, member)?.running === false)
     .map(({ member }) => member.name);
   return names.length === 0 ? '' : `Kubernetes may return to the time of the backup of ${named(names.sort())}.`;
 }
 
-export function describeLostQuorum(facts: Facts, causes: readonly Cause[]): Told {
+export function describeLostQuorum(facts: DiagnosisFacts, causes: readonly Cause[]): CauseDescription {
   const down = downMembers(causes);
   const steps = down.flatMap((name) => firstCause(causes, name) ?? []).filter((cause) => !needsApi(cause));
   const { way } = steps.find((cause) => cause.way.command) ?? steps[0] ?? { way: rebuilding(facts, down) };
@@ -75,14 +75,14 @@ export function describeLostQuorum(facts: Facts, causes: readonly Cause[]): Told
   return { code: 'etcd-member-unhealthy', object: 'etcd', message: message.trim(), way };
 }
 
-export function describeLostEtcd(facts: Facts, causes: readonly Cause[]): Told {
+export function describeLostEtcd(facts: DiagnosisFacts, causes: readonly Cause[]): CauseDescription {
   const lost = lostMembers(causes);
   const message = `etcd cannot start again, because its data on ${named(lost)} is gone.`;
   return { code: 'etcd-lost', object: 'etcd', message, way: rebuilding(facts, lost) };
 }
 
 /** It is no command, because a person must choose, and one of the two ways deletes VMs. */
-function rebuilding(facts: Facts, lost: string[]): WayOut {
+function rebuilding(facts: DiagnosisFacts, lost: string[]): WayOut {
   const survivor = controlPlanes(facts).find(({ etcd }) => valueOf(etcd))?.member.name;
   const rebuild = (file: string): string => proxOps(`rebuild --snapshot ${file}`);
   const { etcdSnapshot: saved } = facts;

@@ -6,9 +6,9 @@ import { guestPath, read as readProxmox, readTasks } from '../clients/proxmox/re
 import type { Session } from '../clients/session.js';
 import { type Authorities, otherAuthorities, readAuthorities } from '../cluster/authorities.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
-import { read, type Read, type Unknown, unknownOf, valueOf } from '../runtime/read.js';
+import { read, type Read, type UnreadFact, unknownOf, valueOf } from '../runtime/read.js';
 import {
-  type Facts,
+  type DiagnosisFacts,
   guestOf,
   isPaused,
   listedFacts,
@@ -22,7 +22,7 @@ import {
 type Clients = Pick<Session, 'kubernetes' | 'apiServers' | 'talos' | 'proxmox'>;
 
 /** What the state says about a cluster. */
-export interface Expected extends Pick<Facts, 'etcdQuota' | 'expiredOn' | 'etcdSnapshot'> {
+export interface ClusterInState extends Pick<DiagnosisFacts, 'etcdQuota' | 'expiredOn' | 'etcdSnapshot'> {
   members: Member[];
   /** The names of all nodes of the state and of the stack file. Absent: no Node counts as a leftover. */
   names?: string[];
@@ -38,7 +38,11 @@ export interface Expected extends Pick<Facts, 'etcdQuota' | 'expiredOn' | 'etcdS
  * seconds also while the cluster is down. A machine is asked only if something is wrong with its node. Never throws.
  * @param known is not read again.
  */
-export async function readFacts(clients: Clients, expected: Expected, known: Partial<Lists> = {}): Promise<Facts> {
+export async function readFacts(
+  clients: Clients,
+  expected: ClusterInState,
+  known: Partial<Lists> = {},
+): Promise<DiagnosisFacts> {
   const { members, authorities: own = {}, etcdQuota, expiredOn, etcdSnapshot } = expected;
   const hasVms = members.some(({ vm }) => vm !== undefined);
   const [proxmox, cluster] = await Promise.all([
@@ -64,13 +68,13 @@ export async function readFacts(clients: Clients, expected: Expected, known: Par
 }
 
 /** A Ready Node may be a machine that its owner has added. */
-function leftovers({ kubernetes }: Lists, { names }: Expected): Member[] {
+function leftovers({ kubernetes }: Lists, { names }: ClusterInState): Member[] {
   return (valueOf(kubernetes) ?? [])
     .filter((node) => names !== undefined && !names.includes(node.metadata.name) && !holds(node, 'Ready'))
     .map(({ metadata: { name } }) => ({ name, role: 'worker', address: '', isLeftover: true }));
 }
 
-async function readKubernetes(clients: Clients, { members, leaseNamespace }: Expected): Promise<Lists> {
+async function readKubernetes(clients: Clients, { members, leaseNamespace }: ClusterInState): Promise<Lists> {
   const addresses = members.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
   const unknown = await apiTrouble(clients.apiServers, addresses);
   if (unknown) return { kubernetes: unknown };
@@ -87,7 +91,7 @@ export async function listNodes(kubernetes: Session['kubernetes'], leaseNamespac
 }
 
 /** Undefined if an API server is ready. The other requests of the client would retry for 40 seconds. */
-export async function apiTrouble(apiServers: ApiServers, controlPlanes: string[]): Promise<Unknown | undefined> {
+export async function apiTrouble(apiServers: ApiServers, controlPlanes: string[]): Promise<UnreadFact | undefined> {
   const trouble = await apiServers.notReady();
   if (trouble === undefined) return undefined;
   const [isRefused, ...each] = await Promise.all([
@@ -100,7 +104,7 @@ export async function apiTrouble(apiServers: ApiServers, controlPlanes: string[]
 const RESETS: Record<string, VmFacts['wasReset']> = { qmrestore: 'restore', qmrollback: 'rollback' };
 
 /** Undefined if no host that answers has a VM with its id. */
-async function readVm({ proxmox }: Clients, facts: Facts, member: Member): Promise<Read<VmFacts> | undefined> {
+async function readVm({ proxmox }: Clients, facts: DiagnosisFacts, member: Member): Promise<Read<VmFacts> | undefined> {
   const guest = guestOf(facts, member);
   if (!guest || guest.container || !isOnline(valueOf(facts.proxmox), guest.host)) return undefined;
   const place = { host: guest.host, vmId: guest.vmid };
@@ -123,7 +127,7 @@ function isOnline(site: ProxmoxSite | undefined, host: string): boolean {
 }
 
 /** A request to a machine that is off takes until its time limit, and another machine may have its address. */
-function mayRun(facts: Facts, { member, vm, installed }: NodeFacts): boolean {
+function mayRun(facts: DiagnosisFacts, { member, vm, installed }: NodeFacts): boolean {
   const site = valueOf(facts.proxmox);
   if ((member.isOut && installed === undefined) || member.isGone || member.address === '') return false;
   if (!site || !member.vm) return true;
@@ -133,12 +137,12 @@ function mayRun(facts: Facts, { member, vm, installed }: NodeFacts): boolean {
   return isReady(facts, member);
 }
 
-function isReady(facts: Facts, member: Member): boolean {
+function isReady(facts: DiagnosisFacts, member: Member): boolean {
   const node = nodeOf(facts, member);
   return node !== undefined && holds(node, 'Ready');
 }
 
-async function readControlPlane({ talos, apiServers }: Clients, facts: Facts, node: NodeFacts): Promise<void> {
+async function readControlPlane({ talos, apiServers }: Clients, facts: DiagnosisFacts, node: NodeFacts): Promise<void> {
   const { address } = node.member;
   // With etcd, the caller has also asked the API servers, unless none of them answers.
   if (valueOf(node.etcd) && 'value' in facts.kubernetes) return;
@@ -148,7 +152,7 @@ async function readControlPlane({ talos, apiServers }: Clients, facts: Facts, no
   ]);
 }
 
-function isSuspect(facts: Facts, { member, etcd, vm }: NodeFacts): boolean {
+function isSuspect(facts: DiagnosisFacts, { member, etcd, vm }: NodeFacts): boolean {
   const lacksHost = member.vm !== undefined && valueOf(facts.proxmox) !== undefined && vm === undefined;
   return !isReady(facts, member) || lacksHost || (etcd !== undefined && !('value' in etcd));
 }

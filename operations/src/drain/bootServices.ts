@@ -16,7 +16,7 @@ import { drainOf } from '../preflight/pods.js';
 import { Scene } from '../scheduler/scene.js';
 import { takeSnapshot } from '../preflight/snapshot.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
-import type { Look } from '../runtime/waiting.js';
+import type { PollResult } from '../runtime/waiting.js';
 import { batchOf } from '../step/batch.js';
 import { expectWithin, type Step } from '../step/step.js';
 import type { BootNeed } from '../runtime/contract.js';
@@ -53,7 +53,7 @@ export async function waitForBootServices(step: Step): Promise<void> {
     return isServing(pod) && (!away.includes(on) || (on !== node.name && judgePod(pod, settings).kind === 'evict'));
   };
   let missing: BootNeed[] = [];
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const down = (await servedByCluster(step)).filter(({ servers }) => !answers(servers, away, runs));
     missing = down.map(({ need }) => need);
     const texts = down.flatMap(({ need, servers }) =>

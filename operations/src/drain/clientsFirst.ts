@@ -1,5 +1,5 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
-import { fullName, type Claim, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
+import { fullName, type VolumeClaim, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { readExposed } from '../clients/services.js';
 import { servedMounts, serverAddresses, type ServedMount } from '../preflight/volumeServers.js';
 import { METADATA_SERVER, MONITOR, OSD } from '../storage/rookCeph/daemons.js';
@@ -7,10 +7,10 @@ import { isPrimary, switchoverHelpers } from '../workloads/cloudNativePg.js';
 import { podId } from '../workloads/replicas.js';
 
 /** Pods that `client` needs until it is gone. `service` says what they do for it. */
-export type Need = ServedMount & { service: string };
+export type NeededServer = ServedMount & { service: string };
 
 /** What these pods need of each other. */
-export async function needsAmong(kubernetes: Kubernetes, pods: Pod[], claims: Claim[]): Promise<Need[]> {
+export async function needsAmong(kubernetes: Kubernetes, pods: Pod[], claims: VolumeClaim[]): Promise<NeededServer[]> {
   const volumes = (await kubernetes.list<Volume>('/api/v1/persistentvolumes')) ?? [];
   const mayMatter = (pod: Pod): boolean =>
     isPrimary(pod) ||
@@ -29,7 +29,7 @@ export async function needsAmong(kubernetes: Kubernetes, pods: Pod[], claims: Cl
  * The ids of the servers that must stay for now, each with the reason. A client can write its last data and unmount only
  * while its server runs, and its pod is gone only after that.
  */
-export function heldServers(all: Need[], left: Pod[]): [id: string, reason: string][] {
+export function heldServers(all: NeededServer[], left: Pod[]): [id: string, reason: string][] {
   const ids = new Set(left.map(podId));
   const open = all.filter(({ client }) => ids.has(podId(client)));
   return open.flatMap(({ client, servers, service }) =>

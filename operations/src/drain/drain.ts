@@ -1,8 +1,8 @@
 import { KubernetesError } from '../clients/kubernetes.js';
-import { fullName, type Pod, type VolumeAttachment, type Claim } from '../clients/kubernetesObjects.js';
+import { fullName, type Pod, type VolumeAttachment, type VolumeClaim } from '../clients/kubernetesObjects.js';
 import { isServing, hasEnded, isTerminating } from '../clients/podLife.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
-import { WaitTimeout, type Look } from '../runtime/waiting.js';
+import { WaitTimeout, type PollResult } from '../runtime/waiting.js';
 import { waitForBootServices } from './bootServices.js';
 import { expectWithin, waitFor, watching, type Step } from '../step/step.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
@@ -99,7 +99,7 @@ class Eviction {
     });
   }
 
-  private async look(): Promise<Look<void>> {
+  private async look(): Promise<PollResult<void>> {
     const { evict } = sortPods(await podsOf(this.step), this.step.settings);
     const returned = await this.order.returned(evict);
     const left = evict.filter((pod) => !returned.includes(pod));
@@ -163,7 +163,7 @@ function onNode(step: Step): Record<string, string> {
 /** Waits until volumes are detached. Another node cannot attach a volume that is still attached here. */
 async function waitUntilDetached(step: Step): Promise<void> {
   const staying = await volumesOfStayingPods(step);
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const all = (await step.session.kubernetes.list<VolumeAttachment>(ATTACHMENTS)) ?? [];
     const attached = all.filter(({ spec }) => spec?.nodeName === step.node.name);
     const errors = new Set(attached.flatMap(({ status }) => status?.detachError?.message ?? []));
@@ -190,6 +190,6 @@ async function waitUntilDetached(step: Step): Promise<void> {
 async function volumesOfStayingPods(step: Step): Promise<Set<string>> {
   const { leave } = sortPods(await podsOf(step), step.settings);
   const staying = leave.filter((pod) => !hasEnded(pod));
-  const claims = (await step.session.kubernetes.list<Claim>('/api/v1/persistentvolumeclaims')) ?? [];
+  const claims = (await step.session.kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims')) ?? [];
   return new Set(staying.flatMap((pod) => boundClaims(pod, claims)).flatMap(({ spec }) => spec?.volumeName ?? []));
 }

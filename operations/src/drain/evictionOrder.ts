@@ -1,4 +1,4 @@
-import type { Budget, Claim, Pod } from '../clients/kubernetesObjects.js';
+import type { Budget, VolumeClaim, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import type { Watcher } from '../runtime/waiting.js';
 import { watching, type Step } from '../step/step.js';
@@ -9,7 +9,7 @@ import { membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
 import { readNode } from '../node/cordon.js';
-import { heldServers, needsAmong, type Need } from './clientsFirst.js';
+import { heldServers, needsAmong, type NeededServer } from './clientsFirst.js';
 import { MemberOrder } from './memberOrder.js';
 import { requireLease } from '../lease/rolloutLease.js';
 import type { NextAction } from '../runtime/remedy.js';
@@ -26,10 +26,10 @@ export class EvictionOrder {
   private constructor(
     private readonly step: Step,
     private readonly initial: Pod[],
-    private readonly claims: Claim[],
+    private readonly claims: VolumeClaim[],
     private readonly guarded: Set<LastReplicas>,
     private members: MemberOrder[],
-    private readonly needs: Need[],
+    private readonly needs: NeededServer[],
   ) {
     this.began = step.ctx.clock.elapsed();
   }
@@ -41,7 +41,7 @@ export class EvictionOrder {
     const [pods = [], budgets = [], claims = []] = await Promise.all([
       kubernetes.list<Pod>('/api/v1/pods'),
       kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
-      kubernetes.list<Claim>('/api/v1/persistentvolumeclaims'),
+      kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims'),
     ]);
     const cluster = { pods, budgets, claims };
     const counts = ({ workload }: { workload: string }): boolean => !isAccepted(subjectOf(workload), step.settings);

@@ -11,7 +11,7 @@ import type { SnapshotContents } from './contents.js';
  * that no longer exist. Most snapshots are taken during a rollout, right before an etcd member leaves.
  */
 
-export interface Expected {
+export interface ExpectedAfterRestore {
   /** Names of the nodes that the cluster should have. */
   nodes: string[];
   /** Namespace of the rollout lease. */
@@ -29,7 +29,7 @@ export interface Leftovers {
  * Removes the lease, cordons and marks of the old rollout. That run cannot be alive, because its cluster was gone. Call
  * this before the first node joins: a lease that is held for one node blocks all others.
  */
-export async function endRestoredRollout(kubernetes: Kubernetes, expected: Expected): Promise<Leftovers> {
+export async function endRestoredRollout(kubernetes: Kubernetes, expected: ExpectedAfterRestore): Promise<Leftovers> {
   const { inProgress } = (await readLeaseRecord(kubernetes, expected.leaseNamespace)) ?? { inProgress: [] };
   const cleaned = [
     ...(await uncordonOurs(kubernetes)),

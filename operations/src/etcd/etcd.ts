@@ -1,7 +1,7 @@
 import { TalosError } from '../clients/talos.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import { messageOf, onError, PreconditionFailed } from '../runtime/errors.js';
-import type { Left, Look, WaitTimeout } from '../runtime/waiting.js';
+import type { RemainingWork, PollResult, WaitTimeout } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import {
   assertMayReboot,
@@ -122,7 +122,7 @@ export async function removeDeadMember(step: Step, view: EtcdView, member: EtcdM
 
 /** Waits until the member is no longer listed and all others are healthy. @throws PreconditionFailed with what is not. */
 export async function waitUntilHealthyWithout(step: Step, member: EtcdMember | undefined): Promise<void> {
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
     if ('waiting' in view) return view;
     if (member && view.members.some(({ id }) => id === member.id)) return { waiting: 'etcd still lists its member' };
@@ -159,7 +159,7 @@ export async function mayBeLearner(step: Step): Promise<boolean> {
 async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
   let target: number | undefined;
   let learnerTarget: number | undefined;
-  const look = async (): Promise<Look<Record<string, string>>> => {
+  const look = async (): Promise<PollResult<Record<string, string>>> => {
     const view = await tryReadEtcd(step);
     if ('waiting' in view) return view;
     const member = memberOf(view, step.node);
@@ -189,7 +189,7 @@ async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<s
 }
 
 /** A learner lists no members, so `readEtcd` leaves its status out. */
-async function leftToLearn({ session, node }: Step, target: number): Promise<Left | undefined> {
+async function leftToLearn({ session, node }: Step, target: number): Promise<RemainingWork | undefined> {
   const status = await session.talos.etcdStatus(node.address).catch(() => undefined);
   return status && { learner: Math.max(0, target - status.raftAppliedIndex) };
 }

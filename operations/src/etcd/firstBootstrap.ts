@@ -3,7 +3,7 @@ import { type TalosCli, TalosError } from '../clients/talos.js';
 import type { Clock, NodeTarget } from '../runtime/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import { proxOps } from '../runtime/remedy.js';
-import { type Look, until, type WaitTimeout } from '../runtime/waiting.js';
+import { type PollResult, until, type WaitTimeout } from '../runtime/waiting.js';
 import { ended } from '../runtime/words.js';
 
 /** etcd creates it when it first starts. */
@@ -11,7 +11,7 @@ const DATA = '/var/lib/etcd/member';
 /** Milliseconds. */
 const LOOK_EVERY = 2_000;
 
-export interface Machines {
+export interface BootstrapClients {
   talos: Pick<TalosCli, 'serviceState' | 'usedBytes' | 'maintenanceStatus'>;
   proxmox: Pick<Proxmox, 'vm'>;
 }
@@ -26,7 +26,7 @@ export interface EtcdOnMachine {
 }
 
 /** Asks a control plane whether it has etcd's data. */
-export async function etcdOn(node: ControlPlane, { talos, proxmox }: Machines): Promise<EtcdOnMachine> {
+export async function etcdOn(node: ControlPlane, { talos, proxmox }: BootstrapClients): Promise<EtcdOnMachine> {
   try {
     const reported = await talos.serviceState(node.address, 'etcd');
     if (reported.startsWith('Running')) return { hasData: true, reported };
@@ -57,10 +57,10 @@ function falseIfMissing(error: unknown): false {
  */
 export function awaitEmptyEtcd(
   { first, controlPlanes }: { first: ControlPlane; controlPlanes: ControlPlane[] },
-  machines: Machines,
+  machines: BootstrapClients,
   { clock, timeout, report }: { clock: Clock; timeout: number; report: (message: string) => void },
 ): Promise<void> {
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const all = await Promise.all(controlPlanes.map(async (node) => ({ ...node, ...(await etcdOn(node, machines)) })));
     const holder = all.find(({ hasData }) => hasData);
     if (holder)

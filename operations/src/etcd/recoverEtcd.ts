@@ -2,7 +2,7 @@ import { TalosError, type EtcdRecoverer } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import type { Clock } from '../runtime/contract.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import { until, type Look } from '../runtime/waiting.js';
+import { until, type PollResult } from '../runtime/waiting.js';
 import { counted, ended } from '../runtime/words.js';
 import { proxOps } from '../runtime/remedy.js';
 
@@ -33,7 +33,7 @@ const HAS_DATA = /AlreadyExists|data directory is not empty/;
  */
 export async function recoverEtcd(recovery: Recovery): Promise<void> {
   const { name, address, snapshot, talos, report } = recovery;
-  const begin = async (): Promise<Look<string>> => {
+  const begin = async (): Promise<PollResult<string>> => {
     // Check first that the machine answers: the upload of a large snapshot takes long.
     await talos.machineStatus(address);
     await talos.recoverEtcd(address, snapshot);
@@ -44,7 +44,7 @@ export async function recoverEtcd(recovery: Recovery): Promise<void> {
   report(`${name}: ${state}`);
 }
 
-function waitFor(recovery: Recovery, failure: string, look: () => Promise<Look<string>>): Promise<string> {
+function waitFor(recovery: Recovery, failure: string, look: () => Promise<PollResult<string>>): Promise<string> {
   const { clock, signal, timeout, report } = recovery;
   return until({
     clock,
@@ -59,7 +59,7 @@ function waitFor(recovery: Recovery, failure: string, look: () => Promise<Look<s
   });
 }
 
-function notYet(error: unknown): Look<string> {
+function notYet(error: unknown): PollResult<string> {
   const text = messageOf(error);
   if (HAS_DATA.test(text)) return { done: 'already has etcd data: an earlier run restored the snapshot' };
   if (error instanceof UnexpectedOutput) return { waiting: text };
@@ -68,7 +68,7 @@ function notYet(error: unknown): Look<string> {
   throw new PreconditionFailed({ message: `The machine refused the snapshot: ${ended(text)}` });
 }
 
-async function running(recovery: Recovery): Promise<Look<string>> {
+async function running(recovery: Recovery): Promise<PollResult<string>> {
   const { talos, address, name } = recovery;
   try {
     const members = await talos.etcdMembers(address);
@@ -82,7 +82,7 @@ async function running(recovery: Recovery): Promise<Look<string>> {
 }
 
 /** Only the state of the etcd service shows that the snapshot cannot be used. */
-async function recovering({ talos, address, name, clock, signal }: Recovery): Promise<Look<string>> {
+async function recovering({ talos, address, name, clock, signal }: Recovery): Promise<PollResult<string>> {
   const read = (): Promise<string> => talos.serviceState(address, 'etcd').catch(messageOf);
   let state = await read();
   // Every bootstrap takes the service through `Failed` for a moment.

@@ -21,7 +21,7 @@ export interface SavedSnapshot {
   members: EtcdMember[];
 }
 
-export type ControlPlane = Pick<NodeTarget, 'name' | 'address' | 'etcdAddresses'>;
+export type SnapshotSource = Pick<NodeTarget, 'name' | 'address' | 'etcdAddresses'>;
 
 /**
  * Saves an etcd snapshot. Changes nothing in the cluster. The file has mode 0600 and is kept only if its checksum
@@ -30,7 +30,7 @@ export type ControlPlane = Pick<NodeTarget, 'name' | 'address' | 'etcdAddresses'
  */
 export async function saveSnapshot(
   access: ClusterAccess,
-  controlPlanes: ControlPlane[],
+  controlPlanes: SnapshotSource[],
   path: string,
   open: (access: ClusterAccess) => Promise<Pick<Session, 'talos'>> = (of) => connect(of, realClock),
 ): Promise<SavedSnapshot> {
@@ -51,13 +51,13 @@ export async function saveSnapshot(
 }
 
 /** A snapshot is taken from another member, to keep load off the leader. */
-function isLeader(view: EtcdView, node: ControlPlane): boolean {
+function isLeader(view: EtcdView, node: SnapshotSource): boolean {
   const member = memberOf(view, node);
   return member !== undefined && view.live.get(member.id)?.status.leader === member.id;
 }
 
 /** @throws PreconditionFailed unless the members are exactly the control planes, each a healthy voter. */
-function assertMembers(view: EtcdView, controlPlanes: ControlPlane[]): void {
+function assertMembers(view: EtcdView, controlPlanes: SnapshotSource[]): void {
   const missing = controlPlanes
     .filter((node) => memberOf(view, node) === undefined)
     .map(({ name }) => `${name} has no member`);

@@ -4,7 +4,7 @@ import { isLiving, isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import { readNode } from '../node/cordon.js';
 import { CORDON } from '../scheduler/scene.js';
-import type { Look } from '../runtime/waiting.js';
+import type { PollResult } from '../runtime/waiting.js';
 import { waitFor, watching, type Step } from '../step/step.js';
 import { podId } from '../workloads/replicas.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
@@ -55,7 +55,7 @@ export async function restartStaleKubelets(step: Step): Promise<void> {
 async function spreadDns(step: Step): Promise<void> {
   const pods = await serving(step, 'kube-dns');
   if (pods.length < 2 || new Set(pods.map(({ spec }) => spec?.nodeName)).size > 1) return;
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const spec = (await readNode(step))?.spec;
     // A controller removes this taint some time after the uncordon.
     if (spec?.unschedulable !== true && spec?.taints?.some(({ key }) => key === CORDON.key))
@@ -77,7 +77,7 @@ async function restartKubelet(step: Step, node: Node): Promise<void> {
   if (address === undefined) return;
   const before = (await probedPods(step, name)).filter(isServing).map(podId);
   let runsSince: number | undefined;
-  const look = async (): Promise<Look<string>> => {
+  const look = async (): Promise<PollResult<string>> => {
     if (!(await talos.machineStatus(address)).ready) return { waiting: `the kubelet of ${name} is not ready yet` };
     const now = step.ctx.clock.elapsed();
     runsSince ??= now;
@@ -107,7 +107,7 @@ async function replacePods(step: Step, app: string, pods: Pod[], count = pods.le
   const left = (why: string): void =>
     step.report(`${app} was not restarted on all nodes (${why}). Next: kubectl delete pod -A -l k8s-app=${app}`);
   if (app === 'kube-dns' && pods.length === 1) return left('it has only one pod');
-  const look = async (): Promise<Look<boolean>> =>
+  const look = async (): Promise<PollResult<boolean>> =>
     (await serving(step, app)).length >= pods.length
       ? { done: true }
       : { waiting: `the pods of ${app} are not Ready yet` };

@@ -9,7 +9,7 @@ import type { HeldSetting } from '../storage/backend.js';
 import type { SeenDisk } from '../storage/dataDisk.js';
 import type { DeletedDisks } from '../storage/longhorn/objects.js';
 import type { EarlierNode } from '../workloads/earlierNodes.js';
-import type { Served } from '../workloads/served.js';
+import type { ServedByNode } from '../workloads/served.js';
 import { orUndefined } from '../runtime/errors.js';
 
 /** A holder that does not renew for this long counts as gone, measured by the observer's clock. */
@@ -42,7 +42,7 @@ export interface NodeInProgress {
   /** Failures from before the replacement, which its health checks ignore. */
   before?: Baseline;
   /** What must be back before the lease is released. Absent in a lease of an earlier release. */
-  served?: Served;
+  served?: ServedByNode;
   /** What a person has set on the Node with this UID. Absent: nothing, or a lease of an earlier release. */
   manual?: ManualMetadata & { uid: string };
   /** How its pods resolved outside names before the change. Absent in a lease of an earlier release. */

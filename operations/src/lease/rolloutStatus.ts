@@ -1,5 +1,5 @@
 import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
-import type { Condition, Conditioned, Node } from '../clients/kubernetesObjects.js';
+import type { Condition, ObjectWithConditions, Node } from '../clients/kubernetesObjects.js';
 import { STATUS_NAMESPACE } from '../clients/permissions.js';
 
 /**
@@ -39,7 +39,7 @@ export async function reportRolloutStatus(
 
 /** The condition of the driver's namespace; undefined if it has none. */
 export async function readRolloutStatus(kubernetes: Kubernetes): Promise<Condition | undefined> {
-  const all = (await kubernetes.list<Conditioned>('/api/v1/namespaces')) ?? [];
+  const all = (await kubernetes.list<ObjectWithConditions>('/api/v1/namespaces')) ?? [];
   const own = all.find(({ metadata }) => metadata.name === STATUS_NAMESPACE);
   return own?.status?.conditions?.find(({ type }) => type === IN_PROGRESS);
 }

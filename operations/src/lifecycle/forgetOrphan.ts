@@ -5,7 +5,7 @@ import { holds } from '../clients/kubernetesObjects.js';
 import { assertQuorumWithout, hostsOf, readEtcd } from '../cluster/etcdView.js';
 import { lastCopies } from '../storage/linstor/rules.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import type { Look } from '../runtime/waiting.js';
+import type { PollResult } from '../runtime/waiting.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { tryReadEtcd, removeDeadMember } from '../etcd/etcd.js';
@@ -14,7 +14,7 @@ import { forgetKubernetesNode, forgetSatellite } from './removeNode.js';
 import { named } from '../runtime/words.js';
 
 /** A record in the cluster of a machine that no longer exists. */
-export type Remembered =
+export type RecordOfGoneMachine =
   | { what: 'Kubernetes node' }
   | { what: 'LINSTOR node' }
   /** `id`: hexadecimal, as talosctl has it. */
@@ -25,7 +25,7 @@ export type Remembered =
  * either.
  * @throws PreconditionFailed when it does: nothing was removed.
  */
-export async function forgetRemembered(step: Step, remembered: Remembered): Promise<void> {
+export async function forgetRemembered(step: Step, remembered: RecordOfGoneMachine): Promise<void> {
   switch (remembered.what) {
     case 'Kubernetes node':
       return forgetDeadNode(step);
@@ -90,7 +90,7 @@ async function refuseAnswer(step: Step, { id }: EtcdMember, address: string): Pr
 
 /** Waits until the live members no longer list this one. Other members may be dead, too. */
 async function waitUntilRemoved(step: Step, id: string): Promise<void> {
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const view = await tryReadEtcd(step);
     if ('waiting' in view) return view;
     return view.members.some((member) => member.id === id)

@@ -2,7 +2,7 @@ import type { Linstor } from '../clients/linstor/client.js';
 import { describe } from '../clients/linstor/client.js';
 import { isDiskful, sameName } from '../storage/linstor/rules.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import type { Look } from '../runtime/waiting.js';
+import type { PollResult } from '../runtime/waiting.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { nodePath, readNode } from '../node/cordon.js';
 import { waitUntilHealthyWithout, removeDeadMember } from '../etcd/etcd.js';
@@ -89,7 +89,7 @@ async function refuseReplicas(step: Step, linstor: Linstor): Promise<void> {
 }
 
 async function waitUntilSatelliteOffline(step: Step, linstor: Linstor): Promise<void> {
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const node = await linstor.node(step.node.name);
     return node?.connection_status === 'ONLINE'
       ? { waiting: 'LINSTOR still shows its satellite as ONLINE' }

@@ -25,7 +25,7 @@ import { plannedVm } from '../vm/plannedVm.js';
 import { renewDisks } from '../storageSteps/longhornDisks.js';
 import { probeAfterChange } from '../checks/outsideNames.js';
 import { checkBeforeDrain } from './checkBeforeDrain.js';
-import { forgetRemembered, type Remembered } from './forgetOrphan.js';
+import { forgetRemembered, type RecordOfGoneMachine } from './forgetOrphan.js';
 import { forgetNode } from './removeNode.js';
 import { restoreManualMetadata } from '../node/recreatedNode.js';
 import { expectedBack, releaseWithRecord } from '../node/servedRecords.js';
@@ -63,9 +63,9 @@ import {
 import { isTornDown } from '../runtime/teardown.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import { FIX, type NextAction, proxOps } from '../runtime/remedy.js';
-import type { Look } from '../runtime/waiting.js';
+import type { PollResult } from '../runtime/waiting.js';
 import { sentence } from '../runtime/words.js';
-import { type Harmful, requirePermitted } from '../step/permitted.js';
+import { type HarmfulStep, requirePermitted } from '../step/permitted.js';
 
 /** What a join found; plain JSON, stored with the resource. */
 export type JoinResult = Record<string, string>;
@@ -154,7 +154,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
 }
 
 /** What this leave leads to. Only the first step knows whether a VM that stays will boot. */
-function harmOf(stepName: LifecycleStep, ctx: StepContext): Harmful {
+function harmOf(stepName: LifecycleStep, ctx: StepContext): HarmfulStep {
   if (!ctx.keepsVm) return 'delete';
   if (ctx.keepsRunning) return 'configure';
   return stepName === STEP.HealthGate && ctx.nextConfiguration !== null ? 'stop' : 'drain';
@@ -263,7 +263,11 @@ export async function removeNode(inputs: StepInputs, ...run: Run): Promise<void>
  * Removes the cluster's records of a machine that no longer exists and that no stack file names, under the rollout
  * lease. The caller has proved that no host has the machine. Safe to repeat. @throws StepError.
  */
-export async function forgetOrphan(inputs: StepInputs, remembered: Remembered, ...[ctx, deps]: Run): Promise<void> {
+export async function forgetOrphan(
+  inputs: StepInputs,
+  remembered: RecordOfGoneMachine,
+  ...[ctx, deps]: Run
+): Promise<void> {
   await withStepError(ORPHAN_STEP, inputs, [ctx, { ...OWN_RUN, ...deps }], AGAIN, async (step) => {
     const { wasInService } = await acquireLease(step);
     const act = async (): Promise<void> => {
@@ -345,7 +349,7 @@ async function prepareDestroy(inputs: StepInputs, [ctx, deps]: Run): Promise<voi
  * waits for it: an API that does not answer must not count as "never left".
  */
 async function isPendingRestore(step: Step): Promise<boolean> {
-  const isPending = async (): Promise<Look<boolean>> => ({ done: (await ownRecord(step)) !== undefined });
+  const isPending = async (): Promise<PollResult<boolean>> => ({ done: (await ownRecord(step)) !== undefined });
   const wait = onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API does not answer yet' }));
   return waitFor(step, { timeout: step.settings.nodeReadyTimeout, look: () => isPending().catch(wait) });
 }

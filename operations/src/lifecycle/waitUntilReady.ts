@@ -3,7 +3,7 @@ import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
-import { silent, WaitTimeout, type Look } from '../runtime/waiting.js';
+import { silent, WaitTimeout, type PollResult } from '../runtime/waiting.js';
 import { Downloads } from '../node/downloads.js';
 import { waitForNetworkPlugins } from '../node/networkPlugins.js';
 import { isOwnInstaller } from '../node/ownInstaller.js';
@@ -103,7 +103,7 @@ class JoiningMachine {
     private readonly pendingRestore: boolean,
   ) {}
 
-  async look(): Promise<Look<Record<string, string>>> {
+  async look(): Promise<PollResult<Record<string, string>>> {
     try {
       const booting = await this.talos();
       // Talos is ready only after its Node is, and by then pods may have started.
@@ -121,7 +121,7 @@ class JoiningMachine {
   }
 
   /** @returns why Talos is not ready yet; undefined when it runs. */
-  private async talos(): Promise<Look<never> | undefined> {
+  private async talos(): Promise<PollResult<never> | undefined> {
     const { talos } = this.step.session;
     try {
       const { stage, ready, unmet } = await talos.machineStatus(this.step.node.address);
@@ -140,7 +140,7 @@ class JoiningMachine {
   }
 
   /** A machine in maintenance mode has a self-signed certificate and accepts clients without one. */
-  private async asksForConfiguration(error: TalosError): Promise<Look<never>> {
+  private async asksForConfiguration(error: TalosError): Promise<PollResult<never>> {
     try {
       const { stage } = await this.step.session.talos.maintenanceStatus(this.step.node.address);
       return stage === 'maintenance' ? this.inMaintenance() : { waiting: `Talos is ${stage}` };
@@ -151,7 +151,7 @@ class JoiningMachine {
     }
   }
 
-  private inMaintenance(): Look<never> {
+  private inMaintenance(): PollResult<never> {
     const now = this.step.ctx.clock.elapsed();
     this.maintenanceSince ??= now;
     if (now - this.maintenanceSince < LEAVES_MAINTENANCE) return { waiting: 'Talos is in maintenance mode' };
@@ -179,7 +179,7 @@ class JoiningMachine {
     this.step.report(`Talos ${version} runs`, 'routine');
   }
 
-  private async kubernetes(): Promise<Look<Record<string, string>>> {
+  private async kubernetes(): Promise<PollResult<Record<string, string>>> {
     const { node, inputs, session } = this.step;
     const found = await readNode(this.step);
     if (!found) return { waiting: 'its kubelet has not registered the node yet' };

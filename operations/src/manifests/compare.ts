@@ -15,7 +15,7 @@ export type Workload = KubeObject<
 > & { metadata: { generation?: number } };
 
 /** kube-proxy, flannel or CoreDNS. */
-export interface Component {
+export interface ManifestComponent {
   name: string;
   /** `foreign`: others have set its image. `mixed`: the control planes want different ones, as in a rollout. */
   state: 'current' | 'outdated' | 'foreign' | 'mixed';
@@ -30,16 +30,19 @@ export interface Component {
 type Clients = Pick<Session, 'kubernetes' | 'talos'>;
 
 /** Compares the images in the cluster with Talos' manifests. Leaves out what is disabled, or was deleted. */
-export async function compareManifests({ kubernetes, talos }: Clients, controlPlanes: string[]): Promise<Component[]> {
+export async function compareManifests(
+  { kubernetes, talos }: Clients,
+  controlPlanes: string[],
+): Promise<ManifestComponent[]> {
   const all = await Promise.all(controlPlanes.map((address) => talos.manifests(address)));
   const liveOf = await readWorkloads(kubernetes);
-  return MANIFESTS.flatMap((id): Component[] => {
+  return MANIFESTS.flatMap((id): ManifestComponent[] => {
     const objects = all[0]?.get(id) ?? [];
     const workload = objects.find(isWorkload);
     const live = workload && liveOf(workload);
     if (!workload || !live) return [];
     const [runs, wanted] = [imagesOf(live, workload), imagesOf(workload)];
-    let state: Component['state'] = runs === wanted ? 'current' : 'outdated';
+    let state: ManifestComponent['state'] = runs === wanted ? 'current' : 'outdated';
     if (all.some((manifests) => imagesOf(manifests.get(id)?.find(isWorkload)) !== wanted)) state = 'mixed';
     if (imagesOf(withoutForeignFields(live, live), workload) !== runs || runs === '') state = 'foreign';
     const others = objects.filter((object) => object !== workload);

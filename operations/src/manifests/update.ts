@@ -2,8 +2,8 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import type { KubeObject } from '../clients/kubernetesObjects.js';
 import type { StepContext } from '../runtime/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { until, type Look } from '../runtime/waiting.js';
-import { readWorkloads, type Component, type Workload } from './compare.js';
+import { until, type PollResult } from '../runtime/waiting.js';
+import { readWorkloads, type ManifestComponent, type Workload } from './compare.js';
 import { withoutForeignFields } from './ownership.js';
 import { counted } from '../runtime/words.js';
 
@@ -14,7 +14,7 @@ export interface Objects {
   apply(object: KubeObject, dryRun: boolean): Promise<void>;
 }
 
-export interface Updating extends Pick<StepContext, 'clock' | 'signal' | 'report'> {
+export interface ManifestUpdate extends Pick<StepContext, 'clock' | 'signal' | 'report'> {
   kubernetes: Kubernetes;
   objects: Objects;
   /** Seconds in which no further pod is replaced. */
@@ -26,7 +26,10 @@ const INVENTORY = 'config.k8s.io/owning-inventory';
 const LOOK_EVERY = 2_000;
 
 /** Applies the manifest, and waits until all pods are replaced. Deletes nothing. @throws PreconditionFailed. */
-export async function updateComponent({ name, workload, others }: Component, updating: Updating): Promise<void> {
+export async function updateComponent(
+  { name, workload, others }: ManifestComponent,
+  updating: ManifestUpdate,
+): Promise<void> {
   const { kubernetes, objects, clock, signal, report, timeout } = updating;
   // The image comes last: it shows the next run whether this one has finished.
   const own = await Promise.all(
@@ -59,7 +62,7 @@ function podsOf({ spec, status }: Workload): number {
   return status?.desiredNumberScheduled ?? spec?.replicas ?? 0;
 }
 
-function progressOf(live: Workload): Look<void> {
+function progressOf(live: Workload): PollResult<void> {
   const { metadata, status = {} } = live;
   if ((status.observedGeneration ?? 0) < (metadata.generation ?? 1))
     return { waiting: 'its controller has not begun yet', left: { controller: 1 } };

@@ -17,7 +17,7 @@ export { faults, nodeFaults, unsettled } from '../storage/linstor/rules.js';
 export type { KubeObject } from '../clients/kubernetesObjects.js';
 export { httpTransport } from '../clients/linstor/client.js';
 export { forwardTransport } from '../clients/linstor/forward.js';
-export { LEASE_NAME, PERMISSIONS, type Permission } from '../clients/permissions.js';
+export { LEASE_NAME, PERMISSIONS, type KubernetesPermission as Permission } from '../clients/permissions.js';
 export { driverRoles, type DriverRole, type RoleRule } from '../clients/roles.js';
 export type { SecretFile } from '../clients/secretFile.js';
 export type { Extension } from '../clients/talosOutput.js';
@@ -33,7 +33,7 @@ export { drainMember as takeOut } from './inPlace.js';
 export type { InPlacePhase } from '../runtime/table.js';
 export { KUBERNETES_PARTS } from '../cluster/kubernetesParts.js';
 export { findProblems as assess } from './preflight.js';
-export type { NodeChange as TurnRequest } from './preflight.js';
+export type { ReleasedNodeChange as TurnRequest } from './preflight.js';
 export {
   allowDrivers as turnsTaken,
   AWAITS_REPLACEMENT as AWAITS_TURN,
@@ -43,7 +43,7 @@ export {
 } from '../lease/rolloutStatus.js';
 export type { StepSettings as RunSettings } from '../runtime/runContext.js';
 export { PreconditionFailed as Stop } from '../runtime/errors.js';
-export type { ControlPlane } from '../etcd/saveSnapshot.js';
+export type { SnapshotSource as ControlPlane } from '../etcd/saveSnapshot.js';
 export { withStepSettings as settledByRun } from '../step/step.js';
 export { releaseOrphanLease as endOrphanTurn, type JoinResult } from '../lifecycle/steps.js';
 export type { ExpectedNic } from '../verify/expected.js';

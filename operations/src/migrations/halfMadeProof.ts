@@ -5,7 +5,7 @@ import type { Session } from '../clients/session.js';
 import { TalosCli, TalosError, type Talos } from '../clients/talos.js';
 import type { Clock } from '../runtime/contract.js';
 import { entryOf, STEP } from '../runtime/table.js';
-import { until, type Look } from '../runtime/waiting.js';
+import { until, type PollResult } from '../runtime/waiting.js';
 import type { HalfMadeVm } from './halfMadeVm.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { counted } from '../runtime/words.js';
@@ -25,7 +25,7 @@ export interface KnownCluster {
 }
 
 /** Access to the machine. Tests replace it. */
-export interface Machines {
+export interface HalfMadeClients {
   proxmox: Pick<Proxmox, 'vm' | 'isOff'>;
   talos: Pick<Talos, 'maintenanceStatus'>;
 }
@@ -47,7 +47,7 @@ export async function provedInUse(
   vm: HalfMadeSuspect,
   cluster: KnownCluster | undefined,
   clock: Clock,
-  machines: Machines = { proxmox: new ProxmoxClient(vm.endpoint, vm.token), talos: new TalosCli('') },
+  machines: HalfMadeClients = { proxmox: new ProxmoxClient(vm.endpoint, vm.token), talos: new TalosCli('') },
 ): Promise<string | undefined> {
   const { proxmox, talos } = machines;
   if (!(await proxmox.vm(vm.vmId))) return undefined;
@@ -56,8 +56,8 @@ export async function provedInUse(
   return cluster && vm.node && inCluster(cluster, vm.node);
 }
 
-async function inMaintenance(talos: Machines['talos'], address: string, clock: Clock): Promise<boolean> {
-  const look = async (): Promise<Look<boolean>> => {
+async function inMaintenance(talos: HalfMadeClients['talos'], address: string, clock: Clock): Promise<boolean> {
+  const look = async (): Promise<PollResult<boolean>> => {
     try {
       return { done: (await talos.maintenanceStatus(address)).stage === 'maintenance' };
     } catch (error) {

@@ -6,7 +6,7 @@ import { NodeSteps, type InPlaceOptions } from '../lifecycle/nodeSteps.js';
 import { requireLease } from '../lease/rolloutLease.js';
 import type { LifecycleInputs } from '../runtime/contract.js';
 import { realReport } from '../step/step.js';
-import { changeNodes, type Method, type Run } from '../procedure/changeNodes.js';
+import { changeNodes, type ChangeMethod, type Run } from '../procedure/changeNodes.js';
 import { driverSteps } from '../runtime/table.js';
 
 // The functions with which formats 1 and 2 changed a node in place. They throw if it stays out of service.
@@ -29,7 +29,7 @@ export function changeInPlace(
     if (change.kind === 'reboot') return new Reboot(inputs, options, change.mode);
     const upgrade = new Upgrade(inputs, options, change.image);
     const unstoppable = { ...options, ctx: { ...options.ctx, signal: new AbortController().signal } };
-    const planRollback: Method['planRollback'] = async () => ({
+    const planRollback: ChangeMethod['planRollback'] = async () => ({
       atFault: Boolean((await upgrade.steps.withoutLease('upgrade', requireLease)).progress.fault),
       manual: false,
       run: () => changeNodes([new UpgradeRollback(inputs, unstoppable, change.previous)], run),
@@ -56,7 +56,7 @@ export async function abortInPlace(inputs: LifecycleInputs, options: InPlaceOpti
   await steps.undoDrain();
 }
 
-async function resultOf({ ctx }: InPlaceOptions, methodOf: (run: Run) => Method): Promise<InPlaceResult> {
+async function resultOf({ ctx }: InPlaceOptions, methodOf: (run: Run) => ChangeMethod): Promise<InPlaceResult> {
   let why: string | undefined;
   let last = new Error();
   const run: Run = {

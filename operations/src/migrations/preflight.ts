@@ -5,45 +5,54 @@ import * as batches from '../preflight/batches.js';
 import * as dataDisks from '../preflight/dataDisks.js';
 import * as problems from '../preflight/findProblems.js';
 import type * as current from '../preflight/request.js';
-import type { KubernetesState, Snapshot } from '../preflight/snapshot.js';
+import type { KubernetesState, ClusterSnapshot } from '../preflight/snapshot.js';
 import { published, type PublishedFinding as Finding } from '../runtime/finding.js';
 import type { Processes } from '../runtime/processes.js';
 
 /** A change as the package exports it: each one that drains the node in place is `replace` with `keepsVm`. */
-export interface NodeChange extends current.NodeChange {
+export interface ReleasedNodeChange extends current.NodeChange {
   action: 'replace' | 'finish' | 'add' | 'remove' | 'kubernetes';
   /** The kept VM is shut down and started again. */
   restartsVm?: true;
 }
 
-export interface PreflightRequest extends current.PreflightRequest {
-  changes: NodeChange[];
+export interface ReleasedPreflightRequest extends current.PreflightRequest {
+  changes: ReleasedNodeChange[];
 }
 
-export interface Preflight extends problems.Preflight {
+export interface ReleasedPreflight extends problems.Preflight {
   findings: Finding[];
 }
 
 export function findProblems(
-  snapshot: Snapshot,
-  request: PreflightRequest,
+  snapshot: ClusterSnapshot,
+  request: ReleasedPreflightRequest,
   controlPlanes: string[],
   gone?: Processes['gone'],
-): Preflight {
+): ReleasedPreflight {
   const changes = request.changes.map(withAction);
   const found = problems.findProblems(snapshot, { ...request, changes }, controlPlanes, gone);
   return { ...found, findings: found.findings.map(published) };
 }
 
-function withAction(change: NodeChange): current.NodeChange {
+function withAction(change: ReleasedNodeChange): current.NodeChange {
   if (change.action !== 'replace' || !change.keepsVm) return change;
   return { ...change, action: change.restartsVm ? 'restart' : 'upgrade' };
 }
 
 // These do not ask whether a VM is restarted, so they need only the exported types.
-type Batching<T> = (snapshot: Snapshot, request: PreflightRequest, limit: number, apart?: readonly string[]) => T;
-type Admission = (kubernetes: Kubernetes, state: KubernetesState, request: PreflightRequest) => Promise<Finding[]>;
-type DataDisks = (api: Api, cluster: string, changes: NodeChange[], backedUp?: boolean) => Promise<Finding[]>;
+type Batching<T> = (
+  snapshot: ClusterSnapshot,
+  request: ReleasedPreflightRequest,
+  limit: number,
+  apart?: readonly string[],
+) => T;
+type Admission = (
+  kubernetes: Kubernetes,
+  state: KubernetesState,
+  request: ReleasedPreflightRequest,
+) => Promise<Finding[]>;
+type DataDisks = (api: Api, cluster: string, changes: ReleasedNodeChange[], backedUp?: boolean) => Promise<Finding[]>;
 
 export const formBatches: Batching<batches.Batch[]> = batches.formBatches;
 export const nextBatch: Batching<batches.Batch> = batches.nextBatch;
@@ -51,3 +60,9 @@ export const admissionFindings: Admission = async (...args) =>
   (await admission.admissionFindings(...args)).map(published);
 export const dataDiskFindings: DataDisks = async (...args) =>
   (await dataDisks.dataDiskFindings(...args)).map(published);
+
+export type {
+  ReleasedNodeChange as NodeChange,
+  ReleasedPreflight as Preflight,
+  ReleasedPreflightRequest as PreflightRequest,
+};

@@ -2,13 +2,15 @@ import { NODE_LISTS, NODE_MAPS } from '../runtime/nodeLists.js';
 import * as current from '../runtime/runContext.js';
 
 /** The context as the package exports it: it also has the lists and maps of nodes of release 0.6.0. */
-export type RunContext = current.RunContext & { -readonly [Key in keyof typeof NODE_LISTS]?: readonly string[] } & {
+export type ReleasedRunContext = current.RunContext & {
+  -readonly [Key in keyof typeof NODE_LISTS]?: readonly string[];
+} & {
   -readonly [Key in keyof typeof NODE_MAPS]?: Record<string, Required<current.NodeInRun>[(typeof NODE_MAPS)[Key]]>;
 };
 
-export const runEnvironment: (context: RunContext) => Record<string, string> = current.runEnvironment;
+export const runEnvironment: (context: ReleasedRunContext) => Record<string, string> = current.runEnvironment;
 
-export function runContext(env: current.Environment = process.env): Readonly<RunContext> {
+export function runContext(env: current.Environment = process.env): Readonly<ReleasedRunContext> {
   const context = current.runContext(env);
   const lists: Record<string, object> = {};
   for (const [key, field] of Object.entries({ ...NODE_LISTS, ...NODE_MAPS })) {

@@ -17,7 +17,7 @@ import { clusterChecks, runVerification } from '../verify/verify.js';
  * images and NICs itself. `prox-ops verify` does not use this file.
  */
 
-export interface ExpectedNode extends current.ExpectedNode {
+export interface ReleasedExpectedNode extends current.ExpectedNode {
   release: Omit<ReleaseTarget, 'schematic'>;
   /** Absent if it is not in the state. */
   schematic?: string;
@@ -25,8 +25,8 @@ export interface ExpectedNode extends current.ExpectedNode {
   extensions: string[];
 }
 
-export interface ExpectedCluster extends current.ExpectedCluster {
-  nodes: ExpectedNode[];
+export interface ReleasedExpectedCluster extends current.ExpectedCluster {
+  nodes: ReleasedExpectedNode[];
 }
 
 export interface VerifyReaders {
@@ -34,7 +34,7 @@ export interface VerifyReaders {
   proxmox: Pick<ProxmoxClient, 'configOf'>;
 }
 
-export function verifyChecks(expected: ExpectedCluster, { talos, proxmox }: VerifyReaders): Check[] {
+export function verifyChecks(expected: ReleasedExpectedCluster, { talos, proxmox }: VerifyReaders): Check[] {
   return clusterChecks(expected, talos, {
     versions: versionsCheck(expected, talos),
     images: imagesCheck(expected, talos),
@@ -45,14 +45,14 @@ export function verifyChecks(expected: ExpectedCluster, { talos, proxmox }: Veri
 /** Runs all checks once. Changes nothing and never throws. */
 export async function verifyCluster(
   ctx: CheckContext,
-  expected: ExpectedCluster,
+  expected: ReleasedExpectedCluster,
   readers: VerifyReaders,
   more: Check[] = [],
 ): Promise<HealthReport> {
   return runVerification(ctx, [...verifyChecks(expected, readers), ...more]);
 }
 
-function versionsCheck({ nodes }: ExpectedCluster, talos: VerifyReaders['talos']): Check {
+function versionsCheck({ nodes }: ReleasedExpectedCluster, talos: VerifyReaders['talos']): Check {
   return {
     id: 'versions',
     describe: 'every node runs the Talos and Kubernetes releases of the stack file',
@@ -82,7 +82,7 @@ function otherRelease(what: string, found: string | undefined, wanted: string): 
   return found === wanted ? [] : [`${what} ${found ?? 'unknown'} instead of ${wanted}`];
 }
 
-function imagesCheck({ nodes }: ExpectedCluster, talos: VerifyReaders['talos']): Check {
+function imagesCheck({ nodes }: ReleasedExpectedCluster, talos: VerifyReaders['talos']): Check {
   return {
     id: 'images',
     describe: 'every node runs the schematic and the extensions of its variant',
@@ -101,7 +101,7 @@ function imagesCheck({ nodes }: ExpectedCluster, talos: VerifyReaders['talos']):
   };
 }
 
-function imageProblems({ schematic, extensions }: ExpectedNode, found: Extension[]): string[] {
+function imageProblems({ schematic, extensions }: ReleasedExpectedNode, found: Extension[]): string[] {
   const installed = found.find(({ name }) => name === 'schematic')?.version;
   const names = new Set(found.map(({ name }) => extensionName(name)));
   const missing = extensions.filter((name) => !names.has(extensionName(name)));
@@ -125,7 +125,7 @@ function extensionName(name: string): string {
   return RENAMED.get(short) ?? short;
 }
 
-function vlansCheck(expected: ExpectedCluster, proxmox: VerifyReaders['proxmox']): Check {
+function vlansCheck(expected: ReleasedExpectedCluster, proxmox: VerifyReaders['proxmox']): Check {
   const nodes = expected.nodes.filter(({ vmId }) => vmId !== 0);
   return {
     id: 'vlans',
@@ -148,7 +148,7 @@ function vlansCheck(expected: ExpectedCluster, proxmox: VerifyReaders['proxmox']
   };
 }
 
-function vlanProblems({ nics }: ExpectedNode, configuration: Record<string, unknown>): string[] {
+function vlanProblems({ nics }: ReleasedExpectedNode, configuration: Record<string, unknown>): string[] {
   const extra = Object.keys(configuration).filter((key) => /^net\d+$/.test(key)).length - nics.length;
   const problems = nics.flatMap((nic, index) => {
     const text = configuration[`net${index}`];
@@ -171,3 +171,5 @@ function differing<T extends string | number>(what: string, found: T | undefined
   const wanted = planned === '' ? undefined : planned;
   return found === wanted ? [] : [`${what} ${found ?? 'none'} instead of ${wanted ?? 'none'}`];
 }
+
+export type { ReleasedExpectedCluster as ExpectedCluster, ReleasedExpectedNode as ExpectedNode };

@@ -8,7 +8,7 @@ import { isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { Downloads } from './downloads.js';
-import type { Look, WaitTimeout } from '../runtime/waiting.js';
+import type { PollResult, WaitTimeout } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { readNode } from './cordon.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
@@ -31,7 +31,7 @@ export async function handOverApi(
   { timeout = OTHERS_ANSWER, write = fenced } = {},
 ): Promise<void> {
   const { session, node } = step;
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const problems = await apiServerProblems(session.apiServers, view, node.address);
     return problems.length === 0 ? { done: undefined } : { waiting: textOf(problems) };
   };
@@ -69,7 +69,7 @@ export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: (
   const { session, node, settings } = step;
   if (node.role !== 'controlplane') return;
   const asText = onError([TalosError, KubernetesUnreachable], ({ message }) => `there is no answer (${message})`);
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     await giveUp?.();
     const missing = await missingPods(step, holdsLease).catch(asText);
     if (missing !== '') return { waiting: missing };

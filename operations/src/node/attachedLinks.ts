@@ -3,9 +3,9 @@ import type { Session } from '../clients/session.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { messageOf } from '../runtime/errors.js';
 import { subjectOn } from '../workloads/accepted.js';
-import type { Missing } from '../workloads/missing.js';
+import type { MissingWorkload } from '../workloads/missing.js';
 import { readMasters } from '../workloads/networks.js';
-import type { Served } from '../workloads/served.js';
+import type { ServedByNode } from '../workloads/served.js';
 import type { Step } from '../step/step.js';
 import { machineOf, unlessDown } from './unlessDown.js';
 
@@ -21,13 +21,13 @@ export async function usableAttachments(step: Step, node: Node): Promise<string[
 /** The drain has moved the pods that would show a lost link, so without this every node could lose it in turn. */
 export async function missingLinks(
   { kubernetes, talos }: Session,
-  { node: name, attachments = [] }: Served,
+  { node: name, attachments = [] }: ServedByNode,
   nodes: Node[],
-): Promise<Missing[]> {
+): Promise<MissingWorkload[]> {
   const node = nodes.find(({ metadata }) => metadata.name === name);
   if (!node || attachments.length === 0) return [];
   const [masters, present] = await Promise.all([readMasters(kubernetes), linksOf(talos, node).catch(messageOf)]);
-  return attachments.flatMap((attachment): Missing[] => {
+  return attachments.flatMap((attachment): MissingWorkload[] => {
     const subject = subjectOn(name, attachment);
     // Without `node`: what is not known must not cause a rollback.
     if (typeof present === 'string')

@@ -2,7 +2,7 @@ import { TalosError, type Talos } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import type { StepContext } from '../runtime/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { OVER, until, type Left, type Look } from '../runtime/waiting.js';
+import { OVER, until, type RemainingWork, type PollResult } from '../runtime/waiting.js';
 
 const MIB = 2 ** 20;
 /** The store shrinks when an image is unpacked, but also when a download starts again, which may repeat for ever. */
@@ -83,7 +83,7 @@ export class Downloads {
   }
 
   /** A wait continues while this number falls. The total is not known, so it is minus the MiB that have arrived. */
-  async left(): Promise<Left> {
+  async left(): Promise<RemainingWork> {
     const { clock } = this.step.ctx;
     if (clock.elapsed() >= this.due) {
       await this.measure();
@@ -93,7 +93,7 @@ export class Downloads {
   }
 
   /** Adds the downloads to the result of a check. */
-  async with<T>(found: Look<T>): Promise<Look<T>> {
+  async with<T>(found: PollResult<T>): Promise<PollResult<T>> {
     if ('done' in found) return found;
     const left = { ...found.left, ...(await this.left()) };
     return { ...found, waiting: this.isGrowing ? `${found.waiting}; it is downloading images` : found.waiting, left };

@@ -6,13 +6,13 @@ import { readNode } from './cordon.js';
 import { requireLease } from '../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { listed, onError } from '../runtime/errors.js';
-import type { Look } from '../runtime/waiting.js';
+import type { PollResult } from '../runtime/waiting.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { isAccepted, subjectOf } from '../workloads/accepted.js';
 import { nodeOfDaemon } from '../workloads/missing.js';
 import { whyNotReady } from '../workloads/podState.js';
 import { byWorkload } from '../workloads/replicas.js';
-import type { Served } from '../workloads/served.js';
+import type { ServedByNode } from '../workloads/served.js';
 import { Downloads } from './downloads.js';
 import { FIX } from '../runtime/remedy.js';
 import { podWarningEvents, referenceTo } from '../cluster/timeoutReasons.js';
@@ -34,7 +34,7 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
   const { node, settings, session } = step;
   const downloads = new Downloads(step, settings.healthTimeout);
   let subjects: string[] = [];
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const [{ progress }, found] = await Promise.all([requireLease(step), readNode(step)]);
     if (!found || !cordonedByUs(found) || !progress.served) return { done: undefined };
     const pods = (await session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
@@ -58,7 +58,7 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
 
 function latePlugins(
   node: Node,
-  { daemons, machine }: Served,
+  { daemons, machine }: ServedByNode,
   pods: Pod[],
 ): { subject: string; text: string; pod: Pod }[] {
   const hasBooted = machine?.boot !== node.status?.nodeInfo?.bootID;

@@ -1,6 +1,6 @@
 import { TalosError, type RebootMode } from '../clients/talos.js';
 import { onError } from '../runtime/errors.js';
-import { silent, type Look } from '../runtime/waiting.js';
+import { silent, type PollResult } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { refuseFailingBoot } from './bootGuard.js';
@@ -65,7 +65,7 @@ function beginsReboot(step: Step, before: string): Promise<boolean> {
   const { talos } = step.session;
   const { address } = step.node;
   let answers = false;
-  const look = async (): Promise<Look<boolean>> => {
+  const look = async (): Promise<PollResult<boolean>> => {
     try {
       const [now, { stage }] = await Promise.all([talos.bootId(address), talos.machineStatus(address)]);
       answers = true;
@@ -83,7 +83,7 @@ function beginsReboot(step: Step, before: string): Promise<boolean> {
 async function awaitBoot(step: Step, before: string): Promise<void> {
   const { session, node, settings } = step;
   step.report('rebooting the machine');
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const now = await session.talos.bootId(node.address);
     return now === before ? { waiting: 'the machine has not rebooted yet' } : { done: undefined };
   };

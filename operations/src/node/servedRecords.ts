@@ -5,9 +5,9 @@ import { usableAttachments } from './attachedLinks.js';
 import { describeUsable } from './usable.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { awaitedBefore, continues, type EarlierNode } from '../workloads/earlierNodes.js';
-import { missingOf, readServing, type Missing } from '../workloads/missing.js';
+import { missingOf, readServing, type MissingWorkload } from '../workloads/missing.js';
 import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
-import { isEmpty, servedBy, withoutAccepted, type Served } from '../workloads/served.js';
+import { isEmpty, servedBy, withoutAccepted, type ServedByNode } from '../workloads/served.js';
 import { recordEarlier, recordProgress, releaseLease, requireLease, type HeldLease } from '../lease/rolloutLease.js';
 import { podWarningEvents } from '../cluster/timeoutReasons.js';
 
@@ -31,7 +31,7 @@ export async function recordServed(step: Step, { record, progress }: HeldLease, 
 }
 
 /** Everything that the node serves now. */
-export async function readServed(step: Step, node: Node, pods: Pod[]): Promise<Served> {
+export async function readServed(step: Step, node: Node, pods: Pod[]): Promise<ServedByNode> {
   const { session, ctx } = step;
   const { kubernetes } = session;
   const isReady = holds(node, 'Ready');
@@ -71,7 +71,7 @@ async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
 }
 
 /** Notes in the lease which records are due, and forgets those of finished rollouts. @returns what the node waits for. */
-async function reviewEarlier(step: Step, node: Node): Promise<Missing[]> {
+async function reviewEarlier(step: Step, node: Node): Promise<MissingWorkload[]> {
   const { earlier = [] } = (await requireLease(step)).record;
   if (earlier.length === 0) return [];
   const records = earlier.map((one) => withoutAccepted(one, step.settings));
@@ -91,7 +91,7 @@ async function reviewEarlier(step: Step, node: Node): Promise<Missing[]> {
  * What must be back before the lease is released for the node. Pods may wait for another member of its batch, so the last
  * member checks the workloads of all.
  */
-export async function expectedBack(step: Step): Promise<Served[]> {
+export async function expectedBack(step: Step): Promise<ServedByNode[]> {
   const { record, progress } = await requireLease(step);
   const own = progress.served ? [progress.served] : [];
   if (record.inProgress.length > 1) return own.map((served) => ({ ...served, workloads: {} }));

@@ -4,7 +4,7 @@ import { holds, type Condition, type KubeObject, type Node, type Pod } from '../
 import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { nodePath } from './cordon.js';
 import { subjectOn } from '../workloads/accepted.js';
-import type { Served, UsableMachine } from '../workloads/served.js';
+import type { ServedByNode, UsableMachine } from '../workloads/served.js';
 import { pluginStarts } from './networkPlugins.js';
 
 type CertificateRequest = KubeObject<{ username?: string }, { certificate?: string; conditions?: Condition[] }>;
@@ -27,7 +27,7 @@ export async function describeUsable(kubernetes: Kubernetes, node: Node, pods: P
 }
 
 /** Why a node that has booted is of less use than before, although it is Ready. */
-export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine }: Served): Promise<Symptom[]> {
+export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine }: ServedByNode): Promise<Symptom[]> {
   const node = machine && (await kubernetes.get<Node>(nodePath(name)));
   if (machine && !node)
     return [{ key: name, text: `Kubernetes no longer lists ${name}. Its kubelet registers it when it restarts` }];

@@ -1,5 +1,5 @@
 import { TalosError } from '../clients/talos.js';
-import type { Look } from '../runtime/waiting.js';
+import type { PollResult } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../step/step.js';
 import type { fenced } from '../lease/rolloutLease.js';
 
@@ -20,7 +20,7 @@ const ELECTED_WITHIN = 90;
  */
 export async function moveVip(step: Step, write: typeof fenced): Promise<void> {
   const { session, node } = step;
-  const resigned = async (): Promise<Look<boolean>> =>
+  const resigned = async (): Promise<PollResult<boolean>> =>
     (await session.apiServers.holdsVip(node.address)) ? { waiting: 'it still has the VIP' } : { done: true };
   try {
     if ('done' in (await resigned())) return;
@@ -38,7 +38,7 @@ export async function moveVip(step: Step, write: typeof fenced): Promise<void> {
 }
 
 async function awaitNextHolder(step: Step): Promise<void> {
-  const look = async (): Promise<Look<string>> => {
+  const look = async (): Promise<PollResult<string>> => {
     const why = await step.session.apiServers.notReady();
     return why === undefined
       ? { done: 'another control plane has the VIP' }

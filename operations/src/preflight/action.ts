@@ -9,10 +9,11 @@ export type SettingsAction = (typeof OF_SETTINGS)[number];
  * - upgrade: install another Talos in place. kubernetes: update only Kubernetes, without a reboot.
  * - add, remove: the node joins or leaves the cluster for good.
  */
-export type Action = 'replace' | 'roll back' | 'finish' | 'upgrade' | 'kubernetes' | 'add' | 'remove' | SettingsAction;
+export type NodeAction =
+  'replace' | 'roll back' | 'finish' | 'upgrade' | 'kubernetes' | 'add' | 'remove' | SettingsAction;
 
 export interface WithAction {
-  action: Action;
+  action: NodeAction;
   /** Only in the form that the package exports (migrations/preflight.ts): the node keeps its VM, whatever the action says. */
   keepsVm?: true;
 }

@@ -4,7 +4,7 @@ import { isBroken } from '../cluster/nodes.js';
 import { probeJob } from '../checks/probe/manifest.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
 import { workloadOf } from '../workloads/objects.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import { leaves } from './action.js';
 import { asWarning } from './rule.js';
 import { drainOf, type Drain, deleteCommand } from './pods.js';
@@ -38,7 +38,7 @@ export async function admissionFindings(
       drain: drainOf(name, scene, settings, state.controllers),
       boots: action !== 'drain' && action !== 'remove',
     }));
-  const found: Found[] = [];
+  const found: FindingOrList[] = [];
   try {
     const webhooks = drains.length > 0 ? await readWebhooks(kubernetes) : [];
     for (const { drain, boots } of drains)
@@ -63,7 +63,7 @@ export async function admissionFindings(
 
 /** One finding for each workload. */
 async function refusedEvictions(kubernetes: Kubernetes, { node, evict }: Drain): Promise<Finding[]> {
-  const asked = evict.map(async (pod): Promise<Found> => {
+  const asked = evict.map(async (pod): Promise<FindingOrList> => {
     const error = await refusalOf(kubernetes.dryRun(...evictionOf(pod)));
     if (!error) return [];
     const about = { node, object: workloadOf(pod) };
@@ -92,7 +92,7 @@ async function refusedEvictions(kubernetes: Kubernetes, { node, evict }: Drain):
   return [...new Map(all.map((finding) => [`${finding.severity} ${finding.object}`, finding])).values()];
 }
 
-async function refusedProbe(kubernetes: Kubernetes, { changes, settings }: PreflightRequest): Promise<Found> {
+async function refusedProbe(kubernetes: Kubernetes, { changes, settings }: PreflightRequest): Promise<FindingOrList> {
   const { probeImage: image, leaseNamespace: namespace, healthCheckTimeout } = settings;
   const node = changes.find(({ action }) => action !== 'add' && action !== 'remove')?.name;
   if (image === undefined || node === undefined) return [];

@@ -1,7 +1,7 @@
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { podsBehind } from '../clients/services.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import type { Drain } from './pods.js';
 import { named } from '../runtime/words.js';
 import { person } from '../runtime/ways.js';
@@ -25,7 +25,7 @@ function withoutAnnouncer(drains: Drain[], state: KubernetesState): Finding[] {
       .filter((node) => holds(node, 'Ready'))
       .map((node) => node.metadata.name),
   }));
-  return drains.flatMap(({ node, together }): Found => {
+  return drains.flatMap(({ node, together }): FindingOrList => {
     const silent = addresses.filter(
       ({ announcers }) => announcers[0] === node && announcers.every((one) => together.includes(one)),
     );
@@ -45,7 +45,7 @@ function withoutAnnouncer(drains: Drain[], state: KubernetesState): Finding[] {
 function announcedWithoutPod(drains: Drain[], state: KubernetesState): Finding[] {
   const { exposed, pods } = state;
   if (!exposed?.announcements.length || followsPods(pods)) return [];
-  return exposed.services.flatMap((service): Found => {
+  return exposed.services.flatMap((service): FindingOrList => {
     const address = addressOf(service);
     if (service.spec?.externalTrafficPolicy !== 'Local' || address === undefined) return [];
     const announcers = ciliumAnnouncers(service, state).map((node) => node.metadata.name);

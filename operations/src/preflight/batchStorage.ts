@@ -2,12 +2,16 @@ import type { Settings } from '../runtime/contract.js';
 import { isAccepted } from '../storage/acceptance.js';
 import { stays, systemsOf } from './nodeStorage.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import { type Snapshot } from './snapshot.js';
+import { type ClusterSnapshot } from './snapshot.js';
 import { valueOf } from '../runtime/read.js';
 import { listed } from '../runtime/errors.js';
 
 /** Why a node must be replaced alone because of its data. */
-export function storageAlone(change: NodeChange, snapshot: Snapshot, request: PreflightRequest): string | undefined {
+export function storageAlone(
+  change: NodeChange,
+  snapshot: ClusterSnapshot,
+  request: PreflightRequest,
+): string | undefined {
   const { linstor } = snapshot;
   const { name: node } = change;
   const systems = systemsOf(snapshot);
@@ -21,7 +25,11 @@ export function storageAlone(change: NodeChange, snapshot: Snapshot, request: Pr
 }
 
 /** Why nodes cannot be replaced together: they hold all copies of a volume, or there is no space for their replicas. */
-export function storageConflict(changes: NodeChange[], snapshot: Snapshot, settings: Settings): string | undefined {
+export function storageConflict(
+  changes: NodeChange[],
+  snapshot: ClusterSnapshot,
+  settings: Settings,
+): string | undefined {
   const names = changes.map(({ name }) => name);
   const storage = valueOf(snapshot.kubernetes)?.storage;
   const copies = names.flatMap((node) => storage?.lastCopies(node, names) ?? []);

@@ -5,7 +5,7 @@ import { storageAlone, storageConflict } from './batchStorage.js';
 import { workloadAlone, workloadConflict, type LeavingPods } from './batchWorkloads.js';
 import type { PreflightRequest, NodeChange } from './request.js';
 import { Scene } from '../scheduler/scene.js';
-import type { Snapshot } from './snapshot.js';
+import type { ClusterSnapshot } from './snapshot.js';
 
 /** Nodes that can be replaced at the same time. */
 export interface Batch {
@@ -23,7 +23,7 @@ export interface Batch {
  * @param apart names of nodes that are always replaced alone.
  */
 export function formBatches(
-  snapshot: Snapshot,
+  snapshot: ClusterSnapshot,
   request: PreflightRequest,
   limit: number,
   apart: readonly string[] = [],
@@ -40,7 +40,7 @@ export function formBatches(
 
 /** Only the first batch. The following ones depend on the state of the cluster after it. */
 export function nextBatch(
-  snapshot: Snapshot,
+  snapshot: ClusterSnapshot,
   request: PreflightRequest,
   limit: number,
   apart: readonly string[] = [],
@@ -62,7 +62,7 @@ class BatchPlanner {
   private readonly reasons = new Map<NodeChange, string | undefined>();
 
   constructor(
-    private readonly snapshot: Snapshot,
+    private readonly snapshot: ClusterSnapshot,
     private readonly request: PreflightRequest,
     private readonly apart: readonly string[],
   ) {

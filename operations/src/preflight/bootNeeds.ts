@@ -1,10 +1,10 @@
 import { fullName, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
-import { podsBehind, type Exposed, type Service } from '../clients/services.js';
+import { podsBehind, type ExposingObjects, type Service } from '../clients/services.js';
 import type { BootNeed, Settings } from '../runtime/contract.js';
 import { listed } from '../runtime/errors.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import { movingPods, type Drain } from './pods.js';
 import { howToAccept } from '../runtime/remedy.js';
 import { person } from '../runtime/ways.js';
@@ -15,7 +15,7 @@ const { blocker, warning } = findingsAbout('node');
 interface Cluster {
   nodes: Node[];
   pods: Pod[];
-  exposed?: Exposed;
+  exposed?: ExposingObjects;
 }
 
 /** A server of a need that runs in the cluster. It answers while its node, and a pod of each of its Services, run. */
@@ -63,7 +63,7 @@ export function bootFindings(node: string, needs: BootNeed[], drains: Drain[], c
   // A StatefulSet replaces the pod of a dead node only after the drain.
   const moving = drains.flatMap((drain) => [...movingPods(drain), ...drain.terminating]);
   const stays = (pod: Pod): boolean => isServing(pod) && !away.includes(pod.spec?.nodeName ?? '');
-  return needs.flatMap((need): Found => {
+  return needs.flatMap((need): FindingOrList => {
     const servers = ownServers(need, cluster);
     if (!servers || answers(servers, away, stays)) return [];
     const words = NEED_WORDS[need.what];
@@ -107,7 +107,7 @@ function isAt({ metadata, spec, status }: Service, host: string): boolean {
 }
 
 /** The Services behind an Ingress or an HTTPRoute with this name, and then that of the ingress controller. */
-function behindProxy(host: string, port: number, { services, ingresses, routes }: Exposed): Service[] {
+function behindProxy(host: string, port: number, { services, ingresses, routes }: ExposingObjects): Service[] {
   if (port !== 80 && port !== 443) return [];
   const own = ingresses.filter(({ spec }) => spec?.rules?.some((rule) => rule.host === host));
   const names = [

@@ -7,7 +7,7 @@ import type { KubernetesState } from './snapshot.js';
 import { uses, workloadOf } from '../workloads/objects.js';
 import { isPrimary } from '../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import { covers } from '../scheduler/scene.js';
 import { counted, ended, named, sentence } from '../runtime/words.js';
 import type { NamedSubject } from '../runtime/subject.js';
@@ -70,7 +70,7 @@ function detachesAll({ unplaceable }: Leaving, { pods, volumes }: Pick<Kubernete
 }
 
 /** CloudNativePG lets its primary go when all other instances are Ready on other nodes. */
-function switchover(budget: Budget, primary: Pod, leaving: Leaving, pods: Pod[], now: number): Found {
+function switchover(budget: Budget, primary: Pod, leaving: Leaving, pods: Pod[], now: number): FindingOrList {
   const others = pods.filter((pod) => pod !== primary && workloadOf(pod) === workloadOf(primary));
   const bound = others.filter((pod) => leaving.unplaceable.includes(pod));
   const wrong = [
@@ -103,7 +103,7 @@ function isAdapted({ metadata }: Pod): boolean {
 }
 
 /** If two budgets cover a pod, the eviction API always answers with error 500. */
-function twoBudgets(pod: Pod, node: string, budgets: Budget[]): Found {
+function twoBudgets(pod: Pod, node: string, budgets: Budget[]): FindingOrList {
   const names = budgets.filter((budget) => covers(budget, pod)).map(fullName);
   if (names.length < 2) return [];
   return blocker('budgets-overlap', {
@@ -115,7 +115,7 @@ function twoBudgets(pod: Pod, node: string, budgets: Budget[]): Found {
   });
 }
 
-function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[], now: number): Found {
+function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[], now: number): FindingOrList {
   const { node, unplaceable } = leaving;
   const about = { node, ...aboutBudget(budget) };
   const { object } = about;

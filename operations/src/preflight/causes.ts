@@ -1,7 +1,7 @@
 import type { Cause } from '../diagnosis/cause.js';
 import { causesOf } from '../diagnosis/causes.js';
 import { listedFacts, listedMembers, type Lists, type Member, nodeOf } from '../diagnosis/facts.js';
-import { GATES, type GatedChange, type Need } from '../diagnosis/gates.js';
+import { GATES, type GatedChange, type ChangeRequirement } from '../diagnosis/gates.js';
 import { isBroken } from '../cluster/nodes.js';
 import { valueOf } from '../runtime/read.js';
 import { getsNewVm, isDrained, keepsVm, replacesVm, type WithAction } from './action.js';
@@ -67,10 +67,10 @@ export function kindOf(change: WithAction): NonNullable<GatedChange['does']> {
   return keepsVm(change) ? 'drain' : 'replace';
 }
 
-function needsOf(change: NodeChange): Need[] {
+function needsOf(change: NodeChange): ChangeRequirement[] {
   // The rows of the gates name these commands.
   if (change.ignoresStackFile) return [];
-  const needs: Record<Need, boolean> = {
+  const needs: Record<ChangeRequirement, boolean> = {
     host: isDrained(change),
     vm: keepsVm(change),
     // Other hardware may be what lets its VM start.
@@ -79,5 +79,5 @@ function needsOf(change: NodeChange): Need[] {
     deletion: replacesVm(change) && !change.metal,
     'new vm': getsNewVm(change) && !change.metal,
   };
-  return (Object.keys(needs) as Need[]).filter((need) => needs[need]);
+  return (Object.keys(needs) as ChangeRequirement[]).filter((need) => needs[need]);
 }

@@ -1,7 +1,7 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import { CORDONED_BY, cordonedByUs } from '../cluster/nodes.js';
-import { findingsAbout, type Found } from '../runtime/finding.js';
-import type { Change } from './request.js';
+import { findingsAbout, type FindingOrList } from '../runtime/finding.js';
+import type { ChangeForRules } from './request.js';
 import { proxOps } from '../runtime/remedy.js';
 import { person } from '../runtime/ways.js';
 import { aboutNode } from '../runtime/subject.js';
@@ -9,7 +9,7 @@ import { aboutNode } from '../runtime/subject.js';
 const { blocker, warning } = findingsAbout('node');
 
 /** A cordoned node blocks the drain of the others. */
-export function cordonFindings(node: Node, changes: Change[]): Found {
+export function cordonFindings(node: Node, changes: ChangeForRules[]): FindingOrList {
   const isCordoned = node.spec?.unschedulable === true;
   const { name } = node.metadata;
   const about = aboutNode(name);

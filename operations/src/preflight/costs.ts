@@ -10,10 +10,10 @@ import { lastCopiesOn } from './nodeStorage.js';
 import { drainOf, movingPods, type Drain, whyPending } from './pods.js';
 import { emptyDirsOf, isStorageDaemon } from './podWarnings.js';
 import type { PreflightRequest } from './request.js';
-import type { KubernetesState, Snapshot } from './snapshot.js';
+import type { KubernetesState, ClusterSnapshot } from './snapshot.js';
 
 /** A workload that has no Ready pod for some time. */
-export interface Outage {
+export interface PredictedOutage {
   workload: string;
   node: string;
   until: 'the node is back' | 'it has started on another node';
@@ -32,13 +32,17 @@ export interface EmptyDirs {
 
 /** What the findings with an `effect` report, as facts about each volume and workload. */
 export interface Costs {
-  outages: Outage[];
+  outages: PredictedOutage[];
   emptyDirs: EmptyDirs[];
   lost: (LastCopy & { node: string })[];
 }
 
 /** What these changes cost if nothing blocks them. Each must drain its node. Pure. */
-export function costsOf(snapshot: Snapshot, state: KubernetesState, { changes, settings }: PreflightRequest): Costs {
+export function costsOf(
+  snapshot: ClusterSnapshot,
+  state: KubernetesState,
+  { changes, settings }: PreflightRequest,
+): Costs {
   const scene = new Scene(state);
   const drains = changes.map(({ name }) => drainOf(name, scene, settings, state.controllers));
   const evicted = drains.flatMap(({ evict }) => evict).filter((pod) => !isStorageDaemon(pod));
@@ -54,13 +58,13 @@ export function costsOf(snapshot: Snapshot, state: KubernetesState, { changes, s
   };
 }
 
-function outagesOf(drain: Drain, state: KubernetesState): Outage[] {
+function outagesOf(drain: Drain, state: KubernetesState): PredictedOutage[] {
   const { node, recreated, emptied } = drain;
   const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
   const paced = lastReplicasOn(node, state).flatMap(({ workload, required }) => (required ? [workload] : []));
   const moving = movingPods(drain);
   const serving = recreated.filter((pod) => isServing(pod) && isReplica(pod) && !isStorageDaemon(pod));
-  return [...byWorkload(serving)].flatMap(([workload, pods]): Outage[] => {
+  return [...byWorkload(serving)].flatMap(([workload, pods]): PredictedOutage[] => {
     if (available.has(workload)) return [];
     if (!pods.some((pod) => moving.includes(pod))) {
       const why = { reasons: whyOnlyHere(pods, drain), cause: whyPending(pods, drain) };

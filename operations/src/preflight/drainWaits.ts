@@ -8,7 +8,7 @@ import { isOnItsWay, lastReplicasOn } from '../workloads/lastReplicas.js';
 import { FEWEST_MEMBERS, membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, byWorkload } from '../workloads/replicas.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import { deleteCommand, type Drain } from './pods.js';
 import { namespaceOf } from '../scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
@@ -61,7 +61,7 @@ function silentKubelet(node: string, metal = false): Finding {
 }
 
 /** Its deletionTimestamp is the end of its grace period. */
-function stuckPod(node: string, pod: Pod, { drainTimeout, drainAttempts }: Settings, now: number): Found {
+function stuckPod(node: string, pod: Pod, { drainTimeout, drainAttempts }: Settings, now: number): FindingOrList {
   const { name, deletionTimestamp = '', finalizers = [] } = pod.metadata;
   const overdue = now - Date.parse(deletionTimestamp);
   const about = { node, object: `pod ${fullName(pod)}` };

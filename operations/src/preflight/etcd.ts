@@ -12,8 +12,8 @@ import {
 import { keepsVm, leaves } from './action.js';
 import { assertCanSpare, type Runner } from './etcdSpare.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { type Finding, findingsAbout, type Found, type WithWayOut } from '../runtime/finding.js';
-import type { Change } from './request.js';
+import { type Finding, findingsAbout, type FindingOrList, type WithWayOut } from '../runtime/finding.js';
+import type { ChangeForRules } from './request.js';
 import { proxOps } from '../runtime/remedy.js';
 import { counted, ended, capitalized, sentence } from '../runtime/words.js';
 import { command, person } from '../runtime/ways.js';
@@ -22,7 +22,7 @@ import { type Cause, firstCause, following } from '../diagnosis/cause.js';
 const { blocker, warning } = findingsAbout('etcd');
 
 /** A control plane that leaves must not be needed for the quorum. */
-export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner, causes: Cause[]): Finding[] {
+export function quorumFindings(view: EtcdView, changes: ChangeForRules[], runner: Runner, causes: Cause[]): Finding[] {
   return changes.flatMap((change, index) => {
     if (change.role !== 'controlplane' || !leaves(change)) return [];
     const isLeftAlone = voters(view).length > 1 && votersAfter(view, changes.slice(0, index)) === 1;
@@ -30,14 +30,14 @@ export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner
   });
 }
 
-function votersAfter(view: EtcdView, changes: Change[]): number {
-  const count = (action: Change['action']): number =>
+function votersAfter(view: EtcdView, changes: ChangeForRules[]): number {
+  const count = (action: ChangeForRules['action']): number =>
     changes.filter((change) => change.role === 'controlplane' && change.action === action).length;
   return voters(view).length + count('add') - count('remove');
 }
 
 /** A rollout that removes control planes may leave an etcd that survives fewer failures. */
-export function toleranceFindings(view: EtcdView, changes: Change[]): Finding[] {
+export function toleranceFindings(view: EtcdView, changes: ChangeForRules[]): Finding[] {
   const [before, after] = [voters(view).length, votersAfter(view, changes)];
   const [had, has] = [before, after].map((members) => Math.floor((members - 1) / 2)) as [number, number];
   if (after < 1 || has >= had) return [];
@@ -53,7 +53,7 @@ export function toleranceFindings(view: EtcdView, changes: Change[]): Finding[] 
 }
 
 /** Call if etcd does not answer. */
-export function noSnapshotFindings(changes: Change[]): Finding[] {
+export function noSnapshotFindings(changes: ChangeForRules[]): Finding[] {
   const first = changes.find(({ role }) => role === 'controlplane');
   if (!first) return [];
   return [
@@ -66,7 +66,7 @@ export function noSnapshotFindings(changes: Change[]): Finding[] {
   ];
 }
 
-function withoutMember(view: EtcdView, change: Change, runner: Runner, causes: Cause[]): Found {
+function withoutMember(view: EtcdView, change: ChangeForRules, runner: Runner, causes: Cause[]): FindingOrList {
   const { name, address, vmAddress = address } = change;
   if (address && vmAddress && vmAddress !== address && memberAt(view, vmAddress)?.hostname === name)
     return otherAddress(name, vmAddress);
@@ -103,7 +103,7 @@ function otherAddress(node: string, present: string): Finding {
   });
 }
 
-function interruption(change: Change): Finding {
+function interruption(change: ChangeForRules): Finding {
   const { name: node } = change;
   return warning('only-control-plane', {
     node,
@@ -142,7 +142,7 @@ export function majorityFindings(view: EtcdView, host: string, nodes: readonly s
 export function memberFindings(
   all: EtcdView,
   controlPlanes: string[],
-  changes: Change[],
+  changes: ChangeForRules[],
   { away, nodes, causes }: { away: readonly string[]; nodes: Node[]; causes: Cause[] },
 ): Finding[] {
   const [first] = changes;

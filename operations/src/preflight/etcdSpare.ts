@@ -2,7 +2,7 @@ import { assertMayReboot, assertQuorumWithout, type EtcdView, isOnlyMember } fro
 import type { EtcdMember } from '../clients/talosOutput.js';
 import type { Environment } from '../runtime/runContext.js';
 import { keepsVm } from './action.js';
-import type { Change } from './request.js';
+import type { ChangeForRules } from './request.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { proxOps } from '../runtime/remedy.js';
 
@@ -23,7 +23,12 @@ export function temporaryHost({ CI = '', KUBERNETES_SERVICE_HOST: pod = '' }: En
  * The only member may leave if its machine keeps its disk, or if prox-ops restores etcd on the next VM. A direct
  * `pulumi up` could not resume that. @throws PreconditionFailed if etcd cannot spare the member.
  */
-export function assertCanSpare(view: EtcdView, member: EtcdMember | undefined, change: Change, runner: Runner): void {
+export function assertCanSpare(
+  view: EtcdView,
+  member: EtcdMember | undefined,
+  change: ChangeForRules,
+  runner: Runner,
+): void {
   const { name, action } = change;
   const isRestored = !keepsVm(change) && action !== 'remove' && !runner.isDirect;
   (keepsVm(change) || isRestored ? assertMayReboot : assertQuorumWithout)(view, member);

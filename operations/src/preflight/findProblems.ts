@@ -11,7 +11,7 @@ import { realProcesses, type Processes } from '../runtime/processes.js';
 import { valueOf } from '../runtime/read.js';
 import { Scene } from '../scheduler/scene.js';
 import { realPorts } from '../step/step.js';
-import type { Replicas } from '../storage/backend.js';
+import type { ReplicasToMove } from '../storage/backend.js';
 import { leaves, waitsForCluster } from './action.js';
 import { causesIn, gatedChanges } from './causes.js';
 import { temporaryHost } from './etcdSpare.js';
@@ -19,15 +19,15 @@ import { isHeld } from './lease.js';
 import { movedReplicas, storageOf, systemsOf, type NodeStorage } from './nodeStorage.js';
 import { drainOf } from './pods.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import { afterRescues, requestFor, type RescueFacts, type Rule, type RuleResult } from './rule.js';
+import { afterRescues, requestFor, type RescueFacts, type PreflightRule, type RuleResult } from './rule.js';
 import { CLUSTER_RULES, type ClusterInput, PROXMOX_RULES } from './rules.js';
-import { listsOf, type NoCluster, takeSnapshot, withGoneMachines, type Snapshot } from './snapshot.js';
+import { listsOf, type NoCluster, takeSnapshot, withGoneMachines, type ClusterSnapshot } from './snapshot.js';
 
 export interface Preflight {
   /** Blockers first. */
   findings: Finding[];
   /** What evacuations must move, by node; empty if not known. */
-  replicas: Record<string, Replicas>;
+  replicas: Record<string, ReplicasToMove>;
   /** What each storage system keeps on each node that leaves. */
   storage: Record<string, NodeStorage[]>;
 }
@@ -37,7 +37,7 @@ export async function readCluster(
   access: ClusterAccess,
   settings: PreflightRequest['settings'],
   { clock, deps } = realPorts,
-): Promise<Snapshot> {
+): Promise<ClusterSnapshot> {
   const session = await deps.connect(access, clock);
   const [own, snapshot, health] = await Promise.all([
     runChecks({ session, settings, access, clock }, ownChecks(settings)),
@@ -52,7 +52,7 @@ export async function readCluster(
  * @param ofCaller the results of the rules that send requests, or need the state.
  */
 export function findProblems(
-  read: Snapshot | NoCluster,
+  read: ClusterSnapshot | NoCluster,
   request: PreflightRequest,
   controlPlanes: string[],
   gone: Processes['gone'] = (holder) => realProcesses.gone(holder),
@@ -83,7 +83,7 @@ export function findProblems(
 }
 
 function ask<Input>(
-  rules: Rule<(request: PreflightRequest, input: Input) => Finding[]>[],
+  rules: PreflightRule<(request: PreflightRequest, input: Input) => Finding[]>[],
   request: PreflightRequest,
   input: Input,
 ): RuleResult[] {
@@ -95,7 +95,7 @@ function ask<Input>(
 
 /** The gates decide about the causes, and the rules about the rest. Advice that would mislead until a cause is gone is left out. */
 function decide(results: RuleResult[], causes: Cause[], intent: Intent): Finding[] {
-  const blockersOf = (has: (rule: Rule) => boolean): Finding[] =>
+  const blockersOf = (has: (rule: PreflightRule) => boolean): Finding[] =>
     results.flatMap(({ rule, findings }) => (has(rule) ? findings.filter(isBlocker) : []));
   const fatal = blockersOf((rule) => rule.hidesOthers === true);
   const [first] = inTurn(intent);
@@ -123,7 +123,11 @@ function withManualCauses(found: Finding[]): Finding[] {
   });
 }
 
-function rescueFacts(snapshot: Snapshot | undefined, request: PreflightRequest, gone: Processes['gone']): RescueFacts {
+function rescueFacts(
+  snapshot: ClusterSnapshot | undefined,
+  request: PreflightRequest,
+  gone: Processes['gone'],
+): RescueFacts {
   const { command = 'roll', changes, settings, halfReplaced = [] } = request;
   const state = valueOf(snapshot?.kubernetes);
   const unfinished = [...(state?.lease?.inProgress ?? []).map(({ node }) => node), ...halfReplaced];
@@ -137,7 +141,7 @@ function rescueFacts(snapshot: Snapshot | undefined, request: PreflightRequest, 
 }
 
 function clusterInput(
-  snapshot: Snapshot,
+  snapshot: ClusterSnapshot,
   request: PreflightRequest,
   controlPlanes: string[],
   causes: Cause[],

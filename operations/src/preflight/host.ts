@@ -12,7 +12,7 @@ import { leaseFindings } from './lease.js';
 import { directoriesOn, obstacleFinding, separatedFrom, isReportedDown } from './nodeStorage.js';
 import { movingPods, type Drain } from './pods.js';
 import { workloadsDown } from './podWarnings.js';
-import type { KubernetesState, Snapshot } from './snapshot.js';
+import type { KubernetesState, ClusterSnapshot } from './snapshot.js';
 import { servedMounts } from './volumeServers.js';
 
 /* What is special about the drain of a host: its nodes are away together. */
@@ -20,7 +20,11 @@ import { servedMounts } from './volumeServers.js';
 const { blocker, warning } = findingsAbout('storage');
 
 /** The nodes whose VMs are on the host, in the order in which they leave. Empty if a system does not answer. */
-export function nodesOfHost({ kubernetes, etcd, proxmox }: Snapshot, host: string, all: NodeTarget[]): NodeTarget[] {
+export function nodesOfHost(
+  { kubernetes, etcd, proxmox }: ClusterSnapshot,
+  host: string,
+  all: NodeTarget[],
+): NodeTarget[] {
   if ('trouble' in kubernetes || 'trouble' in etcd || 'trouble' in proxmox) return [];
   const { guests } = proxmox.value;
   const nodes = all.filter(({ vmId }) => guests.some((guest) => guest.vmid === vmId && guest.host === host));

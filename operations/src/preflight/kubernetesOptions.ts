@@ -1,7 +1,7 @@
 import { CHANGES } from './kubernetesOptions.generated.js';
 
 /** A component of Kubernetes, like `kube-apiserver`, with its flags by name. */
-export interface Started {
+export interface ComponentFlags {
   name: string;
   flags: ReadonlyMap<string, string>;
 }
@@ -40,13 +40,13 @@ export function listedPatch(minor: number): number | undefined {
 }
 
 /** For a release that is newer than the lists, only what the earlier ones have removed or locked. */
-export function refusedOptions(started: Started, minor: number): RefusedOption[] {
+export function refusedOptions(started: ComponentFlags, minor: number): RefusedOption[] {
   const listed = RELEASES.findLast((release) => release.minor <= minor)?.minor;
   if (listed === undefined) return [];
   return refusedBy(listed, started).filter(({ why }) => listed === minor || why === 'removed' || why === 'locked');
 }
 
-function refusedBy(minor: number, { name: component, flags: typed }: Started): RefusedOption[] {
+function refusedBy(minor: number, { name: component, flags: typed }: ComponentFlags): RefusedOption[] {
   const flags = new Map([...typed].map(([flag, value]) => [flag.replaceAll('_', '-'), value]));
   const entries = (flag: string): string[] => (flags.get(flag) ?? '').replaceAll(/\s/g, '').split(',').filter(Boolean);
   const pairs = entries('feature-gates').map((entry) => entry.replace(/^(kube)?:/, '').split('='));

@@ -1,6 +1,6 @@
 import type { RolloutLease } from '../lease/leaseRecord.js';
 import type { Processes } from '../runtime/processes.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import { proxOps } from '../runtime/remedy.js';
 import { named } from '../runtime/words.js';
 import { person, after } from '../runtime/ways.js';
@@ -37,7 +37,7 @@ export function isHeld(record: RolloutLease | undefined, now: number, gone: Proc
   return proof === false || (proof === undefined && Math.abs(now - record.renewedAt) < record.seconds * 1000);
 }
 
-function holderFindings(record: RolloutLease, now: number, gone: Processes['gone']): Found {
+function holderFindings(record: RolloutLease, now: number, gone: Processes['gone']): FindingOrList {
   if (record.holder === '') return [];
   const age = `renewed ${Math.max(0, Math.round((now - record.renewedAt) / 1000))} s ago`;
   const holder = `${record.holder} (run ${record.run || 'unknown'}, ${age})`;

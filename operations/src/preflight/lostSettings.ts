@@ -7,7 +7,7 @@ import { deviceId, devicesIn, type OptionDifference, vmDifferences } from '../vm
 import { liveOptions } from '../vmOptions/vmOptions.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
-import { type Finding, type Found, findingsAbout } from '../runtime/finding.js';
+import { type Finding, type FindingOrList, findingsAbout } from '../runtime/finding.js';
 import { howToAccept } from '../runtime/remedy.js';
 import { person } from '../runtime/ways.js';
 import { aboutSetting } from '../runtime/subject.js';
@@ -28,7 +28,7 @@ export function lostSettingFindings(
 ): Finding[] {
   const { node } = about;
   const offered = nodes.filter(({ metadata }) => metadata.name === node).flatMap((one) => Object.keys(devicesOf(one)));
-  return differences.flatMap(({ setting, live, next, vanishes, isIntended, toKeep }): Found => {
+  return differences.flatMap(({ setting, live, next, vanishes, isIntended, toKeep }): FindingOrList => {
     // The health checks wait for the node's extended resources, and some may come from this card.
     const resources = kindOf(setting) === 'hostpciN' ? offered : [];
     if (!vanishes || (isIntended && resources.length === 0)) return [];

@@ -2,10 +2,13 @@ import { type BootsWith, nextBootFindings } from '../node/bootGuard.js';
 import type { Finding } from '../runtime/finding.js';
 import { keepsVm } from './action.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import type { Snapshot } from './snapshot.js';
+import type { ClusterSnapshot } from './snapshot.js';
 
 /** The nodes that could not boot as they are now, also those that the run does not change. */
-export function nextBoots({ changes, settings }: PreflightRequest, { kubernetes, atBoot = {} }: Snapshot): Finding[] {
+export function nextBoots(
+  { changes, settings }: PreflightRequest,
+  { kubernetes, atBoot = {} }: ClusterSnapshot,
+): Finding[] {
   if ('trouble' in kubernetes) return [];
   const out = kubernetes.value.lease?.inProgress.map(({ node }) => node) ?? [];
   return Object.entries(atBoot).flatMap(([name, problems]) => {

@@ -1,19 +1,26 @@
 import { hasEnded } from '../clients/podLife.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
 import { isAccepted, missingConsent } from '../storage/acceptance.js';
-import type { Departure, Earlier, LastCopy, Obstacle, Replicas, StorageSystem } from '../storage/backend.js';
+import type {
+  Departure,
+  EarlierDepartures,
+  LastCopy,
+  StorageObstacle,
+  ReplicasToMove,
+  StorageSystem,
+} from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy, copyName } from '../storage/guard.js';
 import { uses } from '../workloads/objects.js';
-import { distinct, findingsAbout, type Details, type Finding } from '../runtime/finding.js';
+import { distinct, findingsAbout, type FindingDetails, type Finding } from '../runtime/finding.js';
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { keepsVm, leaves } from './action.js';
 import { lossFindings } from './losses.js';
 import { movingPods, type Drain } from './pods.js';
 import { workloadsDown } from './podWarnings.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import { type Snapshot } from './snapshot.js';
+import { type ClusterSnapshot } from './snapshot.js';
 import { valueOf } from '../runtime/read.js';
 import type { Settings } from '../runtime/contract.js';
 import { ended, named } from '../runtime/words.js';
@@ -35,11 +42,11 @@ export interface NodeStorage {
 }
 
 /** Every storage system of the cluster; none if it could not be read. */
-export function systemsOf({ kubernetes }: Snapshot): StorageSystem[] {
+export function systemsOf({ kubernetes }: ClusterSnapshot): StorageSystem[] {
   return valueOf(kubernetes)?.storage.systems ?? [];
 }
 
-export function storageOf(change: NodeChange, snapshot: Snapshot): NodeStorage[] {
+export function storageOf(change: NodeChange, snapshot: ClusterSnapshot): NodeStorage[] {
   return systemsOf(snapshot).flatMap((system) => {
     const copies = system.copies(change.name);
     if (copies.length === 0) return [];
@@ -48,7 +55,7 @@ export function storageOf(change: NodeChange, snapshot: Snapshot): NodeStorage[]
   });
 }
 
-function fateOf(system: StorageSystem, change: NodeChange, snapshot: Snapshot): NodeStorage['fate'] {
+function fateOf(system: StorageSystem, change: NodeChange, snapshot: ClusterSnapshot): NodeStorage['fate'] {
   if (stays(system, change, snapshot)) return 'stays';
   if (system.evacuation) return change.isVmGone ? 'rebuilt' : 'moved';
   if (keepsVm(change)) return 'stays';
@@ -56,18 +63,18 @@ function fateOf(system: StorageSystem, change: NodeChange, snapshot: Snapshot): 
 }
 
 /** Whether the system's copies need not be moved away, because they are on a data disk that outlives the VM. */
-export function stays(system: StorageSystem, change: NodeChange, snapshot: Snapshot): boolean {
+export function stays(system: StorageSystem, change: NodeChange, snapshot: ClusterSnapshot): boolean {
   if (change.keepsDataDisk !== true || (change.alwaysEvacuates && system.evacuation)) return false;
   return (leaves(change) && keepsVm(change)) || staysOnDataDisk(system, change.name, keptOn(change.name, snapshot));
 }
 
-function keptOn(node: string, { disks, dataDisks }: Snapshot): KeptPlaces {
+function keptOn(node: string, { disks, dataDisks }: ClusterSnapshot): KeptPlaces {
   return { ...disks?.[node]?.places, paths: dataDisks[node] ?? [] };
 }
 
 interface LastCopies {
   /** How the nodes leave that the same run changes first. */
-  earlier: Earlier;
+  earlier: EarlierDepartures;
   copies: LastCopy[];
   /** Those that are deleted with the VM. */
   lost: LastCopy[];
@@ -76,7 +83,7 @@ interface LastCopies {
 }
 
 /** The data that only this node has when it leaves. @param changes the whole rollout. */
-export function lastCopiesOn(change: NodeChange, changes: NodeChange[], snapshot: Snapshot): LastCopies {
+export function lastCopiesOn(change: NodeChange, changes: NodeChange[], snapshot: ClusterSnapshot): LastCopies {
   const { name: node, keepsDataDisk } = change;
   const unmoved = systemsOf(snapshot).filter((system) => !system.evacuation || stays(system, change, snapshot));
   const before = changes.slice(0, changes.indexOf(change)).filter(leaves);
@@ -90,7 +97,7 @@ export function lastCopiesOn(change: NodeChange, changes: NodeChange[], snapshot
 export function nodeStorageFindings(
   change: NodeChange,
   drain: Drain,
-  snapshot: Snapshot,
+  snapshot: ClusterSnapshot,
   { settings, changes }: PreflightRequest,
 ): Finding[] {
   const [moving, down] = [movingPods(drain), workloadsDown(drain)];
@@ -142,9 +149,9 @@ export function nodeStorageFindings(
 }
 
 /** @param waiter what waits for an obstacle that passes. */
-export function obstacleFinding({ code, ...obstacle }: Obstacle, node: string, waiter: string): Finding {
+export function obstacleFinding({ code, ...obstacle }: StorageObstacle, node: string, waiter: string): Finding {
   if (!obstacle.temporary) return blocker(code, { node, ...obstacle });
-  const details: Details & { temporary?: true } = { ...obstacle };
+  const details: FindingDetails & { temporary?: true } = { ...obstacle };
   delete details.temporary;
   return warning(code, { node, ...details, next: person(`Nothing to do: the ${waiter} waits for it.`) });
 }
@@ -163,7 +170,7 @@ export function directoriesOn(node: string, systems: readonly StorageSystem[]): 
 /** What the evacuations of these nodes would meet. */
 export function evacuationFindings(
   waiting: NodeChange[],
-  snapshot: Snapshot,
+  snapshot: ClusterSnapshot,
   { changes, settings }: PreflightRequest,
 ): Finding[] {
   return distinct(
@@ -183,8 +190,12 @@ export function evacuationFindings(
 }
 
 /** What their evacuations move, by node. Empty without a system that evacuates. */
-export function movedReplicas(changes: NodeChange[], snapshot: Snapshot, settings: Settings): Record<string, Replicas> {
-  const moved: Record<string, Replicas> = {};
+export function movedReplicas(
+  changes: NodeChange[],
+  snapshot: ClusterSnapshot,
+  settings: Settings,
+): Record<string, ReplicasToMove> {
+  const moved: Record<string, ReplicasToMove> = {};
   for (const system of systemsOf(snapshot)) {
     if (!system.evacuation) continue;
     for (const change of changes) {
@@ -198,17 +209,17 @@ export function movedReplicas(changes: NodeChange[], snapshot: Snapshot, setting
 }
 
 /** About whole storage systems. */
-export function storageWarnings(snapshot: Snapshot): Finding[] {
+export function storageWarnings(snapshot: ClusterSnapshot): Finding[] {
   return systemsOf(snapshot).flatMap(({ warnings = [] }) => warnings.map((notice) => warning(notice.code, notice)));
 }
 
-function departureIn(change: NodeChange, snapshot: Snapshot): Departure {
+function departureIn(change: NodeChange, snapshot: ClusterSnapshot): Departure {
   const { name, action, keepsDataDisk = false } = change;
   const way = { keepsVm: keepsVm(change), keepsDataDisk, returns: action !== 'remove' };
   return departureOf(way, keptOn(name, snapshot));
 }
 
-function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {
+function runningElsewhere(node: string, { kubernetes }: ClusterSnapshot): Pod[] {
   const isElsewhere = ({ spec: { nodeName } = {} }: Pod): boolean => nodeName !== undefined && nodeName !== node;
   return valueOf(kubernetes)?.pods.filter((pod) => isElsewhere(pod) && !hasEnded(pod)) ?? [];
 }

@@ -1,15 +1,18 @@
 import { FIX_OWN_CHECK } from '../checks/own/steps.js';
 import { isBroken } from '../cluster/nodes.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
-import type { Change } from './request.js';
-import type { Snapshot } from './snapshot.js';
+import type { ChangeForRules } from './request.js';
+import type { ClusterSnapshot } from './snapshot.js';
 import { ended, sentence } from '../runtime/words.js';
 import { person } from '../runtime/ways.js';
 
 const { blocker, warning } = findingsAbout('health');
 
 /** Entries of `rollout.checks` that fail, or that did not run. */
-export function ownCheckFindings({ ownChecks, kubernetes }: Snapshot, changes: readonly Change[]): Finding[] {
+export function ownCheckFindings(
+  { ownChecks, kubernetes }: ClusterSnapshot,
+  changes: readonly ChangeForRules[],
+): Finding[] {
   const first = changes.find(({ action }) => action !== 'add')?.name;
   if (first === undefined || !ownChecks || !('value' in kubernetes)) return [];
   const isRepair = isBroken(kubernetes.value.nodes.find(({ metadata }) => metadata.name === first));

@@ -2,7 +2,7 @@ import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { byWorkload } from '../workloads/replicas.js';
-import { findingsAbout, type Details, type Finding } from '../runtime/finding.js';
+import { findingsAbout, type FindingDetails, type Finding } from '../runtime/finding.js';
 import { type Drain, whyPending } from './pods.js';
 import { named } from '../runtime/words.js';
 import { person } from '../runtime/ways.js';
@@ -102,7 +102,7 @@ function nameOf(pods: Pod[]): string {
   return [...byWorkload(pods).keys()].join();
 }
 
-function warningAbout(pods: Pod[], code: string, text: Partial<Details> & { message: string }): Finding {
+function warningAbout(pods: Pod[], code: string, text: Partial<FindingDetails> & { message: string }): Finding {
   return warning(code, { ...about(pods), ...text });
 }
 

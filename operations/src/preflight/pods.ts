@@ -7,7 +7,7 @@ import type { Settings } from '../runtime/contract.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
 import type { Controllers } from '../workloads/controllers.js';
 import { budgetFindings } from './budgets.js';
-import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
+import { type Finding, findingsAbout, type FindingOrList } from '../runtime/finding.js';
 import type { PreflightRequest } from './request.js';
 import { fitOf, withoutRoom } from '../scheduler/fit.js';
 import { namespaceOf, type Scene } from '../scheduler/scene.js';
@@ -124,7 +124,7 @@ function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
 }
 
 /** Other pods can wait until their node is back. The LINSTOR controller must run: the evacuation needs it. */
-function pendingController(drain: Drain, pod: Pod, controller: PreflightRequest['linstorController']): Found {
+function pendingController(drain: Drain, pod: Pod, controller: PreflightRequest['linstorController']): FindingOrList {
   if (namespaceOf(pod) !== controller?.namespace || !selects(selectorOf(controller.selector), pod.metadata.labels))
     return [];
   return blocker('linstor-controller-down', {
@@ -142,7 +142,7 @@ function selectorOf(text: string) {
 }
 
 /** Each pod fits on another node, but there may not be room for all of them. */
-export function crowding(node: string, movable: Pod[], emptied: Scene): Found {
+export function crowding(node: string, movable: Pod[], emptied: Scene): FindingOrList {
   const left = withoutRoom(movable, emptied, [node]);
   if (left.length === 0) return [];
   return warning('nodes-crowded', {

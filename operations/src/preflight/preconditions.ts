@@ -11,10 +11,10 @@ import { distinct, type Finding } from '../runtime/finding.js';
 import { healthFindings } from './health.js';
 import { kindOf } from './causes.js';
 import { cordonFindings } from './cordons.js';
-import type { Change } from './request.js';
+import type { ChangeForRules } from './request.js';
 
 /** The cluster as it is now. A plan leaves out what it could not read, and reports that as a blocker. */
-export interface Facts {
+export interface PreconditionFacts {
   nodes: Node[] | undefined;
   etcd: EtcdView | undefined;
   controlPlanes: string[];
@@ -25,7 +25,7 @@ export interface Facts {
 
 interface Intent {
   /** In the order of the rollout. */
-  changes: Change[];
+  changes: ChangeForRules[];
   settings: Settings;
   runner: Runner;
   /** Whether the copies of the first node return with it. */
@@ -37,12 +37,12 @@ interface Intent {
 }
 
 /** What the first step of a node asks: the gates and the conditions of its plan, about the cluster as it is now. Pure. */
-export function preconditions(facts: Facts, intent: Intent): Finding[] {
+export function preconditions(facts: PreconditionFacts, intent: Intent): Finding[] {
   return causeFindings(facts.causes, forGates(facts, intent), clusterConditions(facts, intent));
 }
 
 /** What must be true of cordons, etcd, storage and health before a node leaves. The gates decide about broken nodes. Pure. */
-export function clusterConditions(facts: Facts, intent: Intent): Finding[] {
+export function clusterConditions(facts: PreconditionFacts, intent: Intent): Finding[] {
   const { nodes = [], storage, health, causes } = facts;
   const { changes, settings, begun = false } = intent;
   const { away, accepted } = excusedIn(causes, forGates(facts, intent));
@@ -64,7 +64,7 @@ export function clusterConditions(facts: Facts, intent: Intent): Finding[] {
   ]);
 }
 
-function forGates({ nodes = [] }: Facts, { changes, settings, away = [] }: Intent): GateIntent {
+function forGates({ nodes = [] }: PreconditionFacts, { changes, settings, away = [] }: Intent): GateIntent {
   const hasNode = (name: string): boolean => nodes.some(({ metadata }) => metadata.name === name);
   const gated = changes.map((change) => ({ name: change.name, does: kindOf(change), isOut: !hasNode(change.name) }));
   return { command: 'roll', changes: gated, settings, away };

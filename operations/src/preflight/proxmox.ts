@@ -4,7 +4,7 @@ import { gib } from '../storage/linstor/placement.js';
 import { LOST_STATE } from '../runtime/runbooks.js';
 import { keepsVm } from './action.js';
 import { refusedId } from './creatable.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from './request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../runtime/remedy.js';
@@ -49,7 +49,10 @@ export function vmFindings(site: ProxmoxSite, { changes, prepare }: PreflightReq
 }
 
 /** The host on which a node's next VM would be created. */
-export function hostUnavailable(site: ProxmoxSite, { name: node, host }: Pick<NodeChange, 'name' | 'host'>): Found {
+export function hostUnavailable(
+  site: ProxmoxSite,
+  { name: node, host }: Pick<NodeChange, 'name' | 'host'>,
+): FindingOrList {
   const known = site.hosts.find(({ name }) => name === host);
   if (host === undefined || (known?.online && !known.isStale)) return [];
   const trouble = known?.online ? 'reports no current data: its service pvestatd hangs' : 'is offline';
@@ -61,7 +64,7 @@ export function hostUnavailable(site: ProxmoxSite, { name: node, host }: Pick<No
 }
 
 /** The VM with the node's id must belong to the node. For a new node, the id must be free. */
-function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
+function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): FindingOrList {
   const guest = guests.find(({ vmid }) => vmid === change.vmId);
   const about = { node: change.name, ...aboutVm(change.vmId) } as const;
   if (!guest || change.action === 'finish') return [];
@@ -84,7 +87,7 @@ function idInUse(node: string, guest: SiteGuest): Finding {
   });
 }
 
-function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding, 'node' | 'object'>): Found {
+function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding, 'node' | 'object'>): FindingOrList {
   if (!looksLikeOurs({ kind: 'node', vmId: change.vmId, name: change.vmName ?? change.name }, guest))
     return blocker('vm-id-reused', {
       ...about,
@@ -118,7 +121,7 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
   ].flat();
 }
 
-function otherId({ guests }: ProxmoxSite, { name: node, vmId, nextVmId }: NodeChange): Found {
+function otherId({ guests }: ProxmoxSite, { name: node, vmId, nextVmId }: NodeChange): FindingOrList {
   if (nextVmId === undefined) return [];
   const guest = guests.find(({ vmid }) => vmid === nextVmId);
   if (guest) return idInUse(node, guest);
@@ -144,7 +147,7 @@ export function hostProblems(site: ProxmoxSite, vm: NewVm): Finding[] {
   ].flat();
 }
 
-function template({ guests }: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): Found {
+function template({ guests }: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): FindingOrList {
   const wanted = change.template;
   if (!wanted || prepare.some(({ vmId }) => vmId === wanted.vmId)) return [];
   const guest = guests.find(({ vmid }) => vmid === wanted.vmId);
@@ -166,7 +169,11 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
 }
 
 /** Proxmox clones no locked template. */
-function lockedTemplate(guests: SiteGuest[], { name, vmId }: NodeChange, { vmid, host, lock }: SiteGuest): Found {
+function lockedTemplate(
+  guests: SiteGuest[],
+  { name, vmId }: NodeChange,
+  { vmid, host, lock }: SiteGuest,
+): FindingOrList {
   // The same lock on the node's VM has its own finding.
   if (lock === undefined || guests.some((own) => own.vmid === vmId && own.lock === lock)) return [];
   const about = { topic: 'template', node: name, object: `template ${vmid}` } as const;
@@ -214,7 +221,7 @@ function storage(
   name: string,
   content: string,
   node?: string,
-): Found {
+): FindingOrList {
   // Nothing is known about an offline host, which is already reported.
   if (!hosts.some((one) => one.name === onHost && one.online && !one.isStale)) return [];
   const found = storages.find((one) => one.name === name && one.host === onHost);
@@ -235,7 +242,10 @@ function storage(
 }
 
 /** Each host downloads its own images, and images have the same name on every host. */
-function sharedImages({ storages, hosts }: ProxmoxSite, { host: onHost, imageStorage }: PreparedTemplate): Found {
+function sharedImages(
+  { storages, hosts }: ProxmoxSite,
+  { host: onHost, imageStorage }: PreparedTemplate,
+): FindingOrList {
   const found = storages.find((one) => one.name === imageStorage && one.host === onHost);
   if (hosts.length === 1 || found?.shared !== true) return [];
   return warning('image-storage-shared', {
@@ -245,7 +255,7 @@ function sharedImages({ storages, hosts }: ProxmoxSite, { host: onHost, imageSto
   });
 }
 
-function room({ storages }: ProxmoxSite, { host: onHost, disk, vmId }: PreparedTemplate): Found {
+function room({ storages }: ProxmoxSite, { host: onHost, disk, vmId }: PreparedTemplate): FindingOrList {
   const found = storages.find((one) => one.name === disk.storage && one.host === onHost);
   if (found?.free === undefined || found.free >= disk.size * GIB) return [];
   return warning('template-may-not-fit', {
@@ -258,7 +268,7 @@ function room({ storages }: ProxmoxSite, { host: onHost, disk, vmId }: PreparedT
 }
 
 /** Proxmox creates a VM with more cores than its host, but does not start it. */
-function cores({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }: NewVm): Found {
+function cores({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }: NewVm): FindingOrList {
   const found = hosts.find(({ name }) => name === onHost)?.cores;
   if (found === undefined || hardware.cores <= found) return [];
   return blocker('too-few-cores', {
@@ -287,7 +297,7 @@ function bridges({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }:
 }
 
 /** The old VM releases its memory before the new one starts, so only the difference must be free. */
-function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): Found {
+function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): FindingOrList {
   const found = hosts.find(({ name }) => name === change.host);
   if (found?.memory === undefined || found.memoryUsed === undefined) return [];
   const own = guests.find(({ vmid, host: place, running }) => vmid === change.vmId && place === change.host && running);

@@ -3,11 +3,11 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import { parseApiPath } from '../clients/apiPath.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
 import type { ApiPath } from '../clients/permissions.js';
-import { findingsAbout, type Found } from '../runtime/finding.js';
+import { findingsAbout, type FindingOrList } from '../runtime/finding.js';
 import { listed } from '../runtime/errors.js';
 import { named } from '../runtime/words.js';
 import { person } from '../runtime/ways.js';
-import { optionText, refusedOptions, type Started } from './kubernetesOptions.js';
+import { optionText, refusedOptions, type ComponentFlags } from './kubernetesOptions.js';
 
 const { blocker } = findingsAbout('version');
 
@@ -30,24 +30,24 @@ export async function countRemovedKinds(kubernetes: Kubernetes): Promise<Removed
 }
 
 /** The current and the new minor release of a component. */
-export interface Step {
+export interface MinorUpgrade {
   from: number;
   to: number;
 }
 
 /** Settings of a control plane's static pods that the new release has removed. */
-export function removedFromControlPlane(node: string, step: Step, pods: Pod[]): Found {
+export function removedFromControlPlane(node: string, step: MinorUpgrade, pods: Pod[]): FindingOrList {
   const started = pods.filter(({ spec }) => spec?.nodeName === node).flatMap(startedComponent);
   return findings(node, step, started);
 }
 
 /** The same for a kubelet. @param args its extra arguments, by name. */
-export function removedFromKubelet(node: string, step: Step, args: Record<string, string>): Found {
+export function removedFromKubelet(node: string, step: MinorUpgrade, args: Record<string, string>): FindingOrList {
   return findings(node, step, [{ name: 'kubelet', flags: new Map(Object.entries(args)) }]);
 }
 
 /** Objects that can no longer be read or deleted after the update of the API servers. */
-export function removedFromApi(node: string, step: Step, kinds: RemovedKinds): Found {
+export function removedFromApi(node: string, step: MinorUpgrade, kinds: RemovedKinds): FindingOrList {
   const found = Object.entries(REMOVED_KINDS)
     .flatMap(([minor, paths]) => (Number(minor) > step.from && Number(minor) <= step.to ? paths : []))
     .flatMap((path) => ((kinds[path] ?? 0) > 0 ? [`${kinds[path]} ${kindOf(path)}`] : []));
@@ -67,7 +67,7 @@ function kindOf(path: string): string {
   return `${resource}.${version}.${group}`;
 }
 
-function startedComponent({ metadata, spec }: Pod): Started[] {
+function startedComponent({ metadata, spec }: Pod): ComponentFlags[] {
   const [container] = spec?.containers ?? [];
   const name = /\/(kube-apiserver|kube-controller-manager|kube-scheduler):/.exec(container?.image ?? '')?.[1];
   if (!container || name === undefined || metadata.annotations?.['kubernetes.io/config.mirror'] === undefined)
@@ -80,7 +80,7 @@ function startedComponent({ metadata, spec }: Pod): Started[] {
   return [{ name, flags: new Map(flags) }];
 }
 
-function findings(node: string, step: Step, started: Started[]): Found {
+function findings(node: string, step: MinorUpgrade, started: ComponentFlags[]): FindingOrList {
   // The component runs, so its current release has all of its settings.
   const found = started.flatMap((component) =>
     refusedOptions(component, step.to)

@@ -1,4 +1,4 @@
-import type { Command, Need } from '../diagnosis/gates.js';
+import type { Command, ChangeRequirement } from '../diagnosis/gates.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
 import type { WithAction } from './action.js';
 import type { KubernetesPart } from '../cluster/kubernetesParts.js';
@@ -57,7 +57,7 @@ export interface NodeChange extends WithAction {
 }
 
 /** What rules need of a node's change, so that both a plan and a step can ask them. */
-export type Change = Pick<
+export type ChangeForRules = Pick<
   NodeChange,
   'name' | 'role' | 'address' | 'vmAddress' | 'etcdAddresses' | 'action' | 'keepsVm'
 > &
@@ -83,7 +83,7 @@ export interface PreflightRequest {
   /** In the order of the rollout. */
   changes: NodeChange[];
   /** What Pulumi updates on other nodes after the last change, such as a tag or a label. */
-  updates?: { name: string; needs: Need[] }[];
+  updates?: { name: string; needs: ChangeRequirement[] }[];
   /** Nodes that count as out of service, even if the lease does not name them. */
   halfReplaced?: string[];
   prepare: PreparedTemplate[];

@@ -11,7 +11,7 @@ import type { NodeChange, PreflightCommand, PreflightRequest } from './request.j
 export type Rescue = 'up' | 'rollback' | 'unfinished run' | 'unfinished node';
 
 /** One row of the preflight. */
-export interface Rule<Find = unknown> {
+export interface PreflightRule<Find = unknown> {
   /** The changes that it is asked about. Without one of them, it is not asked. `every run`: also without any change. */
   concerns: 'every run' | ((change: NodeChange) => boolean);
   /** Absent: all commands. `plan` counts as `roll`, and a first build as `up`. */
@@ -26,12 +26,15 @@ export interface Rule<Find = unknown> {
 }
 
 export interface RuleResult {
-  rule: Rule;
+  rule: PreflightRule;
   findings: Finding[];
 }
 
 /** The request with the changes that the rule concerns. Undefined if it is not asked. */
-export function requestFor({ concerns, commands }: Rule, request: PreflightRequest): PreflightRequest | undefined {
+export function requestFor(
+  { concerns, commands }: PreflightRule,
+  request: PreflightRequest,
+): PreflightRequest | undefined {
   if (commands && !commands.includes(request.command ?? 'roll')) return undefined;
   if (concerns === 'every run') return request;
   const changes = request.changes.filter(concerns);

@@ -13,12 +13,12 @@ import { nextBoots } from './nextBoots.js';
 import { evacuationFindings, nodeStorageFindings, stays, storageWarnings } from './nodeStorage.js';
 import { ownCheckFindings } from './ownChecks.js';
 import type { Drain } from './pods.js';
-import { clusterConditions, type Facts } from './preconditions.js';
+import { clusterConditions, type PreconditionFacts } from './preconditions.js';
 import { templateFindings, vmFindings } from './proxmox.js';
 import type { NodeChange, PreflightRequest } from './request.js';
 import { earlierNodeFindings } from './returnWaits.js';
-import type { Rule } from './rule.js';
-import type { KubernetesState, Snapshot } from './snapshot.js';
+import type { PreflightRule } from './rule.js';
+import type { KubernetesState, ClusterSnapshot } from './snapshot.js';
 import { unreachable } from './unreachable.js';
 import { versionFindings } from './versions.js';
 import { workloadFindings } from './workloads.js';
@@ -32,7 +32,7 @@ export interface ProxmoxInput {
 }
 
 /** They need no cluster, so a first build asks them, too. */
-export const PROXMOX_RULES: Rule<(request: PreflightRequest, input: ProxmoxInput) => Finding[]>[] = [
+export const PROXMOX_RULES: PreflightRule<(request: PreflightRequest, input: ProxmoxInput) => Finding[]>[] = [
   { concerns: 'every run', passedBy: [], find: ({ prepare }, { site }) => templateFindings(site, prepare) },
   {
     concerns: (change) => isDrained(change) && !change.metal,
@@ -53,8 +53,8 @@ export const PROXMOX_RULES: Rule<(request: PreflightRequest, input: ProxmoxInput
 ];
 
 export interface ClusterInput {
-  snapshot: Snapshot;
-  facts: Facts;
+  snapshot: ClusterSnapshot;
+  facts: PreconditionFacts;
   /** The request with all changes that wait for the cluster. */
   rollout: PreflightRequest;
   /** Of the nodes that leave, in their order. Empty if Kubernetes does not answer. */
@@ -63,7 +63,7 @@ export interface ClusterInput {
   gone: Processes['gone'];
 }
 
-type ClusterRule = Rule<(request: PreflightRequest, input: ClusterInput) => Finding[]>;
+type ClusterRule = PreflightRule<(request: PreflightRequest, input: ClusterInput) => Finding[]>;
 
 /** A system that does not answer has its own finding. */
 function withApi(
@@ -75,7 +75,7 @@ function withApi(
   };
 }
 
-const ONE_BY_ONE: Rule['commands'] = ['roll', 'reboot', 'rollback'];
+const ONE_BY_ONE: PreflightRule['commands'] = ['roll', 'reboot', 'rollback'];
 
 export const CLUSTER_RULES: ClusterRule[] = [
   {

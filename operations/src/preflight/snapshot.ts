@@ -8,7 +8,7 @@ import type {
   Volume,
   StorageClass,
   CsiNode,
-  Claim,
+  VolumeClaim,
   Budget,
   Pod,
   Node,
@@ -19,7 +19,7 @@ import { fewAtOnce } from '../clients/askNodes.js';
 import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
-import { readExposed, type Exposed } from '../clients/services.js';
+import { readExposed, type ExposingObjects } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../runtime/contract.js';
 import type { Cause } from '../diagnosis/cause.js';
@@ -32,7 +32,7 @@ import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { problemsOfVolumes, type BootProblem } from '../node/nextBoot.js';
 import { workloadOf } from '../workloads/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
-import { slicesFor, type Serving } from '../workloads/missing.js';
+import { slicesFor, type ServingObjects } from '../workloads/missing.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from '../scheduler/scene.js';
 import { withRetry } from '../node/unlessDown.js';
@@ -41,10 +41,10 @@ export interface KubernetesState extends SceneObjects {
   budgets: Budget[];
   controllers: Controllers;
   attachments: VolumeAttachment[];
-  exposed?: Exposed;
+  exposed?: ExposingObjects;
   /** The settings of the running Cilium. */
   cilium?: Record<string, string> | undefined;
-  slices?: Serving['slices'];
+  slices?: ServingObjects['slices'];
   removedKinds: RemovedKinds;
   /** What each node keeps on its disks. */
   storage: StorageSnapshot;
@@ -52,7 +52,7 @@ export interface KubernetesState extends SceneObjects {
 }
 
 /** The state of all systems. It is read once for all nodes, so a plan of many nodes is not slower. */
-export interface Snapshot {
+export interface ClusterSnapshot {
   /** Milliseconds since the epoch. */
   at: number;
   kubernetes: Read<KubernetesState>;
@@ -87,7 +87,7 @@ export interface NoCluster {
 }
 
 /** What the diagnosis need not read again. */
-export function listsOf({ kubernetes, etcd, proxmox, apiServers }: Snapshot): Lists {
+export function listsOf({ kubernetes, etcd, proxmox, apiServers }: ClusterSnapshot): Lists {
   const nodes = 'value' in kubernetes ? { value: kubernetes.value.nodes } : kubernetes;
   return { kubernetes: nodes, lease: valueOf(kubernetes)?.lease, etcd, proxmox, apiServers };
 }
@@ -98,7 +98,7 @@ export async function takeSnapshot(
   settings: Pick<Settings, 'leaseNamespace' | 'linstorGuardEnabled' | 'rawVolumeOnSystemDisk'>,
   controlPlanes: string[],
   now: number,
-): Promise<Snapshot> {
+): Promise<ClusterSnapshot> {
   const { linstor } = session;
   const view = linstor && settings.linstorGuardEnabled ? read(() => readView(linstor)) : undefined;
   const source: StorageSource = {
@@ -133,8 +133,8 @@ async function readDataDisks(
   talos: Session['talos'],
   { nodes, storage }: KubernetesState,
   settings: Pick<Settings, 'rawVolumeOnSystemDisk'>,
-): Promise<Pick<Snapshot, 'dataDisks' | 'disks'>> {
-  const found = { dataDisks: {} as Snapshot['dataDisks'], disks: {} as NonNullable<Snapshot['disks']> };
+): Promise<Pick<ClusterSnapshot, 'dataDisks' | 'disks'>> {
+  const found = { dataDisks: {} as ClusterSnapshot['dataDisks'], disks: {} as NonNullable<ClusterSnapshot['disks']> };
   const ask = async (node: Node): Promise<void> => {
     const { name } = node.metadata;
     found.disks[name] = { places: unconfirmedPlaces(settings), volumes: [] };
@@ -153,7 +153,7 @@ async function readDataDisks(
 }
 
 /** The snapshot with what counts as kept on the nodes whose VM is gone. */
-export function withGoneMachines(snapshot: Snapshot, settings: Settings): Snapshot {
+export function withGoneMachines(snapshot: ClusterSnapshot, settings: Settings): ClusterSnapshot {
   const gone = (settings.goneNodes ?? []).map((name) => [name, unconfirmedPlaces(settings, name)] as const);
   if (gone.length === 0) return snapshot;
   return {
@@ -164,8 +164,8 @@ export function withGoneMachines(snapshot: Snapshot, settings: Settings): Snapsh
 }
 
 /** Reads the machine configurations, which have the cluster's secrets. A machine that is left out is asked again by its step. */
-export async function withBootProblems(snapshot: Snapshot, talos: Session['talos']): Promise<Snapshot> {
-  const atBoot: Snapshot['atBoot'] = {};
+export async function withBootProblems(snapshot: ClusterSnapshot, talos: Session['talos']): Promise<ClusterSnapshot> {
+  const atBoot: ClusterSnapshot['atBoot'] = {};
   await fewAtOnce(valueOf(snapshot.kubernetes)?.nodes ?? [], async (node) => {
     const { name } = node.metadata;
     const volumes = snapshot.disks?.[name]?.volumes ?? [];
@@ -183,7 +183,7 @@ async function readKubernetes(source: StorageSource, leaseNamespace: string): Pr
       kubernetes.list<Node>('/api/v1/nodes'),
       kubernetes.list<Pod>('/api/v1/pods'),
       kubernetes.list<KubeObject>('/api/v1/namespaces'),
-      kubernetes.list<Claim>('/api/v1/persistentvolumeclaims'),
+      kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims'),
       kubernetes.list<Volume>('/api/v1/persistentvolumes'),
       kubernetes.list<StorageClass>('/apis/storage.k8s.io/v1/storageclasses'),
       kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),

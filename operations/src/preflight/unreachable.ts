@@ -4,12 +4,12 @@ import { type Finding, findingsAbout } from '../runtime/finding.js';
 import type { Read } from '../runtime/read.js';
 import { person } from '../runtime/ways.js';
 import { ended, named } from '../runtime/words.js';
-import type { Snapshot } from './snapshot.js';
+import type { ClusterSnapshot } from './snapshot.js';
 
 const { blocker } = findingsAbout('reachability');
 
 /** One finding for each system of the cluster that the rules could not read. */
-export function unreachable({ kubernetes, etcd, linstor }: Snapshot, causes: Cause[]): Finding[] {
+export function unreachable({ kubernetes, etcd, linstor }: ClusterSnapshot, causes: Cause[]): Finding[] {
   const silent = (object: string, fact: Read<unknown> | undefined): Silent[] =>
     fact && 'trouble' in fact ? [{ object, trouble: fact.trouble, isRefused: fact.status === 401 }] : [];
   const [api, members] = [silent('the Kubernetes API', kubernetes), silent('etcd', etcd)];

@@ -1,6 +1,6 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
-import { removedFromApi, removedFromControlPlane, removedFromKubelet, type Step } from './removed.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
+import { removedFromApi, removedFromControlPlane, removedFromKubelet, type MinorUpgrade } from './removed.js';
 import type { NodeChange } from './request.js';
 import type { KubernetesState } from './snapshot.js';
 import { packagePath } from '../runtime/packagePath.js';
@@ -26,7 +26,7 @@ export function versionFindings(
   kubeletArgs: Record<string, string> = {},
 ): Finding[] {
   const fleet = new Fleet(nodes, pods);
-  const served: Found[] = [];
+  const served: FindingOrList[] = [];
   const found = changes.flatMap((change) => {
     const { name, role, part } = change;
     const servers = role === 'controlplane' && part !== 'kubelet' && minorsOf(change, fleet.apiServers);
@@ -94,7 +94,7 @@ function parse(text: string | undefined): Version | undefined {
   return match ? { major: Number(match[1]), minor: Number(match[2]) } : undefined;
 }
 
-function talosPath({ name, from, release, part }: Versioned, fleet: Fleet): Found {
+function talosPath({ name, from, release, part }: Versioned, fleet: Fleet): FindingOrList {
   if (part !== undefined) return [];
   const now = fleet.talos.get(name) || from;
   const [old, next] = [parse(now), parse(release?.talos)];
@@ -116,7 +116,7 @@ function talosPath({ name, from, release, part }: Versioned, fleet: Fleet): Foun
 }
 
 /** A plan shows the release of the state. The machine may run a newer one, after `talosctl upgrade` or an unfinished run. */
-function hiddenDowngrade({ name, from, release, part }: Versioned, fleet: Fleet): Found {
+function hiddenDowngrade({ name, from, release, part }: Versioned, fleet: Fleet): FindingOrList {
   const now = fleet.talos.get(name) ?? '';
   if (part !== undefined || !release || from === undefined || now === from) return [];
   if (now.localeCompare(release.talos, 'en', { numeric: true }) <= 0) return [];
@@ -136,12 +136,12 @@ function isNext(old: Version, next: Version): boolean {
   return next.major === old.major + 1 && next.minor === 0;
 }
 
-function minorsOf({ name, release }: Versioned, running: Map<string, string>): Step | undefined {
+function minorsOf({ name, release }: Versioned, running: Map<string, string>): MinorUpgrade | undefined {
   const [now, next] = [parse(running.get(name)), parse(release?.kubernetes)];
   return now && next && { from: now.minor, to: next.minor };
 }
 
-function kubernetesPath(change: Versioned, fleet: Fleet): Found {
+function kubernetesPath(change: Versioned, fleet: Fleet): FindingOrList {
   const next = parse(change.release?.kubernetes);
   if (!next) return [];
   const about = { node: change.name, object: 'Kubernetes' };
@@ -161,7 +161,7 @@ function downgrade(
   next: Version,
   running: Map<string, string>,
   about: About,
-): Found {
+): FindingOrList {
   const found = running.get(name);
   const now = parse(found);
   if (!now || next.minor >= now.minor) return [];
@@ -178,7 +178,7 @@ function downgrade(
 }
 
 /** A new VM gets the same data in etcd. Kubernetes allows the way back only while an API server still has the older release. */
-function olderOnNewVm({ name, release }: Versioned, next: Version, fleet: Fleet, about: About): Found {
+function olderOnNewVm({ name, release }: Versioned, next: Version, fleet: Fleet, about: About): FindingOrList {
   const oldest = fleet.oldest(fleet.apiServers);
   if (!oldest || next.minor >= oldest.minor) return [];
   return warning('api-server-downgrade', {
@@ -188,7 +188,7 @@ function olderOnNewVm({ name, release }: Versioned, next: Version, fleet: Fleet,
   });
 }
 
-function lastOlderApiServer(name: string, { from, to }: Step, fleet: Fleet): Found {
+function lastOlderApiServer(name: string, { from, to }: MinorUpgrade, fleet: Fleet): FindingOrList {
   const others = fleet.oldest(new Map([...fleet.apiServers].filter(([other]) => other !== name)));
   if (to !== from + 1 || (others && others.minor <= from)) return [];
   return warning('kubernetes-no-way-back', {
@@ -208,7 +208,7 @@ function insteadOfDowngrade(talos: string | undefined, running: string | undefin
 
 type About = Pick<Finding, 'node' | 'object'>;
 
-function kubeletPath({ release }: Versioned, next: Version, fleet: Fleet, about: About): Found {
+function kubeletPath({ release }: Versioned, next: Version, fleet: Fleet, about: About): FindingOrList {
   const oldest = fleet.oldest(fleet.apiServers);
   if (!oldest || next.minor <= oldest.minor) return [];
   return blocker('kubelet-too-new', {

@@ -2,7 +2,7 @@ import type { V1PersistentVolumeSpec } from '@kubernetes/client-node';
 import { daemonsServing } from '../storage/rookCeph/daemons.js';
 import { fullName, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { hasEnded, isServing } from '../clients/podLife.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import { named } from '../runtime/words.js';
 import { person } from '../runtime/ways.js';
 import { boundClaims } from '../workloads/replicas.js';
@@ -64,7 +64,7 @@ export function volumeServerFindings(drains: Drain[], cluster: Cluster): Finding
     const cut = mounts.filter(
       ({ client, servers }) => !servers.some(stays) && (!drain.evict.includes(client) || moving.includes(client)),
     );
-    return drain.pods.filter(isServing).flatMap((server): Found => {
+    return drain.pods.filter(isServing).flatMap((server): FindingOrList => {
       const clients = new Set(
         cut.filter(({ servers }) => servers.includes(server)).map(({ client }) => fullName(client)),
       );

@@ -3,7 +3,7 @@ import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
 import { fullName, type EndpointSlice, type KubeObject, type Pod } from '../clients/kubernetesObjects.js';
 import { listed } from '../runtime/errors.js';
 import { staysOnNode, workloadOf } from '../workloads/objects.js';
-import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../runtime/finding.js';
 import { person } from '../runtime/ways.js';
 import { sentence } from '../runtime/words.js';
 import { movingPods, type Drain } from './pods.js';
@@ -69,7 +69,7 @@ export function webhookFindings(
 ): Finding[] {
   const { node, evict } = drain;
   const moving = movingPods(drain);
-  return webhooks.flatMap((webhook): Found => {
+  return webhooks.flatMap((webhook): FindingOrList => {
     const own = evict.filter((pod) => webhook.servers.includes(fullName(pod)));
     if (own.length === 0 || own.length < webhook.servers.length) return [];
     const asking = (request: keyof typeof RESOURCES, pods: Pod[]): string =>

@@ -10,11 +10,11 @@ import { crowding, type Drain, movingPods, podFindings } from './pods.js';
 import { podWarnings } from './podWarnings.js';
 import type { NodeChange, PreflightRequest } from './request.js';
 import { returnFindings } from './returnWaits.js';
-import type { KubernetesState, Snapshot } from './snapshot.js';
+import type { KubernetesState, ClusterSnapshot } from './snapshot.js';
 import { volumeServerFindings } from './volumeServers.js';
 
 interface Drains {
-  snapshot: Snapshot;
+  snapshot: ClusterSnapshot;
   rollout: PreflightRequest;
   drains: (Drain & { change: NodeChange })[];
 }

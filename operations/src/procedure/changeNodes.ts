@@ -3,15 +3,15 @@ import {
   decideRecovery,
   notRolledBack,
   rollbackMayHelp,
-  type Decision,
-  type Facts,
-  type Progress,
+  type RecoveryDecision,
+  type RecoveryFacts,
+  type ChangeProgress,
   type RollbackFacts,
 } from './recovery.js';
 import { ended } from '../runtime/words.js';
 
 /** One way to change one node. It throws when something fails, and makes no decision about what follows. */
-export interface Method {
+export interface ChangeMethod {
   readonly name: string;
   /** Whether `restore` also undoes `change`, so that the node is restored after any failure. */
   readonly isReversible?: boolean;
@@ -25,9 +25,9 @@ export interface Method {
   restore(): Promise<void>;
   /** Follows `join`, and writes a change in place to the state. Until then, the state has the way back. */
   record?: () => Promise<void>;
-  inspect(): Promise<Progress>;
+  inspect(): Promise<ChangeProgress>;
   /** Changes nothing. Absent if there is no previous release. */
-  planRollback?: (failed: Progress['failed']) => Promise<Rollback>;
+  planRollback?: (failed: ChangeProgress['failed']) => Promise<Rollback>;
 }
 
 export interface Rollback extends RollbackFacts {
@@ -54,14 +54,14 @@ const STOPPED = 'The change was stopped by Ctrl-C.';
 
 /** A node that has begun to leave. */
 interface Open {
-  method: Method;
+  method: ChangeMethod;
   /** Undefined while all goes well. */
-  cause?: Facts['cause'];
+  cause?: RecoveryFacts['cause'];
   error?: unknown;
 }
 
 /** Changes a batch of nodes, which is usually one. Failures are reported, not thrown. */
-export async function changeNodes(batch: Method[], run: Run): Promise<Ending> {
+export async function changeNodes(batch: ChangeMethod[], run: Run): Promise<Ending> {
   return (await takeOutOfService(batch, run)) ?? returnToService(batch, run);
 }
 
@@ -69,7 +69,7 @@ export async function changeNodes(batch: Method[], run: Run): Promise<Ending> {
  * The first half. Nodes leave one after the other, so that budgets and storage are checked for each.
  * @returns undefined if all machines are changed. The lease then names the nodes until `returnToService`.
  */
-export async function takeOutOfService(batch: Method[], run: Run): Promise<Ending | undefined> {
+export async function takeOutOfService(batch: ChangeMethod[], run: Run): Promise<Ending | undefined> {
   const open: Open[] = [];
   for (const method of batch) {
     run.started?.(method.name);
@@ -88,7 +88,7 @@ export async function takeOutOfService(batch: Method[], run: Run): Promise<Endin
 }
 
 /** The second half. It may run in a later process. @param cause if it is not known how far the first half has come. */
-export function returnToService(batch: Method[], run: Run, cause?: 'resume' | 'abort'): Promise<Ending> {
+export function returnToService(batch: ChangeMethod[], run: Run, cause?: 'resume' | 'abort'): Promise<Ending> {
   return conclude(
     batch.map((method) => ({ method, ...(cause && { cause }) })),
     run,
@@ -97,9 +97,10 @@ export function returnToService(batch: Method[], run: Run, cause?: 'resume' | 'a
 
 /** Restores unchanged nodes, lets changed ones join, then holds or rolls back those that have failed. */
 async function conclude(open: Open[], run: Run): Promise<Ending> {
-  const decided: (Open & Decision)[] = [];
+  const decided: (Open & RecoveryDecision)[] = [];
   for (const node of open) decided.push({ ...node, ...(await decide(node, run)) });
-  const due = (wanted: Decision['action']): (Open & Decision)[] => decided.filter(({ action }) => action === wanted);
+  const due = (wanted: RecoveryDecision['action']): (Open & RecoveryDecision)[] =>
+    decided.filter(({ action }) => action === wanted);
   const endings: Ending[] = [];
   const end = ({ method, error }: Open, ending: Ending, ...more: (string | undefined)[]): void => {
     const why = error === undefined ? undefined : (ending === 'restored' ? afterRestore : messageOf)(error);
@@ -123,7 +124,7 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
   };
   for (const node of due('restore').reverse()) await restore(node);
 
-  const failed: (Open & Partial<Decision>)[] = due('hold');
+  const failed: (Open & Partial<RecoveryDecision>)[] = due('hold');
   for (const { method, error, reason } of due('finish')) {
     if (error !== undefined && reason !== undefined)
       run.report(`${ended(reasonOf(error))} This node is finished first. ${reason}`, method.name);
@@ -142,7 +143,7 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
 }
 
 /** Never a rollback: that waits until the other nodes of the batch are back. */
-async function decide({ method, cause }: Open, { signal }: Run): Promise<Decision & Partial<Open>> {
+async function decide({ method, cause }: Open, { signal }: Run): Promise<RecoveryDecision & Partial<Open>> {
   if (cause === undefined) return { action: 'finish' };
   try {
     const progress = { ...(await method.inspect()), isReversible: method.isReversible };
@@ -172,7 +173,7 @@ async function rollBackOrHold({ method, error }: Open, othersOut: boolean, run: 
   return 'unfinished';
 }
 
-async function attempt(method: Method, act: () => Promise<void> | undefined): Promise<Open> {
+async function attempt(method: ChangeMethod, act: () => Promise<void> | undefined): Promise<Open> {
   try {
     await act();
     return { method };

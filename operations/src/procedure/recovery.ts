@@ -2,7 +2,7 @@ import type { Phase } from '../runtime/table.js';
 import { proxOps } from '../runtime/remedy.js';
 
 /** How far the change of a node has come. */
-export interface Progress {
+export interface ChangeProgress {
   /**
    * - untouched: no step has changed anything.
    * - old: the node may be out of service, but its machine is as before.
@@ -26,7 +26,7 @@ export interface RollbackFacts {
   obstacle?: string | undefined;
 }
 
-export interface Facts extends Progress {
+export interface RecoveryFacts extends ChangeProgress {
   /**
    * - failure: its method has thrown.
    * - stop: Ctrl-C, or something else failed, such as another node of its batch.
@@ -47,7 +47,7 @@ export interface Facts extends Progress {
   rollback?: RollbackFacts | undefined;
 }
 
-export interface Decision {
+export interface RecoveryDecision {
   /** refuse: change nothing. hold: leave the node as it is and keep the lease, so that no other node is touched. */
   action: 'refuse' | 'restore' | 'finish' | 'roll back' | 'hold';
   reason?: string | undefined;
@@ -67,12 +67,12 @@ export function notRolledBack(why: string): string {
 }
 
 /** What happens to a node whose change did not simply succeed. The first row that applies decides. */
-export function decideRecovery(node: string, facts: Facts): Decision {
+export function decideRecovery(node: string, facts: RecoveryFacts): RecoveryDecision {
   const { cause, machine, failed, onlyForwards, isReversible, othersOut, rollback } = facts;
   const { next, hasOldConfiguration, restoreFailed } = facts;
   const { atFault, manual, obstacle } = rollback ?? {};
   const noRestore = `${node} cannot return to service. ${onlyForwards ?? 'Its VM was deleted.'}\nTo finish its replacement, run ${proxOps('roll')}`;
-  const table: [applies: boolean | undefined, action: Decision['action'], reason?: string | undefined][] = [
+  const table: [applies: boolean | undefined, action: RecoveryDecision['action'], reason?: string | undefined][] = [
     [cause === 'rollback' && obstacle !== undefined, 'refuse', obstacle],
     [cause === 'rollback', 'roll back'],
     [machine === 'untouched', 'refuse'],

@@ -1,6 +1,6 @@
 import type { Report } from './progress.js';
 import type { OwnCheck } from './ownCheckDefinition.js';
-import type { Permission } from './permission.js';
+import type { NodePermission } from './permission.js';
 
 /**
  * Inputs of the leave and join steps. All of it is plain data, stored in the stack's state: it must be enough to drain
@@ -201,7 +201,7 @@ export interface StepContext {
   /** The command for which remedies are worded. Absent: as the run context says. */
   command?: string;
   /** What the confirmed plan allows for the node. Absent: as the run context says. */
-  permission?: Permission | undefined;
+  permission?: NodePermission | undefined;
   /** The machine is changed in place: its VM and everything on its disks stay. */
   keepsVm?: true;
   /** A reboot starts the kubelet that is configured. The Node of a kubelet that hung in an update reports the one before. */

@@ -15,7 +15,7 @@ export function mismatchText({ expected, found, message }: Mismatch, form: 'valu
 }
 
 /** Why an action refuses to continue. `expected` and `found` are needed only where JSON shows them. */
-export interface Refusal extends Partial<Mismatch> {
+export interface RefusalDetails extends Partial<Mismatch> {
   /** Whole sentences, with the last full stop: what happened and why. What to do belongs in `remedy`. */
   message: string;
   /** Absent: the step's usual one. */
@@ -32,11 +32,11 @@ export class PreconditionFailed extends Error implements Mismatch {
   /** The remedy in words. */
   readonly next: string | undefined;
 
-  constructor(refusal: Refusal);
+  constructor(refusal: RefusalDetails);
   /** For programs of earlier releases. */
   constructor(expected: string, found: string, remedy?: Remedy);
-  constructor(first: Refusal | string, found = '', remedy?: Remedy) {
-    const refusal: Refusal =
+  constructor(first: RefusalDetails | string, found = '', remedy?: Remedy) {
+    const refusal: RefusalDetails =
       typeof first === 'string'
         ? { message: mismatchText({ expected: first, found }, 'check'), expected: first, found, remedy }
         : first;

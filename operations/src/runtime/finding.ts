@@ -1,6 +1,6 @@
 import { listed, PreconditionFailed, type Mismatch, mismatchText } from './errors.js';
 import type { NextAction } from './remedy.js';
-import type { Subject } from './subject.js';
+import type { FindingSubject } from './subject.js';
 import { counted } from './words.js';
 
 export const TOPICS = [
@@ -33,7 +33,7 @@ export interface Finding extends Mismatch {
   /** A pod, a budget, a LINSTOR resource, a Proxmox host … */
   object: string;
   /** `object` as data. Only a finding that is related to others needs it. */
-  subject?: Subject;
+  subject?: FindingSubject;
   /** It reports only this cost of a change. */
   effect?: (typeof EFFECTS)[number];
   /** The application that is down, if `object` is only its pod. */
@@ -77,10 +77,10 @@ export interface Ways {
 }
 
 /** One finding, several or none. */
-export type Found = Finding | Finding[];
+export type FindingOrList = Finding | Finding[];
 
 /** `expected` and `found` are only for values that a script would read: versions, sizes, counts. */
-export type Details = Partial<Omit<Finding, 'code' | 'severity'>> & { object: string; message: string };
+export type FindingDetails = Partial<Omit<Finding, 'code' | 'severity'>> & { object: string; message: string };
 
 /** No blocker is without a way out. One that is only text needs a person. */
 export interface WithWayOut {
@@ -88,8 +88,8 @@ export interface WithWayOut {
 }
 
 interface Makers {
-  blocker: (code: string, details: Details & WithWayOut) => Finding;
-  warning: (code: string, details: Details) => Finding;
+  blocker: (code: string, details: FindingDetails & WithWayOut) => Finding;
+  warning: (code: string, details: FindingDetails) => Finding;
 }
 
 /**
@@ -99,7 +99,7 @@ interface Makers {
 export function findingsAbout(topic: Topic): Makers {
   const make =
     (severity: Finding['severity']) =>
-    (code: string, details: Details): Finding => {
+    (code: string, details: FindingDetails): Finding => {
       const { expected = `no ${severity}`, found, message } = details;
       return { code, severity, topic, ...details, expected, found: found || message };
     };

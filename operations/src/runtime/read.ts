@@ -9,21 +9,21 @@ export interface CertificateTrouble {
 }
 
 /** Why a fact is not known. `status` is that of HTTP. */
-export interface Unknown {
+export interface UnreadFact {
   trouble: string;
   status?: unknown;
   certificate?: CertificateTrouble;
 }
 
 /** A fact about another system: its value, or why that is not known. */
-export type Read<T> = { value: T } | Unknown;
+export type Read<T> = { value: T } | UnreadFact;
 
 export function valueOf<T>(fact: Read<T> | undefined): T | undefined {
   return fact && 'value' in fact ? fact.value : undefined;
 }
 
-export function unknownOf(error: unknown): Unknown {
-  const { status, certificate } = mapping(error) as Omit<Unknown, 'trouble'>;
+export function unknownOf(error: unknown): UnreadFact {
+  const { status, certificate } = mapping(error) as Omit<UnreadFact, 'trouble'>;
   return { trouble: messageOf(error), status, ...(certificate && { certificate }) };
 }
 

@@ -1,7 +1,7 @@
 import type { LinstorAccess, NodeTarget, ReleaseTarget, Settings } from './contract.js';
 import { isMapping } from './values.js';
 import { withNodeRecords } from './nodeLists.js';
-import { HARMS, type Permission } from './permission.js';
+import { HARMS, type NodePermission } from './permission.js';
 import { CONTENTS, type GivenUp } from './consent.js';
 
 /**
@@ -70,7 +70,7 @@ export interface RunContext {
 
 /** How one update treats one node. */
 export interface NodeInRun {
-  permission?: Permission;
+  permission?: NodePermission;
   /** Its release slot, to roll it back without a change of the stack file. */
   slot?: 'a' | 'b';
   /** The release on which it was in service before this update gives it another one. The state keeps that. */

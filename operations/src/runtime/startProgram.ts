@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process';
 
-export interface Ended {
+export interface EndedProgram {
   /** Null if a signal has ended the program. */
   code: number | null;
   signal: NodeJS.Signals | null;
@@ -18,7 +18,7 @@ export function startProgram(
   program: string,
   args: string[],
   { input, ...options }: Pick<SpawnOptions, 'cwd' | 'env' | 'signal'> & { input?: string } = {},
-): { child: ChildProcess; ended: Promise<Ended> } {
+): { child: ChildProcess; ended: Promise<EndedProgram> } {
   const stdin = input === undefined ? 'ignore' : 'pipe';
   const child = spawn(program, args, { ...options, detached: true, stdio: [stdin, 'pipe', 'pipe'] });
   const printed = { stdout: '', stderr: '' };
@@ -26,7 +26,7 @@ export function startProgram(
     child[name]?.setEncoding('utf8').on('data', (text: string) => (printed[name] += text));
   // The program may end before it has read its input.
   child.stdin?.on('error', () => undefined).end(input);
-  const ended = new Promise<Ended>((resolve, reject) => {
+  const ended = new Promise<EndedProgram>((resolve, reject) => {
     child.on('error', (error) => error.name === 'AbortError' || reject(error));
     child.on('close', (code, signal) => resolve({ code, signal, ...printed }));
   });

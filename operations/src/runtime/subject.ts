@@ -1,12 +1,12 @@
 /** What a finding is about, for code that relates findings to each other. People read the finding's `object`. */
-export interface Subject {
+export interface FindingSubject {
   kind: 'node' | 'host' | 'vm' | 'setting' | 'pod' | 'budget';
   name: string;
 }
 
 /** The fields by which a finding names its subject. */
 export interface NamedSubject {
-  subject: Subject;
+  subject: FindingSubject;
   object: string;
 }
 
@@ -27,6 +27,6 @@ export function aboutSetting(name: string): NamedSubject {
 }
 
 /** Whether both have the same subject. What has no subject is related to nothing. */
-export function concerns({ subject }: { subject?: Subject }, other: { subject?: Subject }): boolean {
+export function concerns({ subject }: { subject?: FindingSubject }, other: { subject?: FindingSubject }): boolean {
   return subject !== undefined && subject.kind === other.subject?.kind && subject.name === other.subject.name;
 }

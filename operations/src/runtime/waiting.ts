@@ -4,7 +4,7 @@ import { messageOf } from './errors.js';
 import { ended } from './words.js';
 
 /** The distance to the goal for each thing that is awaited, in any unit: bytes to copy, pods to evict. Less is nearer. */
-export type Left = Record<string, number>;
+export type RemainingWork = Record<string, number>;
 
 /**
  * Result of one check: done, or why not yet, as a clause for the operator: `its kubelet has not reported yet`.
@@ -12,24 +12,30 @@ export type Left = Record<string, number>;
  * `endsIn`: milliseconds after which the next check is due at the latest, for a wait of a fixed time.
  * `explain` reads why it is stuck, as sentences. It is called only after the timeout, and may fail.
  */
-export type Look<T> =
+export type PollResult<T> =
   | { done: T }
-  | { waiting: string; left?: Left | undefined; error?: string; endsIn?: number; explain?: () => Promise<string[]> };
+  | {
+      waiting: string;
+      left?: RemainingWork | undefined;
+      error?: string;
+      endsIn?: number;
+      explain?: () => Promise<string[]>;
+    };
 
 /** An API does not answer, as is usual while a machine boots. */
-export function silent(api: 'its Talos API' | 'the Kubernetes API', error: unknown): Look<never> {
+export function silent(api: 'its Talos API' | 'the Kubernetes API', error: unknown): PollResult<never> {
   return { waiting: `${api} does not answer`, error: messageOf(error) };
 }
 
 /** Watches something: calls `onChange` on every change, and resolves when the stream ends. */
 export type Watcher = (onChange: () => void, signal: AbortSignal) => Promise<void>;
 
-export interface Waiting<T> {
+export interface WaitRequest<T> {
   clock: Clock;
   signal?: AbortSignal | undefined;
   /** Milliseconds without progress (see `Progress`). For a `look` that measures nothing, that is the whole wait. */
   timeout: number;
-  look: () => Promise<Look<T>>;
+  look: () => Promise<PollResult<T>>;
   /** A change in any of these triggers another check. */
   watch?: Watcher[];
   /** Longest time between two checks, in milliseconds. */
@@ -82,7 +88,7 @@ export class Progress {
     return this.advancedAt ?? this.began;
   }
 
-  note(left: Left): void {
+  note(left: RemainingWork): void {
     const now = this.clock.elapsed();
     const isLearning = now - this.began <= this.learnsFor;
     for (const [thing, distance] of Object.entries(left)) {
@@ -110,7 +116,7 @@ export const OVER = new DOMException('The wait is over', 'AbortError');
  * Calls `look` until it is done: after each watched change, and at the latest after `every`. Progress restarts the timeout.
  * @throws WaitTimeout with the last result; AbortError when the signal is aborted; any error of `look`.
  */
-export async function until<T>(options: Waiting<T>): Promise<T> {
+export async function until<T>(options: WaitRequest<T>): Promise<T> {
   const { clock, timeout, look, watch = [], every, watchCoversAll = watch.length > 0 } = options;
   const { signal = new AbortController().signal } = options;
   const progress = new Progress(clock, timeout);

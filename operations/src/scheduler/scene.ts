@@ -3,7 +3,7 @@ import type {
   Volume,
   StorageClass,
   CsiNode,
-  Claim,
+  VolumeClaim,
   Pod,
   Node,
   KubeObject,
@@ -22,7 +22,7 @@ export interface SceneObjects {
   /** All pods. Those that have ended or have no node use no resources. */
   pods: Pod[];
   namespaces: KubeObject[];
-  claims: Claim[];
+  claims: VolumeClaim[];
   volumes: Volume[];
   classes: StorageClass[];
   csiNodes: CsiNode[];
@@ -36,7 +36,7 @@ export class Scene {
   private readonly requested = new Map<string, Amounts>();
   private readonly nodeByName: Map<string, Node>;
   private readonly namespaceLabels: Map<string, Record<string, string>>;
-  private readonly claims: Map<string, Claim>;
+  private readonly claims: Map<string, VolumeClaim>;
   private readonly volumes: Map<string, Volume>;
 
   constructor(private readonly objects: SceneObjects) {
@@ -67,11 +67,11 @@ export class Scene {
     return this.requested.get(node) ?? {};
   }
 
-  claim(namespace: string, name: string): Claim | undefined {
+  claim(namespace: string, name: string): VolumeClaim | undefined {
     return this.claims.get(`${namespace}/${name}`);
   }
 
-  volumeOf(claim: Claim | undefined): Volume | undefined {
+  volumeOf(claim: VolumeClaim | undefined): Volume | undefined {
     return this.volumes.get(claim?.spec?.volumeName ?? '');
   }
 

@@ -1,4 +1,4 @@
-import type { Volume, StorageClass, Claim, Pod, Node } from '../clients/kubernetesObjects.js';
+import type { Volume, StorageClass, VolumeClaim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1Volume } from '@kubernetes/client-node';
 import { namespaceOf, type Scene } from './scene.js';
 import { matchesTerms } from './selectors.js';
@@ -52,7 +52,7 @@ function claimsOf({ spec }: Pod): string[] {
   return (spec?.volumes ?? []).flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []);
 }
 
-function boundElsewhere(claim: Claim, node: Node, scene: Scene): string | undefined {
+function boundElsewhere(claim: VolumeClaim, node: Node, scene: Scene): string | undefined {
   const [volume, { name }] = [scene.volumeOf(claim), claim.metadata];
   if (!volume) return `volume ${claim.spec?.volumeName} of claim ${name} does not exist`;
   if (excludes(volume, node)) return `volume of claim ${name} is on another node`;
@@ -71,7 +71,7 @@ function zoneDiffers({ metadata }: Volume, node: Node): boolean {
   });
 }
 
-function unbound({ spec, metadata }: Claim, node: Node, scene: Scene): string | undefined {
+function unbound({ spec, metadata }: VolumeClaim, node: Node, scene: Scene): string | undefined {
   const found = scene.storageClass(spec?.storageClassName);
   if (found?.volumeBindingMode !== 'WaitForFirstConsumer') return `claim ${metadata.name} is not bound`;
   return notAllowed(found, node);

@@ -1,12 +1,12 @@
 import { PreconditionFailed } from '../runtime/errors.js';
-import { allows, type Harm, NOTHING, type Permission } from '../runtime/permission.js';
+import { allows, type Harm, NOTHING, type NodePermission } from '../runtime/permission.js';
 import { proxOps } from '../runtime/remedy.js';
 import { type Environment, nodeInRun, runContext } from '../runtime/runContext.js';
 import type { Step } from './step.js';
 
-export type Harmful = Exclude<Harm, 'nothing'>;
+export type HarmfulStep = Exclude<Harm, 'nothing'>;
 
-const SPARED: Record<Harmful, string> = {
+const SPARED: Record<HarmfulStep, string> = {
   configure: 'keeps its configuration',
   drain: 'was not drained',
   stop: 'was not stopped',
@@ -14,12 +14,12 @@ const SPARED: Record<Harmful, string> = {
 };
 
 /** Undefined in a preview, and in a direct `pulumi up`, whose user has confirmed Pulumi's own preview. */
-export function permissionIn(env: Environment, node: string): Permission | undefined {
+export function permissionIn(env: Environment, node: string): NodePermission | undefined {
   return runContext(env).isHeldToPlan ? (nodeInRun(node, env).permission ?? NOTHING) : undefined;
 }
 
 /** Call before the harm begins. @throws PreconditionFailed unless the confirmed plan allows it. */
-export function requirePermission(node: string, harm: Harmful, permission: Permission | undefined): void {
+export function requirePermission(node: string, harm: HarmfulStep, permission: NodePermission | undefined): void {
   if (permission === undefined || allows(permission, harm)) return;
   const unplanned = harm === 'delete' ? 'delete that VM' : `${harm} it`;
   throw new PreconditionFailed({
@@ -29,6 +29,6 @@ export function requirePermission(node: string, harm: Harmful, permission: Permi
 }
 
 /** The same in a step, whether the engine or the driver runs it. */
-export function requirePermitted({ node, ctx, deps }: Step, harm: Harmful): void {
+export function requirePermitted({ node, ctx, deps }: Step, harm: HarmfulStep): void {
   requirePermission(node.name, harm, ctx.permission ?? permissionIn(deps.env, node.name));
 }

@@ -1,6 +1,6 @@
 import type { LifecycleInputs } from '../runtime/contract.js';
 import { type Environment, nodeInRun, runContext } from '../runtime/runContext.js';
-import type { Settled } from './step.js';
+import type { OverridableInputs } from './step.js';
 import { named } from '../runtime/words.js';
 import { proxOps } from '../runtime/remedy.js';
 
@@ -34,7 +34,7 @@ export function refuseUnplanned(node: string, env: Environment = process.env): v
 }
 
 /** Call for each node before the engine diffs its VM. */
-export function noteGuard(node: string, made: Settled, now: Settled): void {
+export function noteGuard(node: string, made: OverridableInputs, now: OverridableInputs): void {
   if (!guards(made) && guards(now)) unguarded.add(node);
 }
 
@@ -88,7 +88,7 @@ export function isOfARun(env: Environment): boolean {
   return planOnly === true || steps !== undefined;
 }
 
-function guards({ access, settings }: Settled): boolean {
+function guards({ access, settings }: OverridableInputs): boolean {
   return access.linstor !== undefined && settings.linstorGuardEnabled;
 }
 

@@ -11,7 +11,7 @@ import { holderName, type Processes, realProcesses } from '../runtime/processes.
 import { type Detail, MARKS, type Report } from '../runtime/progress.js';
 import { redactor } from '../runtime/redact.js';
 import { isStopping } from '../runtime/stopNote.js';
-import { until, type Waiting, type WaitTimeout, type Watcher } from '../runtime/waiting.js';
+import { until, type WaitRequest, type WaitTimeout, type Watcher } from '../runtime/waiting.js';
 import type { Remedy } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
 
@@ -52,7 +52,7 @@ export interface Step {
 
 /** The timeout is in seconds. */
 export interface WaitOptions<T> extends Pick<
-  Waiting<T>,
+  WaitRequest<T>,
   'timeout' | 'look' | 'watch' | 'watchCoversAll' | 'onTimeout'
 > {
   every?: number;
@@ -181,7 +181,7 @@ export function afterCtrlC({ ctx: { clock, runId }, deps, report }: Step): (wait
 }
 
 /** A wait that fails with a message after its timeout. */
-export interface Deadline<T> extends WaitOptions<T> {
+export interface TimedWait<T> extends WaitOptions<T> {
   /** What did not happen, to precede "within 60 s": `The machine did not reboot`. */
   failure: string;
   /** The setting that has the timeout. */
@@ -190,7 +190,7 @@ export interface Deadline<T> extends WaitOptions<T> {
 }
 
 /** Like `waitFor`. @throws PreconditionFailed after the timeout. */
-export function expectWithin<T>(step: Step, { failure, setting, remedy, ...options }: Deadline<T>): Promise<T> {
+export function expectWithin<T>(step: Step, { failure, setting, remedy, ...options }: TimedWait<T>): Promise<T> {
   const onTimeout = ({ seconds, waiting }: WaitTimeout): never => {
     const limit = setting === undefined ? `${seconds} s` : `${seconds} s (${setting})`;
     throw new PreconditionFailed({ message: `${failure} within ${limit}: ${ended(waiting)}`, remedy: remedy?.() });
@@ -204,13 +204,13 @@ export function watching(step: Step, path: ApiPath<'watch'>, query: Record<strin
 }
 
 /** The inputs of a step that a run may override. */
-export type Settled = Pick<LifecycleInputs, 'access' | 'settings'>;
+export type OverridableInputs = Pick<LifecycleInputs, 'access' | 'settings'>;
 
 /**
  * The inputs of a step with the run's settings, if it has any. Otherwise a delete would use the settings that its
  * resource was created with, and ignore later edits of the stack file and `--set`.
  */
-export function withStepSettings<T extends Settled>(made: T, env: Environment): T {
+export function withStepSettings<T extends OverridableInputs>(made: T, env: Environment): T {
   const { steps } = runContext(env);
   if (!steps) return made;
   const { settings, linstor = made.access.linstor } = steps;
@@ -222,7 +222,7 @@ export function withStepSettings<T extends Settled>(made: T, env: Environment): 
 }
 
 /** The node's replicas may still be in the pool that was configured when it joined. */
-function formerPool({ access, settings: made }: Settled, now: Settings): Partial<Settings> {
+function formerPool({ access, settings: made }: OverridableInputs, now: Settings): Partial<Settings> {
   if (!access.linstor || made.linstorStoragePool === now.linstorStoragePool) return {};
   return { linstorFormerPool: made.linstorStoragePool };
 }

@@ -3,12 +3,12 @@ import type { Settings } from '../runtime/contract.js';
 import type { LastCopy } from './backend.js';
 import { proxOps } from '../runtime/remedy.js';
 
-export type Accepting = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;
+export type AcceptanceSettings = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;
 
 /** The entry of the stack file that accepts the loss of the volume, or that its CSI driver is not known. */
 export function acceptedBy(
   copy: LastCopy,
-  { expendableVolumes = [], safeDrivers = [] }: Accepting,
+  { expendableVolumes = [], safeDrivers = [] }: AcceptanceSettings,
 ): string | undefined {
   const entry = expendableVolumes.find((pattern) => isNamedBy(copy, pattern));
   if (entry !== undefined) return setting('expendableVolumes', [entry]);
@@ -18,7 +18,7 @@ export function acceptedBy(
 }
 
 /** Whether the VM may be deleted with this copy. */
-export function isAccepted(copy: LastCopy, settings: Accepting): boolean {
+export function isAccepted(copy: LastCopy, settings: AcceptanceSettings): boolean {
   return copy.dispensable !== undefined || acceptedBy(copy, settings) !== undefined;
 }
 
@@ -26,7 +26,10 @@ export function isAccepted(copy: LastCopy, settings: Accepting): boolean {
  * How to accept those of the names that are not accepted yet; undefined if all are. A pattern must spell the name up to
  * its dot (`rook-ceph/osd.*`), so that one for claims never counts.
  */
-export function missingConsent(names: readonly string[], { expendableVolumes = [] }: Accepting): string | undefined {
+export function missingConsent(
+  names: readonly string[],
+  { expendableVolumes = [] }: AcceptanceSettings,
+): string | undefined {
   const accepts = (name: string, pattern: string): boolean =>
     pattern.startsWith(name.slice(0, name.indexOf('.') + 1)) && isNamedBy({ name }, pattern);
   const missing = names.filter((name) => !expendableVolumes.some((pattern) => accepts(name, pattern)));
@@ -75,6 +78,6 @@ export function expendable(copies: readonly LastCopy[]): string {
   return shellWord(`rollout.expendableVolumes=${names}`);
 }
 
-function setting(key: keyof Accepting, values: readonly string[]): string {
+function setting(key: keyof AcceptanceSettings, values: readonly string[]): string {
   return `${key}: [${[...new Set(values)].map((value) => `'${value.replaceAll("'", "''")}'`).join(', ')}]`;
 }

@@ -2,20 +2,20 @@ import type { Pod } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
-import type { Details, WithWayOut, Finding } from '../runtime/finding.js';
-import type { Left } from '../runtime/waiting.js';
+import type { FindingDetails, WithWayOut, Finding } from '../runtime/finding.js';
+import type { RemainingWork } from '../runtime/waiting.js';
 import type { LinstorView } from './linstor/placement.js';
 import type { ClusterObjects, Identity } from '../workloads/objects.js';
 
 /** Where data is on its node: in a directory, on a separate device (a volume group, a whole disk), or not known. */
-export type Place = { path: string } | 'device' | 'unknown';
+export type DataLocation = { path: string } | 'device' | 'unknown';
 
 /** A copy of a volume on a node's disks. */
 export interface Copy {
   volume: string;
   /** 0 if not known. */
   bytes: number;
-  place: Place;
+  place: DataLocation;
 }
 
 /** Data that only this node has, or that may be. */
@@ -26,7 +26,7 @@ export interface LastCopy extends Identity {
   why: string;
   /** How to save the data. */
   remedy: string;
-  place: Place;
+  place: DataLocation;
   /** Pods on other nodes can use it over the network. The node cannot be drained while they do. */
   remote?: true;
   /** Its CSI driver, if prox-ops does not know it: `rollout.safeDrivers` accepts that. */
@@ -48,20 +48,20 @@ export interface Departure {
   /** False if it leaves for good. */
   returns: boolean;
   /** Whether data in this place is deleted. */
-  deletes: (place: Place) => boolean;
+  deletes: (place: DataLocation) => boolean;
 }
 
 /** Nodes that the same run changes before the one that is asked about. */
-export type Earlier = ReadonlyMap<string, Departure>;
+export type EarlierDepartures = ReadonlyMap<string, Departure>;
 
 /** What the user should know before a node leaves. */
-export interface Notice extends Omit<Obstacle, 'temporary'> {
+export interface Notice extends Omit<StorageObstacle, 'temporary'> {
   /** The rollout cannot end without the user. It begins only if `rollout.expendableVolumes` has these names. */
   consent?: string[];
 }
 
 /** Why a node may not be away now, although no data would be lost. */
-export type Obstacle = Details & {
+export type StorageObstacle = FindingDetails & {
   /** See `Finding`. */
   code: string;
 } & (
@@ -116,14 +116,14 @@ export interface NextAbsence {
 }
 
 /** Replicas that an evacuation of one node moves. */
-export interface Replicas {
+export interface ReplicasToMove {
   count: number;
   bytes: number;
 }
 
 /** How a system moves its copies to other nodes before a VM is deleted with its disks. */
 export interface Evacuation {
-  replicas: (node: string, settings: Settings) => Replicas;
+  replicas: (node: string, settings: Settings) => ReplicasToMove;
   /**
    * What the evacuation step would meet.
    * @param kept the node's copies stay on its data disk. @param earlier nodes that the same run evacuates first.
@@ -157,14 +157,14 @@ export interface StorageSystem {
   /** What is broken in it, so that no node may leave. */
   faults?: (next: NextAbsence) => Finding[];
   copies: (node: string) => Copy[];
-  lastCopies: (node: string, away: readonly string[], earlier?: Earlier) => LastCopy[];
+  lastCopies: (node: string, away: readonly string[], earlier?: EarlierDepartures) => LastCopy[];
   /** Why the change of a node that is in service could not end, whatever happens to its disks. */
-  refusals?: (node: string, departure: Departure) => Obstacle[];
+  refusals?: (node: string, departure: Departure) => StorageObstacle[];
   notices?: (node: string, departure: Departure) => Notice[];
   /** About the whole system. */
   warnings?: Notice[];
   /** May the node be away for some minutes, with its data disk kept? Yes if there are no obstacles. */
-  obstacles?: (node: string, absence: Absence) => Obstacle[];
+  obstacles?: (node: string, absence: Absence) => StorageObstacle[];
   /**
    * What to change before the node leaves. Restored when its copies are complete again. @param kept whether its copies
    * return with it.
@@ -173,7 +173,7 @@ export interface StorageSystem {
   /** After the node's return: copies that are not complete yet. @param gone nodes that get their new VM only afterwards. */
   rebuilds?: (node: string, gone?: readonly string[]) => Rebuild[];
   /** How much it must still copy, on all nodes: a copy may wait for others. */
-  left?: () => Left;
+  left?: () => RemainingWork;
 }
 
 /** Reads and writes the settings of one storage system. */

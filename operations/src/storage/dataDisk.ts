@@ -3,7 +3,7 @@ import type { Talos } from '../clients/talos.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import type { Settings } from '../runtime/contract.js';
 import { listed } from '../runtime/errors.js';
-import type { LastCopy, Place, StorageSystem } from './backend.js';
+import type { LastCopy, DataLocation, StorageSystem } from './backend.js';
 
 /** Talos mounts user volumes below this directory, and names them u-NAME. */
 const USER_VOLUMES = '/var/mnt/';
@@ -97,7 +97,7 @@ export function describeMissing(volume: TalosVolume): string {
   return `${mountPointOf(volume)} is not mounted (${[volume.phase, volume.error].filter(Boolean).join(': ')})`;
 }
 
-export function isOnDataDisk(place: Place, { paths, deletedDevices = [] }: KeptPlaces): boolean {
+export function isOnDataDisk(place: DataLocation, { paths, deletedDevices = [] }: KeptPlaces): boolean {
   if (typeof place === 'string') return place === 'device' && deletedDevices.length === 0;
   return paths.some((path) => `${posix.normalize(place.path)}/`.startsWith(`${path}/`));
 }

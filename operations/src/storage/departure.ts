@@ -1,6 +1,14 @@
-import type { Absence, Departure, Earlier, LastCopy, Notice, Obstacle, StorageSystem } from './backend.js';
+import type {
+  Absence,
+  Departure,
+  EarlierDepartures,
+  LastCopy,
+  Notice,
+  StorageObstacle,
+  StorageSystem,
+} from './backend.js';
 import { isOnDataDisk, mayBeOnDataDisk, type KeptPlaces } from './dataDisk.js';
-import { type Accepting, isAccepted, missingConsent } from './acceptance.js';
+import { type AcceptanceSettings, isAccepted, missingConsent } from './acceptance.js';
 import { person, withText } from '../runtime/ways.js';
 import { sentence } from '../runtime/words.js';
 
@@ -9,11 +17,11 @@ export function departureOf(way: Omit<Departure, 'deletes'>, kept: KeptPlaces): 
 }
 
 interface Circumstances {
-  settings: Accepting;
+  settings: AcceptanceSettings;
   /** A system that can move its copies away does so first, so the absence of the node does not matter to it. */
   evacuates?: boolean | undefined;
   others?: Absence['others'];
-  earlier?: Earlier;
+  earlier?: EarlierDepartures;
 }
 
 /** Why a node that is in service may not leave now. Both the plan and the first step of the node ask this. */
@@ -22,7 +30,7 @@ export function obstaclesToLeaving(
   node: string,
   departure: Departure,
   { settings, others = [], earlier, evacuates }: Circumstances,
-): Obstacle[] {
+): StorageObstacle[] {
   return systems.flatMap((system) => [
     ...(system.refusals?.(node, departure) ?? []),
     ...withoutConsent(system.notices?.(node, departure) ?? [], settings),
@@ -33,7 +41,7 @@ export function obstaclesToLeaving(
   ]);
 }
 
-function withoutConsent(notices: Notice[], settings: Accepting): Obstacle[] {
+function withoutConsent(notices: Notice[], settings: AcceptanceSettings): StorageObstacle[] {
   return notices.flatMap((notice) => {
     const { code, object, message, next, consent = [] } = notice;
     const option = missingConsent(consent, settings);
@@ -48,8 +56,8 @@ function undeleted(
   node: string,
   copies: LastCopy[],
   { returns, deletes, keepsDataDisk }: Departure,
-  settings: Accepting,
-): Obstacle[] {
+  settings: AcceptanceSettings,
+): StorageObstacle[] {
   // A silent machine cannot confirm what is on its data disk: never ask to delete that.
   const isLost = (copy: LastCopy): boolean => deletes(copy.place) && !(keepsDataDisk && mayBeOnDataDisk(copy));
   return copies

@@ -1,4 +1,4 @@
-import type { Volume, Claim, Pod, Node } from '../clients/kubernetesObjects.js';
+import type { Volume, VolumeClaim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { LastCopy, Setting, SettingStore, StorageBackend, StorageSource, StorageSystem } from './backend.js';
 import type { ClusterObjects } from '../workloads/objects.js';
@@ -48,7 +48,7 @@ export async function readObjects(kubernetes: Kubernetes): Promise<ClusterObject
   const [nodes = [], pods = [], claims = [], volumes = []] = await Promise.all([
     kubernetes.list<Node>('/api/v1/nodes'),
     kubernetes.list<Pod>('/api/v1/pods'),
-    kubernetes.list<Claim>('/api/v1/persistentvolumeclaims'),
+    kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims'),
     kubernetes.list<Volume>('/api/v1/persistentvolumes'),
   ]);
   return { nodes, pods, claims, volumes };

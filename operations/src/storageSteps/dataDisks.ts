@@ -16,7 +16,7 @@ import {
 import { attachedVolume, provideDataDisk, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
 import { refuseOwnedDisk } from '../dataDisk/ownedDisk.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
-import { silent, type Look, type WaitTimeout } from '../runtime/waiting.js';
+import { silent, type PollResult, type WaitTimeout } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../step/step.js';
 import { refuseBlockers } from '../runtime/finding.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
@@ -192,7 +192,7 @@ export async function waitForData(step: Step, boots: boolean): Promise<void> {
   step.report('its data disk has the same contents as before', step.name === 'uncordon' ? 'routine' : undefined);
 }
 
-async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
+async function lookForData(step: Step, before: SeenDisk): Promise<PollResult<void>> {
   const { talos } = step.session;
   const { address, dataSlots } = step.node;
   const [volumes, contents] = await Promise.all([talos.volumes(address), talos.dataDiskContents(address, dataSlots)]);
@@ -215,7 +215,7 @@ async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
  */
 export async function reportMissingVolumes(step: Step): Promise<void> {
   let missing: TalosVolume[] = [];
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     missing = missingVolumes(await volumesOf(step));
     const due = missing.filter(({ phase }) => phase !== 'failed').map(mountPointOf);
     return due.length === 0 ? { done: undefined } : { waiting: `Talos has not mounted ${named(due)}` };

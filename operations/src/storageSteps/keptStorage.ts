@@ -1,7 +1,7 @@
 import { gib } from '../storage/linstor/placement.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
-import type { Look } from '../runtime/waiting.js';
-import type { Obstacle, Rebuild, StorageSystem } from '../storage/backend.js';
+import type { PollResult } from '../runtime/waiting.js';
+import type { StorageObstacle, Rebuild, StorageSystem } from '../storage/backend.js';
 import { readKeptPlaces, staysOnDataDisk, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { waitFor, type Step } from '../step/step.js';
@@ -136,7 +136,7 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
 }
 
 /** @returns the storage systems when no obstacle is left. */
-function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Obstacle[]): Promise<StorageSystem[]> {
+function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => StorageObstacle[]): Promise<StorageSystem[]> {
   return waitWhileMoving(step, 'Some volumes are not yet available without this node', async () => {
     const { systems } = await trustedStorage(step);
     const obstacles = find(systems);
@@ -205,7 +205,7 @@ function waitWhileMoving(
     timeout: step.settings.linstorSettleTimeout,
     every: POLL,
     endsAfterCtrlC: true,
-    look: async (): Promise<Look<StorageSystem[]>> => {
+    look: async (): Promise<PollResult<StorageSystem[]>> => {
       const [open, systems] = await look();
       if (open.length === 0) return { done: systems };
       const left = Object.fromEntries(systems.flatMap((system) => Object.entries(system.left?.() ?? {})));

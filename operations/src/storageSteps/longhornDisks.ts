@@ -1,8 +1,8 @@
 import { KubernetesError } from '../clients/kubernetes.js';
 import type { Metadata, Node } from '../clients/kubernetesObjects.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import type { Look, WaitTimeout } from '../runtime/waiting.js';
-import type { Place } from '../storage/backend.js';
+import type { PollResult, WaitTimeout } from '../runtime/waiting.js';
+import type { DataLocation } from '../storage/backend.js';
 import { isOnDataDisk, mayBeOnDataDisk } from '../storage/dataDisk.js';
 import { readObjects } from '../storage/guard.js';
 import {
@@ -37,7 +37,7 @@ export async function noteDeletedDisks(step: Step, node: Node | undefined): Prom
   const kept = keepsDataDisk(step) ? await keptPlacesOf(step) : { paths: [] };
   // A dead machine does not say which directories are on its data disk: their replicas must not be removed.
   const isUnknown = keepsDataDisk(step) && !(await requireLease(step)).progress.dataDisk;
-  const stays = (place: Place): boolean =>
+  const stays = (place: DataLocation): boolean =>
     isUnknown ? typeof place === 'string' || mayBeOnDataDisk({ place }) : isOnDataDisk(place, kept);
   const uuids = Object.entries(found.status?.diskStatus ?? {})
     .filter(([name]) => !stays(placeOfDisk(found.spec?.disks?.[name]?.path)))
@@ -56,11 +56,11 @@ export async function renewDisks(step: Step): Promise<void> {
   const onTimeout = ({ waiting }: WaitTimeout): void =>
     step.report(`Longhorn does not use its new disks yet. Recreate them in its list of disks: ${waiting}`);
   const downloads = new Downloads(step, TIMEOUT);
-  const look = async (): Promise<Look<void>> => downloads.with(await renew(step, deleted.uuids));
+  const look = async (): Promise<PollResult<void>> => downloads.with(await renew(step, deleted.uuids));
   await waitFor(step, { timeout: TIMEOUT, every: POLL, look, onTimeout });
 }
 
-async function renew(step: Step, uuids: string[]): Promise<Look<void>> {
+async function renew(step: Step, uuids: string[]): Promise<PollResult<void>> {
   const node = await readLonghornNode(step);
   const old = Object.entries(node?.status?.diskStatus ?? {}).filter(([, { diskUUID = '' }]) =>
     uuids.includes(diskUUID),

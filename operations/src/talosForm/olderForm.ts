@@ -9,11 +9,11 @@ import {
   hasFamily,
   isUsualTaint,
   type Form,
-  type Settings,
+  type ValuesByPath,
 } from './places.js';
 
 /** A document in two parts: what the main document can say, and a document with the rest, if there is any. */
-type Parts = [settings: Settings, rest: Mapping[]];
+type Parts = [settings: ValuesByPath, rest: Mapping[]];
 
 export function formOf({ kind }: Mapping): Form | undefined {
   return Object.hasOwn(FORMS, String(kind)) ? FORMS[String(kind)] : undefined;
@@ -32,7 +32,7 @@ function partsOf(document: Mapping): Parts {
     const [only, other] = Object.values(places);
     return [deleted ?? (typeof only === 'string' && !other ? { [only]: { $patch: 'delete' } } : {}), []];
   }
-  const settings: Settings = {};
+  const settings: ValuesByPath = {};
   const rest = entries.filter(([field, value]) => {
     const place = Object.hasOwn(places, field) ? places[field] : undefined;
     const found = typeof place === 'string' ? { [place]: value } : place?.(value);
@@ -43,7 +43,7 @@ function partsOf(document: Mapping): Parts {
 }
 
 /** Lists are appended, but for those that a flag has as its value. */
-export function withSettings(main: unknown, settings: Settings): Mapping {
+export function withSettings(main: unknown, settings: ValuesByPath): Mapping {
   const merged = (old: unknown, next: unknown, key = ''): unknown => {
     if (Array.isArray(old) && Array.isArray(next)) return [...(old as unknown[]), ...(next as unknown[])];
     if (!isMapping(old) || !isMapping(next)) return next;

@@ -2,24 +2,24 @@ import { isDeepStrictEqual } from 'node:util';
 import { isDeletion, mapping, valueAt, type Mapping } from '../runtime/values.js';
 
 /** Values of the main document, by their paths. */
-export type Settings = Record<string, unknown>;
+export type ValuesByPath = Record<string, unknown>;
 
 /** The path of a field in the main document, or the settings for its value. Undefined: this value has no older form. */
-export type Place = string | ((value: unknown) => Settings | undefined);
+export type SettingLocation = string | ((value: unknown) => ValuesByPath | undefined);
 
 /** How the main document says what a kind of Talos 1.14 says. */
 export interface Form {
-  fields?: Record<string, Place>;
+  fields?: Record<string, SettingLocation>;
   /** For a kind whose fields stay together. It also gets a deletion. Undefined: this document has no older form. */
-  whole?: (fields: Mapping) => Settings | undefined;
+  whole?: (fields: Mapping) => ValuesByPath | undefined;
   /** The fields that `whole` knows. A document with another one has no older form. */
   knows?: string;
   /** What `$patch: delete` of the document sets. Without it, a kind with one field deletes that, and others nothing. */
-  deleted?: Settings;
+  deleted?: ValuesByPath;
   /** Its deletion turns its subject off, and leaves the other settings. They have no effect, and existing nodes have them. */
   keepsSettings?: true;
   /** What a control plane starts from, if a patch defines the document again after its deletion. */
-  renewed?: Settings[];
+  renewed?: ValuesByPath[];
   /** The path of a value whose default has no older form, and so cannot undo an earlier patch. */
   lastOnly?: string[];
   /** Whether only patches make this document. Its deletion then leaves the main document alone. */
@@ -47,12 +47,14 @@ const FLAGS = 'cluster.apiServer.extraArgs';
 const NO_LOAD_BALANCERS = 'node.kubernetes.io/exclude-from-external-load-balancers';
 const OWN: Form = { isOwn: () => true };
 
-const below = (parent: string, fields: string): Record<string, Place> =>
+const below = (parent: string, fields: string): Record<string, SettingLocation> =>
   Object.fromEntries(fields.split(' ').map((field) => [field, `${parent}.${field}`]));
-const disables = (parent: string): Record<string, Place> => ({ enabled: (on) => ({ [`${parent}.disabled`]: !on }) });
+const disables = (parent: string): Record<string, SettingLocation> => ({
+  enabled: (on) => ({ [`${parent}.disabled`]: !on }),
+});
 const entryOf = (list: string): Form => ({ whole: (entry) => ({ [list]: [entry] }) });
 const maskSize =
-  (family: string): Place =>
+  (family: string): SettingLocation =>
   (size) =>
     isDeletion(size) ? {} : { [`cluster.controllerManager.extraArgs.node-cidr-mask-size-${family}`]: String(size) };
 
@@ -68,16 +70,16 @@ export function isUsualTaint(value: unknown): boolean {
 }
 
 /** The main document has PEM in base64. A value that is still encrypted cannot be converted. */
-function encoded(pem: unknown[], settings: (base64: string[]) => Settings): Settings | undefined {
+function encoded(pem: unknown[], settings: (base64: string[]) => ValuesByPath): ValuesByPath | undefined {
   const texts = pem.filter((one) => typeof one === 'string');
   return texts.length < pem.length ? undefined : settings(texts.map((one) => Buffer.from(one).toString('base64')));
 }
 
-function issuingCa(path: string): Place {
+function issuingCa(path: string): SettingLocation {
   return (ca) => encoded([mapping(ca)['cert'], mapping(ca)['key']], ([crt, key]) => ({ [path]: { crt, key } }));
 }
 
-function issuer(value: unknown): Settings | undefined {
+function issuer(value: unknown): ValuesByPath | undefined {
   const { privateKey, issuerURL } = mapping(value);
   return encoded(privateKey === undefined ? [] : [privateKey], ([key]) => ({
     'cluster.serviceAccount.key': key,
@@ -87,7 +89,7 @@ function issuer(value: unknown): Settings | undefined {
 }
 
 /** The name of the key is stored with each Secret, and the older form always calls it key2. */
-function secretbox(config: unknown): Settings | undefined {
+function secretbox(config: unknown): ValuesByPath | undefined {
   const secret = valueAt(config, ['resources', 0, 'providers', 0, 'secretbox', 'keys', 0, 'secret']);
   const providers = [{ secretbox: { keys: [{ name: 'key2', secret }] } }];
   const isUsual = isDeepStrictEqual(config, { resources: [{ providers, resources: ['secrets'] }] });
@@ -95,12 +97,12 @@ function secretbox(config: unknown): Settings | undefined {
 }
 
 /** In the older form, the role implies the label of a control plane, and its taint unless it may run pods. */
-function withoutRole(path: string, values: unknown): Settings {
+function withoutRole(path: string, values: unknown): ValuesByPath {
   const others = Object.entries(mapping(values)).filter(([key]) => key !== CONTROL_PLANE);
   return others.length === 0 ? {} : { [path]: Object.fromEntries(others) };
 }
 
-function taints(value: unknown): Settings {
+function taints(value: unknown): ValuesByPath {
   const ofRole = isDeletion(value) ? value : mapping(value)[CONTROL_PLANE];
   const isImplied = ofRole === undefined || isDeletion(ofRole) || isUsualTaint(ofRole);
   return {
@@ -109,20 +111,20 @@ function taints(value: unknown): Settings {
   };
 }
 
-function installDisk(provisioning: unknown): Settings {
+function installDisk(provisioning: unknown): ValuesByPath {
   const match = valueAt(provisioning, ['diskSelector', 'match']);
   const disk = /^disk\.dev_path == ["']([^"']+)["']$/.exec(String(match))?.[1];
   return { 'machine.install.disk': disk, 'machine.install.wipe': mapping(provisioning)['wipe'] };
 }
 
-function discovery({ name, endpoint = DISCOVERY, $patch }: Mapping): Settings | undefined {
+function discovery({ name, endpoint = DISCOVERY, $patch }: Mapping): ValuesByPath | undefined {
   if (name !== 'default') return undefined;
   const own = endpoint === DISCOVERY ? undefined : endpoint;
   return { 'cluster.discovery.enabled': $patch === undefined, 'cluster.discovery.registries.service.endpoint': own };
 }
 
 /** Talos adds the two default authorizers to the older form, wherever its list lacks them. */
-function authorizer(entry: Mapping): Settings {
+function authorizer(entry: Mapping): ValuesByPath {
   const isImplied = isDeletion(entry) && DEFAULT_AUTHORIZERS.some(({ name }) => name === entry['name']);
   return isImplied ? {} : { 'cluster.apiServer.authorizationConfig': [entry] };
 }

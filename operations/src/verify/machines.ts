@@ -1,6 +1,6 @@
 import type { TalosCli } from '../clients/talos.js';
 import type { ClockReading, Link, LinkAddress } from '../clients/talosOutput.js';
-import { askNodes, type Answer } from '../clients/askNodes.js';
+import { askNodes, type NodeAnswer } from '../clients/askNodes.js';
 import type { ExpectedNode } from './expected.js';
 import { symptom, type Symptom } from '../cluster/check.js';
 import { ended } from '../runtime/words.js';
@@ -16,14 +16,14 @@ export type MachineReader = Pick<TalosCli, 'links' | 'linkAddresses' | 'discover
 
 /** Asks every machine only once, and shares the answers between checks. */
 export class Machines {
-  private asked: Promise<Map<string, Answer<MachineFacts>>> | undefined;
+  private asked: Promise<Map<string, NodeAnswer<MachineFacts>>> | undefined;
 
   constructor(
     private readonly reader: MachineReader,
     private readonly nodes: readonly ExpectedNode[],
   ) {}
 
-  facts(): Promise<Map<string, Answer<MachineFacts>>> {
+  facts(): Promise<Map<string, NodeAnswer<MachineFacts>>> {
     this.asked ??= askNodes(this.nodes, async ({ address }) => ({
       // One request after the other: if a machine does not answer, this costs only one timeout.
       links: await this.reader.links(address),
@@ -33,7 +33,7 @@ export class Machines {
   }
 
   /** Not cached, because the clocks must be read at the time of the check. */
-  clocks(): Promise<Map<string, Answer<ClockReading>>> {
+  clocks(): Promise<Map<string, NodeAnswer<ClockReading>>> {
     return askNodes(this.nodes, ({ address }) => this.reader.clock(address));
   }
 }
@@ -44,7 +44,7 @@ export class Machines {
  */
 export function nodeProblems<N extends ExpectedNode, T>(
   nodes: readonly N[],
-  answers: ReadonlyMap<string, Answer<T>>,
+  answers: ReadonlyMap<string, NodeAnswer<T>>,
   wrong: string,
   look: (node: N, found: T) => string[],
 ): Symptom[] {

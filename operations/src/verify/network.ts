@@ -1,6 +1,6 @@
 import { fullName } from '../clients/kubernetesObjects.js';
 import { skipped, verdict, type Check } from '../cluster/check.js';
-import { mastersOf, type Attachment } from '../workloads/networks.js';
+import { mastersOf, type NetworkAttachment } from '../workloads/networks.js';
 import type { ExpectedCluster, ExpectedNic } from './expected.js';
 import { nodeProblems, type MachineFacts, type Machines } from './machines.js';
 import { counted } from '../runtime/words.js';
@@ -43,7 +43,7 @@ export function multusCheck({ nodes }: ExpectedCluster, machines: Machines): Che
     how: 'Kubernetes: masters in NetworkAttachmentDefinitions; talosctl get links on every worker',
     run: async ({ session }) => {
       const path = '/apis/k8s.cni.cncf.io/v1/network-attachment-definitions';
-      const found = await session.kubernetes.list<Attachment>(path);
+      const found = await session.kubernetes.list<NetworkAttachment>(path);
       if (!found || found.length === 0) return skipped('no NetworkAttachmentDefinition');
       const masters = found.map((attachment) => ({ name: fullName(attachment), links: mastersOf(attachment) }));
       const workers = nodes.filter(({ role }) => role === 'worker');

@@ -1,4 +1,4 @@
-import { fullName, type Claim, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
+import { fullName, type VolumeClaim, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
 import { diskfulOf, hasData } from '../storage/linstor/rules.js';
 import { skipped, verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
@@ -35,7 +35,7 @@ export const claimsCheck: Check = {
   describe: 'every PersistentVolumeClaim is Bound',
   how: 'Kubernetes: phase of every PersistentVolumeClaim',
   run: async ({ session }) => {
-    const claims = (await session.kubernetes.list<Claim>('/api/v1/persistentvolumeclaims')) ?? [];
+    const claims = (await session.kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims')) ?? [];
     if (claims.length === 0) return skipped('no PersistentVolumeClaim');
     const problems = claims
       .filter(({ status }) => status?.phase !== 'Bound')

@@ -3,7 +3,7 @@ import { LOCK_MINUTES } from '../clients/proxmox/locks.js';
 import type { Reader } from '../clients/proxmox/reads.js';
 import { readStorageEntries } from '../clients/proxmox/volumes.js';
 import type { Clock } from '../runtime/contract.js';
-import { type Look, until } from '../runtime/waiting.js';
+import { type PollResult, until } from '../runtime/waiting.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 500;
@@ -43,7 +43,7 @@ export class CloneQueue {
   private awaitEnd({ vmId }: Clone): Promise<void> {
     const { api, clock } = this;
     let deadline = clock.elapsed() + BEGINS_WITHIN;
-    const look = async (): Promise<Look<void>> => {
+    const look = async (): Promise<PollResult<void>> => {
       const row = (await machines(api).catch(() => [])).find(({ vmid }) => vmid === vmId);
       if (row) deadline = 0;
       const isOver = row ? row.lock !== 'clone' : clock.elapsed() >= deadline;

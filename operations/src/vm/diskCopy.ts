@@ -14,7 +14,7 @@ export { AWAITS_DISK };
  */
 
 /** The next VM of a node. */
-export interface NextVm {
+export interface VmAwaitingDisk {
   name: string;
   vmId: number;
   host: string;
@@ -40,7 +40,7 @@ function descriptionFor(vmId: number): string {
  * The copy must not take the space of running VMs, or of the next VM. Asking for a whole system disk also covers one that
  * grows, on a storage that reserves its space.
  */
-export async function hasRoomForCopy(api: Api, { host, templateVmId, disk }: NextVm): Promise<boolean> {
+export async function hasRoomForCopy(api: Api, { host, templateVmId, disk }: VmAwaitingDisk): Promise<boolean> {
   const { avail = 0 } = (await readStorages(api, host)).find(({ storage }) => storage === disk.storage) ?? {};
   if (avail < disk.size * GIB) return false;
   const template = await readConfig(api, { host, vmId: templateVmId });
@@ -48,7 +48,7 @@ export async function hasRoomForCopy(api: Api, { host, templateVmId, disk }: Nex
 }
 
 /** Replaces an earlier copy, which may be of another release. @throws Error, also if another guest has the id. */
-export async function makeCopy(api: Api, { name, vmId, host, templateVmId }: NextVm): Promise<ProxmoxRow> {
+export async function makeCopy(api: Api, { name, vmId, host, templateVmId }: VmAwaitingDisk): Promise<ProxmoxRow> {
   const owner = await ownerOfTemplate(api, { host, vmId: templateVmId });
   await removeCopy(api, vmId, await machines(api), owner);
   const copy = { vmid: copyId(vmId), node: host, type: 'qemu' };

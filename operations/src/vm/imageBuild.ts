@@ -1,6 +1,6 @@
 import { realClock } from '../runtime/clock.js';
 import type { Clock } from '../runtime/contract.js';
-import { until, type Look } from '../runtime/waiting.js';
+import { until, type PollResult } from '../runtime/waiting.js';
 
 /** Milliseconds. The image factory allows a build this long. */
 const LONGEST_BUILD = 20 * 60_000;
@@ -22,7 +22,7 @@ export interface BuildWait {
 export function awaitImage(url: string, { clock = realClock, report }: BuildWait): Promise<string | undefined> {
   const release = /\/image\/\w+\/(v[^/]+)\//.exec(url)?.[1];
   const began = clock.elapsed();
-  const look = async (): Promise<Look<string | undefined>> => {
+  const look = async (): Promise<PollResult<string | undefined>> => {
     const { isLate, refusal } = await ask(url);
     // The user's own image needs no build.
     if (!isLate || release === undefined) return { done: refusal };

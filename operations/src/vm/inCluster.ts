@@ -1,7 +1,7 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { firstAnswer, type Session } from '../clients/session.js';
-import type { Held } from '../deletion/check.js';
+import type { ContentsOfVm } from '../deletion/check.js';
 import type { DoomedVm } from '../deletion/doomed.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { messageOf } from '../runtime/errors.js';
@@ -24,7 +24,11 @@ const AROUND_THE_VM: string[] = [entryOf(STEP.NodeReady).leaving, entryOf(STEP.N
  * What Kubernetes, etcd and LINSTOR know of the node in a VM. Undefined: nothing. Never throws.
  * @param isConfigured whether the machine in this VM has shown that it has the cluster's configuration.
  */
-export async function inCluster(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): Promise<Held | undefined> {
+export async function inCluster(
+  cluster: AskedCluster,
+  vm: DoomedVm,
+  isConfigured: boolean,
+): Promise<ContentsOfVm | undefined> {
   try {
     const known = await ask(cluster, vm, isConfigured);
     return known && { ...known, hasJoined: true };
@@ -33,7 +37,7 @@ export async function inCluster(cluster: AskedCluster, vm: DoomedVm, isConfigure
   }
 }
 
-async function ask(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): Promise<Held | undefined> {
+async function ask(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): Promise<ContentsOfVm | undefined> {
   const { node, uuid, isHalfMade } = vm;
   if (!node) return undefined;
   const { name, role } = node;

@@ -17,7 +17,7 @@ const TRIES = 10;
 const BETWEEN_TRIES = 10_000;
 
 /** A VM that is about to be created. */
-export interface NextVm {
+export interface VmWithDrive {
   name: string;
   vmId: number;
   host: string;
@@ -31,7 +31,7 @@ export interface NextVm {
  * Changes nothing, so a preview can ask while the old VM still runs.
  * @returns our own leftover in the place of the VM's cloud-init drive. @throws Error if that volume is not provably ours.
  */
-export async function findLeftoverDrive(api: Api, vm: NextVm): Promise<string | undefined> {
+export async function findLeftoverDrive(api: Api, vm: VmWithDrive): Promise<string | undefined> {
   const drive = await driveOf(api, vm);
   if (!drive) return undefined;
   const rows = await machines(api);
@@ -51,7 +51,7 @@ export async function findLeftoverDrive(api: Api, vm: NextVm): Promise<string | 
  * Call right before the VM is created, when its id is free.
  * @returns the volume that was deleted. @throws Error if it is not provably ours, or Proxmox does not delete it.
  */
-export async function removeLeftoverDrive(api: Api, vm: NextVm, clock: Clock): Promise<string | undefined> {
+export async function removeLeftoverDrive(api: Api, vm: VmWithDrive, clock: Clock): Promise<string | undefined> {
   const { name, host, storage } = vm;
   for (let left = TRIES - 1; ; left--) {
     const volume = await findLeftoverDrive(api, vm);
@@ -72,13 +72,17 @@ export async function removeLeftoverDrive(api: Api, vm: NextVm, clock: Clock): P
 }
 
 /** One broken image keeps Ceph from listing a pool, although VMs can still be created there. So an error is no obstacle. */
-async function driveOf(api: Api, { vmId, host, storage }: NextVm): Promise<VolumeRow | undefined> {
+async function driveOf(api: Api, { vmId, host, storage }: VmWithDrive): Promise<VolumeRow | undefined> {
   const path = `/nodes/${host}/storage/${storage}/content?content=images&vmid=${vmId}`;
   const volumes = await api.call<VolumeRow[]>('GET', path).catch(unreadable);
   return volumes?.find(({ volid }) => new RegExp(`[:/]vm-${vmId}-cloudinit(\\.qcow2)?$`).test(volid));
 }
 
-async function doubtAbout(api: Api, vm: NextVm, { volid, size = Infinity }: VolumeRow): Promise<string | undefined> {
+async function doubtAbout(
+  api: Api,
+  vm: VmWithDrive,
+  { volid, size = Infinity }: VolumeRow,
+): Promise<string | undefined> {
   if (size > LARGEST) return 'it is larger than a cloud-init drive and may hold data';
   const { shared = 1 } = (await readStorages(api, vm.host)).find(({ storage }) => storage === vm.storage) ?? {};
   // VM ids are only unique within one Proxmox cluster.

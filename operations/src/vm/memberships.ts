@@ -5,7 +5,7 @@ import type { Step } from '../step/step.js';
 import { fenced, requireLease, recordProgress } from '../lease/rolloutLease.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/leftToDo.js';
-import { until, type Look } from '../runtime/waiting.js';
+import { until, type PollResult } from '../runtime/waiting.js';
 import { plannedVm } from './plannedVm.js';
 
 /** Seconds. The HA manager reads its configuration every 10 s. */
@@ -50,7 +50,7 @@ export async function waitUntilReleased(
   { ha, replication }: Memberships,
   { clock, signal, report }: { clock: Clock; signal: AbortSignal; report: (message: string) => void },
 ): Promise<void> {
-  const wait = (seconds: number, next: string, look: () => Promise<Look<void>>): Promise<void> =>
+  const wait = (seconds: number, next: string, look: () => Promise<PollResult<void>>): Promise<void> =>
     until({
       clock,
       signal,
@@ -67,7 +67,7 @@ export async function waitUntilReleased(
     await wait(HA_LETS_GO, 'find out why on a Proxmox host: ha-manager status', async () =>
       (await memberships.isManaged(vmId)) ? { waiting: 'the HA manager has not released the VM' } : { done: undefined },
     );
-  const areDeleted = async (): Promise<Look<void>> => {
+  const areDeleted = async (): Promise<PollResult<void>> => {
     const jobs = (await memberships.readAll([vmId])).get(vmId)?.replication;
     if (!jobs) return { done: undefined };
     return {

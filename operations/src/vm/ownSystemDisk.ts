@@ -4,7 +4,7 @@ import { fileIn, type Api } from '../dataDisk/holder.js';
 import { messageOf } from '../runtime/errors.js';
 import { proxOps } from '../runtime/remedy.js';
 import { ended } from '../runtime/words.js';
-import { awaitCopy, AWAITS_DISK, makeCopy, type NextVm, removeCopy } from './diskCopy.js';
+import { awaitCopy, AWAITS_DISK, makeCopy, type VmAwaitingDisk, removeCopy } from './diskCopy.js';
 
 /** The key under which the copy waits in the node's VM. */
 const ARRIVED = 'unused0';
@@ -15,7 +15,7 @@ const ARRIVED = 'unused0';
  * not migrate. Safe to repeat after each request. It leaves a VM without the tag `AWAITS_DISK` alone.
  * @throws Error with the ways out.
  */
-export async function giveOwnSystemDisk(api: Api, vm: NextVm): Promise<void> {
+export async function giveOwnSystemDisk(api: Api, vm: VmAwaitingDisk): Promise<void> {
   try {
     await swapAndStart(api, vm);
   } catch (error) {
@@ -26,7 +26,7 @@ export async function giveOwnSystemDisk(api: Api, vm: NextVm): Promise<void> {
   }
 }
 
-async function swapAndStart(api: Api, vm: NextVm): Promise<void> {
+async function swapAndStart(api: Api, vm: VmAwaitingDisk): Promise<void> {
   const { interface: slot, size } = vm.disk;
   const path = guestPath(vm);
   const task = (method: string, request: string): Promise<void> => api.task(vm.host, method, `${path}/${request}`);
@@ -55,7 +55,7 @@ async function swapAndStart(api: Api, vm: NextVm): Promise<void> {
 }
 
 /** Proxmox only renames the disk. A run that resumes has removed the copy, so it is recreated. */
-async function fetchCopy(api: Api, vm: NextVm): Promise<void> {
+async function fetchCopy(api: Api, vm: VmAwaitingDisk): Promise<void> {
   const early = await awaitCopy(api, vm.vmId);
   const copy = early ?? (await makeCopy(api, vm));
   const move = `disk=${vm.disk.interface}&target-vmid=${vm.vmId}&target-disk=${ARRIVED}`;

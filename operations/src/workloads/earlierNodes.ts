@@ -1,12 +1,12 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
-import { missingOf, type Missing, type Serving } from './missing.js';
-import { releaseOf, type Served } from './served.js';
+import { missingOf, type MissingWorkload, type ServingObjects } from './missing.js';
+import { releaseOf, type ServedByNode } from './served.js';
 
 /**
  * What a node served whose change is finished. The lease keeps it for the rest of the rollout: an application may fail
  * after the health checks have passed, and must not count as "already failing" for the next node.
  */
-export interface EarlierNode extends Served {
+export interface EarlierNode extends ServedByNode {
   /** The last run that was responsible for it. */
   run: string;
   /** Some of it was missing, or is not checked yet. Then it counts for every later run. */
@@ -35,7 +35,12 @@ export function continues(record: EarlierNode, next: Node, nodes: Node[], { run,
  * What must be back before `next` leaves. Nothing if `next` is broken, or lacks something itself: then its replacement
  * or rollback is the repair.
  */
-export function awaitedBefore(next: Node, records: EarlierNode[], cluster: Serving, moment: Moment): Missing[] {
+export function awaitedBefore(
+  next: Node,
+  records: EarlierNode[],
+  cluster: ServingObjects,
+  moment: Moment,
+): MissingWorkload[] {
   const binding = records.filter((record) => continues(record, next, cluster.nodes, moment));
   const own = binding.filter(({ node }) => node === next.metadata.name);
   if (!holds(next, 'Ready') || missingOf(own, cluster, moment.now).length > 0) return [];

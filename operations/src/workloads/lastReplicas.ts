@@ -1,10 +1,10 @@
-import type { Budget, Claim, Pod } from '../clients/kubernetesObjects.js';
+import type { Budget, VolumeClaim, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import { covers, namespaceOf } from '../scheduler/scene.js';
 import { boundClaims, byWorkload, isDns, isReplica, whyUnscheduled } from './replicas.js';
 
 /** What decides in which order the pods of a workload may leave. */
-export type PacingObjects = { pods: Pod[]; budgets: Budget[]; claims: Claim[] };
+export type PacingObjects = { pods: Pod[]; budgets: Budget[]; claims: VolumeClaim[] };
 
 /** A workload with several pods and no budget, whose Ready pods are all on one node. */
 export interface LastReplicas {
@@ -43,7 +43,7 @@ export function isOnItsWay(pod: Pod, node: string): boolean {
 }
 
 /** A volume that only one node can use follows its pods when the last of them has left. */
-function mustShareNode(pods: Pod[], claims: Claim[]): boolean {
+function mustShareNode(pods: Pod[], claims: VolumeClaim[]): boolean {
   const exclusive = pods
     .flatMap((pod) => boundClaims(pod, claims))
     .filter(({ spec }) => !spec?.accessModes?.some((mode) => mode.endsWith('Many')));

@@ -9,11 +9,11 @@ import { lackedNetworks } from './networks.js';
 import { hasJustCrashed, whyNotReady } from './podState.js';
 import { byWorkload } from './replicas.js';
 import { claimableOn, readSlices, type ResourceSlice } from './resourceSlices.js';
-import { devicesOf, driversOf, isUsed, type Served } from './served.js';
+import { devicesOf, driversOf, isUsed, type ServedByNode } from './served.js';
 import { referenceTo } from '../cluster/timeoutReasons.js';
 
 /** What shows whether the things that a node served are back. */
-export interface Serving {
+export interface ServingObjects {
   nodes: Node[];
   pods: Pod[];
   csiNodes: CsiNode[];
@@ -23,9 +23,9 @@ export interface Serving {
   slices?: ResourceSlice[] | undefined;
 }
 
-export type Missing = Symptom & { subject: string };
+export type MissingWorkload = Symptom & { subject: string };
 
-export async function readServing(kubernetes: Kubernetes, records: readonly Served[]): Promise<Serving> {
+export async function readServing(kubernetes: Kubernetes, records: readonly ServedByNode[]): Promise<ServingObjects> {
   const workloads = records.flatMap((served) => Object.keys(served.workloads));
   const [nodes = [], pods = [], csiNodes = [], volumes = [], controllers] = await Promise.all([
     kubernetes.list<Node>('/api/v1/nodes'),
@@ -38,12 +38,15 @@ export async function readServing(kubernetes: Kubernetes, records: readonly Serv
 }
 
 /** Asks only if one of the nodes offered devices through resource claims. */
-export async function slicesFor(kubernetes: Kubernetes, records: readonly Served[]): Promise<Serving['slices']> {
+export async function slicesFor(
+  kubernetes: Kubernetes,
+  records: readonly ServedByNode[],
+): Promise<ServingObjects['slices']> {
   return records.some(({ claimable }) => claimable) ? readSlices(kubernetes) : undefined;
 }
 
 /** What the nodes served, is still wanted, and is not back. Devices and drivers come first: pods may wait for them. */
-export function missingOf(records: readonly Served[], cluster: Serving, now: number): Missing[] {
+export function missingOf(records: readonly ServedByNode[], cluster: ServingObjects, now: number): MissingWorkload[] {
   const living = byWorkload(cluster.pods.filter(isLiving));
   // A DaemonSet leaves no ended pods behind: one that has failed waits for its next attempt.
   const daemons = byWorkload(cluster.pods.filter((pod) => !isTerminating(pod)));
@@ -62,7 +65,13 @@ export function missingOf(records: readonly Served[], cluster: Serving, now: num
   return [...new Map(all.map((missing) => [missing.key, missing])).values()];
 }
 
-function missingPods(name: string, before: number, pods: Pod[], controllers: Controllers, now: number): Missing[] {
+function missingPods(
+  name: string,
+  before: number,
+  pods: Pod[],
+  controllers: Controllers,
+  now: number,
+): MissingWorkload[] {
   const { wanted, ready } = countPods(name, pods, controllers, now);
   const expected = Math.min(before, wanted);
   if (ready >= expected) return [];
@@ -91,7 +100,7 @@ function countPods(
 }
 
 /** Its pod is not evicted. So if there is none, the DaemonSet was deleted or no longer selects the node. */
-function missingDaemon(name: string, node: string, pods: Pod[], now: number): Missing[] {
+function missingDaemon(name: string, node: string, pods: Pod[], now: number): MissingWorkload[] {
   const here = pods.filter((pod) => nodeOfDaemon(pod) === node);
   const [first] = here;
   if (!first || here.some((pod) => isBack(pod, now))) return [];
@@ -112,7 +121,11 @@ export function nodeOfDaemon({ spec }: Pod): string | undefined {
   return spec?.nodeName ?? term?.matchFields?.[0]?.values?.[0];
 }
 
-function missingDevices({ node: name, devices }: Served, node: Node, { pods }: Serving): Missing[] {
+function missingDevices(
+  { node: name, devices }: ServedByNode,
+  node: Node,
+  { pods }: ServingObjects,
+): MissingWorkload[] {
   const offered = devicesOf(node);
   return Object.entries(devices).flatMap(([device, { count, used }]) => {
     const found = offered[device] ?? 0;
@@ -122,7 +135,7 @@ function missingDevices({ node: name, devices }: Served, node: Node, { pods }: S
   });
 }
 
-function missingClaimable({ node, claimable = {} }: Served, { slices }: Serving): Missing[] {
+function missingClaimable({ node, claimable = {} }: ServedByNode, { slices }: ServingObjects): MissingWorkload[] {
   if (!slices) return [];
   const offered = claimableOn(node, slices);
   return Object.entries(claimable).flatMap(([driver, count]) => {
@@ -131,7 +144,7 @@ function missingClaimable({ node, claimable = {} }: Served, { slices }: Serving)
   });
 }
 
-function missingNetworks(name: string, { node, workloads, daemons }: Served, pods: Pod[]): Missing[] {
+function missingNetworks(name: string, { node, workloads, daemons }: ServedByNode, pods: Pod[]): MissingWorkload[] {
   const counts = (pod: Pod): boolean => name in workloads || (daemons.includes(name) && nodeOfDaemon(pod) === node);
   const pod = pods.find((one) => counts(one) && isServing(one) && lackedNetworks(one).length > 0);
   if (!pod) return [];
@@ -139,7 +152,7 @@ function missingNetworks(name: string, { node, workloads, daemons }: Served, pod
   return [{ key: `${name} networks`, subject: subjectOf(name), text: `the pod ${lack}`, message: `The pod ${lack}.` }];
 }
 
-function missingDrivers({ node, drivers }: Served, { csiNodes, volumes }: Serving): Missing[] {
+function missingDrivers({ node, drivers }: ServedByNode, { csiNodes, volumes }: ServingObjects): MissingWorkload[] {
   const present = csiNodes.filter(({ metadata }) => metadata.name === node).flatMap(driversOf);
   const installed = new Set([...csiNodes.flatMap(driversOf), ...volumes.map(({ spec }) => spec?.csi?.driver)]);
   return drivers
@@ -147,7 +160,7 @@ function missingDrivers({ node, drivers }: Served, { csiNodes, volumes }: Servin
     .map((driver) => ofNode(node, driver, `CSI driver ${driver} is not registered on ${node}`));
 }
 
-function ofNode(node: string, name: string, text: string): Missing {
+function ofNode(node: string, name: string, text: string): MissingWorkload {
   const subject = subjectOn(node, name);
   return { key: subject, subject, node, text };
 }

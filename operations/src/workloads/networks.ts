@@ -4,7 +4,7 @@ import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { orUndefined } from '../runtime/errors.js';
 
 /** A NetworkAttachmentDefinition of Multus. */
-export type Attachment = KubeObject<{ config?: string }>;
+export type NetworkAttachment = KubeObject<{ config?: string }>;
 type Named = { name?: string; namespace?: string };
 
 const REQUESTED = 'k8s.v1.cni.cncf.io/networks';
@@ -12,12 +12,15 @@ const ATTACHED = 'k8s.v1.cni.cncf.io/network-status';
 
 /** The links of a node that each attachment needs, by its NAMESPACE/NAME. */
 export async function readMasters(kubernetes: Kubernetes): Promise<Map<string, string[]>> {
-  const all = await listIfAllowed<Attachment>(kubernetes, '/apis/k8s.cni.cncf.io/v1/network-attachment-definitions');
+  const all = await listIfAllowed<NetworkAttachment>(
+    kubernetes,
+    '/apis/k8s.cni.cncf.io/v1/network-attachment-definitions',
+  );
   return new Map(all.map((attachment) => [fullName(attachment), mastersOf(attachment)]));
 }
 
 /** Master links of one plugin or a list of plugins; none if the configuration is on the node's disk. */
-export function mastersOf({ spec }: Attachment): string[] {
+export function mastersOf({ spec }: NetworkAttachment): string[] {
   type Plugin = { master?: string };
   const masters = orUndefined(() => {
     const { master, plugins = [] } = JSON.parse(spec?.config ?? '{}') as Plugin & { plugins?: Plugin[] };

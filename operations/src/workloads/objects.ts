@@ -1,4 +1,4 @@
-import type { Volume, Pod, Claim, Node } from '../clients/kubernetesObjects.js';
+import type { Volume, Pod, VolumeClaim, Node } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
 import { quantity } from '../scheduler/requests.js';
 import { matchesTerms } from '../scheduler/selectors.js';
@@ -7,7 +7,7 @@ import { matchesTerms } from '../scheduler/selectors.js';
 export interface ClusterObjects {
   nodes: Node[];
   pods: Pod[];
-  claims: Claim[];
+  claims: VolumeClaim[];
   volumes: Volume[];
 }
 

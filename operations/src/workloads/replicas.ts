@@ -1,4 +1,4 @@
-import type { Claim, Pod } from '../clients/kubernetesObjects.js';
+import type { VolumeClaim, Pod } from '../clients/kubernetesObjects.js';
 import { namespaceOf } from '../scheduler/scene.js';
 import { ownerOf, workloadOf } from './objects.js';
 
@@ -32,7 +32,7 @@ export function whyUnscheduled({ status }: Pod): string | undefined {
 }
 
 /** The pod's claims that have a volume. */
-export function boundClaims(pod: Pod, claims: readonly Claim[]): Claim[] {
+export function boundClaims(pod: Pod, claims: readonly VolumeClaim[]): VolumeClaim[] {
   const names = (pod.spec?.volumes ?? []).map(({ name, ephemeral, persistentVolumeClaim }) =>
     ephemeral ? `${pod.metadata.name}-${name}` : persistentVolumeClaim?.claimName,
   );

@@ -10,7 +10,7 @@ import { keepsCrashing } from './podState.js';
 import { byWorkload, isReplica } from './replicas.js';
 
 /** What a node served before it was changed. Plain JSON, kept in the rollout lease. */
-export interface Served {
+export interface ServedByNode {
   node: string;
   /** The release that it ran. */
   from: string;
@@ -45,7 +45,11 @@ export interface UsableMachine {
 }
 
 /** A node that is not Ready serves nothing, whatever its last status shows. */
-export function servedBy(node: Node, { pods, csiNodes }: { pods: Pod[]; csiNodes: CsiNode[] }, now: number): Served {
+export function servedBy(
+  node: Node,
+  { pods, csiNodes }: { pods: Pod[]; csiNodes: CsiNode[] },
+  now: number,
+): ServedByNode {
   const { name } = node.metadata;
   const identity = { node: name, from: releaseOf(node) };
   if (!holds(node, 'Ready')) return { ...identity, workloads: {}, daemons: [], devices: {}, drivers: [] };
@@ -89,12 +93,19 @@ export function driversOf({ spec }: CsiNode): string[] {
   return (spec?.drivers ?? []).map(({ name }) => name);
 }
 
-export function isEmpty({ workloads, daemons, devices, drivers, claimable = {}, attachments = [] }: Served): boolean {
+export function isEmpty({
+  workloads,
+  daemons,
+  devices,
+  drivers,
+  claimable = {},
+  attachments = [],
+}: ServedByNode): boolean {
   return [workloads, daemons, devices, drivers, claimable, attachments].every((part) => Object.keys(part).length === 0);
 }
 
 /** The record without what `rollout.acceptMissing` names. */
-export function withoutAccepted<T extends Served>(served: T, settings: Settings): T {
+export function withoutAccepted<T extends ServedByNode>(served: T, settings: Settings): T {
   const counts = (workload: string): boolean => !isAccepted(subjectOf(workload), settings);
   const countsHere = (name: string): boolean => !isAccepted(subjectOn(served.node, name), settings);
   const { claimable, attachments } = served;

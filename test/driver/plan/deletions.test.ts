@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import type { Held, Ownership } from '@prox-ops/operations/deletion/check';
+import type { ContentsOfVm, VmOwnership } from '@prox-ops/operations/deletion/check';
 import type { Deletion } from '../../../driver/engine/doomed';
 import { deletionFindings, givenUpIn, givesUpMore, lateNodes } from '../../../driver/plan/deletions';
 import { W1 } from '../../support/guests';
 
-function deletion(is: Ownership, atMost: Deletion['atMost'], holds?: Omit<Held, 'because'>): Deletion {
+function deletion(is: VmOwnership, atMost: Deletion['atMost'], holds?: Omit<ContentsOfVm, 'because'>): Deletion {
   return {
     vm: W1,
     atMost,

@@ -7,7 +7,7 @@ import { changesByHand } from '../../../driver/plan/drift/byHand';
 import { editsOf } from '../../../driver/plan/drift/edits';
 import { handFindings } from '../../../driver/plan/drift/findings';
 import { readLive } from '../../../driver/plan/drift/readLive';
-import type { Live, Readers, Sides } from '../../../driver/plan/drift/sides';
+import type { ObservedNode, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { nextVm, vmHardware } from '../../../config/machines/vmHardware';
 import { keptConfigurationFindings } from '../../../driver/plan/keptConfiguration';
 import { keptProperties, nodeImage } from '../../../config/migrations/adopted';
@@ -21,7 +21,7 @@ const config = production();
 const wanted = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
 const ROW = { type: 'qemu', vmid: wanted.vmId, node: wanted.host } as const;
 
-function sides(live: Live, isOut = false): Sides {
+function sides(live: ObservedNode, isOut = false): Sides {
   const release = { ...wanted.release, schematic: 'abc' };
   return {
     wanted,
@@ -31,11 +31,11 @@ function sides(live: Live, isOut = false): Sides {
   };
 }
 
-function byHand(live: Live, { isOut = false, others = [{}] } = {}) {
+function byHand(live: ObservedNode, { isOut = false, others = [{}] } = {}) {
   return changesByHand({ config, encrypted: [], others, ofImage: undefined, next: undefined }, sides(live, isOut));
 }
 
-function edits(live: Live) {
+function edits(live: ObservedNode) {
   const inputs = { schematic: schematicText(config, 'standard') };
   const state = {
     ofNode: () => [],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 import {
   BOOTSTRAP_TYPE,
   DATA_DISK_SIZE_TYPE,
@@ -14,14 +14,14 @@ import { production } from '../../support/stack-files';
 describe('a larger disk', () => {
   const resources = [BOOTSTRAP_TYPE, NODE_READY_TYPE].map((type) => ({ urn: `urn:pulumi:lab::p::${type}::one`, type }));
   const state = new StackState({ version: 3, deployment: { resources } });
-  const CASES: Record<string, Pick<Change, 'type' | 'before' | 'after'>> = {
+  const CASES: Record<string, Pick<ResourceChange, 'type' | 'before' | 'after'>> = {
     system: { type: VM_TYPE, before: { disks: [{ size: 50 }] }, after: { disks: [{ size: 60 }] } },
     data: { type: DATA_DISK_SIZE_TYPE, before: { size: 20 }, after: { size: 30 } },
   };
 
   for (const [disk, sizes] of Object.entries(CASES))
     it(`is planned with a reboot, and the plan says why (${disk} disk)`, async () => {
-      const changes: Change[] = [{ urn: disk, name: disk, node: 'k8s-work-1', ops: ['update'], ...sizes }];
+      const changes: ResourceChange[] = [{ urn: disk, name: disk, node: 'k8s-work-1', ops: ['update'], ...sizes }];
       if (disk === 'data') changes.push({ ...changes[0]!, type: VM_TYPE, ops: ['same'] });
       const plan = await readPlan(
         {} as Stack,

@@ -5,13 +5,13 @@ import { nextVm } from '../../../config/machines/vmHardware';
 import { planCluster, targetOf } from '../../../config/plan';
 import { type Difference, methodOf } from '../../../config/planner/differences';
 import { appliedVm, changedProperties, lostInRefresh } from '../../../driver/engine/appliedVm';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 import { againstApplied } from '../../../driver/engine/handChanges';
 import { NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import { changesByHand } from '../../../driver/plan/drift/byHand';
 import { followMachine } from '../../../driver/plan/drift/followMachines';
 import { findingsOfPlan } from '../../../driver/plan/drift/inTheWay';
-import { type Live, recordedOf, type Sides } from '../../../driver/plan/drift/sides';
+import { type ObservedNode, recordedOf, type Sides } from '../../../driver/plan/drift/sides';
 import { plannedNode } from '../../../driver/plan/rollPlan';
 import { production } from '../../support/stack-files';
 
@@ -20,23 +20,23 @@ const config = production();
 const wanted = planCluster(config).nodes.find(({ name }) => name === NODE)!;
 const VM = { ...nextVm(config, wanted), nodeName: wanted.host, description: 'Talos v1.13.0, schematic abc' };
 const SMALL = { ...VM, memory: { dedicated: 2048 } };
-const SAME: Change = { urn: 'vm', type: VM_TYPE, name: 'vm', node: NODE, ops: ['same'], before: VM, after: VM };
+const SAME: ResourceChange = { urn: 'vm', type: VM_TYPE, name: 'vm', node: NODE, ops: ['same'], before: VM, after: VM };
 const APPLIED = 'machine:\n  type: worker\n';
 const SOURCES = { config, encrypted: [], others: [], ofImage: undefined, next: APPLIED };
 
-function sidesOf(live: Live): Sides {
+function sidesOf(live: ObservedNode): Sides {
   const release = { ...wanted.release, schematic: 'abc' };
   const recorded = { node: targetOf(wanted), release, taints: [], vm: VM, configuration: APPLIED };
   return { wanted, recorded, live, isOut: false };
 }
 
-function byHand(live: Live) {
+function byHand(live: ObservedNode) {
   return changesByHand(SOURCES, sidesOf(live));
 }
 
 describe('a change by hand', () => {
   describe('that is kept', () => {
-    function methods(live: Live, next = APPLIED): string[] {
+    function methods(live: ObservedNode, next = APPLIED): string[] {
       const differences = riskyChanges(APPLIED, next).map((one): Difference => ({ kind: 'setting', ...one }));
       const node = { ...plannedNode(NODE, [SAME]), action: 'apply' as const, differences };
       return followMachine(node, { sides: sidesOf(live), undone: [], resources: [SAME], next }).differences.map(
@@ -57,17 +57,17 @@ describe('a change by hand', () => {
   });
 
   describe('that is undecided', () => {
-    function planned(live: Live, paths?: string[]) {
+    function planned(live: ObservedNode, paths?: string[]) {
       const machines = {
         sides: new Map([[NODE, sidesOf(live)]]),
         drifts: byHand(live),
         unread: live.options ? [] : [NODE],
       };
-      const updated: Change[] = paths ? [{ ...SAME, ops: ['update'], paths }] : [];
+      const updated: ResourceChange[] = paths ? [{ ...SAME, ops: ['update'], paths }] : [];
       return findingsOfPlan(config, machines, [], updated);
     }
 
-    function findings(live: Live, paths?: string[]): string[] {
+    function findings(live: ObservedNode, paths?: string[]): string[] {
       return planned(live, paths).map(({ severity, code }) => `${severity} ${code}`);
     }
 
@@ -145,7 +145,7 @@ describe('a new release of the provider with further defaults', () => {
   function planned(more: object, live: object) {
     const after = { ...VM, ...more };
     const paths = Object.keys(more).filter((key) => key !== '__defaults');
-    const resources: Change[] = [{ ...SAME, ops: ['replace'], after, paths }];
+    const resources: ResourceChange[] = [{ ...SAME, ops: ['replace'], after, paths }];
     const sides = sidesOf({ options: plannedOptions({ ...VM, ...live }) });
     const node = followMachine(plannedNode(NODE, resources), { sides, undone: [], resources, next: undefined });
     return [node.action, Object.keys(node.liveVm ?? {})];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { SettingChange } from '@prox-ops/operations/methods/settings/differences';
 import type { StackConfig } from '../../../config/schema';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 import { CONFIGURATION_TYPE } from '../../../driver/engine/state';
 import {
   obstaclesOfHeld,
@@ -52,7 +52,9 @@ describe('plan: a node with keepConfiguration', () => {
       { name: 'cluster.network.podSubnets', effect: 'new cluster', because: '' },
     ];
     const read = withoutHeldSettings(config, () => Promise.resolve(settings));
-    const resources = (...ops: Change['ops']): Change[] => [{ urn: '', name: '', type: CONFIGURATION_TYPE, ops }];
+    const resources = (...ops: ResourceChange['ops']): ResourceChange[] => [
+      { urn: '', name: '', type: CONFIGURATION_TYPE, ops },
+    ];
     assert.deepEqual(await read(HELD, resources('update')), []);
     assert.deepEqual(await read(HELD, resources('replace')), settings.slice(1));
     assert.deepEqual(await read(OTHER, resources('update')), settings);

@@ -7,7 +7,7 @@ import type { StackConfig } from '../../../config/schema';
 import { cloudInitOf } from '../../../config/machines/cloudInit';
 import { vmHardware } from '../../../config/machines/vmHardware';
 import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state';
-import { compareMachine, type Renewal, type Sources } from '../../../driver/plan/machines/compare';
+import { compareMachine, type Renewal, type ComparisonSources } from '../../../driver/plan/machines/compare';
 import { differenceLines } from '../../../driver/show/differences';
 import { production } from '../../support/stack-files';
 
@@ -86,7 +86,7 @@ async function plan({
     [NODE_READY_TYPE]: { release: { schematic: 'abc' } },
   };
   const layers = extension ? [{ name: extension }] : [{ name: 'schematic', version: 'abc' }];
-  const sources: Sources = {
+  const sources: ComparisonSources = {
     config,
     state: { ofNode: () => Object.entries(inputs).map(([type, own]) => ({ urn: '', type, inputs: own })) },
     proxmox: {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import { isWithin, permissionsOf } from '../../../driver/plan/permissions';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { differing } from '../../support/planner';
 
-const vm = (more: Partial<Change>): Change => ({
+const vm = (more: Partial<ResourceChange>): ResourceChange => ({
   urn: 'vm',
   type: VM_TYPE,
   name: 'vm',
@@ -13,7 +13,7 @@ const vm = (more: Partial<Change>): Change => ({
   ops: ['same'],
   ...more,
 });
-const of = (nodes: Partial<PlannedNode>[], changes: Change[] = []) =>
+const of = (nodes: Partial<PlannedNode>[], changes: ResourceChange[] = []) =>
   permissionsOf({ nodes: nodes.map(differing), remaining: [], changes });
 
 describe('what a plan permits', () => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { UNKNOWN } from '../../../operations/src/index';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 import { planDigest, isKnown } from '../../../driver/plan/planDigest';
 import { VM_TYPE } from '../../../driver/engine/state';
 
@@ -43,7 +43,7 @@ describe('driver/plan/planDigest: whether the policies have checked all of a nod
   });
 
   it('does not count a VM as checked when the preview had an unknown value', () => {
-    const vm = (inputs: Record<string, unknown>): Change => ({
+    const vm = (inputs: Record<string, unknown>): ResourceChange => ({
       urn: 'urn:pulumi:lab::prox-ops::x::w1-vm',
       type: VM_TYPE,
       name: 'w1-vm',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { methodOf } from '../../../config/planner/differences';
-import { ChangeSet, type Change } from '../../../driver/engine/changes';
+import { ChangeSet, type ResourceChange } from '../../../driver/engine/changes';
 import { propertyDifferences } from '../../../driver/plan/vmChange';
 
 describe('what it takes to change a VM', () => {
@@ -14,7 +14,7 @@ describe('what it takes to change a VM', () => {
   };
 
   /** The needs of a change of this path, for which the engine would replace the VM. */
-  function needs(path: string, after: object = {}, more: Partial<Change> = {}): string[] {
+  function needs(path: string, after: object = {}, more: Partial<ResourceChange> = {}): string[] {
     const change = { urn: '', type: '', name: '', ops: ['replace' as const], paths: [path], before };
     const found = propertyDifferences({ ...change, after: { ...before, ...after }, ...more });
     return found.map(methodOf).filter((method) => method !== 'none');

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 import { vmEffects } from '../../../driver/plan/vmEffects';
 
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
 
-function update(paths: string[], after: Record<string, unknown> = { rebootAfterUpdate: false }): Change {
+function update(paths: string[], after: Record<string, unknown> = { rebootAfterUpdate: false }): ResourceChange {
   return { urn: 'urn', type: VM, name: 'k8s-work-1-vm', node: 'k8s-work-1', ops: ['update'], after, paths };
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { OpType } from '@pulumi/pulumi/automation';
 import type { ChangePolicyConfig } from '../../../driver/policyCheck/changePolicies';
 import { checkChanges } from '../../../driver/policyCheck/check';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
 
@@ -13,7 +13,7 @@ interface Options {
   retained?: boolean;
 }
 
-function change(type: string, name: string, node: string | undefined, options: Options): Change {
+function change(type: string, name: string, node: string | undefined, options: Options): ResourceChange {
   const { ops = ['same'], before, after, retained } = options;
   return {
     urn: `urn:pulumi:s::p::${type}::${name}`,
@@ -29,7 +29,7 @@ function change(type: string, name: string, node: string | undefined, options: O
 
 let nextId = 8000;
 
-function vm(node: string, role: string, options: Options & { from?: string; to?: string } = {}): Change {
+function vm(node: string, role: string, options: Options & { from?: string; to?: string } = {}): ResourceChange {
   const { from = 'v1.11.3', to = from } = options;
   const vmId = (nextId += 1);
   const inputs = (talos: string) => ({ vmId, tags: ['prox-ops', role], description: `Talos ${talos}, schematic abc` });
@@ -43,7 +43,7 @@ const unknown = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
 const secrets = (options: Options) => change('talos:machine/secrets:Secrets', 'prox-ops-secrets', undefined, options);
 
 function violationsOf(
-  changes: Change[],
+  changes: ResourceChange[],
   more: { open?: string[]; oneByOne?: boolean; config?: Record<string, ChangePolicyConfig | string> } = {},
 ) {
   const { open = [], oneByOne = false, config = {} } = more;
@@ -53,7 +53,7 @@ function violationsOf(
 }
 
 /** Checks that are postponed to the update. Fails if there is a violation. */
-function postponed(changes: Change[]): string[] {
+function postponed(changes: ResourceChange[]): string[] {
   const { findings, postponed } = checkChanges({ changes, open: [], oneByOne: true }, {});
   assert.deepEqual(findings, []);
   return postponed.map(({ policy, message, level }) => `${level} ${policy}: ${message}`);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 import { OWN_PACK } from '../../../driver/engine/policyPacks';
 import { NODE_READY_TYPE } from '../../../driver/engine/state';
 import { type PlannedNode, policyRefusal } from '../../../driver/plan/rollPlan';
@@ -12,8 +12,8 @@ import { temporaryFolder } from '../../tools/fakes';
 
 const W1 = { name: 'w1', action: 'replace' } as PlannedNode;
 const [before, after] = [{ release: { kubernetes: 'v1.34.2' } }, { release: { kubernetes: 'v1.34.1' } }];
-const replaced = (type: string): Change => ({ urn: type, type, name: 'one', ops: ['replace'] });
-const DOWNGRADE: Change = { ...replaced(NODE_READY_TYPE), node: 'w1', before, after };
+const replaced = (type: string): ResourceChange => ({ urn: type, type, name: 'one', ops: ['replace'] });
+const DOWNGRADE: ResourceChange = { ...replaced(NODE_READY_TYPE), node: 'w1', before, after };
 const NEW_SECRETS = replaced('talos:machine/secrets:Secrets');
 
 describe('the change policies in a command that changes the cluster', () => {
@@ -25,7 +25,7 @@ describe('the change policies in a command that changes the cluster', () => {
   }
 
   /** @returns the subjects of its notices. */
-  async function enforce(change: Change, nodes = [W1], policyPacks = [OWN_PACK]): Promise<string[]> {
+  async function enforce(change: ResourceChange, nodes = [W1], policyPacks = [OWN_PACK]): Promise<string[]> {
     const subjects: string[] = [];
     const log = { emit: (event: RunEvent) => void (event.type === 'notice' && subjects.push(event.subject)) };
     const stack = { name: 'home', workspace: { workDir: folder.path, envVars: {} } } as Stack;

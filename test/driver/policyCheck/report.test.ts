@@ -11,7 +11,7 @@ import { checkSkipPolicies, OWN_PACK, packConfigs, packsFor } from '../../../dri
 import { plannedChanges } from '../../../driver/policyCheck/plannedChanges';
 import { sarifReport } from '../../../driver/policyCheck/sarif';
 import { linesOf, textReport } from '../../../driver/policyCheck/text';
-import { type Change, ChangeSet } from '../../../driver/engine/changes';
+import { type ResourceChange, ChangeSet } from '../../../driver/engine/changes';
 import { REPOSITORY } from '../../support/stack-files';
 
 const text = readFileSync(`${REPOSITORY}/Pulumi.prod.yaml`, 'utf8');
@@ -116,7 +116,7 @@ describe('driver/policyCheck reports', () => {
   });
 
   it('planned changes: have one entry for each resource, but none for components and the stack', () => {
-    const change = (type: string, ...ops: OpType[]): Change => {
+    const change = (type: string, ...ops: OpType[]): ResourceChange => {
       const name = type.split(/[:/]/).at(-1) ?? '';
       return { urn: type, type, name, ops, paths: ['node'] };
     };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { ProxmoxError } from '@prox-ops/operations';
 import { TalosError } from '@prox-ops/operations/clients/talos';
-import type { ChangeOptions } from '../../../driver/rollout/common/update';
+import type { NodeUpdateOptions } from '../../../driver/rollout/common/update';
 import type { Ports } from '../../simulation/ports';
 import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
@@ -24,14 +24,14 @@ describe('a read that fails while a node is Ready', () => {
     site = await Scenario.start({ nodes: ['w1'] });
   });
 
-  function start(fault: Fault, command: (run: ChangeOptions) => Promise<unknown>): Run {
+  function start(fault: Fault, command: (run: NodeUpdateOptions) => Promise<unknown>): Run {
     return site['run']('laptop', 'roll', async (run) => {
       const { ports } = run.stack as unknown as { ports: Ports };
       Object.assign(ports, fault(ports));
       return `exit code ${String(await command(run))}`;
     });
   }
-  const replace = (run: ChangeOptions): Promise<unknown> => roll({ ...run, nodes: ['w1'], confirm });
+  const replace = (run: NodeUpdateOptions): Promise<unknown> => roll({ ...run, nodes: ['w1'], confirm });
 
   it('blocks its replacement, until the owner accepts that', async () => {
     const fault: Fault = ({ proxmox }) => ({ proxmox: () => Object.assign(proxmox('', ''), { vm: silentProxmox }) });

@@ -5,7 +5,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { UnattendedRun } from '../../../driver/cli/unattended';
 import { pauseNote, watchPause } from '../../../driver/rollout/guards/pause';
 import { RunLog } from '../../../driver/run/runLog';
-import type { Session } from '../../../driver/run/session';
+import type { RunSession } from '../../../driver/run/session';
 import type { Event } from '../../simulation/faults';
 import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
@@ -36,7 +36,7 @@ describe('a pause', () => {
     await pause('2026-11-22T02:30:00.000Z');
     const run = await UnattendedRun.read(project);
     assert.equal(await run.whyNotNow(open), `Nothing was changed, because ${TEXT}`);
-    await run.begin({ runId: 'killed', log: new RunLog(project.directory, 'killed') } as Session);
+    await run.begin({ runId: 'killed', log: new RunLog(project.directory, 'killed') } as RunSession);
     assert.equal(await (await UnattendedRun.read(project)).whyNotNow(open), undefined);
   });
 

@@ -6,7 +6,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { OWN_PACK } from '../../../driver/engine/policyPacks';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { planDigest } from '../../../driver/plan/planDigest';
-import { policyPacksFor, type ChangeOptions } from '../../../driver/rollout/common/update';
+import { policyPacksFor, type NodeUpdateOptions } from '../../../driver/rollout/common/update';
 
 const OTHER = '/packs/company';
 
@@ -16,7 +16,7 @@ function nodes(known: boolean, ...names: string[]): PlannedNode[] {
 
 describe('driver: when the policies check a node', () => {
   let directory: string;
-  let options: ChangeOptions;
+  let options: NodeUpdateOptions;
 
   const edit = (text: string): void => writeFileSync(join(directory, 'Pulumi.lab.yaml'), text);
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import type { RolloutLease } from '@prox-ops/operations';
-import type { Change } from '../../../driver/engine/changes';
+import type { ResourceChange } from '../../../driver/engine/changes';
 import { CONFIGURATION_TYPE } from '../../../driver/engine/state';
 import { urgentConfigurations } from '../../../driver/rollout/cluster/urgentConfigurations';
 
-const change = (node: string, type = CONFIGURATION_TYPE): Change => ({
+const change = (node: string, type = CONFIGURATION_TYPE): ResourceChange => ({
   urn: '',
   name: '',
   type,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
-import type { Recorded, RunEvent } from '../../../driver/run/events';
+import type { LoggedEvent, RunEvent } from '../../../driver/run/events';
 import { stoppedText } from '../../../driver/cli/inSession';
 import { reportOf } from '../../../driver/run/runReport';
 import { reportText } from '../../../driver/show/report/table';
@@ -24,7 +24,7 @@ const DRAINING: RunEvent[] = [
 
 const begun = (node: string): RunEvent => ({ type: 'node.started', node, index: 0, of: 4, to: 'v1.12.4' });
 
-function shown(events: Recorded[], screen: Partial<Screen> = {}, now = START + 4000): string[] {
+function shown(events: LoggedEvent[], screen: Partial<Screen> = {}, now = START + 4000): string[] {
   const picture = new Picture();
   for (const event of events) picture.add(event);
   return stripVTControlCharacters(picture.text({ columns: 100, rows: 24, ...screen }, now)).split('\n');

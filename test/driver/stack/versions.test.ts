@@ -3,7 +3,7 @@ import { upgradeSteps } from '../../../config/releases/upgradePath';
 import type { Extensions, NodeState } from '@prox-ops/operations';
 import type { Pins } from '../../../config/shapes/pins';
 import type { StackConfig } from '../../../config/schema';
-import { compareVersions, type Installed } from '../../../driver/stack/versions';
+import { compareVersions, type InstalledVersions } from '../../../driver/stack/versions';
 
 const PINS: Pins = {
   release: { talos: 'v1.12.4', kubernetes: 'v1.34.1' },
@@ -36,12 +36,13 @@ function extensions(drbd: string): Extensions {
   return { w1: { extensions: all.slice(0, 1) }, w2: { extensions: all } };
 }
 
-function installed(change: Partial<Installed> = {}): Installed {
+function installed(change: Partial<InstalledVersions> = {}): InstalledVersions {
   const images = ['quay.example/piraeus/csi:v1.10.2', 'quay.example:5000/unpinned'];
   return { nodes: [node('w1'), node('w2')], extensions: extensions('9.2.14-v1.12.4'), images, ...change };
 }
 
-const differences = (found?: Installed, stack = STACK) => compareVersions(PINS, stack, NODES, found, true).differences;
+const differences = (found?: InstalledVersions, stack = STACK) =>
+  compareVersions(PINS, stack, NODES, found, true).differences;
 
 describe('prox-ops versions', () => {
   it('finds no difference if all versions are pinned ones, even with the suffix that Talos adds to extensions', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { markOf } from '@prox-ops/operations/clients/proxmox/mark';
-import { AWAITS_DISK, checkDeletion, type Held, type Witnesses } from '@prox-ops/operations/deletion/check';
+import { AWAITS_DISK, checkDeletion, type ContentsOfVm, type Witnesses } from '@prox-ops/operations/deletion/check';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { FakeGuests, type Guest, machineThatIs, OTHER_OWNER, OWNER, W1, W1_CONFIG } from '../../support/guests';
 
@@ -62,7 +62,7 @@ describe('the deletion check', () => {
 
   describe('what it holds', () => {
     const holds = async (...given: Parameters<typeof check>) => (await check(...given)).holds?.is;
-    const cluster = (known: Held) => ({ askCluster: () => Promise.resolve(known) });
+    const cluster = (known: ContentsOfVm) => ({ askCluster: () => Promise.resolve(known) });
 
     it('is nothing in maintenance mode, unless another machine has answered', async () => {
       assert.equal(await holds({ runs: true }, { talos: machineThatIs('in maintenance') }), 'nothing');

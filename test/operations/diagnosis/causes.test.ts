@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { parseEtcdStatus } from '../../../operations/src/clients/talosOutput';
 import { causesOf } from '../../../operations/src/diagnosis/causes';
-import type { Facts, NodeFacts } from '../../../operations/src/diagnosis/facts';
+import type { DiagnosisFacts, NodeFacts } from '../../../operations/src/diagnosis/facts';
 import { causeFindings } from '../../../operations/src/diagnosis/gates';
 
 const ETCD = { id: 'a1', leader: 'a1', raftIndex: 1, raftAppliedIndex: 1, learner: false, errors: '' };
 const NAMES = ['c1', 'w1', 'w2'];
 
 /** Each node has its own host. @param conditions those that are true, by node. Default: Ready. */
-function factsOf(more: Record<string, Partial<NodeFacts>>, conditions: Record<string, string[]> = {}): Facts {
+function factsOf(more: Record<string, Partial<NodeFacts>>, conditions: Record<string, string[]> = {}): DiagnosisFacts {
   const guests = NAMES.map((name, vmid) => ({ vmid, name, host: name, running: true, template: false, memory: 0 }));
   const hosts = NAMES.map((name) => ({ name, online: true }));
   const listed = NAMES.map((name) => ({
@@ -31,7 +31,7 @@ function factsOf(more: Record<string, Partial<NodeFacts>>, conditions: Record<st
   };
 }
 
-const kinds = (facts: Facts) => causesOf(facts).map(({ kind, node = 'all' }) => `${node}: ${kind}`);
+const kinds = (facts: DiagnosisFacts) => causesOf(facts).map(({ kind, node = 'all' }) => `${node}: ${kind}`);
 const withEtcd = (more: object) => factsOf({ c1: { etcd: { value: { ...ETCD, ...more } } } });
 
 describe('the causes of a cluster', () => {
@@ -76,7 +76,7 @@ describe('the causes of a cluster', () => {
 });
 
 describe('the size of etcd', () => {
-  const codes = (facts: Facts) =>
+  const codes = (facts: DiagnosisFacts) =>
     causeFindings(causesOf(facts), { command: 'roll', changes: [{ name: 'w1' }] }).map(
       ({ severity, code }) => `${severity} ${code}`,
     );

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { causesOf } from '../../../operations/src/diagnosis/causes';
-import type { Facts, NodeFacts } from '../../../operations/src/diagnosis/facts';
+import type { DiagnosisFacts, NodeFacts } from '../../../operations/src/diagnosis/facts';
 
 const UNKNOWN = { trouble: 'no route' };
 const RESTORED: Partial<NodeFacts> = { vm: { value: { wasReset: 'restore' } } };
@@ -8,7 +8,7 @@ const RESTORED: Partial<NodeFacts> = { vm: { value: { wasReset: 'restore' } } };
 type Vm = 'gone' | 'stopped' | 'running';
 
 /** Control planes whose Kubernetes API does not answer. */
-function factsOf(...nodes: [Vm, Partial<NodeFacts>?][]): Facts {
+function factsOf(...nodes: [Vm, Partial<NodeFacts>?][]): DiagnosisFacts {
   const guests = nodes.flatMap(([vm], vmid) =>
     vm === 'gone' ? [] : { vmid, name: `c${vmid}`, host: 'pve', running: vm === 'running', template: false, memory: 0 },
   );
@@ -23,7 +23,7 @@ function factsOf(...nodes: [Vm, Partial<NodeFacts>?][]): Facts {
   };
 }
 
-const kinds = (facts: Facts) => causesOf(facts).map(({ kind, node = 'all' }) => `${node}: ${kind}`);
+const kinds = (facts: DiagnosisFacts) => causesOf(facts).map(({ kind, node = 'all' }) => `${node}: ${kind}`);
 
 describe('a cluster without a quorum', () => {
   it('starts a stopped control plane before it replaces a missing one', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { TalosError } from '../../../operations/src/clients/talos';
-import { awaitEmptyEtcd, type Machines } from '../../../operations/src/etcd/firstBootstrap';
+import { awaitEmptyEtcd, type BootstrapClients } from '../../../operations/src/etcd/firstBootstrap';
 import { VirtualClock } from '../support/virtualClock';
 
 const EMPTY = 'lstat /var/lib/etcd/member: no such file or directory';
@@ -12,7 +12,7 @@ describe('the first bootstrap of etcd', () => {
   function guard(...answers: Answers[]): Promise<void> {
     const controlPlanes = answers.map((_, vmId) => ({ name: `c${vmId + 1}`, address: `${vmId}`, vmId }));
     const of = (id: string | number) => ({ service: 'Preparing', usage: EMPTY, hasVm: true, ...answers[Number(id)] });
-    const machines: Machines = {
+    const machines: BootstrapClients = {
       talos: {
         serviceState: async (address) => {
           const { service } = of(address);

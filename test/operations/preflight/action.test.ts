@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import * as released from '../../../operations/src/index';
-import type { Action } from '../../../operations/src/preflight/action';
+import type { NodeAction } from '../../../operations/src/preflight/action';
 import { nextBatch } from '../../../operations/src/preflight/batches';
 import { findProblems } from '../../../operations/src/preflight/findProblems';
 import { change, cluster, codes, CONTROL_PLANES, snapshotOf } from '../support/preflight';
@@ -11,7 +11,7 @@ describe('the action of a node in the preflight', () => {
   const DEVICE = 'mapped-device-unusable';
   const DRAIN = 'pod-not-evictable';
   const NEW_VM = 'cpu-type-unsupported';
-  const CASES: [actions: Action[], exported: Partial<released.NodeChange>, blockers: string[]][] = [
+  const CASES: [actions: NodeAction[], exported: Partial<released.NodeChange>, blockers: string[]][] = [
     [['replace', 'roll back'], {}, [DEVICE, NEW_VM, DRAIN]],
     [['restart'], { keepsVm: true, restartsVm: true }, [DEVICE, DRAIN]],
     [['upgrade', 'reboot', 'drain'], { keepsVm: true }, [DRAIN]],

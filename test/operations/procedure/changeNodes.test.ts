@@ -4,14 +4,19 @@ import {
   changeNodes,
   returnToService,
   takeOutOfService,
-  type Method,
+  type ChangeMethod,
   type Run,
 } from '../../../operations/src/procedure/changeNodes';
-import { decideRecovery, type Decision, type Facts, type Progress } from '../../../operations/src/procedure/recovery';
+import {
+  decideRecovery,
+  type RecoveryDecision,
+  type RecoveryFacts,
+  type ChangeProgress,
+} from '../../../operations/src/procedure/recovery';
 
 type Call = 'leave' | 'change' | 'join' | 'restore';
 
-const UNHEALTHY: Progress = { machine: 'changed', failed: 'health' };
+const UNHEALTHY: ChangeProgress = { machine: 'changed', failed: 'health' };
 
 describe('the procedure for a batch of nodes', () => {
   let calls: string[];
@@ -29,7 +34,7 @@ describe('the procedure for a batch of nodes', () => {
     messages = [];
   });
 
-  function method(name: string, progress: Progress = { machine: 'old' }, ...failing: Call[]): Method {
+  function method(name: string, progress: ChangeProgress = { machine: 'old' }, ...failing: Call[]): ChangeMethod {
     const call = (what: Call) => async (): Promise<void> => {
       calls.push(`${what} ${name}`);
       if (failing.includes(what)) throw new Error(`${what} failed`);
@@ -138,7 +143,7 @@ describe('the procedure for a batch of nodes', () => {
     assert.deepEqual(calls.slice(4), ['join a', 'record', 'a changed', 'join b', 'b unfinished']);
   });
 
-  const RESUMED: [string, Partial<Facts>, Decision['action']][] = [
+  const RESUMED: [string, Partial<RecoveryFacts>, RecoveryDecision['action']][] = [
     ['finishes a node whose change the run continues', { next: 'same change' }, 'finish'],
     ['first restores one with an old configuration', { next: 'same change', hasOldConfiguration: true }, 'restore'],
     ['does not restore a node that is removed', { next: 'removal' }, 'finish'],

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { parseUsage } from '../../../operations/src/clients/talosOutput';
 import { isStopping, shareStop } from '../../../operations/src/runtime/stopNote';
-import { until, type Left } from '../../../operations/src/runtime/waiting';
+import { until, type RemainingWork } from '../../../operations/src/runtime/waiting';
 import { VirtualClock } from '../support/virtualClock';
 
 const MINUTE = 60_000;
 
 describe('a wait with a timeout of 10 minutes', () => {
   /** @param leftAt is asked each minute. The goal is reached in minute 100. @returns when and how the wait ends. */
-  const waitWith = async (leftAt: (minute: number) => Left | undefined): Promise<string> => {
+  const waitWith = async (leftAt: (minute: number) => RemainingWork | undefined): Promise<string> => {
     const clock = new VirtualClock();
     const start = clock.elapsed();
     const minute = (): number => Math.floor((clock.elapsed() - start) / MINUTE);
@@ -28,7 +28,7 @@ describe('a wait with a timeout of 10 minutes', () => {
   };
   const STALLED = 'copies (no progress for 600 s)';
 
-  const CASES: [title: string, leftAt: (minute: number) => Left | undefined, end: string][] = [
+  const CASES: [title: string, leftAt: (minute: number) => RemainingWork | undefined, end: string][] = [
     ['continues while the distance shrinks', (at) => ({ a: 100 - Math.floor(at / 9) }), '100: done'],
     [
       'continues while copies take turns',

@@ -8,7 +8,7 @@ import {
 } from '../../../operations/src/index';
 import { nodesOfHost } from '../../../operations/src/preflight/host';
 import type { NodeTarget } from '../../../operations/src/runtime/contract';
-import { takeSnapshot, type Snapshot } from '../../../operations/src/preflight/snapshot';
+import { takeSnapshot, type ClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import type { Finding } from '../../../operations/src/runtime/finding';
 import { addressOf, World } from './world';
 
@@ -53,7 +53,7 @@ export function change(world: World, name: string, more: Partial<NodeChange> = {
   };
 }
 
-export async function snapshotOf(world: World): Promise<Snapshot> {
+export async function snapshotOf(world: World): Promise<ClusterSnapshot> {
   const session = await world.run('plan').deps.connect!({} as never, world.clock);
   return takeSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
 }
@@ -79,7 +79,7 @@ export function moveToSecondHost({ proxmox }: World, names: string[]): void {
 }
 
 /** The preflight of `host drain pve2`. */
-export function hostPreflight(snapshot: Snapshot, all: NodeTarget[], settings = DEFAULT_SETTINGS) {
+export function hostPreflight(snapshot: ClusterSnapshot, all: NodeTarget[], settings = DEFAULT_SETTINGS) {
   const host = 'pve2';
   const nodes = nodesOfHost(snapshot, host, all);
   const kept = { action: 'replace', keepsVm: true, restartsVm: true, ignoresStackFile: true, host } as const;

@@ -1,13 +1,19 @@
 import assert from 'node:assert/strict';
 import { machines } from '../../../operations/src/clients/proxmox/guests';
-import { AWAITS_DISK, hasRoomForCopy, makeCopy, removeCopy, type NextVm } from '../../../operations/src/vm/diskCopy';
+import {
+  AWAITS_DISK,
+  hasRoomForCopy,
+  makeCopy,
+  removeCopy,
+  type VmAwaitingDisk,
+} from '../../../operations/src/vm/diskCopy';
 import { giveOwnSystemDisk } from '../../../operations/src/vm/ownSystemDisk';
 import { Lab } from '../../lab/proxmox/harness';
 import { proxmoxOf } from './inLab';
 
 describe('a system disk that is copied before the drain', () => {
   let lab: Lab;
-  let vm: NextVm;
+  let vm: VmAwaitingDisk;
   let count = 0;
   before(async () => (lab = await Lab.start()));
   after(() => lab.close());

@@ -1,6 +1,6 @@
 import { TalosError } from '@prox-ops/operations';
 import { withRemedy } from '@prox-ops/operations/runtime/errors';
-import { type Harmful, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
+import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import type { NodePlan } from '../../../config/plan';
 import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';
@@ -122,7 +122,7 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
 }
 
 /** As the hooks of components/lifecycle/settingsGuards.ts. */
-export function refuseUnplanned({ env }: Process, node: string, harm: Harmful): void {
+export function refuseUnplanned({ env }: Process, node: string, harm: HarmfulStep): void {
   try {
     requirePermission(node, harm, permissionIn(env, node));
   } catch (error) {

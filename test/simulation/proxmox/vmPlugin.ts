@@ -2,7 +2,7 @@ import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
 import { realClock } from '@prox-ops/operations';
 import { nodeInRun, runContext } from '@prox-ops/operations/runtime/runContext';
-import { findLeftoverDrive, type NextVm, removeLeftoverDrive } from '@prox-ops/operations/vm/leftoverDrive';
+import { findLeftoverDrive, type VmWithDrive, removeLeftoverDrive } from '@prox-ops/operations/vm/leftoverDrive';
 import { spellOutAio } from '@prox-ops/operations/vm/spelledOutAio';
 import * as guards from '@prox-ops/operations/vm/vmGuard';
 import { changedKeys } from '../../../lab/plugins/protocol/plan.js';
@@ -119,7 +119,7 @@ export async function previewCreation(
   if (next && runContext(env).acceptUsedIds !== true) await findLeftoverDrive(hosts.clientOf(process).writer, next);
 }
 
-function withDrive(node: string | undefined, inputs: Properties, env: Process['env']): NextVm | undefined {
+function withDrive(node: string | undefined, inputs: Properties, env: Process['env']): VmWithDrive | undefined {
   const { cloudInitStorage: storage, ...vm } = guardedVm(inputs);
   const { hadDrive } = nodeInRun(node ?? vm.name, env);
   return storage === undefined ? undefined : { ...vm, storage, hadDrive };

@@ -11,7 +11,7 @@ import { rolloutWorkflow } from './rolloutWorkflow';
 import { isPrivate, type CiFacts, type RepositoryFacts } from './facts';
 
 /** What happened to each file, by its path in the repository. */
-export type Written = Record<string, 'created' | 'updated' | 'unchanged' | 'replaced' | 'removed'>;
+export type WrittenFiles = Record<string, 'created' | 'updated' | 'unchanged' | 'replaced' | 'removed'>;
 
 const FIRST_LINE = /^(?:#|\/\/) Written by `prox-ops ci init` for the stack (\S+)\. Checksum: (\w+)\n/;
 
@@ -50,7 +50,7 @@ export function generatedFiles(facts: RepositoryFacts | CiFacts): Record<string,
  * Writes all files or none, and removes the workflows for the other kind of repository.
  * @throws Blocked if one has content that would be lost, unless `overwrite` is set.
  */
-export function writeFiles(facts: RepositoryFacts, overwrite: boolean): Written {
+export function writeFiles(facts: RepositoryFacts, overwrite: boolean): WrittenFiles {
   const others = isPrivate(facts) ? [PUBLIC_WORKFLOW] : PRIVATE_WORKFLOWS.map(([path]) => path);
   const texts: [path: string, text?: string][] = [
     ...Object.entries({ ...generatedFiles(facts), ...firstRenovateFile(facts) }),
@@ -65,7 +65,7 @@ export function writeFiles(facts: RepositoryFacts, overwrite: boolean): Written 
     throw new Blocked(
       `${problems.join('\n')}\nCommit these files, pass --overwrite, and then compare them with git diff.`,
     );
-  const written: Written = {};
+  const written: WrittenFiles = {};
   for (const { path, text, old, problem } of files) {
     if (text === undefined) {
       rmSync(join(facts.root, path));

@@ -3,7 +3,7 @@ import { timeoutOf } from '../../runtime/ownCheckDefinition.js';
 import { ownChecks } from './ownChecks.js';
 import { runChecks, passedText } from '../runner.js';
 import { listed, PreconditionFailed, mismatchText } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
+import type { PollResult } from '../../runtime/waiting.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
 import { readNode } from '../../node/cordon.js';
@@ -43,7 +43,7 @@ async function waitForOwnChecks(step: Step): Promise<void> {
   const timeouts = (settings.checks ?? []).map(timeoutOf);
   const failedFor: number[] = [];
   let lastRound = clock.elapsed();
-  const look = async (): Promise<Look<string>> => {
+  const look = async (): Promise<PollResult<string>> => {
     const report = await runChecks({ session, settings, clock, access: inputs.access }, checks);
     const seconds = (clock.elapsed() - lastRound) / 1000;
     lastRound = clock.elapsed();

@@ -2,8 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { KubernetesError } from '../../clients/kubernetes.js';
 import type { Event, Pod } from '../../clients/kubernetesObjects.js';
 import { messageOf } from '../../runtime/errors.js';
-import { until, type Look, type Watcher } from '../../runtime/waiting.js';
-import { fail, pass, skipped, verdict, type CheckContext, type CheckResult, type Probe } from '../../cluster/check.js';
+import { until, type PollResult, type Watcher } from '../../runtime/waiting.js';
+import {
+  fail,
+  pass,
+  skipped,
+  verdict,
+  type CheckContext,
+  type CheckResult,
+  type WritingProbe,
+} from '../../cluster/check.js';
 import { NETWORK_PROBE, PROBE_LABEL, probeJob, type ProbeJob, type ProbeSpec, type Resolver } from './manifest.js';
 import { outcomeOf, type ProbeOutcome } from './outcome.js';
 import { nodeInService, peerOf } from './place.js';
@@ -30,7 +38,7 @@ const EXPECTED = 'connections through cluster DNS, the service network and the p
  * Tests with a Job on one node whether its pods reach the cluster. A passed result is kept until `forget`, so that
  * repeated rounds of checks do not create a new Job each time.
  */
-export class NetworkProbe implements Probe {
+export class NetworkProbe implements WritingProbe {
   private passed: CheckResult | undefined;
   private running: Promise<CheckResult> | undefined;
 
@@ -125,7 +133,7 @@ class OneProbe {
     });
   }
 
-  private async look(): Promise<Look<ProbeOutcome>> {
+  private async look(): Promise<PollResult<ProbeOutcome>> {
     const { kubernetes } = this.ctx.session;
     const { namespace } = this.spec;
     const [pod] = (await kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`, this.ofPod)) ?? [];

@@ -1,5 +1,5 @@
 import type { ContainerStatus, Event, Pod } from '../../clients/kubernetesObjects.js';
-import type { Look } from '../../runtime/waiting.js';
+import type { PollResult } from '../../runtime/waiting.js';
 import { API_NAME, type ProbePart, type ProbeSpec } from './manifest.js';
 import type { Peer } from './place.js';
 
@@ -19,7 +19,7 @@ const START_TROUBLE = ['CreateContainerConfigError', 'CreateContainerError', 'Ru
 const LONGEST = 300;
 
 /** The outcome from the probe's pod. Without a pod, the events show why the Job could not create it. */
-export function outcomeOf(pod: Pod | undefined, events: Event[], { image, peer }: ProbeSpec): Look<ProbeOutcome> {
+export function outcomeOf(pod: Pod | undefined, events: Event[], { image, peer }: ProbeSpec): PollResult<ProbeOutcome> {
   if (!pod) {
     const refused = events.find(({ reason }) => reason === 'FailedCreate');
     if (!refused) return { waiting: 'its pod is not created yet' };

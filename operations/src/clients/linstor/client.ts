@@ -34,7 +34,7 @@ export class LinstorError extends Error {
 }
 
 /** Sends one request to the controller. @throws Error if there is no answer within `timeout` milliseconds. */
-export type Transport = (
+export type LinstorTransport = (
   method: string,
   path: string,
   body: string | undefined,
@@ -54,7 +54,7 @@ const TLS_REQUIRED =
 export type Linstor = Pick<LinstorClient, keyof LinstorClient>;
 
 export class LinstorClient {
-  constructor(private readonly transport: Transport) {}
+  constructor(private readonly transport: LinstorTransport) {}
 
   async nodes(): Promise<LinstorNode[]> {
     return this.readArray<LinstorNode>('/v1/nodes');
@@ -198,7 +198,7 @@ export class LinstorClient {
 }
 
 /** Requests to a controller at a URL. @param certificate client certificate, if the controller requires one. */
-export function httpTransport(base: string, certificate?: () => Promise<ClientCertificate>): Transport {
+export function httpTransport(base: string, certificate?: () => Promise<ClientCertificate>): LinstorTransport {
   const { protocol, hostname, port } = new URL(base);
   const request = protocol === 'https:' ? httpsRequest : httpRequest;
   return async (method, path, body, timeout) => {

@@ -6,7 +6,7 @@ import type { Kubernetes } from '../kubernetes.js';
 import { type Pod } from '../kubernetesObjects.js';
 import { isServing } from '../podLife.js';
 import { encrypt, readClientCertificate } from './tls.js';
-import type { Transport } from './client.js';
+import type { LinstorTransport } from './client.js';
 import { named } from '../../runtime/words.js';
 
 const PLAIN_PORT = 3370;
@@ -16,7 +16,7 @@ const TLS_PORT = 3371;
  * Sends requests to the controller's pod through the API server. The pod is looked up for every connection, because a
  * drain may have moved it.
  */
-export function forwardTransport(kubernetes: Kubernetes, access: LinstorAccess): Transport {
+export function forwardTransport(kubernetes: Kubernetes, access: LinstorAccess): LinstorTransport {
   const agent = new Agent({ keepAlive: false });
   agent.createConnection = (_options, done): undefined => {
     connectToPod(kubernetes, access).then(

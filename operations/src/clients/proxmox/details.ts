@@ -6,7 +6,7 @@ const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 
 /** An inventory in the units of the stack file, with the configuration of each VM. `init` and `adopt` write from it. */
-export interface Details {
+export interface SiteDetails {
   /** Hosts that are online, sorted by name. */
   hosts: LiveHost[];
   /** The VMs of these hosts, sorted by id. */
@@ -43,7 +43,7 @@ export interface LiveVm extends Pick<SiteGuest, 'name' | 'host' | 'template'> {
 }
 
 /** Sends one request for each VM of an online host. @throws ProxmoxError. */
-export async function readDetails(api: Reader, inventory: Inventory): Promise<Details> {
+export async function readDetails(api: Reader, inventory: Inventory): Promise<SiteDetails> {
   const { hosts, guests } = inventory;
   const online = hosts.filter((host) => host.online).sort((a, b) => a.name.localeCompare(b.name));
   const vms = guests.filter(({ container, host }) => !container && online.some(({ name }) => name === host));

@@ -35,10 +35,10 @@ export function withMark(tags: readonly string[], owner: string | undefined, vmI
   return owner === undefined ? [...tags] : [...tags.filter((tag) => !isMark(tag)), markOf(owner, vmId)];
 }
 
-export type Marked = 'ours' | 'copy' | 'other cluster' | 'none';
+export type OwnerByTag = 'ours' | 'copy' | 'other cluster' | 'none';
 
 /** What the tags of a VM say about it. @param owner undefined: it is not known, so no mark says anything. */
-export function markedAs(tags: readonly string[], owner: string | undefined, vmId: number): Marked {
+export function markedAs(tags: readonly string[], owner: string | undefined, vmId: number): OwnerByTag {
   const marks = marksIn(tags);
   if (owner === undefined || marks.length === 0) return 'none';
   if (marks.some((mark) => mark.owner !== owner)) return 'other cluster';

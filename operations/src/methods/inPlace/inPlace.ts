@@ -7,8 +7,8 @@ import { fenced } from '../../lease/rolloutLease.js';
 import type { LifecycleInputs, ReleaseTarget, WhenPassed } from '../../runtime/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { schematicOf } from '../../node/runningRelease.js';
-import type { Method } from '../../procedure/changeNodes.js';
-import type { Progress } from '../../procedure/recovery.js';
+import type { ChangeMethod } from '../../procedure/changeNodes.js';
+import type { ChangeProgress } from '../../procedure/recovery.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { wayToPreviousTalos } from '../../diagnosis/previousTalos.js';
 import { isOnlyControlPlane } from '../../etcd/onlyControlPlane.js';
@@ -22,12 +22,12 @@ import { forPlatform } from './platform.js';
 import { machineOf, unlessDown } from '../../node/unlessDown.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
-export abstract class InPlace implements Method {
+export abstract class InPlace implements ChangeMethod {
   readonly name: string;
   readonly steps: NodeSteps;
   /** May write the change to the state. If the run is killed before that, the lease still names the node. */
   whenPassed?: WhenPassed;
-  protected machine: Progress['machine'] = 'untouched';
+  protected machine: ChangeProgress['machine'] = 'untouched';
 
   constructor(inputs: StepInputs, options: InPlaceOptions) {
     this.name = inputs.node.name;
@@ -52,7 +52,7 @@ export abstract class InPlace implements Method {
     return this.steps.undoDrain();
   }
 
-  inspect(): Promise<Progress> {
+  inspect(): Promise<ChangeProgress> {
     return Promise.resolve({ machine: this.machine, failed: this.steps.failed });
   }
 

@@ -2,9 +2,9 @@ import { awaitsNewerApi, componentOf } from '../../cluster/staticPods.js';
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import { PreconditionFailed, onError } from '../../runtime/errors.js';
-import { silent, type Look, type Watcher } from '../../runtime/waiting.js';
+import { silent, type PollResult, type Watcher } from '../../runtime/waiting.js';
 import { proxOps } from '../../runtime/remedy.js';
-import { expectWithin, watching, type Deadline, type Step } from '../../step/step.js';
+import { expectWithin, watching, type TimedWait, type Step } from '../../step/step.js';
 import { systemPods } from '../../node/apiServer.js';
 import { recordProgress } from '../../lease/rolloutLease.js';
 import { readNode } from '../../node/cordon.js';
@@ -50,9 +50,9 @@ export async function kubeletRuns(step: Step, version: string): Promise<void> {
 /** The API server may restart meanwhile: no answer counts as not ready yet. */
 async function run(
   step: Step,
-  words: Pick<Deadline<void>, 'failure' | 'remedy'>,
+  words: Pick<TimedWait<void>, 'failure' | 'remedy'>,
   watcher: Watcher,
-  look: () => Promise<Look<void>>,
+  look: () => Promise<PollResult<void>>,
 ): Promise<void> {
   const explain = (): Promise<string[]> => talosConditions(step.session.talos, step.node.address);
   await expectWithin<void>(step, {

@@ -10,10 +10,10 @@ import { bootProblems, type BootReader } from '../../node/nextBoot.js';
 import type { Finding } from '../../runtime/finding.js';
 import type { Clock, NodeTarget } from '../../runtime/contract.js';
 import { realDeps, type Step, type StepInputs } from '../../step/step.js';
-import type { Method } from '../../procedure/changeNodes.js';
-import type { Progress } from '../../procedure/recovery.js';
+import type { ChangeMethod } from '../../procedure/changeNodes.js';
+import type { ChangeProgress } from '../../procedure/recovery.js';
 import { messageOf, onError, PreconditionFailed } from '../../runtime/errors.js';
-import { until, type Look } from '../../runtime/waiting.js';
+import { until, type PollResult } from '../../runtime/waiting.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
 import { stepsFor, stepsOf } from '../../runtime/table.js';
 import { named, ended } from '../../runtime/words.js';
@@ -41,7 +41,7 @@ export interface ClusterPowerOptions extends Pick<Power, 'talos' | 'proxmox'> {
  * Stops and starts all machines. It takes no lease and evicts no pod: a power cut waits for neither, and there is no
  * node left to take pods. So Kubernetes has nothing to undo, and a rollout that was in progress can continue afterwards.
  */
-export class ClusterPower implements Method {
+export class ClusterPower implements ChangeMethod {
   readonly name = 'cluster';
 
   constructor(private readonly options: ClusterPowerOptions) {}
@@ -123,7 +123,7 @@ export class ClusterPower implements Method {
     await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
   }
 
-  inspect(): Promise<Progress> {
+  inspect(): Promise<ChangeProgress> {
     return Promise.resolve({ machine: 'off' });
   }
 
@@ -167,7 +167,7 @@ export class ClusterPower implements Method {
     const { inputs, clock, report, stepOptions } = this.options;
     const { nodeReadyTimeout, leaseNamespace } = inputs.settings;
     const { connect } = { ...realDeps, ...stepOptions(this.name).deps };
-    const look = async (): Promise<Look<RolloutLease | undefined>> => {
+    const look = async (): Promise<PollResult<RolloutLease | undefined>> => {
       try {
         return { done: await readLeaseRecord((await connect(inputs.access, clock)).kubernetes, leaseNamespace) };
       } catch (error) {

@@ -9,8 +9,8 @@ import type { Step, StepInputs } from '../../step/step.js';
 import { majorityFindings } from '../../preflight/etcd.js';
 import { refuseWeakCeph } from '../../preflight/hostCeph.js';
 import { refuseBlockers } from '../../runtime/finding.js';
-import type { Method } from '../../procedure/changeNodes.js';
-import type { Progress } from '../../procedure/recovery.js';
+import type { ChangeMethod } from '../../procedure/changeNodes.js';
+import type { ChangeProgress } from '../../procedure/recovery.js';
 import { restoreSettings } from '../../storageSteps/storageSettings.js';
 import { waitForVmLock } from '../../vm/vmLock.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
@@ -25,11 +25,11 @@ const STOPS_WITHIN = 300_000;
  * The host is one unit of the procedure: each phase is done for all nodes before the next begins, because the health
  * checks of one node fail while another one is drained.
  */
-export class HostDrain implements Method {
+export class HostDrain implements ChangeMethod {
   private readonly nodes: NodeSteps[];
   /** Those that an earlier run has not shut down. */
   private running: NodeSteps[] = [];
-  private machine: Progress['machine'] = 'untouched';
+  private machine: ChangeProgress['machine'] = 'untouched';
 
   /** @param nodes in the order in which they leave. */
   constructor(
@@ -117,7 +117,7 @@ export class HostDrain implements Method {
       });
   }
 
-  inspect(): Promise<Progress> {
+  inspect(): Promise<ChangeProgress> {
     const failed = this.nodes.map((node) => node.failed).find((phase) => phase !== undefined);
     return Promise.resolve({ machine: this.machine, failed });
   }

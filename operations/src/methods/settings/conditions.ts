@@ -6,7 +6,7 @@ import { hasFamily } from '../../talosForm/places.js';
 export type Documents = Map<string, Mapping>;
 
 /** A changed setting. Its values may be secrets. */
-export interface Values {
+export interface ChangedValues {
   before: unknown;
   after: unknown;
   /** The name of its document. */
@@ -16,10 +16,10 @@ export interface Values {
 }
 
 /** What narrows a row of the table of settings. */
-export interface Condition {
+export interface SettingCondition {
   /** For the manual. */
   text: string;
-  holds: (values: Values) => boolean;
+  holds: (values: ChangedValues) => boolean;
 }
 
 const at = (value: unknown, path: string): unknown => valueAt(value, path.split('.'));
@@ -27,16 +27,16 @@ const listOf = (value: unknown): unknown[] => [value ?? []].flat();
 const hasAny = (some: unknown[], others: unknown[]): boolean =>
   some.some((one) => others.some((other) => isDeepStrictEqual(one, other)));
 
-const isOfControlPlane = ({ next }: Values): boolean => at(next.get(''), 'machine.type') !== 'worker';
+const isOfControlPlane = ({ next }: ChangedValues): boolean => at(next.get(''), 'machine.type') !== 'worker';
 
 /** `init` is the older name of a control plane. */
-export const otherRole: Condition = {
+export const otherRole: SettingCondition = {
   text: 'another role',
   holds: ({ before, after }) => before === 'worker' || after === 'worker',
 };
 
 /** A worker that was made by hand may have keys that only control planes need. */
-export const replacedValue: Condition = {
+export const replacedValue: SettingCondition = {
   text: 'another value',
   holds: (values) => {
     const { before, after } = values;
@@ -47,7 +47,7 @@ export const replacedValue: Condition = {
 };
 
 /** Only control planes install it. In the form of Talos 1.14, a worker does not even name it. */
-export const otherPodNetwork: Condition = {
+export const otherPodNetwork: SettingCondition = {
   text: 'to or from flannel',
   holds: (values) => isOfControlPlane(values) && [values.before, values.after].includes('flannel'),
 };
@@ -61,7 +61,7 @@ function masksOf(documents: Documents): number[] {
     .map((family) => Number(flag('') ?? flag(`-ipv${family}`) ?? (family === 4 ? 24 : 64)));
 }
 
-export const otherMask: Condition = {
+export const otherMask: SettingCondition = {
   text: 'another size, whichever flag sets it',
   holds: (values) => isOfControlPlane(values) && !isDeepStrictEqual(masksOf(values.old), masksOf(values.next)),
 };
@@ -79,7 +79,7 @@ export function tokenFlags(documents: Documents): Mapping {
   };
 }
 
-export const lostIssuer: Condition = {
+export const lostIssuer: SettingCondition = {
   text: 'without the previous issuer and audience',
   holds: (values) => {
     const [old, next] = [tokenFlags(values.old), tokenFlags(values.next)];
@@ -93,9 +93,9 @@ export const lostIssuer: Condition = {
   },
 };
 
-export const removed: Condition = { text: 'removed', holds: ({ document, next }) => !next.has(document) };
+export const removed: SettingCondition = { text: 'removed', holds: ({ document, next }) => !next.has(document) };
 
-export const otherDocument: Condition = {
+export const otherDocument: SettingCondition = {
   text: 'added or removed',
   holds: ({ document, old, next }) => old.has(document) !== next.has(document),
 };
@@ -110,7 +110,7 @@ const FORMAT = {
   'encryption.blockSize': 0,
 };
 
-export const otherVolume: Condition = {
+export const otherVolume: SettingCondition = {
   text: 'another encryption, file system or disk, none of the old keys, or a size that it cannot grow to',
   holds: ({ document, old, next }) => {
     const both = (path: string, absent?: unknown): unknown[] =>
@@ -136,14 +136,14 @@ export const otherVolume: Condition = {
   },
 };
 
-export const otherVolumeOnFurtherDisk: Condition = {
+export const otherVolumeOnFurtherDisk: SettingCondition = {
   text: 'a change that needs a new volume, if that is not on the system disk',
   holds: (values) =>
     otherVolume.holds(values) &&
     (at(values.old.get(values.document), 'provisioning.diskSelector.match') ?? 'system_disk') !== 'system_disk',
 };
 
-export const otherPartitions: Condition = {
+export const otherPartitions: SettingCondition = {
   text: 'other partitions on the same disk',
   holds: ({ before, after }) => {
     const sizes = (disk: unknown): string =>
@@ -154,7 +154,7 @@ export const otherPartitions: Condition = {
   },
 };
 
-export const otherLogin: Condition = {
+export const otherLogin: SettingCondition = {
   text: 'another login',
   holds: ({ before, after }) =>
     Object.keys({ ...mapping(before), ...mapping(after) }).some(
@@ -163,7 +163,7 @@ export const otherLogin: Condition = {
 };
 
 /** Release 0.1.0 gave NVIDIA's modules also to nodes that cannot load them. An update of prox-ops must not reboot those. */
-export const otherLoadedModule: Condition = {
+export const otherLoadedModule: SettingCondition = {
   text: 'a module removed, or other parameters',
   holds: ({ before, after }) => {
     const entries = (modules: unknown, name: unknown): unknown[] =>
@@ -177,7 +177,7 @@ export const otherLoadedModule: Condition = {
 };
 
 /** A node that gets another IPv4 address is replaced instead. */
-export const lostFirstAddress: Condition = {
+export const lostFirstAddress: SettingCondition = {
   text: 'another IPv6 address, with IPv6 first',
   holds: ({ before, old, next }) => {
     if (!String(at(old.get(''), 'cluster.network.serviceSubnets.0')).includes(':')) return false;
@@ -190,13 +190,13 @@ export const lostFirstAddress: Condition = {
   },
 };
 
-export const withoutHostDns: Condition = {
+export const withoutHostDns: SettingCondition = {
   text: 'without `forwardKubeDNSToHost`',
   holds: ({ next }) =>
     ['enabled', 'forwardKubeDNSToHost'].some((key) => at(next.get(''), `machine.features.hostDNS.${key}`) !== true),
 };
 
-export const evicting: Condition = {
+export const evicting: SettingCondition = {
   text: 'with `NoExecute`',
   holds: ({ after }) => JSON.stringify([after]).includes('NoExecute'),
 };

@@ -5,10 +5,10 @@ import { documentsOf } from '../../talosForm/documents.js';
 import { nameOf } from '../../talosForm/newParts.js';
 import type { Documents } from './conditions.js';
 import { meansTheSame } from './meaning.js';
-import { isStaged, rowsBelow, rowsOf, TABLE, type Effect, type Row } from './table.js';
+import { isStaged, rowsBelow, rowsOf, TABLE, type Effect, type SettingRow } from './table.js';
 
 /** A setting that differs between two machine configurations. It has no secret. */
-export interface SettingChange extends Pick<Row, 'effect' | 'because' | 'staticPods'> {
+export interface SettingChange extends Pick<SettingRow, 'effect' | 'because' | 'staticPods'> {
   /** Like `machine.sysctls`, or `UserVolumeConfig data` for a field of that document. */
   name: string;
   /** Its path, if a running Talos refuses it. */
@@ -32,7 +32,8 @@ export function riskyChanges(before: string, after: string): SettingChange[] {
         ({ effect }) => !(isSpelledOut && PERMANENT.includes(effect)),
       );
       const staged = document === '' && isStaged(path);
-      const row: Row = rows.find(({ when }) => when?.holds(values) ?? true) ?? TABLE[staged ? 'bootTasks' : 'unknown'];
+      const row: SettingRow =
+        rows.find(({ when }) => when?.holds(values) ?? true) ?? TABLE[staged ? 'bootTasks' : 'unknown'];
       const { effect, because, staticPods, instead } = row;
       const more = { ...(staged && { staged: path }), ...(instead && { instead: instead(values) }) };
       return { name: document || path.join('.'), effect, because, ...(staticPods && { staticPods }), ...more };

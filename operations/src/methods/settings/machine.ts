@@ -8,7 +8,7 @@ import { powerOff, powerOn } from '../../vm/machinePower.js';
 import { refuseAbsentDevices } from '../../preflight/hostDevices.js';
 import { protectDataDisks } from '../../storageSteps/dataDisks.js';
 import { messageOf } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
+import type { PollResult } from '../../runtime/waiting.js';
 import { waitForVmLock } from '../../vm/vmLock.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 import { requirePermitted } from '../../step/permitted.js';
@@ -77,7 +77,7 @@ export async function rebootWith(step: Step, configuration: string | undefined):
 
 /** The configuration that the machine runs, once its Talos API answers. @param timeout in seconds. */
 export function awaitConfiguration(step: Step, timeout: number): Promise<string> {
-  const look = (): Promise<Look<string>> =>
+  const look = (): Promise<PollResult<string>> =>
     step.session.talos.machineConfiguration(step.node.address).then((done) => ({ done }), whileTalosIsSilent);
   return expectWithin(step, { failure: 'The machine did not come back', timeout, look });
 }

@@ -5,7 +5,7 @@ import { UnexpectedOutput } from '../../clients/talosOutput.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { listed, onError } from '../../runtime/errors.js';
 import { whyNotReady } from '../../lifecycle/waitUntilReady.js';
-import type { Look } from '../../runtime/waiting.js';
+import type { PollResult } from '../../runtime/waiting.js';
 import type { NewFailures } from './talosLogs.js';
 import { ended } from '../../runtime/words.js';
 
@@ -58,7 +58,7 @@ export class MachineChecks {
     const [{ clock }, { talos }] = [step.ctx, step.session];
     let stableSince = clock.elapsed();
     let logsReadAt = clock.elapsed();
-    const look = async (): Promise<Look<void>> => {
+    const look = async (): Promise<PollResult<void>> => {
       const trouble = await this.troubleOfTalos(step);
       if (trouble !== undefined) stableSince = clock.elapsed();
       const endsIn = stableSince + STABLE_FOR * 1000 - clock.elapsed();
@@ -83,7 +83,7 @@ export class MachineChecks {
     });
   }
 
-  private async troubleOfTalos(step: Step): Promise<Exclude<Look<never>, { done: never }> | undefined> {
+  private async troubleOfTalos(step: Step): Promise<Exclude<PollResult<never>, { done: never }> | undefined> {
     try {
       const { stage, unmet } = await step.session.talos.machineStatus(step.node.address);
       // The static pods have their own wait.

@@ -9,7 +9,7 @@ import { unlessDown, withRetry, type AskedMachine } from '../../node/unlessDown.
 
 export const isPermanent = takesEffect(...PERMANENT);
 
-export interface Machine extends Partial<AskedMachine> {
+export interface MachineToAsk extends Partial<AskedMachine> {
   talos: Talos;
   address: string;
   /** Their addresses. */
@@ -21,7 +21,7 @@ export interface Machine extends Partial<AskedMachine> {
  * and lets the stack file follow a migration by hand. A machine that is down proves nothing.
  * @throws PreconditionFailed if another one does not answer: that must not cost it its disk.
  */
-export async function changesOn(machine: Machine, before: string, after: string): Promise<SettingChange[]> {
+export async function changesOn(machine: MachineToAsk, before: string, after: string): Promise<SettingChange[]> {
   const changes = riskyChanges(before, after);
   if (!changes.some(isPermanent)) return changes;
   const { talos, address, controlPlanes, name: node = address, isDown = () => Promise.resolve(false) } = machine;

@@ -19,7 +19,7 @@ import { checkBeforeRestart, rebootWith, restartVm, takesPendingChanges, whileHe
 import { MachineChecks } from './machineChecks.js';
 import { APPLY_STEP, takeBack } from './takeBack.js';
 import { NewFailures } from './talosLogs.js';
-import { restartsApiServer, tryConfiguration, type Recorded } from './trial.js';
+import { restartsApiServer, tryConfiguration, type TrialBaseline } from './trial.js';
 import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { named } from '../../runtime/words.js';
@@ -50,7 +50,7 @@ export interface NewSettings {
 }
 
 /** What the node had and could do before the change. */
-interface Before extends Recorded {
+interface Before extends TrialBaseline {
   changes: SettingChange[];
   /** Only without a drain. */
   cluster?: ClusterChecks;

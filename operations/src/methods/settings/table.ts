@@ -15,16 +15,16 @@ export const METHODS = {
 
 export type Effect = keyof typeof METHODS;
 
-export interface Row {
+export interface SettingRow {
   effect: Effect;
   /** Names of fields, by their parent. A document's kind is the parent of its fields. A field includes what is below it. */
   settings: Record<string, string>;
   /** The row holds only for such a change. */
-  when?: is.Condition;
+  when?: is.SettingCondition;
   /** A clause for messages and the manual. */
   because: string;
   /** For a refusal: what to do instead. */
-  instead?: (values: is.Values) => string;
+  instead?: (values: is.ChangedValues) => string;
   /**
    * Talos up to 1.13 refuses it while it runs (`CanApplyImmediate`). Never add this to a setting or take it away: it is
    * part of `bootConfiguration`, and existing nodes would get another digest.
@@ -34,7 +34,7 @@ export interface Row {
   staticPods?: true;
 }
 
-const each = (parents: string, fields: string): Row['settings'] =>
+const each = (parents: string, fields: string): SettingRow['settings'] =>
   Object.fromEntries(parents.split(' ').map((parent) => [parent, fields]));
 
 const VOLUMES = 'UserVolumeConfig RawVolumeConfig SwapVolumeConfig';
@@ -56,7 +56,7 @@ const NAME_SERVERS = { 'machine.network': 'nameservers', ResolverConfig: 'namese
 
 const anotherVolume = (): string => 'add a volume with another name, and move the data there.';
 
-function growOrMove({ before, after }: is.Values): string {
+function growOrMove({ before, after }: is.ChangedValues): string {
   const [size, nextSize] = [before, after].map((one) => bytesOf(valueAt(one, ['maxSize']) ?? ''));
   return Number(nextSize) > Number(size) ? 'add grow: true next to its larger maxSize.' : anotherVolume();
 }
@@ -384,22 +384,22 @@ export const TABLE = {
     },
   },
   unknown: { effect: 'unproven', because: 'prox-ops does not know when it takes effect', settings: {} },
-} satisfies Record<string, Row>;
+} satisfies Record<string, SettingRow>;
 
 /** Like `machine.kubelet.image` and `VolumeConfig.encryption`. */
-export function settingsIn({ settings }: Row): string[] {
+export function settingsIn({ settings }: SettingRow): string[] {
   return Object.entries(settings).flatMap(([parent, fields]) =>
     fields.split(/\s+/).map((field) => (parent === '' ? field : `${parent}.${field}`)),
   );
 }
 
-const ROWS = Object.values<Row>(TABLE).flatMap((row) => settingsIn(row).map((setting) => ({ setting, row })));
+const ROWS = Object.values<SettingRow>(TABLE).flatMap((row) => settingsIn(row).map((setting) => ({ setting, row })));
 
-export function rowsOf(name: string): Row[] {
+export function rowsOf(name: string): SettingRow[] {
   return ROWS.filter(({ setting }) => setting === name).map(({ row }) => row);
 }
 
-export function rowsBelow(name: string): Row[] {
+export function rowsBelow(name: string): SettingRow[] {
   return ROWS.filter(({ setting }) => setting.startsWith(`${name}.`)).map(({ row }) => row);
 }
 

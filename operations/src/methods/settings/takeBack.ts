@@ -21,7 +21,7 @@ const NAME = 'take back';
 const LONGEST_BACK_OFF = 300;
 
 /** What a node had before its settings were changed. */
-export interface Previous {
+export interface PreviousSettings {
   /** Its machine configuration, a secret. Undefined: that was not changed. */
   configuration: string | undefined;
   /** Updates its VM. @param kept arguments that replace those of the stack file. */
@@ -41,7 +41,7 @@ export function undoOf({ undo, step }: NodeInProgress): Undo | undefined {
 export async function takeBack(
   steps: NodeSteps,
   undo: Undo,
-  previous: Previous,
+  previous: PreviousSettings,
   check?: (step: Step) => Promise<void>,
 ): Promise<void> {
   await steps.phase('roll back', async () => {
@@ -69,7 +69,7 @@ function awaitStaticPods(step: Step): Promise<void> {
   return awaitApiServer({ ...step, settings: { ...step.settings, nodeReadyTimeout } }, false);
 }
 
-async function restoreVm(steps: NodeSteps, { vm, restarts }: Undo, { updateVm }: Previous): Promise<void> {
+async function restoreVm(steps: NodeSteps, { vm, restarts }: Undo, { updateVm }: PreviousSettings): Promise<void> {
   if (vm === undefined) return;
   if (restarts) await drainAgain(steps);
   await steps.withoutLease(NAME, (step) => {

@@ -9,7 +9,7 @@ import type { NewFailures } from './talosLogs.js';
 const MARGIN = 45;
 
 /** What a machine had and could do before a change. */
-export interface Recorded {
+export interface TrialBaseline {
   /** A secret. */
   configuration: string;
   machine: MachineChecks;
@@ -26,7 +26,12 @@ export function restartsApiServer({ node }: Step, before: string, after: string)
  * it. Otherwise Talos returns to the previous one, also when the machine is cut off the network or this process is killed.
  * @param timeout in seconds: `rollout.applyTimeout`. @throws Error with what does not work.
  */
-export async function tryConfiguration(step: Step, recorded: Recorded, next: string, timeout: number): Promise<void> {
+export async function tryConfiguration(
+  step: Step,
+  recorded: TrialBaseline,
+  next: string,
+  timeout: number,
+): Promise<void> {
   const { session, node, settings } = step;
   const { configuration: before, machine, failures } = recorded;
   const after = withoutBootChanges(before, next);

@@ -1,6 +1,6 @@
 import type { Settings } from '../../runtime/contract.js';
 import { guardedPools } from '../../runtime/settings.js';
-import { findingsAbout, type Finding, type Found, type WayOut } from '../../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '../../runtime/finding.js';
 import { listed } from '../../runtime/errors.js';
 import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';
@@ -106,7 +106,7 @@ export function evacuationFindings(
   ].flat();
 }
 
-function faulty(view: LinstorView, away: readonly string[]): Found {
+function faulty(view: LinstorView, away: readonly string[]): FindingOrList {
   const found = faults(view.resources, away);
   if (found.length === 0) return [];
   return blocker('linstor-faulty', {
@@ -141,7 +141,7 @@ function removeFlags(node: string): string {
 }
 
 /** The evacuation stops if the node has flags that this rollout did not set. */
-function ownFlags(view: LinstorView, node: string): Found {
+function ownFlags(view: LinstorView, node: string): FindingOrList {
   const own = findNamed(view.nodes, node);
   if (!own || !hasFlag(own, ...LEAVING)) return [];
   return blocker('linstor-satellite-flagged', {
@@ -156,7 +156,7 @@ function ownFlags(view: LinstorView, node: string): Found {
 const AUTO_DISKFUL = 'DrbdOptions/auto-diskful';
 
 /** Only nodes that keep their data disk: without it, all data is copied anyway. */
-function autoDiskful({ props, nodes, groups, definitions, resources }: LinstorView): Found {
+function autoDiskful({ props, nodes, groups, definitions, resources }: LinstorView): FindingOrList {
   const owners = [{ name: 'the controller', props }, ...nodes, ...groups, ...definitions, ...resources];
   const set = owners.flatMap(({ name, props: own }) =>
     own?.[AUTO_DISKFUL] === undefined ? [] : [`${own[AUTO_DISKFUL]} minutes for ${name}`],

@@ -30,8 +30,8 @@ import type {
   LastCopy,
   NextAbsence,
   Notice,
-  Obstacle,
-  Place,
+  StorageObstacle,
+  DataLocation,
   Rebuild,
   Setting,
   SettingStore,
@@ -41,7 +41,7 @@ import type {
 import { type ClusterObjects, claimOf, stayingUsers, usersOf } from '../../workloads/objects.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import type { NodeTarget, Settings } from '../../runtime/contract.js';
-import type { Left } from '../../runtime/waiting.js';
+import type { RemainingWork } from '../../runtime/waiting.js';
 import type { Finding } from '../../runtime/finding.js';
 import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
 import { batchRulesOf } from './batches.js';
@@ -72,7 +72,7 @@ export const linstor: StorageBackend = async (source, cluster) => {
     return { name: LINSTOR, copies: () => [], lastCopies: () => [], doubts: () => [unguarded(found)] };
   }
   // The drain of a dead node taints it.
-  const removals = new Map<string, Obstacle | undefined>();
+  const removals = new Map<string, StorageObstacle | undefined>();
   for (const { metadata } of cluster.nodes.filter(isSilent))
     removals.set(metadata.name, await removalBy(source.kubernetes, metadata.name, OUT_OF_SERVICE));
   return new LinstorSystem(view, cluster, evidence, removals);
@@ -104,7 +104,7 @@ export class LinstorSystem implements StorageSystem {
     readonly view: LinstorView,
     private readonly cluster: ClusterObjects,
     private readonly evidence: LinstorEvidence,
-    private readonly removals: ReadonlyMap<string, Obstacle | undefined> = new Map(),
+    private readonly removals: ReadonlyMap<string, StorageObstacle | undefined> = new Map(),
   ) {
     this.evacuation = evacuationOf(view);
     this.batches = batchRulesOf(view);
@@ -151,14 +151,14 @@ export class LinstorSystem implements StorageSystem {
   }
 
   /** A node whose satellite is offline is already away: its volumes are as available as they will be. */
-  obstacles(node: string, absence: Absence): Obstacle[] {
+  obstacles(node: string, absence: Absence): StorageObstacle[] {
     const isAway = !isOnline(this.view.nodes, node);
     const own = isAway ? [] : this.unavailable(node, absence);
     return absence.drained ? [...own, ...this.faulty(isAway ? [node, ...absence.others] : absence.others)] : own;
   }
 
   /** The VM is not deleted while a replica that stays on its data disk is in use. */
-  refusals(node: string, { keepsDataDisk, keepsVm }: Departure): Obstacle[] {
+  refusals(node: string, { keepsDataDisk, keepsVm }: Departure): StorageObstacle[] {
     const removal = this.removals.get(node);
     if (removal) return [removal];
     if (!keepsDataDisk || keepsVm) return [];
@@ -190,9 +190,9 @@ export class LinstorSystem implements StorageSystem {
     ];
   }
 
-  private unavailable(node: string, { others, drained }: Absence): Obstacle[] {
+  private unavailable(node: string, { others, drained }: Absence): StorageObstacle[] {
     const last = this.lastReplicas(node, others);
-    return this.on(node).flatMap((replica): Obstacle[] => {
+    return this.on(node).flatMap((replica): StorageObstacle[] => {
       const object = `LINSTOR resource ${replica.name}`;
       if (drained && replica.state?.in_use) {
         const found = `still in use on ${node}`;
@@ -216,7 +216,7 @@ export class LinstorSystem implements StorageSystem {
   }
 
   /** Faults since the preflight, also of volumes that the node has no copy of: two problems at once may be one too many. */
-  private faulty(away: readonly string[]): Obstacle[] {
+  private faulty(away: readonly string[]): StorageObstacle[] {
     return faults(this.view.resources, away).map((found) => ({
       code: 'linstor-replica-faulty',
       object: 'LINSTOR resource',
@@ -235,7 +235,7 @@ export class LinstorSystem implements StorageSystem {
     ];
   }
 
-  left(): Left {
+  left(): RemainingWork {
     return leftToSync(this.view.resources);
   }
 
@@ -251,7 +251,7 @@ export class LinstorSystem implements StorageSystem {
   }
 
   /** DRBD stops a volume's IO when too few of its replicas are connected. */
-  private quorumLost(replica: LinstorResource, others: readonly string[]): Obstacle[] {
+  private quorumLost(replica: LinstorResource, others: readonly string[]): StorageObstacle[] {
     const { nodes, resources, definitions } = this.view;
     const quorum = findNamed(definitions, replica.name)?.props?.[QUORUM] ?? 'off';
     if (quorum === 'off' || !isDrbd(replica)) return [];
@@ -291,14 +291,14 @@ export class LinstorSystem implements StorageSystem {
 }
 
 /** Where its data is on its node. */
-export function placeOfReplica({ node_name: node, volumes = [] }: LinstorResource, pools: LinstorPool[]): Place {
+export function placeOfReplica({ node_name: node, volumes = [] }: LinstorResource, pools: LinstorPool[]): DataLocation {
   const places = volumes.map(({ storage_pool_name: name }) =>
     placeOfPool(pools.find((pool) => sameName(pool.node_name, node) && sameName(pool.storage_pool_name, name))),
   );
   return places.find((place) => place !== 'device') ?? 'device';
 }
 
-function placeOfPool(pool: LinstorPool | undefined): Place {
+function placeOfPool(pool: LinstorPool | undefined): DataLocation {
   if (!pool) return 'unknown';
   if (!IN_FILES.test(pool.provider_kind)) return 'device';
   const path = pool.props?.['StorDriver/StorPoolName'];

@@ -5,7 +5,7 @@ import { tolerates } from '../../scheduler/nodeFilters.js';
 import { PreconditionFailed } from '../../runtime/errors.js';
 import { person } from '../../runtime/ways.js';
 import { sentence } from '../../runtime/words.js';
-import type { Obstacle } from '../backend.js';
+import type { StorageObstacle } from '../backend.js';
 
 type Satellite = KubeObject<{ deletionPolicy?: string; clusterRef?: { name?: string } }>;
 type Cluster = KubeObject<{ tolerations?: V1Toleration[] }, object>;
@@ -18,7 +18,11 @@ const KEEP_SATELLITE =
  * Only with the default policy, Retain, does LINSTOR keep the node and its replicas.
  * @returns undefined if the taint does no harm.
  */
-export async function removalBy(kubernetes: Kubernetes, node: string, taint: V1Taint): Promise<Obstacle | undefined> {
+export async function removalBy(
+  kubernetes: Kubernetes,
+  node: string,
+  taint: V1Taint,
+): Promise<StorageObstacle | undefined> {
   if (taint.effect !== 'NoExecute') return undefined;
   const satellites = await kubernetes.list<Satellite>('/apis/piraeus.io/v1/linstorsatellites');
   const { deletionPolicy: policy, clusterRef } = satellites?.find(({ metadata }) => metadata.name === node)?.spec ?? {};

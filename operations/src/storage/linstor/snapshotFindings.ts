@@ -1,8 +1,8 @@
 import type { LinstorSnapshot } from '../../clients/linstor/types.js';
-import { findingsAbout, type Finding, type Found } from '../../runtime/finding.js';
+import { findingsAbout, type Finding, type FindingOrList } from '../../runtime/finding.js';
 import { named } from '../../runtime/words.js';
 import { person } from '../../runtime/ways.js';
-import type { Accepting } from '../acceptance.js';
+import type { AcceptanceSettings } from '../acceptance.js';
 import type { LinstorView } from './placement.js';
 import { isAmong } from './rules.js';
 import {
@@ -43,7 +43,7 @@ export function withoutSnapshotsOn(view: LinstorView, evacuated: readonly string
 export function snapshotFindings(
   view: LinstorView,
   node: string,
-  { expendableVolumes = [] }: Accepting,
+  { expendableVolumes = [] }: AcceptanceSettings,
   apart: readonly string[],
 ): Finding[] {
   const last = lastSnapshots(view, node, apart);
@@ -59,7 +59,7 @@ export function snapshotFindings(
   ].flat();
 }
 
-function afterLoss(entries: string[], copiesMore: boolean): Found {
+function afterLoss(entries: string[], copiesMore: boolean): FindingOrList {
   if (entries.length === 0) return [];
   const names = named(entries.map((entry) => entry.slice(CONSENT.length)));
   return (copiesMore ? blocker : warning)('linstor-snapshot-gone', {
@@ -71,7 +71,7 @@ function afterLoss(entries: string[], copiesMore: boolean): Found {
   });
 }
 
-function withoutConsent(snapshots: LinstorSnapshot[], node: string): Found {
+function withoutConsent(snapshots: LinstorSnapshot[], node: string): FindingOrList {
   if (snapshots.length === 0) return [];
   const names = named(snapshots.map(snapshotName));
   return blocker('linstor-snapshot-at-risk', {

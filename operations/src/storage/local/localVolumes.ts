@@ -1,6 +1,6 @@
-import { fullName, type Claim, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
+import { fullName, type VolumeClaim, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import { BACK_UP, type LastCopy, type Place, type StorageBackend } from '../backend.js';
+import { BACK_UP, type LastCopy, type DataLocation, type StorageBackend } from '../backend.js';
 import {
   type ClusterObjects,
   admittedNodes,
@@ -16,7 +16,7 @@ import { possibleWriters } from './writers.js';
 
 interface Located {
   volume: Volume;
-  claim: Claim | undefined;
+  claim: VolumeClaim | undefined;
   /** The nodes that have its data, or may have it. */
   nodes: string[];
   /** Its data may be on a node that Kubernetes does not list. */
@@ -46,14 +46,14 @@ function mayBeLocal(volume: Volume): boolean {
 }
 
 /** A device that a volume group or a pool has for itself, or a directory. Unknown drivers may use either. */
-function placeOf({ spec }: Volume): Place {
+function placeOf({ spec }: Volume): DataLocation {
   const path = spec?.hostPath?.path ?? spec?.local?.path;
   if (path !== undefined) return path.startsWith('/dev/') ? 'device' : { path };
   return isOnDevices(spec?.csi?.driver) ? 'device' : 'unknown';
 }
 
 /** A generic ephemeral volume is temporary, like an emptyDir. Disks of Ceph are checked by the Ceph backend. */
-function diesWithItsPod(claim: Claim): boolean {
+function diesWithItsPod(claim: VolumeClaim): boolean {
   return keepsCephData(claim) || (claim.metadata.ownerReferences ?? []).some(({ kind }) => kind === 'Pod');
 }
 
@@ -83,7 +83,7 @@ function namedNodes({ spec }: Volume): string[] {
 }
 
 /** VolSync's cache of a repository, and its clone of the source during a backup. A restored volume ends in -dest. */
-function isOfVolSync({ metadata: { name, ownerReferences = [] } }: Claim): boolean {
+function isOfVolSync({ metadata: { name, ownerReferences = [] } }: VolumeClaim): boolean {
   return (
     /^volsync-.+-(cache|src)$/.test(name) &&
     ownerReferences.some(({ kind }) => kind === 'ReplicationSource' || kind === 'ReplicationDestination')

@@ -1,15 +1,15 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import { fullName, type KubeObject } from '../../clients/kubernetesObjects.js';
-import type { Left } from '../../runtime/waiting.js';
+import type { RemainingWork } from '../../runtime/waiting.js';
 import {
   BACK_UP,
   type Absence,
   type Copy,
   type Departure,
-  type Earlier,
+  type EarlierDepartures,
   type LastCopy,
   type Notice,
-  type Obstacle,
+  type StorageObstacle,
   type Rebuild,
   type Setting,
   type SettingStore,
@@ -24,7 +24,7 @@ import {
   LONGHORN_API,
   placeOfDisk,
   volumeOf,
-  type Attachment,
+  type LonghornAttachment,
   type Engine,
   type LonghornNode,
   type LonghornObjects,
@@ -57,7 +57,7 @@ export const longhorn: StorageBackend = async ({ kubernetes }, cluster) => {
     kubernetes.list<LonghornVolume>(`${LONGHORN_API}/volumes`),
     kubernetes.list<Engine>(`${LONGHORN_API}/engines`),
     kubernetes.list<SettingObject>(`${LONGHORN_API}/settings`),
-    kubernetes.list<Attachment>(`${LONGHORN_API}/volumeattachments`),
+    kubernetes.list<LonghornAttachment>(`${LONGHORN_API}/volumeattachments`),
   ]);
   return new Longhorn(cluster, { replicas, nodes, volumes, engines, settings, attachments });
 };
@@ -101,7 +101,7 @@ class Longhorn implements StorageSystem {
     }));
   }
 
-  lastCopies(node: string, away: readonly string[], earlier?: Earlier): LastCopy[] {
+  lastCopies(node: string, away: readonly string[], earlier?: EarlierDepartures): LastCopy[] {
     const replicas = this.lastReplicas(node, away, earlier).map(({ copy }): LastCopy => {
       const remedy = `${copy.remedy}; or, only if you do not need its data, stop its workload and delete its claim and its volume`;
       return this.outlivesDrain(copy, node) ? { ...copy, remedy, mustBeDeleted: true } : copy;
@@ -116,7 +116,11 @@ class Longhorn implements StorageSystem {
     return !endsWithPod && this.replicas.isReady(node) && this.drainPolicy(/^block-for-eviction/).length === 0;
   }
 
-  private lastReplicas(node: string, away: readonly string[], earlier?: Earlier): { volume: string; copy: LastCopy }[] {
+  private lastReplicas(
+    node: string,
+    away: readonly string[],
+    earlier?: EarlierDepartures,
+  ): { volume: string; copy: LastCopy }[] {
     // Two replicas of one volume may be on two disks of the node.
     const volumes = new Map(this.replicas.on(node).map((replica) => [volumeOf(replica), replica]));
     // With these policies, Longhorn copies them to other nodes before the drain, or always allows it.
@@ -142,7 +146,7 @@ class Longhorn implements StorageSystem {
   }
 
   /** On a dead node, Longhorn has already given up its volumes and replicas. */
-  refusals(node: string, departure: Departure): Obstacle[] {
+  refusals(node: string, departure: Departure): StorageObstacle[] {
     if (!this.replicas.isReady(node)) return [];
     // With a kept data disk, the policy is changed while the node is away.
     const isEvicted = !departure.keepsDataDisk && this.drainPolicy(/^block-for-eviction$/).length > 0;
@@ -171,13 +175,13 @@ class Longhorn implements StorageSystem {
     ];
   }
 
-  obstacles(node: string, absence: Absence): Obstacle[] {
+  obstacles(node: string, absence: Absence): StorageObstacle[] {
     return [...this.unavailable(node, absence), ...this.withOneCopyLeft(node, absence)];
   }
 
   /** Volumes that lack a copy now, and would have a single one without the node. */
-  private withOneCopyLeft(node: string, { others }: Absence): Obstacle[] {
-    return this.replicas.volumesOn(node).flatMap((volume): Obstacle[] => {
+  private withOneCopyLeft(node: string, { others }: Absence): StorageObstacle[] {
+    return this.replicas.volumesOn(node).flatMap((volume): StorageObstacle[] => {
       const { state, robustness } = this.replicas.volume(volume)?.status ?? {};
       // Longhorn completes a volume only while a pod uses it.
       if (state !== 'attached' || robustness !== 'degraded') return [];
@@ -189,8 +193,8 @@ class Longhorn implements StorageSystem {
     });
   }
 
-  private unavailable(node: string, { others }: Absence): Obstacle[] {
-    return this.lastReplicas(node, others).flatMap(({ volume, copy }): Obstacle[] => {
+  private unavailable(node: string, { others }: Absence): StorageObstacle[] {
+    return this.lastReplicas(node, others).flatMap(({ volume, copy }): StorageObstacle[] => {
       const [name, object] = [copy.name, `${copy.name} (${copy.object})`];
       const { state, currentNodeID: user } = this.replicas.volume(volume)?.status ?? {};
       const copies = this.replicas.of(volume).filter(({ spec }) => spec?.nodeID !== node);
@@ -253,7 +257,7 @@ class Longhorn implements StorageSystem {
       .map((volume) => ({ copy: volume, state: `is rebuilt${this.progressOf(volume)}`, bytes: 0 }));
   }
 
-  left(): Left {
+  left(): RemainingWork {
     return leftToRebuild(usedIn(this.objects));
   }
 
@@ -293,7 +297,7 @@ export interface UsedVolume {
 }
 
 /** Percent of a replica that each volume lacks. */
-export function leftToRebuild(volumes: UsedVolume[]): Left {
+export function leftToRebuild(volumes: UsedVolume[]): RemainingWork {
   const incomplete = volumes.filter(({ robustness }) => robustness !== 'healthy');
   return Object.fromEntries(
     incomplete.map(({ name, missing, rebuilt }) => [`Longhorn ${name}`, 100 * missing - rebuilt]),

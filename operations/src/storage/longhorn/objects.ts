@@ -1,5 +1,5 @@
 import type { Condition, KubeObject, Metadata } from '../../clients/kubernetesObjects.js';
-import type { Place } from '../backend.js';
+import type { DataLocation } from '../backend.js';
 import { type ClusterObjects, identityOf, withoutEndSlash, type Identity } from '../../workloads/objects.js';
 
 export const DRIVER = 'driver.longhorn.io';
@@ -44,7 +44,7 @@ export interface SettingObject extends KubeObject {
   value?: string;
 }
 
-export type Attachment = KubeObject<{ attachmentTickets?: Record<string, { type?: string }> | null }>;
+export type LonghornAttachment = KubeObject<{ attachmentTickets?: Record<string, { type?: string }> | null }>;
 
 export interface LonghornObjects {
   replicas: Replica[];
@@ -52,7 +52,7 @@ export interface LonghornObjects {
   volumes: LonghornVolume[];
   engines: Engine[];
   settings: SettingObject[];
-  attachments: Attachment[];
+  attachments: LonghornAttachment[];
 }
 
 export interface LonghornNode extends KubeObject {
@@ -86,7 +86,7 @@ export function isReplaced({ conditions = [] }: DiskStatus): boolean {
   return conditions.some(({ reason }) => reason === DISK_REPLACED);
 }
 
-export function placeOfDisk(path: string | undefined): Place {
+export function placeOfDisk(path: string | undefined): DataLocation {
   if (path === undefined) return 'unknown';
   return path.startsWith('/dev/') ? 'device' : { path: withoutEndSlash(path) };
 }

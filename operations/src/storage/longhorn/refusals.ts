@@ -1,6 +1,6 @@
 import type { Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import type { Departure, Obstacle } from '../backend.js';
+import type { Departure, StorageObstacle } from '../backend.js';
 import { type ClusterObjects, stayingUsers, uses } from '../../workloads/objects.js';
 import { identify, isGood, placeOfDisk, type LonghornObjects, type LonghornVolume } from './objects.js';
 import { MINIMAL_FREE, REBUILD_LIMIT, type Replicas } from './replicas.js';
@@ -8,10 +8,10 @@ import { named } from '../../runtime/words.js';
 import { person } from '../../runtime/ways.js';
 
 /** Volumes that no drain detaches. Longhorn keeps the budget of a node's instance manager while one is attached there. */
-export function neverDetached(node: string, objects: LonghornObjects, cluster: ClusterObjects): Obstacle[] {
+export function neverDetached(node: string, objects: LonghornObjects, cluster: ClusterObjects): StorageObstacle[] {
   return objects.volumes
     .filter(({ status }) => status?.state === 'attached' && status.currentNodeID === node)
-    .flatMap((volume): Obstacle[] => {
+    .flatMap((volume): StorageObstacle[] => {
       const object = `Longhorn volume ${volume.metadata.name}`;
       const { name } = identify(volume.metadata, cluster);
       // A shared volume is attached to the node of its NFS server, which the drain moves.
@@ -48,7 +48,11 @@ function isAttachedByHand(
 }
 
 /** Replicas that fail while the node is away, and that Longhorn would not rebuild. The next node waits for that. */
-export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure, replicas: Replicas): Obstacle[] {
+export function neverRebuilt(
+  node: string,
+  { deletes, keepsDataDisk }: Departure,
+  replicas: Replicas,
+): StorageObstacle[] {
   const failing = replicas.on(node).filter((replica) => {
     const volume = replica.spec?.volumeName;
     return isGood(replica) && replicas.isAttached(volume) && replicas.good(volume, [node]).length > 0;
@@ -62,7 +66,7 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
         next: person('Raise this setting of Longhorn.'),
       },
     ];
-  return failing.flatMap((replica): Obstacle[] => {
+  return failing.flatMap((replica): StorageObstacle[] => {
     const { volumeName = '', diskPath } = replica.spec ?? {};
     // Longhorn is set to wait for a replica on a kept disk, and creates no other one.
     const isKept = keepsDataDisk && !deletes(placeOfDisk(diskPath));
@@ -91,7 +95,7 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
 }
 
 /** With the drain policy block-for-eviction, the drain ends only when every replica has moved to another node. */
-export function neverEvicted(node: string, replicas: Replicas): Obstacle[] {
+export function neverEvicted(node: string, replicas: Replicas): StorageObstacle[] {
   return replicas
     .volumesOn(node)
     .filter((volume) => !replicas.mayShareNodes(volume) && !replicas.hasSpareNode(volume))

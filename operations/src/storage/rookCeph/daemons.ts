@@ -1,4 +1,4 @@
-import { fullName, holds, type Conditioned, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
+import { fullName, holds, type ObjectWithConditions, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
 import { hasEnded, isLiving } from '../../clients/podLife.js';
 import { type NodesAndPods, podsOf, workloadOf } from '../../workloads/objects.js';
 import { containersOf } from '../../workloads/podState.js';
@@ -7,7 +7,7 @@ export const OSD = 'rook-ceph-osd';
 export const MONITOR = 'rook-ceph-mon';
 export const METADATA_SERVER = 'rook-ceph-mds';
 
-export type CephCluster = Conditioned & {
+export type CephCluster = ObjectWithConditions & {
   spec?: { external?: { enable?: boolean }; dataDirHostPath?: string; mon?: { volumeClaimTemplate?: object } };
 };
 
@@ -17,7 +17,7 @@ export function dataDirectoryOf({ spec }: CephCluster): string {
 }
 
 /** One pod for each daemon of a kind. A terminating one counts until it has a successor. */
-export function daemonsOf(app: string, ceph: Conditioned, pods: readonly Pod[]): Pod[] {
+export function daemonsOf(app: string, ceph: ObjectWithConditions, pods: readonly Pod[]): Pod[] {
   const all = pods.filter(
     (pod) =>
       pod.metadata.labels?.['app'] === app && pod.metadata.namespace === ceph.metadata.namespace && !hasEnded(pod),
@@ -74,7 +74,7 @@ export function idOf({ metadata }: Pod): string {
 }
 
 /** Removes OSDs from Ceph for good. It needs Rook's plugin for kubectl. */
-export function purgeCommand({ metadata }: Conditioned, osds: readonly Pod[]): string {
+export function purgeCommand({ metadata }: ObjectWithConditions, osds: readonly Pod[]): string {
   return `kubectl rook-ceph -n ${metadata.namespace} rook purge-osd ${osds.map(idOf).join(',')} --force`;
 }
 
@@ -82,7 +82,7 @@ export function purgeCommand({ metadata }: Conditioned, osds: readonly Pod[]): s
  * Why the reported status may be wrong; undefined if it is new enough. Rook reports it once a minute, but not while its
  * operator restarts, which a drain causes. The status may then be from before a node left and its OSDs missed data.
  */
-export function outdated(ceph: Conditioned, pods: readonly Pod[]): string | undefined {
+export function outdated(ceph: ObjectWithConditions, pods: readonly Pod[]): string | undefined {
   const checked = ceph.status?.ceph?.lastChecked;
   const newer = daemonsOf(OSD, ceph, pods).find((pod) =>
     pod.status?.conditions?.some(

@@ -1,6 +1,6 @@
-import { fullName, type Conditioned } from '../../clients/kubernetesObjects.js';
+import { fullName, type ObjectWithConditions } from '../../clients/kubernetesObjects.js';
 import { isServing } from '../../clients/podLife.js';
-import type { Left } from '../../runtime/waiting.js';
+import type { RemainingWork } from '../../runtime/waiting.js';
 import type { NodesAndPods } from '../../workloads/objects.js';
 import { type CephCluster, cephOn } from './daemons.js';
 
@@ -42,11 +42,11 @@ export function isExternal({ spec }: CephCluster): boolean {
 }
 
 /** Pods that move could not use their volumes again. */
-export function isUnavailable(ceph: Conditioned): boolean {
+export function isUnavailable(ceph: ObjectWithConditions): boolean {
   return ceph.status?.ceph?.health === 'HEALTH_ERR' || reportedCodes(ceph).includes('PG_AVAILABILITY');
 }
 
-export function reportedCodes({ status }: Conditioned): string[] {
+export function reportedCodes({ status }: ObjectWithConditions): string[] {
   return Object.keys(status?.ceph?.details ?? {});
 }
 
@@ -54,7 +54,7 @@ export function reportedCodes({ status }: Conditioned): string[] {
  * The first number in each message about a recovery: objects, placement groups or daemons. While a daemon is down, Ceph
  * cannot become complete, and the objects change only with what the cluster writes and deletes.
  */
-export function leftToRecover(ceph: Conditioned): Left {
+export function leftToRecover(ceph: ObjectWithConditions): RemainingWork {
   const codes = reportedCodes(ceph).filter(isRecovery);
   const down = codes.filter((code) => code.endsWith('_DOWN'));
   const numberIn = (code: string): number => Number(/\d+/.exec(ceph.status?.ceph?.details?.[code]?.message ?? '') ?? 1);
@@ -64,14 +64,18 @@ export function leftToRecover(ceph: Conditioned): Left {
 }
 
 /** Those of the codes that Ceph reports, with their messages. */
-export function codesOf({ status }: Conditioned, counted: readonly string[]): string[] {
+export function codesOf({ status }: ObjectWithConditions, counted: readonly string[]): string[] {
   return Object.entries(status?.ceph?.details ?? {})
     .filter(([code]) => counted.includes(code))
     .map(([code, { message }]) => `${code} ${message ?? ''}`.trim());
 }
 
 /** The one node whose stopped daemons explain all of these warnings. */
-export function causeOf(ceph: Conditioned, codes: readonly string[], cluster: NodesAndPods): string | undefined {
+export function causeOf(
+  ceph: ObjectWithConditions,
+  codes: readonly string[],
+  cluster: NodesAndPods,
+): string | undefined {
   // Ceph also counts daemons that have no pod, or whose pod is Ready.
   const reported = (code: string): number =>
     Number(/^\d+/.exec(ceph.status?.ceph?.details?.[code]?.message ?? '')?.[0] ?? 1);

@@ -1,11 +1,11 @@
-import { type Claim, type Budget, fullName, type KubeObject, type Pod } from '../../clients/kubernetesObjects.js';
+import { type VolumeClaim, type Budget, fullName, type KubeObject, type Pod } from '../../clients/kubernetesObjects.js';
 import { isServing } from '../../clients/podLife.js';
 import {
   BACK_UP,
   type Departure,
   type LastCopy,
   type Notice,
-  type Obstacle,
+  type StorageObstacle,
   type Rebuild,
   type StorageBackend,
 } from '../backend.js';
@@ -88,7 +88,7 @@ export const rookCeph: StorageBackend = async ({ kubernetes }, cluster, idle) =>
 };
 
 /** Whether Ceph's own daemons keep their data on this claim. */
-export function keepsCephData({ metadata }: Claim): boolean {
+export function keepsCephData({ metadata }: VolumeClaim): boolean {
   const { labels = {} } = metadata;
   return labels['ceph.rook.io/DeviceSet'] !== undefined || labels['app'] === MONITOR;
 }
@@ -119,10 +119,10 @@ function lastCopies(site: CephOnNode, pools: PoolOwner[], cluster: ClusterObject
 }
 
 /** Only one host may be away. Rook allows no eviction on the others while it drains one, or while data is incomplete. */
-function obstacles(site: CephOnNode, budgets: Budget[]): Obstacle[] {
+function obstacles(site: CephOnNode, budgets: Budget[]): StorageObstacle[] {
   const { ceph, node, osds } = site;
   const object = `Ceph cluster ${fullName(ceph)}`;
-  const found: Obstacle[] = [];
+  const found: StorageObstacle[] = [];
   const incomplete = osds.here.length > 0 ? whyIncomplete(site) : undefined;
   if (incomplete !== undefined)
     found.push({
@@ -150,7 +150,7 @@ function obstacles(site: CephOnNode, budgets: Budget[]): Obstacle[] {
   return found;
 }
 
-function withoutMajority({ ceph, node, monitors: { here, elsewhere } }: CephOnNode): Obstacle[] {
+function withoutMajority({ ceph, node, monitors: { here, elsewhere } }: CephOnNode): StorageObstacle[] {
   const working = elsewhere.filter(isServing).length;
   const all = here.length + elsewhere.length;
   if (here.length === 0 || all === 1 || working > all / 2) return [];
@@ -164,7 +164,7 @@ function withoutMajority({ ceph, node, monitors: { here, elsewhere } }: CephOnNo
   ];
 }
 
-function refusals(site: CephOnNode, departure: Departure, idle: readonly Pod[]): Obstacle[] {
+function refusals(site: CephOnNode, departure: Departure, idle: readonly Pod[]): StorageObstacle[] {
   const { ceph, node, osds } = site;
   const object = `Ceph cluster ${fullName(ceph)}`;
   // With a kept data disk, this is one of the obstacles.

@@ -5,7 +5,7 @@ import { diskfulOn, findNamed, placeCounts, replicasToMove, sameName } from '../
 import { copySnapshots, dropSnapshots } from './snapshots.js';
 import { guardedPools } from '../../runtime/settings.js';
 import { PreconditionFailed } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
+import type { PollResult } from '../../runtime/waiting.js';
 import type { Step } from '../../step/step.js';
 import { LINSTOR, LinstorSystem } from '../../storage/linstor/linstor.js';
 import { EvacuationWatch, requestEvacuation } from './evacuationWatch.js';
@@ -128,7 +128,7 @@ async function refuseUnplaced(step: Step, linstor: Linstor, entries: LinstorEntr
 
 async function waitUntilUnused(step: Step, linstor: Linstor): Promise<void> {
   const timeout = Math.min(RELEASE_TIMEOUT, step.settings.linstorEvacuationTimeout);
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const used = (await linstor.resources()).filter(
       (found) => sameName(found.node_name, step.node.name) && found.state?.in_use,
     );

@@ -17,7 +17,7 @@ import {
 } from '../../storage/linstor/rules.js';
 import { guardedPools } from '../../runtime/settings.js';
 import { listed, messageOf } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
+import type { PollResult } from '../../runtime/waiting.js';
 import type { Step } from '../../step/step.js';
 import { refuseEvicted } from './guard.js';
 import { fenced } from '../../lease/rolloutLease.js';
@@ -71,7 +71,7 @@ export class EvacuationWatch {
     this.movedAt = step.ctx.clock.elapsed();
   }
 
-  async look(): Promise<Look<void>> {
+  async look(): Promise<PollResult<void>> {
     const { node, settings } = this.step;
     const { linstor } = this;
     const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);

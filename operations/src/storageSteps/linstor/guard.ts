@@ -3,8 +3,8 @@ import type { LinstorEntry, LinstorNode } from '../../clients/linstor/types.js';
 import { hasFlag } from '../../storage/linstor/rules.js';
 import { DEFAULT_SETTINGS } from '../../runtime/settings.js';
 import { messageOf, onError, PreconditionFailed } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
-import { expectWithin, waitFor, type Deadline, type Step } from '../../step/step.js';
+import type { PollResult } from '../../runtime/waiting.js';
+import { expectWithin, waitFor, type TimedWait, type Step } from '../../step/step.js';
 import type { StorageSource } from '../../storage/backend.js';
 import { readView } from '../../storage/linstor/placement.js';
 
@@ -36,7 +36,7 @@ export function reachTimeout(step: Step): number {
  * @throws PreconditionFailed when it does not answer for `seconds`.
  */
 export function reach<T>(step: Step, seconds: number, ask: () => Promise<T>): Promise<T> {
-  const look = async (): Promise<Look<T>> => ({ done: await ask() });
+  const look = async (): Promise<PollResult<T>> => ({ done: await ask() });
   const silent = onError([LinstorUnreachable], (error) => ({ waiting: messageOf(error) }));
   return waitFor<T>(step, {
     timeout: seconds,
@@ -55,12 +55,12 @@ function unreachable(found: string, seconds: number): PreconditionFailed {
 }
 
 /** Polls LINSTOR. It may not answer for a short time. @throws PreconditionFailed after the timeout. */
-export function waitForLinstor<T>(step: Step, { look, ...deadline }: Deadline<T>): Promise<T> {
+export function waitForLinstor<T>(step: Step, { look, ...deadline }: TimedWait<T>): Promise<T> {
   return expectWithin(step, { ...deadline, every: LINSTOR_POLL, look: toleratingSilence(step, look) });
 }
 
 /** For one wait. The result throws PreconditionFailed when the controller has not answered for the reach timeout. */
-export function toleratingSilence<T>(step: Step, look: () => Promise<Look<T>>): () => Promise<Look<T>> {
+export function toleratingSilence<T>(step: Step, look: () => Promise<PollResult<T>>): () => Promise<PollResult<T>> {
   const { clock } = step.ctx;
   let since: number | undefined;
   return async () => {

@@ -2,7 +2,7 @@ import { describe, type Linstor } from '../../clients/linstor/client.js';
 import { readView, wantedPlaces } from '../../storage/linstor/placement.js';
 import { faults, hasFlag, leftToSync, nodeFaults, placeCounts, unsettled } from '../../storage/linstor/rules.js';
 import { listed, messageOf, PreconditionFailed } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
+import type { PollResult } from '../../runtime/waiting.js';
 import { StoppedWaiting, type Step } from '../../step/step.js';
 import { waitForLinstor, guardedLinstor, reach, reachTimeout, refuseEvicted } from './guard.js';
 import { LINSTOR } from '../../storage/linstor/linstor.js';
@@ -24,7 +24,7 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
   const away = [step.node.name, ...(await excusedNodes(step))];
   const members = await absentNodes(step);
   let restedAt: number | undefined;
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);
     const moving = unsettled(resources, members);
     if (moving.length > 0) {
@@ -86,7 +86,7 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
 /** @returns false for a node that has no satellite and needs none. */
 async function waitForSatellite(step: Step, linstor: Linstor): Promise<boolean> {
   const { node, settings } = step;
-  const look = async (): Promise<Look<boolean>> => {
+  const look = async (): Promise<PollResult<boolean>> => {
     const found = await linstor.node(node.name);
     if (!found) return node.satellite === false ? { done: false } : { waiting: 'its satellite is not registered yet' };
     if (found.connection_status === 'ONLINE') return { done: true };

@@ -2,7 +2,7 @@ import { describe, type Linstor } from '../../clients/linstor/client.js';
 import type { LinstorPool } from '../../clients/linstor/types.js';
 import { sameName } from '../../storage/linstor/rules.js';
 import { PreconditionFailed } from '../../runtime/errors.js';
-import type { Look, WaitTimeout } from '../../runtime/waiting.js';
+import type { PollResult, WaitTimeout } from '../../runtime/waiting.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { LINSTOR } from '../../storage/linstor/linstor.js';
 import { errorsOf, LINSTOR_POLL, toleratingSilence } from './guard.js';
@@ -17,7 +17,7 @@ import { named, ended } from '../../runtime/words.js';
  */
 export async function waitForPools(step: Step, linstor: Linstor): Promise<void> {
   const deleted = new Set<string>();
-  const look = async (): Promise<Look<void>> => {
+  const look = async (): Promise<PollResult<void>> => {
     const pools = (await linstor.pools()).filter(
       (pool) => sameName(pool.node_name, step.node.name) && pool.provider_kind !== 'DISKLESS',
     );

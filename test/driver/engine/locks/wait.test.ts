@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { ExitCode } from '../../../../driver/run/exit';
-import type { Ownership } from '../../../../driver/engine/locks/owner';
+import type { LockOwnerState } from '../../../../driver/engine/locks/owner';
 import type { StackLock } from '../../../../driver/engine/locks/store';
 import { waitForFreeLock } from '../../../../driver/engine/locks/wait';
 import { VirtualClock } from '../../../operations/support/virtualClock';
 
-type Held = StackLock & { state: Ownership };
+type Held = StackLock & { state: LockOwnerState };
 
-function lock(id: string, state: Ownership): Held {
+function lock(id: string, state: LockOwnerState): Held {
   return { id, user: 'ops', host: 'desk', pid: 7, since: new Date('2026-11-21T15:00:00Z'), state };
 }
 

@@ -3,11 +3,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import type { Details, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
+import type { SiteDetails, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
 import { liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { nextVm } from '../../../../config/machines/vmHardware';
 import { validate } from '../../../../config/validate';
-import { compose, type Composed } from '../../../../driver/features/adopt/compose';
+import { compose, type ComposedStackFile } from '../../../../driver/features/adopt/compose';
 import { draftFile, draftProblems, editedDraft, writeDraft } from '../../../../driver/features/adopt/draft';
 import { Findings } from '../../../../driver/features/adopt/findings';
 import type { LiveNode } from '../../../../driver/features/adopt/liveCluster';
@@ -22,7 +22,7 @@ const OPTIONS = { endpoint: 'https://pve.example:8006', imageFactory: undefined,
 
 interface Live {
   nodes: LiveNode[];
-  proxmox: Details;
+  proxmox: SiteDetails;
 }
 
 /** Three control planes and two workers, one with a GPU. Names and sizes differ from the defaults of prox-ops. */
@@ -104,13 +104,13 @@ function template(vmId: number, name: string, host: string): LiveVm {
   return { vmId, name, host, template: true, config: { template: 1 }, uuid: '' };
 }
 
-function composed({ nodes, proxmox }: Live): { result: Composed; findings: Findings } {
+function composed({ nodes, proxmox }: Live): { result: ComposedStackFile; findings: Findings } {
   const findings = new Findings();
   const result = compose(pairNodes(nodes, proxmox, findings), proxmox, OPTIONS, findings);
   return { result, findings };
 }
 
-function rawNode({ raw }: Composed, name: string): Record<string, unknown> {
+function rawNode({ raw }: ComposedStackFile, name: string): Record<string, unknown> {
   return raw['nodes']?.[name] as Record<string, unknown>;
 }
 

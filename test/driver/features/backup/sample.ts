@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import type { Archive, Snapshot } from '../../../../driver/features/backup/archive';
+import type { Archive, ArchivedSnapshot } from '../../../../driver/features/backup/archive';
 import type { Project } from '../../../../driver/engine/project';
 import { REPOSITORY } from '../../../support/stack-files';
 
 const file = (path: string, text: string, executable = false) => ({ path, content: Buffer.from(text), executable });
 
-export function snapshotOf(bytes: Buffer): Snapshot {
+export function snapshotOf(bytes: Buffer): ArchivedSnapshot {
   const sha256 = createHash('sha256').update(bytes).digest('hex');
   return { size: bytes.length, sha256, read: () => Readable.from([bytes]) };
 }

@@ -4,8 +4,8 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import type { NodePlan } from '../../../../config/plan';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../../../../driver/engine/state';
 import { BuildWatch } from '../../../../driver/features/firstBuild/buildWatch';
-import { type Asked, diagnose, type Diagnosis } from '../../../../driver/features/firstBuild/diagnosis';
-import type { Recorded } from '../../../../driver/run/events';
+import { type NodeToDiagnose, diagnose, type Diagnosis } from '../../../../driver/features/firstBuild/diagnosis';
+import type { LoggedEvent } from '../../../../driver/run/events';
 import { Picture } from '../../../../driver/show/picture';
 import { VirtualClock } from '../../../operations/support/virtualClock';
 import { wordingOf } from '../../../support/transcript';
@@ -27,7 +27,7 @@ describe('what a new machine lacks', () => {
     const cluster = { gateway: '192.0.2.1', nameservers: ['192.0.2.53'], timeServers: ['ntp.example'] };
     const ports = { talos, proxmox: { isOff: async () => false }, accepts: async () => false, ...more };
     const asked = { ...ports, node: NODE, cluster, endpoint: 'https://192.0.2.10:6443' };
-    return (await diagnose(asked as unknown as Asked)).cause ?? '';
+    return (await diagnose(asked as unknown as NodeToDiagnose)).cause ?? '';
   }
 
   it('is the gateway before the names, and the names before the time', async () => {
@@ -70,9 +70,9 @@ describe('the wait for new nodes', () => {
   /** Watches for 90 seconds. */
   async function watched(event: EngineEvent, answer: Promise<Diagnosis>, node: NodePlan = NODE) {
     const [clock, over] = [new VirtualClock(), new AbortController()];
-    const [reports, hints]: [Recorded[], string[]] = [[], []];
+    const [reports, hints]: [LoggedEvent[], string[]] = [[], []];
     const log = {
-      emit: (one: object) => reports.push(one as Recorded),
+      emit: (one: object) => reports.push(one as LoggedEvent),
       hint: (_: string, text: string) => hints.push(text),
     };
     const watch = new BuildWatch([node], false, { log, clock, diagnose: () => answer });

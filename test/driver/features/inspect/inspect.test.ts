@@ -4,7 +4,7 @@ import { connect, type AddressInfo } from 'node:net';
 import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { published } from '@prox-ops/operations/runtime/finding';
-import { inspectCluster, type Inspection, type Target } from '../../../../driver/features/inspect/inspect';
+import { inspectCluster, type Inspection, type TargetReleases } from '../../../../driver/features/inspect/inspect';
 import { readOnly } from '../../../../driver/features/inspect/readOnly';
 import { inspectionText } from '../../../../driver/features/inspect/view';
 import { admitting, claiming, HOST, LivedIn, writing } from '../../../operations/storage/livedIn';
@@ -25,18 +25,18 @@ describe('prox-ops inspect', () => {
   afterEach(() => assert.deepEqual([...world.kubernetes.writes, ...world.talos.writes], []));
 
   const node = (name: string) => world.kubernetes.at(`/api/v1/nodes/${name}`);
-  const inspect = (target: Target = {}): Promise<Inspection> => {
+  const inspect = (target: TargetReleases = {}): Promise<Inspection> => {
     const { kubernetes, talos, clock } = world;
     return clock.run(inspectCluster({ kubernetes, talos, apiServers: talos.apiServers }, target, clock));
   };
-  const text = async (target?: Target): Promise<string> =>
+  const text = async (target?: TargetReleases): Promise<string> =>
     inspectionText('admin@home', await inspect(target)).replaceAll(/\s+/g, ' ');
-  const verdicts = async (target?: Target): Promise<boolean[]> => {
+  const verdicts = async (target?: TargetReleases): Promise<boolean[]> => {
     const { inPlace, replacement } = await inspect(target);
     return [inPlace.ready, replacement.ready];
   };
 
-  const blockerCodes = async (target?: Target): Promise<unknown[]> => [
+  const blockerCodes = async (target?: TargetReleases): Promise<unknown[]> => [
     ...new Set((await inspect(target)).inPlace.blockers.map(({ code }) => code)),
   ];
 

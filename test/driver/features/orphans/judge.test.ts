@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { Evidence } from '../../../../driver/features/orphans/evidence';
 import { judge } from '../../../../driver/features/orphans/judge';
-import type { Own } from '../../../../driver/features/orphans/own';
+import type { OwnedByStack } from '../../../../driver/features/orphans/own';
 import { holderTags } from '../../../../operations/src/index';
 import { evidence as nothingBut, file, guest, image, OWN } from '../../../support/orphans';
 import { spareVm } from '../../../../operations/src/dataDisk/earlierDisk';
@@ -19,7 +19,7 @@ describe('orphans: a disk image without an owner', () => {
     assert.match(found?.evidence ?? '', /no guest 8001/);
   });
 
-  const owners: [string, Partial<Evidence>, Own?][] = [
+  const owners: [string, Partial<Evidence>, OwnedByStack?][] = [
     ['a guest in any list', { guests: new Set([8001]) }],
     ["another guest's configuration", { attached: new Set(['ceph:vm-8001-disk-0']) }],
     ['a linked clone', { bases: new Set(['ceph:vm-8001-disk-0']) }],
@@ -108,7 +108,7 @@ describe('orphans: a boot image', () => {
     assert.deepEqual(judged(name('v1.10.1')), ['orphan']);
   });
 
-  const owners: [string, string, Partial<Evidence>, Own?][] = [
+  const owners: [string, string, Partial<Evidence>, OwnedByStack?][] = [
     ['the stack file', name('v1.11.3'), {}],
     ['the state', name('v1.10.1'), {}, { ...OWN, filesInState: new Set([`thor ${name('v1.10.1')}`]) }],
     [
@@ -157,7 +157,7 @@ describe('orphans: a template', () => {
     assert.deepEqual(found?.target, { kind: 'vm', host: 'odin', vmId: 9002, name: ours().name });
   });
 
-  const owners: [string, Partial<Evidence>, Own?][] = [
+  const owners: [string, Partial<Evidence>, OwnedByStack?][] = [
     [
       'the stack file',
       { machines: [ours({ description: OLD.replace('v1.10.1', 'v1.11.3'), name: 'talos-v1-11-3-standard-odin' })] },

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { goneMachines, staleRecords } from '../../../../driver/features/orphans/dnsRecords';
-import type { Leftover, Survey } from '../../../../driver/features/orphans/leftover';
+import type { Leftover, LeftoverSurvey } from '../../../../driver/features/orphans/leftover';
 import { stalePci } from '../../../../driver/features/orphans/pciMappings';
 import { evidence, guest, OWN } from '../../../support/orphans';
 
-const lines = ({ leftovers }: Survey) =>
+const lines = ({ leftovers }: LeftoverSurvey) =>
   leftovers.map((one) => `${one.verdict} ${one.kind} ${one.name} (${one.where})`);
 
 describe('leftovers that people have created', () => {

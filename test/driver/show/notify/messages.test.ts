@@ -3,7 +3,7 @@ import type { RunEvent, RunNode } from '../../../../driver/run/events';
 import { RunLog } from '../../../../driver/run/runLog';
 import { SecretFilter } from '../../../../driver/run/secretFilter';
 import { Notifier } from '../../../../driver/show/notify/notifier';
-import { targetsFrom, type Target } from '../../../../driver/show/notify/targets';
+import { targetsFrom, type NotificationTarget } from '../../../../driver/show/notify/targets';
 import { started } from '../../../support/events';
 import { emptyProject } from '../../features/backup/sample';
 
@@ -19,7 +19,7 @@ const FAILED = { type: 'run.finished', outcome: 'failed', ms: 1, exitCode: 1 } a
 describe('the text of notifications', () => {
   const project = emptyProject();
 
-  async function posts(kind: Target['kind'], events: RunEvent[], url = 'http://127.0.0.1/hook') {
+  async function posts(kind: NotificationTarget['kind'], events: RunEvent[], url = 'http://127.0.0.1/hook') {
     const sent: { url: unknown; headers: Record<string, string>; body: Record<string, unknown> }[] = [];
     const fetch = (address: unknown, { headers, body }: RequestInit = {}) => {
       sent.push({ url: address, headers: headers as Record<string, string>, body: JSON.parse(body as string) });

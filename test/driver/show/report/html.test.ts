@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import type { NodeChange } from '../../../../config/planner/change';
-import type { Change } from '../../../../driver/engine/changes';
+import type { PlannerChange } from '../../../../config/planner/change';
+import type { ResourceChange } from '../../../../driver/engine/changes';
 import { propertyDifferences } from '../../../../driver/plan/vmChange';
-import type { Recorded, RunEvent } from '../../../../driver/run/events';
+import type { LoggedEvent, RunEvent } from '../../../../driver/run/events';
 import { ALL_PHASES, type Phase } from '../../../../driver/run/phases';
 import { reportOf } from '../../../../driver/run/runReport';
 import { changesOf } from '../../../../driver/show/reasons';
@@ -13,8 +13,8 @@ import { started, timed } from '../../../support/events';
 
 const node = 'w1';
 const vm = { before: { memory: { dedicated: 32_768 } }, after: { memory: { dedicated: 40_960 } }, ops: ['update'] };
-const differences = propertyDifferences({ ...vm, paths: ['memory'] } as unknown as Change);
-const changes = changesOf({ action: 'restart', differences } as NodeChange);
+const differences = propertyDifferences({ ...vm, paths: ['memory'] } as unknown as ResourceChange);
+const changes = changesOf({ action: 'restart', differences } as PlannerChange);
 const down = { severity: 'warning', topic: 'pod', node, object: 'pod', expected: '', found: '', remedy: '' } as const;
 const during = (phase: Phase, from: number, to: number): [number, RunEvent][] => [
   [from, { type: 'phase.started', node, phase }],
@@ -34,7 +34,7 @@ const RESTART = timed(
 );
 
 /** Without the style sheet and the audit trail. */
-const shown = (events: Recorded[]) => /<main>[^]*<details>/.exec(htmlReport(reportOf(events), events))![0];
+const shown = (events: LoggedEvent[]) => /<main>[^]*<details>/.exec(htmlReport(reportOf(events), events))![0];
 
 describe('the HTML report of a worker that gets more memory', () => {
   it('says what has changed', () => assert.match(shown(RESTART), /memory 32 to 40 GiB/));

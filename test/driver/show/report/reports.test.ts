@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { type DefaultTreeAdapterTypes, parse } from 'parse5';
-import type { Recorded } from '../../../../driver/run/events';
+import type { LoggedEvent } from '../../../../driver/run/events';
 import { parseEvents, runEvents } from '../../../../driver/run/eventLog';
 import { writeReports } from '../../../../driver/show/report/files';
 import { htmlReport } from '../../../../driver/show/report/html';
@@ -115,7 +115,7 @@ describe('driver/show/report', () => {
   });
 
   it('escapes the labels of metrics', () => {
-    const events: Recorded[] = [recorded({ ...OPENED, stack: 'a"b\\c\nd' } as Recorded, START)];
+    const events: LoggedEvent[] = [recorded({ ...OPENED, stack: 'a"b\\c\nd' } as LoggedEvent, START)];
     assert.match(metricsText(reportOf(events)), /stack="a\\"b\\\\c\\nd"/);
   });
 

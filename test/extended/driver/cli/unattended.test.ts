@@ -4,9 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { UnattendedRun } from '../../../../driver/cli/unattended';
-import type { Finished } from '../../../../driver/run/events';
+import type { RunFinishedEvent } from '../../../../driver/run/events';
 import { RunLog } from '../../../../driver/run/runLog';
-import type { Session } from '../../../../driver/run/session';
+import type { RunSession } from '../../../../driver/run/session';
 import { Notifier } from '../../../../driver/show/notify/notifier';
 import { readStackFile } from '../../../../driver/stack/stackFile';
 import { REPOSITORY } from '../../../support/stack-files';
@@ -17,11 +17,11 @@ const windows = (cron: string) => `  prox-ops:rollout: { windows: [{ cron: ${cro
 describe('roll --unattended', () => {
   const project = emptyProject();
 
-  const sessionOf = (runId: string) => ({ runId, log: new RunLog(project.directory, runId) }) as Session;
+  const sessionOf = (runId: string) => ({ runId, log: new RunLog(project.directory, runId) }) as RunSession;
   const at = (time: string) => UnattendedRun.read(project, Date.parse(`2026-11-${time}Z`));
 
   /** A run that changes no node. @returns how many notifications it sent. */
-  async function sent(time: string, outcome: Finished['outcome'], exitCode: number, status = 200) {
+  async function sent(time: string, outcome: RunFinishedEvent['outcome'], exitCode: number, status = 200) {
     const [run, session] = [await at(time), sessionOf('run')];
     let requests = 0;
     const fetch = () => Promise.resolve(new Response(String(++requests), { status }));

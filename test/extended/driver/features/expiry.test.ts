@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import type { Project } from '../../../../driver/engine/project';
 import { expireOldFiles } from '../../../../driver/features/expiry/afterRun';
 import { newRunId } from '../../../../driver/run/actor';
-import type { Recorded } from '../../../../driver/run/runLog';
+import type { LoggedEvent } from '../../../../driver/run/runLog';
 import { BRIEF, configIn, folders } from '../../../support/typed-stacks';
 
 const DAY = 86_400_000;
@@ -59,7 +59,7 @@ describe('the files that runs keep adding', () => {
     const stored = [...store(`${RUNS}/${runId}.jsonl`), ...(changes ? storeChange(began + 1000) : [])];
     const types = ['run.opened', ...(changes ? ['run.started'] : []), 'run.finished'];
     const fields = { at: new Date(began).toISOString(), exitCode, nodes: [{ name: 'ctrl-1' }] };
-    const events = types.map((type) => ({ type, ...fields }) as unknown as Recorded);
+    const events = types.map((type) => ({ type, ...fields }) as unknown as LoggedEvent);
     const log = { events, notice: (_: string, message: string) => void notices.push(message) };
     await expireOldFiles({ project, runId, log, isUnattended }, began + 2000);
     return stored;

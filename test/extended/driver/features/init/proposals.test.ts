@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
 import { pins } from '../../../../../config/shapes/pins';
 import { validate } from '../../../../../config/validate';
-import { place, proposeSize, type Size } from '../../../../../driver/features/init/placement';
+import { place, proposeSize, type NodeCounts } from '../../../../../driver/features/init/placement';
 import { stackText } from '../../../../../driver/features/init/stackText';
 import { chooseStorages } from '../../../../../driver/features/init/storages';
 import { Blocked } from '../../../../../driver/run/exit';
@@ -29,7 +29,7 @@ function host(name: string, cores: number, gigabytes: number, storages: LiveStor
   return { name, cores, memory, free, bridges: ['vmbr0'], pci: [], storages: [...storages, LOCAL] };
 }
 
-async function assertAccepted(hosts: LiveHost[], size?: Size): Promise<void> {
+async function assertAccepted(hosts: LiveHost[], size?: NodeCounts): Promise<void> {
   const storages = chooseStorages(hosts);
   const raw = rawText(
     stackText({

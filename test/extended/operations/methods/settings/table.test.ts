@@ -14,7 +14,7 @@ import {
   rowsOf,
   settingsIn,
   TABLE,
-  type Row,
+  type SettingRow,
 } from '../../../../../operations/src/methods/settings/table';
 import { FORMS } from '../../../../../operations/src/talosForm/places';
 import { ensureTools } from '../../../../../tools/index';
@@ -67,7 +67,7 @@ function withoutRow(edit = (text: string) => text): string[] {
 }
 
 describe('the table of Talos settings', () => {
-  const rows = Object.values<Row>(TABLE);
+  const rows = Object.values<SettingRow>(TABLE);
 
   it('has a row for each document kind and field of the pinned talosctl', () => {
     assert.deepEqual(withoutRow(), []);
@@ -90,7 +90,7 @@ describe('the table of Talos settings', () => {
 
   it('is in docs/config-changes.md', () => {
     const [file, script] = [join(REPOSITORY, 'docs/config-changes.md'), 'docs talos-settings'];
-    const namesOf = (row: Row) =>
+    const namesOf = (row: SettingRow) =>
       Object.entries(row.settings).map(([parent, fields]) => {
         const isWhole =
           parent !== '' &&

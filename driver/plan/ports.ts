@@ -3,7 +3,7 @@ import { portsOr } from '../stack/ports';
 import { readHistory, readRecentEvents } from './history';
 import { planDigest, programDigest } from './planDigest';
 import { readTokenAccess } from './privileges';
-import { factoryList } from './unknownReleases';
+import { factoryList } from './rules/unknownReleases';
 
 export const planPorts = portsOr({
   readHistory,

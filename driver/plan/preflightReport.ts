@@ -9,14 +9,14 @@ import { besideHalfMade } from '../engine/halfMade';
 import { clusterPorts } from '../engine/ports';
 import type { PlannedBatch } from './batches';
 import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
-import { withWayToOtherHost } from './leftDisks';
+import { withWayToOtherHost } from './rules/leftDisks';
 import { machineReport } from './machines/report';
 import { planPorts } from './ports';
 import { type PreflightPlan, preflightRequest } from './preflightRequest';
 import type { MachineDifference } from './rollPlan';
 import { kubernetesIn, siteIn, type RolloutContext } from './rolloutContext';
-import type { RuleInput } from './ruleInput';
-import { RULES } from './rules';
+import type { RuleInput } from './rules/ruleInput';
+import { RULES } from './rules/rules';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
 export interface PreflightReport {

@@ -11,7 +11,7 @@ import { ExitCode } from '../../run/exit';
 import type { ReadableStack } from '../../engine/directRead';
 import { readableStack } from '../../engine/project';
 import { stackStatus, type StackStatus } from '../../plan/stackStatus';
-import { keptConfigurationFindings } from '../../plan/keptConfiguration';
+import { keptConfigurationFindings } from '../../plan/rules/keptConfiguration';
 import { pauseText, readPause } from '../../rollout/guards/pause';
 import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';

@@ -12,7 +12,7 @@ import type { StackConfig } from '../../../config/schema';
 import type { Drift } from '../../plan/drift/drift';
 import { editLines, rollLine, handFindings } from '../../plan/drift/findings';
 import { stackStatus } from '../../plan/stackStatus';
-import { factoryList } from '../../plan/unknownReleases';
+import { factoryList } from '../../plan/rules/unknownReleases';
 import { warningLines } from '../../show/findings';
 import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';

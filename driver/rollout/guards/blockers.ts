@@ -7,7 +7,7 @@ import { preflightReport, type PreflightReport } from '../../plan/preflightRepor
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../../plan/privileges';
 import type { PreflightPlan } from '../../plan/preflightRequest';
 import type { RolloutContext } from '../../plan/rolloutContext';
-import { failureFindings } from '../../plan/failures';
+import { failureFindings } from '../../plan/rules/failures';
 import { Blocked, type CommandError } from '../../run/exit';
 import { preflightEvent } from '../../run/publishedFindings';
 import type { NodeUpdateOptions } from '../common/update';

@@ -9,7 +9,7 @@ import { ended } from '@prox-ops/operations/runtime/words';
 import { etcdOf } from '../../../config/releases/etcd';
 import { installerImage } from '../../../config/plan';
 import { clusterAccess } from '../../engine/access';
-import { etcdPathFindings } from '../../plan/etcdPath';
+import { etcdPathFindings } from '../../plan/rules/etcdPath';
 import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../../engine/ports';
 import { stepOptions } from '../node/procedureRun';

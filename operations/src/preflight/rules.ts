@@ -23,7 +23,7 @@ import { unreachable } from './unreachable.js';
 import { versionFindings } from './versions.js';
 import { workloadFindings } from './workloads.js';
 
-/* The rules that send no request. The others are in driver/plan/rules.ts. */
+/* The rules that send no request. The others are in driver/plan/rules/rules.ts. */
 
 export interface ProxmoxInput {
   site: ProxmoxSite;

@@ -9,7 +9,7 @@ import { handFindings } from '../../../driver/plan/drift/findings';
 import { readLive } from '../../../driver/plan/drift/readLive';
 import type { ObservedNode, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { nextVm, vmHardware } from '../../../config/machines/vmHardware';
-import { keptConfigurationFindings } from '../../../driver/plan/keptConfiguration';
+import { keptConfigurationFindings } from '../../../driver/plan/rules/keptConfiguration';
 import { keptProperties, nodeImage } from '../../../config/migrations/adopted';
 import { withValueAt } from '../../../config/reading/values';
 import { production } from '../../support/stack-files';

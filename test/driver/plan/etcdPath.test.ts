@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { EtcdView } from '@prox-ops/operations';
-import { etcdPathFindings } from '../../../driver/plan/etcdPath';
+import { etcdPathFindings } from '../../../driver/plan/rules/etcdPath';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { production } from '../../support/stack-files';
 

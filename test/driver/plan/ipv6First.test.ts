@@ -5,7 +5,7 @@ import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { riskyChanges, takesEffect } from '@prox-ops/operations/methods/settings/differences';
 import { memberFindings } from '@prox-ops/operations/preflight/etcd';
 import { validate } from '../../../config/validate';
-import { endpointFindings } from '../../../driver/plan/endpoint';
+import { endpointFindings } from '../../../driver/plan/rules/endpoint';
 import { twoHosts, type Edits } from '../../support/two-hosts';
 
 const [V4, V6] = ['10.43.0.0/16', 'fd00:43::/112'];

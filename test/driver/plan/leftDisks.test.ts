@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { ProxmoxSite } from '@prox-ops/operations';
 import { DATA_DISK_TYPE, IDENTITY_TYPE, StackState } from '../../../driver/engine/state';
-import { leftDiskFindings } from '../../../driver/plan/leftDisks';
+import { leftDiskFindings } from '../../../driver/plan/rules/leftDisks';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { StackFile } from '../../simulation/stackFile';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { validate } from '../../../config/validate';
-import { endpointFindings } from '../../../driver/plan/endpoint';
+import { endpointFindings } from '../../../driver/plan/rules/endpoint';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { preflightRequest } from '../../../driver/plan/preflightRequest';
 import { neededPrivileges } from '../../../driver/plan/privileges';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
-import { previousReleaseFindings } from '../../../driver/plan/previousRelease';
+import { previousReleaseFindings } from '../../../driver/plan/rules/previousRelease';
 import { production } from '../../support/stack-files';
 
 /** @param kept a node that the stack file keeps on the inactive slot. */

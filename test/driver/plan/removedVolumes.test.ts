@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { stringify } from 'yaml';
 import { methodOf } from '../../../config/planner/differences';
-import { removedVolumes } from '../../../driver/plan/removedVolumes';
+import { removedVolumes } from '../../../driver/plan/rules/removedVolumes';
 import { riskyChanges } from '../../../operations/src/methods/settings/differences';
 
 const volume = (name: string, kind = 'UserVolumeConfig') => stringify({ kind, name, mount: { secure: true } });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { storedOnly } from '../../../driver/plan/storedOnly';
+import { storedOnly } from '../../../driver/plan/rules/storedOnly';
 
 const said = (role: 'controlplane' | 'worker', ...names: string[]) =>
   storedOnly([

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { TalosError, type Talos } from '@prox-ops/operations/clients/talos';
 import { CONFIGURATION_TYPE, type StackState } from '../../../driver/engine/state';
-import { askBeforeDeletion } from '../../../driver/plan/unaccepted';
+import { askBeforeDeletion } from '../../../driver/plan/rules/unaccepted';
 
 const MAIN = 'machine: { type: worker }\n';
 const BEACON = `${MAIN}---\nkind: BeaconConfig\ninterval: 5m\n`;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { validate } from '../../../config/validate';
-import { factoryList, unknownReleases } from '../../../driver/plan/unknownReleases';
+import { factoryList, unknownReleases } from '../../../driver/plan/rules/unknownReleases';
 import { assertImageExists } from '../../../operations/src/vm/staleImage';
 import { smallStack } from '../../support/small-stack';
 

@@ -5,7 +5,7 @@ import { planCluster, targetOf } from '../../../config/plan';
 import { validate } from '../../../config/validate';
 import { compareImage, readImage } from '../../../driver/plan/machines/image';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
-import { previousDiskFindings } from '../../../driver/plan/previousRelease';
+import { previousDiskFindings } from '../../../driver/plan/rules/previousRelease';
 import type { PlanOptions } from '../../../config/planner/planner';
 import { whyOf } from '../../../driver/show/reasons';
 import { BIOS, changesOf, differing } from '../../support/planner';

@@ -7,7 +7,7 @@ import { machinesOf } from '../../../config/failures/machine';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { validate } from '../../../config/validate';
-import { failureFindings } from '../../../driver/plan/failures';
+import { failureFindings } from '../../../driver/plan/rules/failures';
 import { MachineConfigs } from '../../support/machine-config';
 import { smallStack } from '../../support/small-stack';
 import { REPOSITORY } from '../../support/stack-files';

@@ -1,9 +1,9 @@
 import { readFirewall } from '@prox-ops/operations/clients/proxmox/firewall';
 import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
-import type { NodePlan } from '../../config/plan';
-import { usesFirewall } from '../../config/machines/vmHardware';
-import { on, type NeededPrivilege } from './privileges';
+import type { NodePlan } from '../../../config/plan';
+import { usesFirewall } from '../../../config/machines/vmHardware';
+import { on, type NeededPrivilege } from '../privileges';
 
 /** Proxmox creates a rule with an IP set of SDN only for a token that may read SDN. */
 export async function firewallNeeds(api: Reader, replaced: NodePlan[]): Promise<NeededPrivilege[]> {

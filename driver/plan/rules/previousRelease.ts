@@ -1,9 +1,9 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { person } from '@prox-ops/operations/runtime/ways';
-import { oppositeOf, slotFor, slotOf } from '../../config/releases/slots';
-import { whyNoDisk } from '../../config/nodes/images';
-import type { StackConfig } from '../../config/schema';
-import type { PlannedNode } from './rollPlan';
+import { oppositeOf, slotFor, slotOf } from '../../../config/releases/slots';
+import { whyNoDisk } from '../../../config/nodes/images';
+import type { StackConfig } from '../../../config/schema';
+import type { PlannedNode } from '../rollPlan';
 
 const { warning } = findingsAbout('version');
 

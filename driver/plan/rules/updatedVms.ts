@@ -2,9 +2,9 @@ import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { person } from '@prox-ops/operations/runtime/ways';
-import type { ResourceChange } from '../engine/changes';
-import { VM_TYPE } from '../engine/state';
-import { objects } from './machines/documents';
+import type { ResourceChange } from '../../engine/changes';
+import { VM_TYPE } from '../../engine/state';
+import { objects } from '../machines/documents';
 
 const { blocker } = findingsAbout('proxmox');
 

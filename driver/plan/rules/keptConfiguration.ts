@@ -1,8 +1,8 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
-import { CONFIGURATION_TEXT } from '../../config/migrations/adopted';
-import type { NodePlan } from '../../config/plan';
-import { endOfHold } from './migrations/heldConfigurations';
+import { CONFIGURATION_TEXT } from '../../../config/migrations/adopted';
+import type { NodePlan } from '../../../config/plan';
+import { endOfHold } from '../migrations/heldConfigurations';
 
 const { warning } = findingsAbout('node');
 

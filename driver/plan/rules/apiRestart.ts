@@ -1,6 +1,6 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { ofKind } from '../../config/planner/differences';
-import type { PlannedNode } from './rollPlan';
+import { ofKind } from '../../../config/planner/differences';
+import type { PlannedNode } from '../rollPlan';
 
 type Planned = Pick<PlannedNode, 'name' | 'role' | 'action' | 'part' | 'differences'>;
 

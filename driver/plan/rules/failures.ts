@@ -1,17 +1,17 @@
 import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/ways';
-import { failuresOf, problemOf } from '../../config/failures/index';
-import type { Failure } from '../../config/failures/machine';
-import { repeatedInterfaces } from '../../config/patches/interfaces';
-import type { StackConfig } from '../../config/schema';
-import type { ReadableStack } from '../engine/directRead';
-import { nestedSecrets } from '../engine/stackSecrets';
-import type { StackState } from '../engine/state';
-import { isEncrypted } from '../stack/talosCheck';
-import { withPlaintexts } from './machines/render';
-import type { PlannedNode } from './rollPlan';
-import { kubernetesIn, type RolloutContext } from './rolloutContext';
+import { failuresOf, problemOf } from '../../../config/failures/index';
+import type { Failure } from '../../../config/failures/machine';
+import { repeatedInterfaces } from '../../../config/patches/interfaces';
+import type { StackConfig } from '../../../config/schema';
+import type { ReadableStack } from '../../engine/directRead';
+import { nestedSecrets } from '../../engine/stackSecrets';
+import type { StackState } from '../../engine/state';
+import { isEncrypted } from '../../stack/talosCheck';
+import { withPlaintexts } from '../machines/render';
+import type { PlannedNode } from '../rollPlan';
+import { kubernetesIn, type RolloutContext } from '../rolloutContext';
 
 const { blocker, warning } = findingsAbout('node');
 

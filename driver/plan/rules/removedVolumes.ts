@@ -4,8 +4,8 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/ways';
 import type { StorageSystem } from '@prox-ops/operations/storage/backend';
 import { isOnDataDisk } from '@prox-ops/operations/storage/dataDisk';
-import { ofKind } from '../../config/planner/differences';
-import type { PlannedNode } from './rollPlan';
+import { ofKind } from '../../../config/planner/differences';
+import type { PlannedNode } from '../rollPlan';
 
 /** A volume of Talos that the stack file removes or renames, while a storage system has data in it. */
 export function removedVolumes(

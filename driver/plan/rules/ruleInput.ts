@@ -3,9 +3,9 @@ import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
 import type { KubernetesState } from '@prox-ops/operations/preflight/snapshot';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { PreflightPlan } from './preflightRequest';
-import type { PlannedNode } from './rollPlan';
-import type { RolloutContext } from './rolloutContext';
+import type { PreflightPlan } from '../preflightRequest';
+import type { PlannedNode } from '../rollPlan';
+import type { RolloutContext } from '../rolloutContext';
 
 /** What each rule of `rules.ts` gets. */
 export interface RuleInput extends RolloutContext {

@@ -1,10 +1,10 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import { planCluster } from '../../config/plan';
-import { staleFindings } from '../engine/repairs/staleState';
-import { proxmoxOf } from './rolloutContext';
+import { planCluster } from '../../../config/plan';
+import { staleFindings } from '../../engine/repairs/staleState';
+import { proxmoxOf } from '../rolloutContext';
 import type { RuleInput } from './ruleInput';
-import { unanswered } from './unanswered';
+import { unanswered } from '../unanswered';
 
 /** Whether another copy of the state has changed a VM. */
 export async function staleStateFindings(input: RuleInput): Promise<Finding[]> {

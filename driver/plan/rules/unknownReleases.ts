@@ -2,12 +2,12 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { person } from '@prox-ops/operations/runtime/ways';
 import { sentence } from '@prox-ops/operations/runtime/words';
 import { correctRelease } from '@prox-ops/operations/vm/staleImage';
-import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../../config/nodes/images';
-import { mapping } from '../../config/reading/values';
-import type { Slot, StackConfig } from '../../config/schema';
-import { extensionsOf } from '../../config/nodes/variants';
-import type { ResourceChange } from '../engine/changes';
-import type { PlannedNode } from './rollPlan';
+import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/nodes/images';
+import { mapping } from '../../../config/reading/values';
+import type { Slot, StackConfig } from '../../../config/schema';
+import { extensionsOf } from '../../../config/nodes/variants';
+import type { ResourceChange } from '../../engine/changes';
+import type { PlannedNode } from '../rollPlan';
 
 const { blocker } = findingsAbout('template');
 

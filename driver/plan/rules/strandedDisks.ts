@@ -5,12 +5,12 @@ import type { Api } from '@prox-ops/operations/dataDisk/holder';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
-import { type NodePlan, planCluster } from '../../config/plan';
-import { valueAt } from '../../config/reading/values';
-import { lastVm } from '../engine/appliedVm';
+import { type NodePlan, planCluster } from '../../../config/plan';
+import { valueAt } from '../../../config/reading/values';
+import { lastVm } from '../../engine/appliedVm';
 import { command, inTurn, onHost, person } from '@prox-ops/operations/runtime/ways';
-import type { PlannedNode } from './rollPlan';
-import type { RolloutContext } from './rolloutContext';
+import type { PlannedNode } from '../rollPlan';
+import type { RolloutContext } from '../rolloutContext';
 
 const { warning } = findingsAbout('storage');
 

@@ -5,12 +5,12 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { person } from '@prox-ops/operations/runtime/ways';
-import { planCluster } from '../../config/plan';
-import type { StackConfig } from '../../config/schema';
-import type { StackState } from '../engine/state';
-import { firstOn } from './drift/ways';
-import type { PlannedNode } from './rollPlan';
-import { recordedNodes } from './renamedNodes';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import type { StackState } from '../../engine/state';
+import { firstOn } from '../drift/ways';
+import type { PlannedNode } from '../rollPlan';
+import { recordedNodes } from '../renamedNodes';
 import { howToRestoreDisk } from '@prox-ops/operations/storage/acceptance';
 
 const { warning } = findingsAbout('storage');

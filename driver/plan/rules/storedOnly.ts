@@ -1,8 +1,8 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/ways';
-import { ofKind } from '../../config/planner/differences';
-import type { PlannedNode } from './rollPlan';
+import { ofKind } from '../../../config/planner/differences';
+import type { PlannedNode } from '../rollPlan';
 
 const edit = (daemonSet: string): string =>
   `To apply it now, make the same change with: kubectl -n kube-system edit daemonset ${daemonSet}`;

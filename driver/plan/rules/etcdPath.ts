@@ -3,11 +3,11 @@ import { EtcdVersions, isOlderEtcd } from '@prox-ops/operations/cluster/etcdVers
 import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { type Finding, findingsAbout, type WayOut } from '@prox-ops/operations/runtime/finding';
 import { person, command, withText } from '@prox-ops/operations/runtime/ways';
-import { etcdOf } from '../../config/releases/etcd';
-import type { StackConfig } from '../../config/schema';
+import { etcdOf } from '../../../config/releases/etcd';
+import type { StackConfig } from '../../../config/schema';
 import { firstOfSeparateUpgrades } from './separateUpgrades';
-import type { PlannedNode } from './rollPlan';
-import { changesSettings } from '../../config/planner/change';
+import type { PlannedNode } from '../rollPlan';
+import { changesSettings } from '../../../config/planner/change';
 
 const { blocker, warning } = findingsAbout('version');
 

@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Pod } from '@prox-ops/operations/clients/kubernetesObjects';
 import { kubeletRestartFindings } from '@prox-ops/operations/preflight/kubeletRestarts';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import { ofKind } from '../../config/planner/differences';
-import type { ResourceChange } from '../engine/changes';
-import { NODE_READY_TYPE } from '../engine/state';
-import type { PlannedNode } from './rollPlan';
+import { ofKind } from '../../../config/planner/differences';
+import type { ResourceChange } from '../../engine/changes';
+import { NODE_READY_TYPE } from '../../engine/state';
+import type { PlannedNode } from '../rollPlan';
 
 interface Planned {
   nodes: Pick<PlannedNode, 'name' | 'action' | 'part' | 'differences'>[];

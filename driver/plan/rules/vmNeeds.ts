@@ -4,12 +4,12 @@ import { cephBeforeDelete } from '@prox-ops/operations/preflight/hostCeph';
 import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/template';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { planCluster } from '../../config/plan';
+import { planCluster } from '../../../config/plan';
 import { firewallNeeds } from './firewall';
 import { guestAddresses } from './guestAddresses';
-import { lostAccess, membershipNeeds, missingPrivileges } from './privileges';
+import { lostAccess, membershipNeeds, missingPrivileges } from '../privileges';
 import { offlineTargets } from './replication';
-import { proxmoxOf } from './rolloutContext';
+import { proxmoxOf } from '../rolloutContext';
 import type { RuleInput } from './ruleInput';
 import { usedAddresses } from './usedAddresses';
 

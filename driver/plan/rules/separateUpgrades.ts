@@ -1,10 +1,10 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { command, withText } from '@prox-ops/operations/runtime/ways';
-import type { PlannerChange } from '../../config/planner/change';
-import { type Difference, ofKind, stepOf } from '../../config/planner/differences';
-import { needNewVm, planChanges } from '../../config/planner/planner';
-import { upgradeSteps } from '../../config/releases/upgradePath';
-import type { StackConfig } from '../../config/schema';
+import type { PlannerChange } from '../../../config/planner/change';
+import { type Difference, ofKind, stepOf } from '../../../config/planner/differences';
+import { needNewVm, planChanges } from '../../../config/planner/planner';
+import { upgradeSteps } from '../../../config/releases/upgradePath';
+import type { StackConfig } from '../../../config/schema';
 
 /** For a node that gets a new Talos and a minor release of Kubernetes at once: the command that sets only the first of them. */
 export function firstOfSeparateUpgrades(differences: Difference[]): string[] | undefined {

@@ -33,7 +33,7 @@ export { drainMember as takeOut } from './inPlace.js';
 export type { InPlacePhase } from '../runtime/table.js';
 export { KUBERNETES_PARTS } from '../cluster/kubernetesParts.js';
 export { findProblems as assess } from './preflight.js';
-export type { ReleasedNodeChange as TurnRequest } from './preflight.js';
+export type { NodeChange as TurnRequest } from './preflight.js';
 export {
   allowDrivers as turnsTaken,
   AWAITS_REPLACEMENT as AWAITS_TURN,

@@ -10,17 +10,17 @@ import { published, type PublishedFinding as Finding } from '../runtime/finding.
 import type { Processes } from '../runtime/processes.js';
 
 /** A change as the package exports it: each one that drains the node in place is `replace` with `keepsVm`. */
-export interface ReleasedNodeChange extends current.NodeChange {
+interface ReleasedNodeChange extends current.NodeChange {
   action: 'replace' | 'finish' | 'add' | 'remove' | 'kubernetes';
   /** The kept VM is shut down and started again. */
   restartsVm?: true;
 }
 
-export interface ReleasedPreflightRequest extends current.PreflightRequest {
+interface ReleasedPreflightRequest extends current.PreflightRequest {
   changes: ReleasedNodeChange[];
 }
 
-export interface ReleasedPreflight extends problems.Preflight {
+interface ReleasedPreflight extends problems.Preflight {
   findings: Finding[];
 }
 

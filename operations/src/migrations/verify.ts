@@ -17,7 +17,7 @@ import { clusterChecks, runVerification } from '../verify/verify.js';
  * images and NICs itself. `prox-ops verify` does not use this file.
  */
 
-export interface ReleasedExpectedNode extends current.ExpectedNode {
+interface ReleasedExpectedNode extends current.ExpectedNode {
   release: Omit<ReleaseTarget, 'schematic'>;
   /** Absent if it is not in the state. */
   schematic?: string;
@@ -25,7 +25,7 @@ export interface ReleasedExpectedNode extends current.ExpectedNode {
   extensions: string[];
 }
 
-export interface ReleasedExpectedCluster extends current.ExpectedCluster {
+interface ReleasedExpectedCluster extends current.ExpectedCluster {
   nodes: ReleasedExpectedNode[];
 }
 

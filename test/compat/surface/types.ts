@@ -26,7 +26,8 @@ export function typedSurface(checkout: string): string[] {
   const checker = program.getTypeChecker();
   const source = (file: string) => program.getSourceFile(file)!;
   const exportsOf = (file: string) => checker.getExportsOfModule(checker.getSymbolAtLocation(source(file))!);
-  const recorded = events.flatMap(exportsOf).find(({ name }) => name === 'Recorded')!;
+  // Its name in 0.8.0 and earlier is Recorded.
+  const recorded = events.flatMap(exportsOf).find(({ name }) => ['LoggedEvent', 'Recorded'].includes(name))!;
   return [
     ...commands.flatMap((file) =>
       printed(source(file)).flatMap((value) =>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { SiteStorage } from '../../../operations/src/clients/proxmox/inventory';
-import type { ReleasedNodeChange } from '../../../operations/src/migrations/preflight';
+import type { NodeChange } from '../../../operations/src/migrations/preflight';
 import type { PreparedTemplate } from '../../../operations/src/preflight/request';
 import { change, cluster, preflight } from '../support/preflight';
 import type { World } from '../support/world';
@@ -10,7 +10,7 @@ describe('preflight of a rollout: the space for system disks', () => {
   beforeEach(() => (world = cluster()));
 
   /** Each VM has 100 GiB, by default on `ceph`. */
-  function onTank(name: string, size = 100, more: Partial<ReleasedNodeChange> = {}): ReleasedNodeChange {
+  function onTank(name: string, size = 100, more: Partial<NodeChange> = {}): NodeChange {
     const { hardware } = change(world, name);
     const disks = [{ storage: 'tank', size }];
     return change(world, name, { vmStorage: 'ceph', hardware: { ...hardware, disks }, ...more });
@@ -18,7 +18,7 @@ describe('preflight of a rollout: the space for system disks', () => {
 
   async function found(
     free: number,
-    changes: ReleasedNodeChange[],
+    changes: NodeChange[],
     more: Partial<SiteStorage> = {},
     prepare: PreparedTemplate[] = [],
   ): Promise<string[]> {

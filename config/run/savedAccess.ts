@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { OWN_PATHS } from './ownFolder';
 
 /** What `prox-ops init` saves for a stack, so that you do not have to set variables. */
 export interface SavedAccess {
@@ -12,10 +13,8 @@ export interface SavedAccess {
   token: string;
 }
 
-export const SAVED_STACKS = join('.prox-ops', 'stacks');
-
 export function savedAccess(directory: string, stackName: string): SavedAccess {
-  const folder = join(directory, SAVED_STACKS, stackName);
+  const folder = join(directory, OWN_PATHS.stacks, stackName);
   return {
     state: join(folder, 'state'),
     backend: join(folder, 'backend.json'),

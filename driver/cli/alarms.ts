@@ -16,6 +16,7 @@ import { send } from '../show/notify/send';
 import { targetsFrom } from '../show/notify/targets';
 import type { RunFinishedEvent } from '../run/events';
 import { digestOf } from './applied/fingerprint';
+import { OWN_FOLDER } from '../../config/run/ownFolder';
 
 /* Notifications of unattended runs that have no event log: they could not start, or they only wait. */
 
@@ -85,5 +86,5 @@ async function rememberCause(project: Project, kind: Kind, cause: string): Promi
 }
 
 function causeFile({ directory, stackName }: Project, kind: Kind): string {
-  return join(directory, '.prox-ops', `${kind}-${stackName}`);
+  return join(directory, OWN_FOLDER, `${kind}-${stackName}`);
 }

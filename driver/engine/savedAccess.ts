@@ -5,7 +5,7 @@ import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { mapping, valueAt } from '../../config/reading/values';
-import { SAVED_STACKS, savedAccess } from '../../config/run/savedAccess';
+import { savedAccess } from '../../config/run/savedAccess';
 import { pastedToken } from '../../config/values/secretKeys';
 import { yamlValue } from '../../config/reading/yaml';
 import { CommandError } from '../run/exit';
@@ -13,6 +13,7 @@ import { savedText } from '../stack/savedFile';
 import { readStackText } from '../stack/stackText';
 import { namedBackend, projectBackend, withoutPassword } from './backend';
 import { ORGANIZATION } from './stackName';
+import { OWN_PATHS } from '../../config/run/ownFolder';
 
 export { savedAccess };
 
@@ -21,7 +22,7 @@ export const SHELL_STACK = 'PROX_OPS_ENV';
 
 /** Stacks with saved access. */
 export function savedStacks(directory: string): string[] {
-  const folder = join(directory, SAVED_STACKS);
+  const folder = join(directory, OWN_PATHS.stacks);
   return existsSync(folder) ? readdirSync(folder).sort() : [];
 }
 
@@ -97,7 +98,7 @@ export function trustStackCertificate(
   const pem = orUndefined(() => valueAt(yamlValue(text), ['config', 'prox-ops:proxmox', 'certificate']));
   if (typeof pem !== 'string') return;
   trustProxmoxCertificate(pem);
-  const folder = join(directory, '.prox-ops', 'certificates', stackName);
+  const folder = join(directory, OWN_PATHS.certificates, stackName);
   const file = join(folder, 'proxmox.pem');
   const { NODE_EXTRA_CA_CERTS: others, SSL_CERT_DIR: folders } = environment;
   const trusted = others && existsSync(others) ? readFileSync(others, 'utf8') : '';

@@ -6,6 +6,7 @@ import { type BackendFiles, filesAt } from './locks/files';
 import { stateLocation } from './locks/location';
 import type { Project } from './project';
 import type * as CliNotes from './stores/cliNotes';
+import { OWN_FOLDER } from '../../config/run/ownFolder';
 
 /**
  * A small value that every machine with the stack can read. It is not encrypted. In a folder or an S3 bucket it is a file next
@@ -25,7 +26,7 @@ export class StackNote<T> {
     { mayBeLocal = false } = {},
   ) {
     const { directory, stackName } = project;
-    const local = mayBeLocal ? ({ kind: 'file', directory: join(directory, '.prox-ops') } as const) : undefined;
+    const local = mayBeLocal ? ({ kind: 'file', directory: join(directory, OWN_FOLDER) } as const) : undefined;
     const location = stateLocation(requireBackend(directory).url, directory) ?? local;
     this.files = location && filesAt(location);
     // An alarm may be about a missing Pulumi.yaml. Most projects have the name that `init` gives them.

@@ -7,8 +7,8 @@ import { linkTarget } from '@prox-ops/operations/runtime/draft';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { warn } from '../../tools/print';
 import { messageOf } from './exit';
+import { OWN_FOLDER } from '../../config/run/ownFolder';
 
-const OWN_FOLDER = '.prox-ops';
 /** A project counts before it is a repository, and its folder before `init` or `restore` has made the project. */
 const SIGNS_OF_A_ROOT = ['.git', 'Pulumi.yaml', join('node_modules', 'prox-ops')];
 /** Milliseconds. */

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { EVENT_VERSION, type LoggedEvent, type RunEvent } from './events';
 import { StoppedBeforeChange } from './exit';
 import { secrets, type SecretFilter } from './secretFilter';
+import { OWN_PATHS } from '../../config/run/ownFolder';
 
 export type { RunOutcome, LoggedEvent, RunEvent, RunNode } from './events';
 
 /** The directory of a project's event logs. */
 export function runsDirectory(project: string): string {
-  return join(project, '.prox-ops', 'runs');
+  return join(project, OWN_PATHS.runs);
 }
 
 /**

@@ -10,8 +10,7 @@ import { valueAt } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
 import { Blocked } from '../../run/exit';
 import { withValue } from '../../stack/yamlEdit';
-
-const FOLDER = join('.prox-ops', 'proposed');
+import { OWN_PATHS } from '../../../config/run/ownFolder';
 
 /**
  * Copies the patch files of a pull request. They get new names, because their own could replace a file that is trusted.
@@ -41,8 +40,8 @@ export async function takePatchFiles(
           `The pull request was not planned, because it adds or changes the encrypted patch ${file}. ` +
             `A maintainer can review it, and then run ${proxOps('plan')}`,
         );
-      const copy = join(FOLDER, `patch-${(copies += 1)}.yaml`);
-      await mkdir(join(to, FOLDER), { recursive: true });
+      const copy = join(OWN_PATHS.proposed, `patch-${(copies += 1)}.yaml`);
+      await mkdir(join(to, OWN_PATHS.proposed), { recursive: true });
       replaceFile(join(to, copy), patch);
       entries[index] = `@${copy}`;
       edited = withValue(edited, ['config', `prox-ops:${section}`, ...rest], entries);

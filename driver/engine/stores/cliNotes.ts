@@ -8,6 +8,7 @@ import { filesAt } from '../locks/files';
 import type { Project } from '../project';
 import { unreadableState } from '../unreadableState';
 import { noteIn, type StackTags, writeNote } from './tags';
+import { OWN_FOLDER } from '../../../config/run/ownFolder';
 
 type Place = Pick<Project, 'directory' | 'stackName'>;
 type Tags = Record<string, string>;
@@ -47,7 +48,7 @@ function tagsOf({ directory, stackName }: Place): Required<StackTags> {
       throw new Error('Pulumi could not read the tags of the stack. Run the same command again.');
     return tags ?? {};
   };
-  const local = filesAt({ kind: 'file', directory: join(directory, '.prox-ops') });
+  const local = filesAt({ kind: 'file', directory: join(directory, OWN_FOLDER) });
   const copy = `tags-before-write-${stackName}.json`;
   return {
     all: () =>

@@ -15,6 +15,7 @@ import { withSecretsProvider } from '../secretsProvider';
 import { exportWithCli } from '../unreadableState';
 import { underEditLease } from './editLease';
 import { type StateEdit, type StateEditOptions, ofWholeState, type StateStore } from './store';
+import { OWN_FOLDER } from '../../../config/run/ownFolder';
 
 /** Another run holds the lock for a moment when it only asks for it. */
 const IMPORT_ATTEMPTS = 3;
@@ -42,7 +43,7 @@ async function replace(
   const { name, workspace } = stack;
   const place = { directory: workspace.workDir, environment: workspace.envVars };
   const marked = withTime(await withSecretsProvider(stack, next), new Date());
-  const copy = join(workspace.workDir, '.prox-ops', `state-before-edit-${name}.json`);
+  const copy = join(workspace.workDir, OWN_FOLDER, `state-before-edit-${name}.json`);
   const encrypted = await callPulumi(place, ['stack', 'export', '--stack', name]);
   // A service may accept an import while an update runs. The other backends refuse it.
   const ignoresLocks = isService(requireBackend(place.directory, { ...process.env, ...place.environment }).url);

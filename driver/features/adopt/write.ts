@@ -18,6 +18,7 @@ import { CommandError } from '../../run/exit';
 import type { Adoption } from './adopt';
 import { encrypter } from './encrypt';
 import { UNFINISHED } from './stackDocument';
+import { OWN_FOLDER } from '../../../config/run/ownFolder';
 
 /** Empty for a file that is missing or is not YAML. */
 export function valuesIn(file: string): Mapping {
@@ -70,7 +71,7 @@ export async function writeAdoption(
   const { token, passphrase, backend } = savedAccess(directory, stackName);
   let copy = `${stackFile}.before-adopt`;
   while (existsSync(copy)) copy += '~';
-  const ofProject = ['.prox-ops', '.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) =>
+  const ofProject = [OWN_FOLDER, '.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) =>
     join(directory, name),
   );
   return orUndone([stackFile, copy, token, passphrase, backend, dirname(token), ...ofProject], async () => {

@@ -10,9 +10,7 @@ import { useOrganization } from '../../engine/stackName';
 import { scaffold } from '../init/scaffold';
 import { Blocked } from '../../run/exit';
 import { type Archive, entryName, isOutside, type ProjectFile } from './archive';
-
-/** Has the archive's version of files that exist with other contents, or belong outside of the project. */
-const ASIDE = join('.prox-ops', 'restored');
+import { OWN_FOLDER, OWN_PATHS } from '../../../config/run/ownFolder';
 
 export function otherCluster({ manifest }: Archive, found: string, next = 'use an empty folder'): Blocked {
   return new Blocked(
@@ -79,7 +77,7 @@ export function writeProject(
     const path = join(directory, file.path);
     const exists = existsSync(path);
     if (exists && readFileSync(path).equals(file.content)) return [];
-    const aside = exists || isOutside(file) ? join(ASIDE, entryName(file)) : undefined;
+    const aside = exists || isOutside(file) ? join(OWN_PATHS.restored, entryName(file)) : undefined;
     write(join(directory, aside ?? file.path), file.content, file.executable);
     if (aside === undefined) return [];
     return exists
@@ -87,7 +85,7 @@ export function writeProject(
       : [`${file.path} is outside of this folder. Copy it there from ${aside}`];
   };
   // The project's own .gitignore may be an existing one that does not know this folder.
-  write(join(directory, '.prox-ops', '.gitignore'), '*\n');
+  write(join(directory, OWN_FOLDER, '.gitignore'), '*\n');
   const notes = files.flatMap(restore);
   const scaffolded = ['.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) => join(directory, name));
   created.push(...scaffolded.filter((path) => !existsSync(path)));

@@ -7,6 +7,7 @@ import { StoppedBeforeChange } from '../../run/exit';
 import { fingerprint } from '../secrets/bundle';
 import { mustBeSame, readCopy, writeCopy } from '../secrets/copy';
 import type { HeldSecrets } from '../secrets/held';
+import { OWN_PATHS } from '../../../config/run/ownFolder';
 
 /** Deleting the Talos secrets needs this variable and the name of the cluster. */
 export const DESTROY_SECRETS = 'TALOS_DESTROY_SECRETS';
@@ -69,5 +70,5 @@ export async function keepCopy(held: HeldSecrets, options: CopyOptions): Promise
 /** Each run saves another encrypted copy, because an existing one cannot be verified without its age identity. */
 function defaultFile({ bundle }: HeldSecrets, { project, cluster, runId }: CopyOptions, encrypted: boolean): string {
   const name = `${cluster}-${fingerprint(bundle)}`;
-  return join(project, '.prox-ops', 'secrets', encrypted ? `${name}-${runId}.yaml.age` : `${name}.yaml`);
+  return join(project, OWN_PATHS.secrets, encrypted ? `${name}-${runId}.yaml.age` : `${name}.yaml`);
 }

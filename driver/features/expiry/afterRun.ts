@@ -13,6 +13,7 @@ import { ExitCode, messageOf } from '../../run/exit';
 import { type LoggedEvent, type RunLog, runsDirectory } from '../../run/runLog';
 import { readStackFile } from '../../stack/stackFile';
 import { expire, type GrowingFolder, type CleanUp, type FileGroup } from './expiring';
+import { OWN_FOLDER } from '../../../config/run/ownFolder';
 
 interface Run {
   project: Project;
@@ -70,7 +71,7 @@ async function expireNoted(folder: GrowingFolder, note: Note, cleanUp: CleanUp):
 
 /** For files of this machine. */
 function localNote({ directory, stackName }: Project, what: string): Note {
-  const file = join(directory, '.prox-ops', `expiring-${what}-${stackName}.json`);
+  const file = join(directory, OWN_FOLDER, `expiring-${what}-${stackName}.json`);
   return {
     read: async () => {
       const text = await readFile(file, 'utf8').catch(unlessMissing<string>);

@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import type { Project } from '../../engine/project';
+import { OWN_PATHS } from '../../../config/run/ownFolder';
 
 /**
  * On macOS, Go programs like the Proxmox plugin trust only the keychain. Saves the certificate for it.
@@ -14,7 +15,7 @@ export function keychainStep(
   platform: NodeJS.Platform = process.platform,
 ): string | undefined {
   if (platform !== 'darwin' || certificate === undefined) return undefined;
-  const folder = join(directory, '.prox-ops', 'certificates');
+  const folder = join(directory, OWN_PATHS.certificates);
   const file = join(folder, `${stackName}.pem`);
   mkdirSync(folder, { recursive: true });
   replaceFile(file, certificate);

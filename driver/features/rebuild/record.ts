@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
+import { OWN_PATHS } from '../../../config/run/ownFolder';
 
 const shape = z.strictObject({
   v: z.literal(1),
@@ -35,7 +36,7 @@ export class RecordFile {
   readonly path: string;
 
   constructor(project: string, stack: string) {
-    this.path = join(project, '.prox-ops', 'rebuild', `${stack}.json`);
+    this.path = join(project, OWN_PATHS.rebuild, `${stack}.json`);
   }
 
   /**

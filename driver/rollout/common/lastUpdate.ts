@@ -12,6 +12,7 @@ import type { NodeUpdateOptions } from './update';
 import type { StateEntry } from '../../engine/deployment';
 import { setInState } from '../../engine/stateChange';
 import { messageOf } from '../../run/exit';
+import { OWN_FOLDER } from '../../../config/run/ownFolder';
 
 /*
  * An update also stores what a preview does not show, such as the dependencies and the hooks of each resource. So an empty
@@ -140,5 +141,5 @@ async function readNote(run: Run): Promise<string[]> {
 }
 
 function noteFile({ stack }: Run): string {
-  return join(stack.workspace.workDir, '.prox-ops', `last-update-${stack.name}`);
+  return join(stack.workspace.workDir, OWN_FOLDER, `last-update-${stack.name}`);
 }

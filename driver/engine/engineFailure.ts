@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { CommandError, StoppedBeforeChange } from '../run/exit';
+import { type CommandError, StoppedBeforeChange } from '../run/exit';
 
 const NEXT = 'The current steps may be half done. Next: run the same command again, it continues from there.';
 

@@ -1,7 +1,7 @@
 import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { CommandError, ExitCode, StoppedBeforeChange } from '../../run/exit';
+import { type CommandError, ExitCode, StoppedBeforeChange } from '../../run/exit';
 import { describeLock, type LockOwnerState, processOf } from './owner';
 import type { Locks, StackLock } from './store';
 

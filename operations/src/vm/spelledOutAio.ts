@@ -18,7 +18,7 @@ export async function spellOutAio(api: ProxmoxWriter, before: GuardedVm, after: 
   const config = await readConfig(api, before);
   const drives = before.disks.flatMap(({ interface: slot }): [string, string][] => {
     const drive = config[slot];
-    return drive === undefined || 'aio' in optionParts(drive) ? [] : [[slot, `${drive},aio=${DEFAULT_AIO}`]];
+    return typeof drive !== 'string' || 'aio' in optionParts(drive) ? [] : [[slot, `${drive},aio=${DEFAULT_AIO}`]];
   });
   if (drives.length > 0) await api.call('PUT', `${guestPath(before)}/config?${new URLSearchParams(drives).toString()}`);
 }

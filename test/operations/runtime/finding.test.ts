@@ -24,7 +24,7 @@ function textsIn(folder: string): string[] {
 
 function codesIn(folder: string): { code: string; mayBlock: boolean }[] {
   return textsIn(folder)
-    .filter((text) => /\b(findingsAbout|Obstacle)\b/.test(text))
+    .filter((text) => /\b(findingsAbout|StorageObstacle|StartObstacle)\b/.test(text))
     .flatMap((text) => [...text.matchAll(CODE)])
     .flatMap(([call, ...codes]) =>
       codes.filter(Boolean).map((code) => ({ code, mayBlock: !/^warning(About)?\(/.test(call) })),

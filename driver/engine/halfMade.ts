@@ -27,7 +27,7 @@ export interface HalfMade {
   urn: string;
   vm: DoomedVm;
   verdict: DeletionVerdict;
-  /** What a question about it gives up. Its removal stops at anything else. */
+  /** What the user allows at the confirmation prompt. The removal stops if the VM holds more than that. */
   consent: Consent;
 }
 
@@ -46,13 +46,25 @@ export async function halfMadeVms(stack: Stack, state: StackState, { destroys = 
     const verdict = await checkDeletion(vm, witnesses, destroys ? 'owner' : 'all');
     // Usually the clone had not begun. When the id belongs to another machine, creating the VM fails with that message.
     if (['gone', 'foreign'].includes(verdict.whose.is)) continue;
-    // A VM has our mark from its start. Only a clone may still have the tags of a template that has none.
-    const isBareClone = vm.kind === 'node' && tagsIn(verdict.live?.config.tags).includes('template');
-    if (hasMark(entry) && verdict.whose.is === 'unproven' && !isBareClone) continue;
-    const asked: Consent = { holds: hasCluster ? 'unknown' : 'unasked', unmarked: true };
-    found.push({ urn: entry.urn, vm, verdict, consent: destroys ? (givenUp[vm.vmId] ?? NO_CONSENT) : asked });
+    if (hasMark(entry) && lacksTagOfCreation(vm, verdict)) continue;
+    const consent = destroys ? (givenUp[vm.vmId] ?? NO_CONSENT) : consentToRemove(hasCluster);
+    found.push({ urn: entry.urn, vm, verdict, consent });
   }
   return found;
+}
+
+/**
+ * We create each VM with the ownership tag, so a VM without it is someone else's. The exception is a clone that was interrupted
+ * before its first configuration: it still has the tags of its template.
+ */
+function lacksTagOfCreation({ kind }: DoomedVm, { whose, live }: DeletionVerdict): boolean {
+  const hasTagsOfTemplate = kind === 'node' && tagsIn(live?.config.tags).includes('template');
+  return whose.is === 'unproven' && !hasTagsOfTemplate;
+}
+
+/** The most that a confirmed removal allows: a VM that the cluster does not know, or any unjoined VM if there is no cluster to ask. */
+function consentToRemove(hasCluster: boolean): Consent {
+  return { holds: hasCluster ? 'unknown' : 'unasked', unmarked: true };
 }
 
 /** While the only control plane is replaced, there is no cluster to ask. In a first build, there may be none. */
@@ -104,7 +116,7 @@ export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
   });
 }
 
-/** What a question must say about a VM that nothing proves to be ours, or empty. Empty without a doubt. */
+/** What the confirmation prompt must say about a VM that nothing proves to be ours, or empty. Empty without a doubt. */
 export function doubtText({ vm, verdict: { whose, holds } }: Pick<HalfMade, 'vm' | 'verdict'>): string {
   const isUnproven = whose.is === 'unproven' && vm.isHalfMade !== true;
   const doubts = [

@@ -1,7 +1,5 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import { published } from '@prox-ops/operations/runtime/finding';
 import { wrapped } from '../../tools/print';
 import { nodesLeftOut, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
@@ -9,60 +7,12 @@ import { changesSettings, keepsVm } from '../../config/planner/change';
 import { isUnanswered } from '../plan/unanswered';
 import { vmEffects } from '../plan/vmEffects';
 import { bytesText, duration, fromTo, groupedBy } from '../run/format';
-import { differenceLines, differencesMarkdown } from './differences';
-import { markdownTable, markdownText, shortened } from './markdown';
-import { reasonsText, whyOf } from './reasons';
+import { differenceLines } from './differences';
+import { reasonsText } from './reasons';
 import { resourcesText } from './resourceWords';
 import { textTable } from './table';
 import { isDowngrade } from './direction';
-import { blockerLines, byCause, warningLines } from './findings';
-
-/** Version of the output of `prox-ops plan --json` (docs/checks.md). Increase it when the meaning of a field changes. */
-const JSON_VERSION = 1;
-
-export function planJson(stack: string, plan: RollPlan, report: PreflightReport): object {
-  const brief = ({ urn, ops }: { urn: string; ops: string[] }) => ({ urn, ops });
-  const nodes = plan.nodes.map((node, index) => {
-    const { name, role, vmId, from, to, action, watch } = node;
-    const [expected, replicas, storage] = [report.expected[name], report.replicas[name], report.storage[name]];
-    return {
-      order: index + 1,
-      name,
-      role,
-      vmId,
-      from,
-      to,
-      action,
-      why: whyOf(node),
-      watch,
-      expected,
-      replicas,
-      storage,
-    };
-  });
-  return {
-    version: JSON_VERSION,
-    stack,
-    ready: report.blockers.length === 0,
-    nodes,
-    prepare: plan.prepare.map(brief),
-    inPlace: plan.remaining.map(brief),
-    ...(plan.takenBack?.length && { takenBack: plan.takenBack }),
-    ...(plan.components?.length && { components: plan.components }),
-    effects: vmEffects(plan.remaining),
-    differences: report.differences,
-    blockers: report.blockers.map(published),
-    warnings: report.warnings.map(published),
-    ...(report.window && { window: report.window }),
-    ...(report.parallelPlan && {
-      parallel: report.parallelPlan.parallel,
-      batches: report.parallelPlan.batches.map(({ nodes, ...how }) => ({
-        nodes: nodes.map(({ name }) => name),
-        ...how,
-      })),
-    }),
-  };
-}
+import { blockerLines, warningLines } from './findings';
 
 /** Formats the plan for the terminal. Without a preflight report, it has no expected times, blockers and warnings. */
 export function planText(
@@ -74,12 +24,14 @@ export function planText(
   // What could not be read may differ.
   const isUnknown = report?.blockers.some(({ code }) => code === 'unreachable') === true && remaining.length === 0;
   if (report && (plan.refused?.length || isUnknown) && nodes.length === 0)
-    return verdict(report, true).join('\n').trimStart();
+    return verdictLines(report, true).join('\n').trimStart();
   const nothing = [nodes, prepare, remaining, removed, components, takenBack].every(({ length }) => length === 0);
-  const lines = nothing ? [nothingText(plan)] : changes(plan, report, parallel);
-  return [...lines, ...differenceLines((report ?? plan).differences), ...(report ? verdict(report, nothing) : [])].join(
-    '\n',
-  );
+  const lines = nothing ? [nothingText(plan)] : changeLines(plan, report, parallel);
+  return [
+    ...lines,
+    ...differenceLines((report ?? plan).differences),
+    ...(report ? verdictLines(report, nothing) : []),
+  ].join('\n');
 }
 
 /** What changes on the running nodes, with old and new values. For a run that asks no question. */
@@ -88,7 +40,7 @@ export function valuesText({ nodes, differences }: RollPlan): string {
   return [...reasonLines(running), ...differenceLines(differences)].join('\n');
 }
 
-function nothingText({ byHand = [] }: RollPlan): string {
+export function nothingText({ byHand = [] }: RollPlan): string {
   const changed = byHand.filter((one) => !isUnanswered(one));
   const nodes = [...new Set((changed.length > 0 ? changed : byHand).flatMap(({ node }) => node ?? []))];
   if (nodes.length === 0) return 'Nothing to do: all nodes match the stack file.';
@@ -96,7 +48,7 @@ function nothingText({ byHand = [] }: RollPlan): string {
   return `A rollout would change nothing, but ${named(nodes)} ${changed.length > 0 ? differs : 'could not be compared with'} the stack file.`;
 }
 
-function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {
+function changeLines(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {
   const lines: string[] = [];
   const [before, after] = otherChanges(plan);
   for (const vm of plan.removed ?? []) lines.push(`Remove ${vm}: a killed run left it half created.`);
@@ -112,7 +64,7 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
       ...watchLines(plan.nodes),
       ...batchLines(report?.parallelPlan),
     );
-    if (report) lines.push(...bases(plan.nodes, report), ...storageLines(plan.nodes, report));
+    if (report) lines.push(...expectedTimeLines(plan.nodes, report), ...storageLines(plan.nodes, report));
   }
   if (after) lines.push(after);
   lines.push(...effectLines(plan).map((line) => `  ${line}`));
@@ -120,7 +72,7 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
   return lines.length > 0 ? lines : [ONLY_RECORDS];
 }
 
-function effectLines({ remaining }: RollPlan): string[] {
+export function effectLines({ remaining }: RollPlan): string[] {
   return vmEffects(remaining).map(({ vm, effect, why }) => `${vm} ${effect}: ${why.join(', ')}`);
 }
 
@@ -132,7 +84,7 @@ export function namesOf(nodes: PlannedNode[]): string[] {
 const ONLY_RECORDS = 'Nothing changes in the cluster: prox-ops only updates its own records.';
 
 /** What changes before the nodes and after them. Empty if it exists only in the state. */
-function otherChanges(plan: RollPlan): [before: string, after: string] {
+export function otherChanges(plan: RollPlan): [before: string, after: string] {
   const { nodes, prepare, remaining } = plan;
   const [first, last, left] = [resourcesText(prepare), remainingText(remaining), nodesLeftOut(plan)];
   const [before, after] =
@@ -175,7 +127,7 @@ function reasonLines(nodes: PlannedNode[]): string[] {
   return groups.map(([why, same]) => wrapped(`${same.map(({ name }) => name).join(', ')}: ${why}.`, undefined, 2));
 }
 
-function orderText(nodes: PlannedNode[], parallel: number): string {
+export function orderText(nodes: PlannedNode[], parallel: number): string {
   const withVm = nodes.filter(({ metal, isVmGone }) => !metal && !isVmGone);
   const deleted = namesOf(
     withVm.filter(({ action, losesVm }) => losesVm || ['replace', 'roll back', 'remove'].includes(action)),
@@ -192,7 +144,7 @@ function orderText(nodes: PlannedNode[], parallel: number): string {
     .join(' ');
 }
 
-function watchLines(nodes: PlannedNode[]): string[] {
+export function watchLines(nodes: PlannedNode[]): string[] {
   const watched = nodes.filter(({ watch = 0 }) => watch > 0);
   const groups = [...groupedBy(watched, ({ watch = 0 }) => duration(watch * 1000))];
   const times = groups.map(([time, same], index) =>
@@ -209,7 +161,7 @@ function watchLines(nodes: PlannedNode[]): string[] {
 
 type ShownAction = PlannedNode['action'] | 'downgrade';
 
-function shownAction({ action, from, to, isVmGone }: PlannedNode): ShownAction {
+export function shownAction({ action, from, to, isVmGone }: PlannedNode): ShownAction {
   // To the engine, a VM that the state has forgotten looks like an interrupted replacement.
   if (isVmGone && action === 'finish') return 'replace';
   return action === 'upgrade' && isDowngrade(from, to) ? 'downgrade' : action;
@@ -247,7 +199,7 @@ function batchLines(plan: ParallelPlan | undefined): string[] {
 }
 
 /** The expected times with their basis, grouped by node. */
-function bases(nodes: PlannedNode[], { expected }: PreflightReport): string[] {
+function expectedTimeLines(nodes: PlannedNode[], { expected }: PreflightReport): string[] {
   const groups = groupedBy(namesOf(nodes), (name) => {
     const { ms, basis = '' } = expected[name] ?? {};
     return `${ms === undefined ? 'is not known' : `is about ${duration(ms)}`} (${basis})`;
@@ -265,7 +217,7 @@ const FATES: Record<NodeStorage['fate'], string> = {
 };
 
 /** What each storage system keeps on the nodes, and what happens to it. */
-function storageLines(nodes: PlannedNode[], { storage, warnings }: PreflightReport): string[] {
+export function storageLines(nodes: PlannedNode[], { storage, warnings }: PreflightReport): string[] {
   // The run deletes neither a disk that is gone, nor one that stays on its host.
   const isNotDeleted = (name: string): boolean =>
     nodes.some((node) => node.name === name && node.isVmGone) ||
@@ -278,80 +230,10 @@ function storageLines(nodes: PlannedNode[], { storage, warnings }: PreflightRepo
   );
 }
 
-function verdict({ blockers, warnings, window }: PreflightReport, nothing: boolean): string[] {
+function verdictLines({ blockers, warnings, window }: PreflightReport, nothing: boolean): string[] {
   const lines = window ? [window.text] : [];
   if (warnings.length > 0) lines.push('', ...warningLines(warnings));
   if (blockers.length > 0) lines.push('', ...blockerLines('The rollout', blockers));
   else if (!nothing) lines.push('', 'Ready: nothing blocks the rollout.');
   return lines;
-}
-
-/** Formats the plan for a pull request comment and a step summary. Blockers come first. */
-export function planMarkdown(stack: string, plan: RollPlan, report: PreflightReport): string {
-  const { blockers, warnings } = report;
-  const parts = [
-    `### Plan: ${markdownText(stack)}\n\n${headline(plan, report)}\n`,
-    ...(report.window ? [`${markdownText(report.window.text)}\n`] : []),
-    ...(blockers.length > 0 ? [`#### Blockers\n\n${findings(blockers)}`] : []),
-    ...(plan.nodes.length > 0 ? [nodes(plan.nodes, report)] : []),
-    ...[orderText(plan.nodes, report.parallelPlan?.parallel ?? 1), ...storageLines(plan.nodes, report)]
-      .filter(Boolean)
-      .map((line) => `${markdownText(line)}\n`),
-    ...watchLines(plan.nodes).map((line) => `${line}\n`),
-    ...batchTable(report),
-    ...others(plan),
-    ...differencesMarkdown(report.differences),
-    ...(plan.components ?? []).map((component) => `Update ${markdownText(component)}.\n`),
-    ...(warnings.length > 0
-      ? [
-          `<details><summary>${counted(byCause(warnings).length, 'warning')}</summary>\n\n${findings(warnings)}\n</details>\n`,
-        ]
-      : []),
-  ];
-  return shortened(parts.join('\n'), '`npx prox-ops plan`');
-}
-
-function headline(plan: RollPlan, report: PreflightReport): string {
-  const { nodes: planned, prepare, remaining, components = [], byHand = [] } = plan;
-  const { blockers, expected } = report;
-  if (planned.length + prepare.length + remaining.length + components.length + blockers.length === 0)
-    return `${byHand.length > 0 ? '⚠️' : '✅'} ${nothingText(plan)}`;
-  const times = planned.map(({ name }) => expected[name]?.ms);
-  const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;
-  const methods = namesByVerb(planned).map(([verb, names]) => `${verb} ${counted(names.length, 'node')}`);
-  const what = methods.length > 0 ? named(methods, Infinity) : 'no node changes';
-  const long = total === undefined || planned.length === 0 ? '' : `, about ${duration(total)}`;
-  const verdict = blockers.length === 0 ? '✅ ready' : `❌ blocked by ${counted(byCause(blockers).length, 'problem')}`;
-  const { parallel } = report.parallelPlan ?? {};
-  const most = parallel === undefined ? 'one at a time' : `up to ${parallel} workers at the same time`;
-  return `**${verdict}**: ${what}${long}${planned.length > 1 ? `, ${most}` : ''}.`;
-}
-
-function nodes(planned: PlannedNode[], { expected }: PreflightReport): string {
-  const rows = planned.map((node, index) => {
-    const { name, role, vmId, from, to } = node;
-    const action = shownAction(node);
-    const { ms } = expected[name] ?? {};
-    const expectedText = ms === undefined ? 'unknown' : duration(ms);
-    return [`${index + 1}`, name, role, `${vmId || ''}`, fromTo(from, to), action, reasonsText(node), expectedText];
-  });
-  return markdownTable(['', 'Node', 'Role', 'VM', 'Talos', 'Action', 'Why', 'Expected'], rows);
-}
-
-function batchTable({ parallelPlan }: PreflightReport): string[] {
-  if (!parallelPlan) return [];
-  const rows = parallelPlan.batches.map(({ nodes, alone }, index) => {
-    return [`${index + 1}`, nodes.map(({ name }) => name).join(', '), alone ?? ''];
-  });
-  return [markdownTable(['', 'At the same time', 'Why alone'], rows)];
-}
-
-function others(plan: RollPlan): string[] {
-  const lines = [...otherChanges(plan).filter(Boolean), ...effectLines(plan)].map((line) => `- ${markdownText(line)}`);
-  return lines.length === 0 ? [] : [`${lines.join('\n')}\n`];
-}
-
-function findings(list: Finding[]): string {
-  const rows = byCause(list).map(({ message = '', next }) => [message, next?.text ?? '']);
-  return markdownTable(['Problem', 'What to do'], rows);
 }

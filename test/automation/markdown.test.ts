@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { healthVerdict, resultOf, secretsVerdict, versionsVerdict } from '../../driver/cli/ci/scheduledChecks';
-import { planMarkdown } from '../../driver/show/planView';
+import { planMarkdown } from '../../driver/show/planMarkdown';
 import type { PreflightReport } from '../../driver/plan/preflightReport';
 import { keepStepSummary, stepSummary } from '../../driver/show/report/stepSummary';
 import { RunLog } from '../../driver/run/runLog';

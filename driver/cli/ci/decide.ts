@@ -17,6 +17,7 @@ export interface RolloutDecision {
   major: boolean;
 }
 
+/** From the least to the most serious. */
 const SEVERITY: VersionStep[] = ['none', 'patch', 'minor', 'older', 'major'];
 
 /**
@@ -25,45 +26,52 @@ const SEVERITY: VersionStep[] = ['none', 'patch', 'minor', 'older', 'major'];
  */
 export function decide(before: StackConfig, after: StackConfig, hasOtherSecrets = false): RolloutDecision {
   const [old, wanted] = [planCluster(before).nodes, planCluster(after).nodes];
-  const known = new Map(old.map((node) => [node.name, node]));
+  const oldByName = new Map(old.map((node) => [node.name, node]));
   const changes = [
-    ...wanted.flatMap((node) => changesOf([before, known.get(node.name)], [after, node])),
-    ...old.filter(({ name }) => !(name in after.nodes)).map(({ name }) => change(name, 'node', `${name} removed`)),
-    ...(hasOtherSecrets ? [change('', 'configuration', 'another encrypted patch')] : []),
+    ...wanted.flatMap((node) => driftsOfNode([before, oldByName.get(node.name)], [after, node])),
+    ...old.filter(({ name }) => !(name in after.nodes)).map(({ name }) => nodeDrift(name, 'node', `${name} removed`)),
+    ...(hasOtherSecrets ? [nodeDrift('', 'configuration', 'another encrypted patch')] : []),
   ];
+  // With maintenance windows, every change starts by itself. Without them, only some kinds do.
   const hasWindows = after.rollout.windows.length > 0;
-  const due = changes.filter((one) => hasWindows || startsWithoutWindow(one, after.nodes[one.node]?.role));
-  const steps = wanted.flatMap(({ name, role, release }) => {
-    const from = known.get(name)?.release.talos;
+  const automatic = changes.filter((one) => hasWindows || startsWithoutWindow(one, after.nodes[one.node]?.role));
+  const controlPlaneSteps = wanted.flatMap(({ name, role, release }) => {
+    const from = oldByName.get(name)?.release.talos;
     return role === 'controlplane' && from !== undefined ? [differenceBetween(from, release.talos)] : [];
   });
-  const difference = SEVERITY.findLast((one) => steps.includes(one)) ?? 'none';
-  const waits = `without maintenance windows, this waits for a person: ${textOf(changes)}`;
-  const why = due.length > 0 ? textOf(due) : changes.length > 0 ? waits : 'no node changes';
-  return { roll: due.length > 0, why, difference, major: difference === 'major' };
+  const difference = SEVERITY.findLast((one) => controlPlaneSteps.includes(one)) ?? 'none';
+  const size = { difference, major: difference === 'major' };
+  if (automatic.length > 0) return { roll: true, why: describeChanges(automatic), ...size };
+  if (changes.length === 0) return { roll: false, why: 'no node changes', ...size };
+  const why = `without maintenance windows, this waits for a person: ${describeChanges(changes)}`;
+  return { roll: false, why, ...size };
 }
 
-function textOf(changes: Drift[]): string {
+function describeChanges(changes: Drift[]): string {
   return [...new Set(changes.map(({ text }) => text))].join('; ');
 }
 
-function change(node: string, of: Drift['of'], text: string, found?: string, wanted?: string): Drift {
+function nodeDrift(node: string, of: Drift['of'], text: string, found?: string, wanted?: string): Drift {
   return { node, of, setting: of, text, found, wanted };
 }
 
-function changesOf([before, old]: [StackConfig, NodePlan | undefined], [after, now]: [StackConfig, NodePlan]): Drift[] {
+function driftsOfNode(
+  [before, old]: [StackConfig, NodePlan | undefined],
+  [after, now]: [StackConfig, NodePlan],
+): Drift[] {
   const { name } = now;
-  if (!old) return [change(name, 'node', `${name} added`)];
+  if (!old) return [nodeDrift(name, 'node', `${name} added`)];
   if (machineDigest(before, old) === machineDigest(after, now)) return [];
-  const version = (label: string, key: 'talos' | 'kubernetes'): Drift[] => {
+  const versionChange = (label: string, key: 'talos' | 'kubernetes'): Drift[] => {
     const [from, to] = [old.release[key], now.release[key]];
-    return from === to ? [] : [change(name, 'release', `${label} ${from} -> ${to}`, from, to)];
+    return from === to ? [] : [nodeDrift(name, 'release', `${label} ${from} -> ${to}`, from, to)];
   };
-  const named = [...version('Talos', 'talos'), ...version('Kubernetes', 'kubernetes')];
-  if (old.installer !== now.installer) named.push(change(name, 'image', 'new installer', old.installer, now.installer));
+  const drifts = [...versionChange('Talos', 'talos'), ...versionChange('Kubernetes', 'kubernetes')];
+  if (old.installer !== now.installer)
+    drifts.push(nodeDrift(name, 'image', 'new installer', old.installer, now.installer));
   else if (now.installer === undefined && schematicText(before, old.variant) !== schematicText(after, now.variant))
-    named.push(change(name, 'image', 'new schematic'));
+    drifts.push(nodeDrift(name, 'image', 'new schematic'));
   if (hasSecureBoot(before, old.variant) !== hasSecureBoot(after, now.variant))
-    named.push(change(name, 'hardware', 'Secure Boot changed'));
-  return named.length > 0 ? named : [change(name, 'configuration', 'other settings or hardware')];
+    drifts.push(nodeDrift(name, 'hardware', 'Secure Boot changed'));
+  return drifts.length > 0 ? drifts : [nodeDrift(name, 'configuration', 'other settings or hardware')];
 }

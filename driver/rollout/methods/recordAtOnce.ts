@@ -17,43 +17,44 @@ import { describeVm, newDescription } from './vmNotes';
  */
 
 /** What the machine has after its change. The state keeps the configuration that it has, unless this names one. */
-type Machine = Pick<ChangedMachine, 'configuration'> & { release: ReleaseTarget; isComplete?: boolean };
+type MachineAfterChange = Pick<ChangedMachine, 'configuration'> & { release: ReleaseTarget; isComplete?: boolean };
 
 /**
- * Lets a method record its change without the engine, or else with an update of the node.
- * @param read returns undefined if the update would still change something that can hurt the machine.
+ * Adds two ways to `method` to record its change. When the node has passed its checks, the driver edits the state directly.
+ * If that is not possible or fails, a Pulumi update of the node follows.
+ * @param readMachine returns undefined if the update would still change something that can hurt the machine.
  */
 export function withRecord(
   method: InPlace,
   options: NodeUpdateOptions,
-  { planned, node, recorded }: { planned: NodePlan; node: PlannedNode; recorded: ChangeToRecord },
-  read: () => Promise<Machine | undefined>,
+  { planned, node, recorded: change }: { planned: NodePlan; node: PlannedNode; recorded: ChangeToRecord },
+  readMachine: () => Promise<MachineAfterChange | undefined>,
 ): ChangeMethod {
   const { stack, log, awaitingUpdate } = options;
   const report = (message: string): void => log.progress(message, node.name);
-  let isRecorded = false;
-  const recordAtOnce = async (requireLease: () => Promise<unknown>): Promise<void> => {
-    const machine = await read();
+  let isStateEdited = false;
+  const editState = async (requireLease: () => Promise<unknown>): Promise<void> => {
+    const machine = await readMachine();
     if (!machine) return;
     const description = await newDescription(options, planned, machine.release);
     const templateVmId = node.newTemplate && !node.keepsRelease ? planned.templateVmId : undefined;
-    const first = async (): Promise<void> => {
+    const beforeEdit = async (): Promise<void> => {
       await requireLease();
       if (description !== undefined) await describeVm(options, planned, description);
     };
     const changed = { ...machine, ...ranBefore(node), description, templateVmId };
-    await recordMachine(stack, node.name, changed, { report, first });
-    awaitingUpdate?.set(node.name, { node, inRun: recorded.inRun, isComplete: machine.isComplete === true });
-    isRecorded = true;
+    await recordMachine(stack, node.name, changed, { report, first: beforeEdit });
+    awaitingUpdate?.set(node.name, { node, inRun: change.inRun, isComplete: machine.isComplete === true });
+    isStateEdited = true;
   };
   if (awaitingUpdate && !node.liveVm)
     method.whenPassed = (requireLease) =>
-      recordAtOnce(requireLease).catch((error: unknown) =>
+      editState(requireLease).catch((error: unknown) =>
         report(`Pulumi has to record its change, which takes longer: ${messageOf(error)}`),
       );
-  const record = (): Promise<void> =>
-    isRecorded ? Promise.resolve() : recordInState(options, planned, node, recorded);
-  return Object.assign(method, { record });
+  const updateUnlessEdited = (): Promise<void> =>
+    isStateEdited ? Promise.resolve() : recordInState(options, planned, node, change);
+  return Object.assign(method, { record: updateUnlessEdited });
 }
 
 /** Gives the nodes that were recorded without the engine what cannot hurt them, like tags. @throws CommandError. */

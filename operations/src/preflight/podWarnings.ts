@@ -16,44 +16,48 @@ const DATA = /data\b|\b(db|database|storage|wal|uploads?)\b|\/var\/lib\//;
 /** What the drains cost, once for each workload, with lost data first. */
 export function podWarnings(drains: Drain[]): Finding[] {
   const evicted = drains.flatMap(({ evict }) => evict).filter((pod) => !isStorageDaemon(pod));
-  const fits = new Map(drains.flatMap((drain) => [...drain.fits]));
-  const each = (applies: (pod: Pod) => boolean): Pod[][] => [...byWorkload(evicted.filter(applies)).values()];
-  const withData = each((pod) => emptyDirsOf(pod).includes('data'));
-  const unclear = each((pod) => emptyDirsOf(pod).includes('unknown') && !emptyDirsOf(pod).includes('data'));
+  const fittingNodes = new Map(drains.flatMap((drain) => [...drain.fits]));
+  const workloadsWhere = (applies: (pod: Pod) => boolean): Pod[][] => [...byWorkload(evicted.filter(applies)).values()];
+  const withData = workloadsWhere((pod) => emptyDirsOf(pod).includes('data'));
+  const unclear = workloadsWhere((pod) => emptyDirsOf(pod).includes('unknown') && !emptyDirsOf(pod).includes('data'));
   const unmanaged = evicted.filter((pod) => !ownerOf(pod));
-  const down = new Map(drains.flatMap((drain) => downDuring(drain).map((pod) => [pod, drain] as const)));
-  return merged([
-    ...withData.map(lostData),
-    ...(unclear.length > 0 ? [lostFiles(unclear)] : []),
-    ...(unmanaged.length > 0 ? [notRecreated(unmanaged)] : []),
-    ...each((pod) => down.has(pod)).map((pods) => pending(pods, down.get(pods[0]!)!)),
-    ...each((pod) => fits.get(pod)?.includes(pod.spec?.nodeName ?? '') === true).map(returning),
-    ...each((pod) => fits.has(pod) && isPlacedOtherwise(pod)).map(notEvaluated),
+  const drainOfDownPod = new Map(drains.flatMap((drain) => podsDownDuring(drain).map((pod) => [pod, drain] as const)));
+  return mergeByObject([
+    ...withData.map(warnOfLostData),
+    ...(unclear.length > 0 ? [warnOfLostFiles(unclear)] : []),
+    ...(unmanaged.length > 0 ? [warnOfUnmanagedPods(unmanaged)] : []),
+    ...workloadsWhere((pod) => drainOfDownPod.has(pod)).map((pods) =>
+      warnOfDowntime(pods, drainOfDownPod.get(pods[0]!)!),
+    ),
+    ...workloadsWhere((pod) => fittingNodes.get(pod)?.includes(pod.spec?.nodeName ?? '') === true).map(
+      warnOfIgnoredCordon,
+    ),
+    ...workloadsWhere((pod) => fittingNodes.has(pod) && isPlacedOtherwise(pod)).map(warnOfUnknownPlacement),
   ]);
 }
 
 /** Pods that wait for their node, and whose workload is down meanwhile. It is routine if others keep serving. */
-function downDuring({ unplaceable, emptied }: Drain): Pod[] {
+function podsDownDuring({ unplaceable, emptied }: Drain): Pod[] {
   const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
   return unplaceable.filter((pod) => !available.has(workloadOf(pod)));
 }
 
 export function workloadsDown(drain: Drain): Set<string> {
-  const pods = downDuring(drain).filter((pod) => !isStorageDaemon(pod));
+  const pods = podsDownDuring(drain).filter((pod) => !isStorageDaemon(pod));
   return new Set(pods.map(workloadOf));
 }
 
-function merged(warnings: Finding[]): Finding[] {
+function mergeByObject(warnings: Finding[]): Finding[] {
   const byObject = new Map<string, Finding>();
   for (const next of warnings) {
     const first = byObject.get(next.object);
-    byObject.set(next.object, first ? joined(first, next) : next);
+    byObject.set(next.object, first ? mergeWarnings(first, next) : next);
   }
   return [...byObject.values()];
 }
 
-/** It has the code of the first one. */
-function joined({ effect, ...first }: Finding, second: Finding): Finding {
+/** The result has the code of the first warning. */
+function mergeWarnings({ effect, ...first }: Finding, second: Finding): Finding {
   const message = `${first.message} ${second.message}`;
   const ways = [first, second].flatMap(({ next }) => next?.text ?? []);
   return {
@@ -92,41 +96,41 @@ export function emptyDirsOf(pod: Pod): ('data' | 'scratch' | 'unknown')[] {
 }
 
 /** Names the pods of one workload. */
-function about(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
+function nodeAndObjectOf(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
   const [node, ...others] = new Set(pods.flatMap(({ spec }) => spec?.nodeName ?? []));
-  const object = pods.length === 1 ? `pod ${pods.map(fullName).join()}` : nameOf(pods);
+  const object = pods.length === 1 ? `pod ${pods.map(fullName).join()}` : workloadName(pods);
   return { ...(node !== undefined && others.length === 0 && { node }), object };
 }
 
-function nameOf(pods: Pod[]): string {
+function workloadName(pods: Pod[]): string {
   return [...byWorkload(pods).keys()].join();
 }
 
 function warningAbout(pods: Pod[], code: string, text: Partial<FindingDetails> & { message: string }): Finding {
-  return warning(code, { ...about(pods), ...text });
+  return warning(code, { ...nodeAndObjectOf(pods), ...text });
 }
 
-function lostData(pods: Pod[]): Finding {
+function warnOfLostData(pods: Pod[]): Finding {
   return warningAbout(pods, 'empty-dir-data-lost', {
     topic: 'pod',
     effect: 'data loss',
-    message: `The drain deletes the emptyDir volumes of ${nameOf(pods)}, and they seem to hold data.`,
+    message: `The drain deletes the emptyDir volumes of ${workloadName(pods)}, and they seem to hold data.`,
     next: person('If you need the data, copy it or give the workload a volume first.'),
   });
 }
 
 /** The list is never cut: any of them may have data. */
-function lostFiles(groups: Pod[][]): Finding {
+function warnOfLostFiles(groups: Pod[][]): Finding {
   return warningAbout(groups.flat(), 'empty-dir-files-lost', {
     topic: 'pod',
     object: 'emptyDir volumes',
     effect: 'data loss',
-    message: `The drain deletes the files in the emptyDir volumes of ${named(groups.map(nameOf), Infinity)}.`,
+    message: `The drain deletes the files in the emptyDir volumes of ${named(groups.map(workloadName), Infinity)}.`,
     next: person('That is harmless if the files are temporary.'),
   });
 }
 
-function notRecreated(pods: Pod[]): Finding {
+function warnOfUnmanagedPods(pods: Pod[]): Finding {
   const names = named(pods.map(fullName), Infinity);
   const isOne = pods.length === 1;
   return warningAbout(pods, 'unmanaged-pod-lost', {
@@ -139,27 +143,27 @@ function notRecreated(pods: Pod[]): Finding {
   });
 }
 
-function pending(pods: Pod[], drain: Drain): Finding {
-  const node = about(pods).node ?? 'its node';
+function warnOfDowntime(pods: Pod[], drain: Drain): Finding {
+  const node = nodeAndObjectOf(pods).node ?? 'its node';
   return warningAbout(pods, 'workload-down', {
     effect: 'downtime',
-    workload: nameOf(pods),
-    message: `${nameOf(pods)} will be down until ${node} is back, because ${whyPending(pods, drain)}.`,
+    workload: workloadName(pods),
+    message: `${workloadName(pods)} will be down until ${node} is back, because ${whyPending(pods, drain)}.`,
   });
 }
 
-function returning(pods: Pod[]): Finding {
+function warnOfIgnoredCordon(pods: Pod[]): Finding {
   return warningAbout(pods, 'pod-ignores-cordon', {
-    message: `${nameOf(pods)} may be stopped with its machine, because nodeName or a toleration lets its pods return during the drain.`,
+    message: `${workloadName(pods)} may be stopped with its machine, because nodeName or a toleration lets its pods return during the drain.`,
     next: person(
       'For a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout.',
     ),
   });
 }
 
-function notEvaluated(pods: Pod[]): Finding {
+function warnOfUnknownPlacement(pods: Pod[]): Finding {
   return warningAbout(pods, 'placement-unknown', {
-    message: `${nameOf(pods)} may be down while its node is away. Its pods use another scheduler or resource claims, which prox-ops cannot evaluate.`,
+    message: `${workloadName(pods)} may be down while its node is away. Its pods use another scheduler or resource claims, which prox-ops cannot evaluate.`,
     next: person('Check yourself whether they can run on other nodes.'),
   });
 }

@@ -1,0 +1,52 @@
+import { published } from '@prox-ops/operations/runtime/finding';
+import type { RollPlan } from '../plan/rollPlan';
+import type { PreflightReport } from '../plan/preflightReport';
+import { vmEffects } from '../plan/vmEffects';
+import { whyOf } from './reasons';
+
+/** Version of the output of `prox-ops plan --json` (docs/checks.md). Increase it when the meaning of a field changes. */
+const JSON_VERSION = 1;
+
+export function planJson(stack: string, plan: RollPlan, report: PreflightReport): object {
+  const brief = ({ urn, ops }: { urn: string; ops: string[] }) => ({ urn, ops });
+  const nodes = plan.nodes.map((node, index) => {
+    const { name, role, vmId, from, to, action, watch } = node;
+    const [expected, replicas, storage] = [report.expected[name], report.replicas[name], report.storage[name]];
+    return {
+      order: index + 1,
+      name,
+      role,
+      vmId,
+      from,
+      to,
+      action,
+      why: whyOf(node),
+      watch,
+      expected,
+      replicas,
+      storage,
+    };
+  });
+  return {
+    version: JSON_VERSION,
+    stack,
+    ready: report.blockers.length === 0,
+    nodes,
+    prepare: plan.prepare.map(brief),
+    inPlace: plan.remaining.map(brief),
+    ...(plan.takenBack?.length && { takenBack: plan.takenBack }),
+    ...(plan.components?.length && { components: plan.components }),
+    effects: vmEffects(plan.remaining),
+    differences: report.differences,
+    blockers: report.blockers.map(published),
+    warnings: report.warnings.map(published),
+    ...(report.window && { window: report.window }),
+    ...(report.parallelPlan && {
+      parallel: report.parallelPlan.parallel,
+      batches: report.parallelPlan.batches.map(({ nodes, ...how }) => ({
+        nodes: nodes.map(({ name }) => name),
+        ...how,
+      })),
+    }),
+  };
+}

@@ -145,7 +145,10 @@ describe('a rollout with a deadline', () => {
     site.file.write([[['nodes', 'w1', 'release'], 'a']]);
     await waitUntil('22T02:00:00');
     await site.expect(2, start({ ...unattended, failedReleases: [failed] }));
-    assert.match(site.message, /^w1 was rolled back from Talos v1.13.0 .*\n.*again: npx prox-ops rollback w1 --clear$/);
+    assert.match(
+      site.message,
+      /^w1 was rolled back from Talos v1.13.0 .*\n.*again: npx prox-ops rollback w1 --clear\nNothing was changed\.$/,
+    );
     assert.deepEqual(changed(), []);
     await site.expect(0, start({ ...unattended, nodes: ['w2'], failedReleases: [{ ...failed, talos: 'v1.12.9' }] }));
     await site.expect(0, start({ failedReleases: [failed] }));

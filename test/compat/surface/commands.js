@@ -18,4 +18,6 @@ function print(command, name) {
 load('commander').Command.prototype.parseAsync = async function () {
   print(this, this.name());
 };
+// Without an argument, the program only prints its first screen.
+process.argv.push('--help');
 load('./driver/bin/prox-ops.js');

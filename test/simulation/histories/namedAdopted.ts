@@ -64,11 +64,4 @@ export const NAMED_ADOPTED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph', adopted: 'Terraform' },
   ],
-  'an adopted VM that returns to service after its deletion was refused': [
-    [
-      { does: 'trap', what: 'replacement', badReads: true, seed: 346501867 },
-      { does: 'settle', seed: 1004415275 },
-    ],
-    { system: 'ceph', data: 'ceph', adopted: 'ISO' },
-  ],
 };

@@ -32,7 +32,7 @@ export function decide(before: StackConfig, after: StackConfig, hasOtherSecrets 
     ...old.filter(({ name }) => !(name in after.nodes)).map(({ name }) => nodeDrift(name, 'node', `${name} removed`)),
     ...(hasOtherSecrets ? [nodeDrift('', 'configuration', 'another encrypted patch')] : []),
   ];
-  // With maintenance windows, every change starts by itself. Without them, only some kinds do.
+  // With maintenance windows, every change starts automatically. Without them, only some kinds do.
   const hasWindows = after.rollout.windows.length > 0;
   const automatic = changes.filter((one) => hasWindows || startsWithoutWindow(one, after.nodes[one.node]?.role));
   const controlPlaneSteps = wanted.flatMap(({ name, role, release }) => {

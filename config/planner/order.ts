@@ -10,6 +10,9 @@ export function inOrder<T extends PlannerChange>(changes: T[]): T[] {
   const releases = changes.filter((change) => !changesSettings(change) && !gone.includes(change));
   const last = releases.filter(({ keepsRelease }) => !keepsRelease);
   const servers = last.filter(({ action, role }) => action === 'kubernetes' && role === 'controlplane');
+  // A control plane that gets a new VM has its old API server until then.
+  const lastNewVm = last.findLastIndex(({ role, action }) => role === 'controlplane' && action !== 'kubernetes');
+  const waiting = last.slice(0, lastNewVm + 1).filter(({ action }) => action === 'kubernetes');
   return [
     // No healthy node leaves while these are missing.
     ...gone,
@@ -17,7 +20,9 @@ export function inOrder<T extends PlannerChange>(changes: T[]): T[] {
     ...[...settings, ...releases].filter(({ keepsRelease }) => keepsRelease),
     // No kubelet may ever be newer than an API server.
     ...servers.map((change): T => ({ ...change, part: 'control plane' })),
-    ...last,
+    ...last.slice(0, lastNewVm + 1).filter((change) => !waiting.includes(change)),
+    ...waiting,
+    ...last.slice(lastNewVm + 1),
     // The settings of other nodes do not keep a broken node from its replacement.
     ...settings.filter(({ keepsRelease }) => !keepsRelease),
   ];

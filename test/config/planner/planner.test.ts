@@ -62,6 +62,16 @@ describe('how a node gets its release', () => {
       ]);
     });
 
+    it('updates a kubelet in place only after the control planes that get a new VM', () => {
+      const ahead = { ...nodes[0]!, differences: [{ kind: 'kubernetes' as const, from: 'v1.36.0', to: 'v1.36.1' }] };
+      assert.deepEqual(steps([ahead, ...nodes.slice(1)], 'auto'), [
+        ['c1', 'kubernetes', 'control plane'],
+        ['c2', 'replace', undefined],
+        ['c1', 'kubernetes', 'kubelet'],
+        ['w1', 'replace', undefined],
+      ]);
+    });
+
     it('always updates adopted machines in place, in the same order', () => {
       const adopted = nodes.map((one) => ({ ...one, action: 'kubernetes' as const }));
       for (const strategy of ['auto', 'replace', 'in-place'] as const)

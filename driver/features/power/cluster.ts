@@ -6,6 +6,7 @@ import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
 import { settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
+import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
 import { stepOptions } from '../../rollout/node/procedureRun';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import type { RunSession } from '../../run/session';
@@ -54,6 +55,8 @@ export async function startCluster(run: PowerRun): Promise<ExitCode> {
   const { method, unit } = await unitOf(run, 'start', 0);
   await startAroundCauses(run, method);
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
+  // A power cut may have ended a rollout while Flux was suspended.
+  if (run.built) await cleanUpAfterCrash(run, await stackConfig(run.stack, { runsSops: false }));
   run.log.emit({ type: 'notice', subject: clusterName, message: 'All nodes run, and the cluster is healthy.' });
   return ExitCode.ok;
 }

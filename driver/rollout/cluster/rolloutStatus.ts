@@ -8,6 +8,7 @@ import { bestEffort } from '../common/bestEffort';
 import { FluxSuspension } from './fluxSuspension';
 import { readLease, isLeaseHeldByAnotherRun } from '../common/lease';
 import type { Result } from '../common/outcome';
+import type { ReadableStack } from '../../engine/directRead';
 import type { NodeUpdateOptions } from '../common/update';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 
@@ -65,7 +66,11 @@ export class RolloutStatus {
  * Cleans up after a crashed run if this one replaces no node. Best effort.
  * @param result to report in the cluster. Undefined: a blocked run only resumes Flux, and changes nothing else.
  */
-export async function cleanUpAfterCrash(run: NodeUpdateOptions, config: StackConfig, result?: Result): Promise<void> {
+export async function cleanUpAfterCrash(
+  run: Pick<NodeUpdateOptions, 'log' | 'runId'> & { stack: ReadableStack },
+  config: StackConfig,
+  result?: Result,
+): Promise<void> {
   const cleanUp = async (): Promise<void> => {
     if (await isLeaseHeldByAnotherRun(run, readLease)) return;
     const status = new RolloutStatus(await connectKubernetes(run.stack, config), run);

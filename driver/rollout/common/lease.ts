@@ -6,6 +6,7 @@ import { connectKubernetes } from '../../engine/access';
 import { kubernetesIn, type RolloutContext } from '../../plan/rolloutContext';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
+import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 
@@ -13,12 +14,12 @@ import { messageOf } from '@prox-ops/operations/runtime/errors';
  * The cluster's rollout lease. Undefined before the first rollout, and also when the cluster does not answer. The lifecycle
  * step that needs the cluster then reports it better.
  */
-export async function tryReadLease(stack: Stack): Promise<RolloutLease | undefined> {
+export async function tryReadLease(stack: ReadableStack): Promise<RolloutLease | undefined> {
   return readLease(stack).catch(() => undefined);
 }
 
 /** For a decision that no step checks again. @throws Blocked if the cluster does not answer. */
-export async function readLease(stack: Stack): Promise<RolloutLease | undefined> {
+export async function readLease(stack: ReadableStack): Promise<RolloutLease | undefined> {
   try {
     const config = await stackConfig(stack);
     return await readLeaseRecord(await connectKubernetes(stack, config), config.rollout.leaseNamespace);
@@ -53,7 +54,7 @@ export function isInUse({ stack, runId }: Asker, lease: RolloutLease | undefined
 
 /** @param read with the default, false also when the cluster does not answer. */
 export async function isLeaseHeldByAnotherRun(
-  { stack, runId }: Required<Asker>,
+  { stack, runId }: { stack: ReadableStack; runId: string },
   read = tryReadLease,
 ): Promise<boolean> {
   const lease = await read(stack);

@@ -1,4 +1,9 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { holds, type Node } from '@prox-ops/operations/clients/kubernetesObjects';
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { markedAs } from '@prox-ops/operations/clients/proxmox/mark';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
+import { CONTROL_PLANE } from '@prox-ops/operations/talosForm/places';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { describeOutdatedState } from '@prox-ops/operations/diagnosis/clusterRows';
 import type { NewerRelease } from '@prox-ops/operations/diagnosis/facts';
@@ -11,6 +16,7 @@ import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { proxmoxToken } from '../access';
 import { plain } from '../deployment';
+import { ownerIn } from '../owner';
 import { clusterPorts } from '../ports';
 import { readState, type StackState, VM_TYPE } from '../state';
 import { authorityFindings } from '../otherAuthorities';
@@ -79,6 +85,20 @@ export function newerReleases(
     if (semver.valid(found) === null || semver.valid(recorded) === null || !semver.gt(found, recorded)) return [];
     return { node, of: part === 'talos' ? 'Talos' : 'Kubernetes', found, recorded };
   });
+}
+
+/** Without them, a run would count the members of etcd wrongly, and `status` would call the cluster up to date. */
+export function unknownControlPlanes(state: StackState, ownIds: number[], rows: ProxmoxRow[], nodes: Node[]): string[] {
+  const owner = ownerIn(state);
+  const serving = nodes.filter((node) => holds(node, 'Ready') && CONTROL_PLANE in (node.metadata.labels ?? {}));
+  return rows
+    .filter(
+      ({ vmid, tags, status }) =>
+        status === 'running' && !ownIds.includes(vmid) && markedAs(tagsIn(tags), owner, vmid) === 'ours',
+    )
+    .flatMap(({ name = '' }) =>
+      serving.some(({ metadata }) => metadata.name === name) && state.ofNode(name).length === 0 ? name : [],
+    );
 }
 
 function knownVm(state: Pick<StackState, 'ofNode'>, node: string): KnownVm | undefined {

@@ -33,7 +33,7 @@ import { readLive } from './readLive';
 import { liveSchematic, recordedOf, type Sides } from './sides';
 import { editedValues } from './values';
 import { ownerIn } from '../../engine/owner';
-import { newerReleases } from '../../engine/repairs/staleState';
+import { newerReleases, unknownControlPlanes } from '../../engine/repairs/staleState';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
@@ -174,7 +174,8 @@ async function readSides(stack: ReadableStack, known: StackAndState, joined: Joi
   });
   const hasStopped = all.some(({ live }) => live.row?.status === 'stopped');
   const ofHosts = site && (what === 'all' || hasStopped) ? await hostPartsByHand(proxmox, state, site, all) : [];
-  return { read, all, ofHosts: secrets.clean(ofHosts), proxmoxTrouble };
+  const unknown = unknownControlPlanes(state, readers.ownIds, rows ?? [], valueOf(read.kubernetes) ?? []);
+  return { read: { ...read, unknownControlPlanes: unknown }, all, ofHosts: secrets.clean(ofHosts), proxmoxTrouble };
 }
 
 function whyUnasked(

@@ -29,7 +29,7 @@ export function causesOf(facts: DiagnosisFacts): Cause[] {
   const ofAccess = findAccessCause(facts);
   const kinds: ClusterKind[] = [
     ...ofProxmox(facts),
-    ...(facts.newerReleases?.length ? (['state outdated'] as const) : []),
+    ...(facts.newerReleases?.length || facts.unknownControlPlanes?.length ? (['state outdated'] as const) : []),
     ...findQuorumCause(facts, ofNodes),
     ...(ofAccess.length > 0 ? ofAccess : [...ofEtcd(facts, found), ...ofApi(facts, found)]),
   ];

@@ -73,7 +73,10 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
       way: command('renew them', 'secrets', 'rotate'),
     }),
   },
-  'state outdated': { layer: 'vm', tell: ({ newerReleases = [] }) => describeOutdatedState(newerReleases) },
+  'state outdated': {
+    layer: 'vm',
+    tell: (facts) => describeOutdatedState(facts.newerReleases ?? [], facts.unknownControlPlanes),
+  },
   'etcd quorum lost': { layer: 'etcd', isDown: true, tell: (about) => describeLostQuorum(about, about.causes) },
   'etcd lost': { layer: 'etcd', isDown: true, tell: (about) => describeLostEtcd(about, about.causes) },
   'etcd full': {
@@ -122,17 +125,21 @@ export function refusedForTime({ nodes }: DiagnosisFacts): string | undefined {
   return /x509: certificate has expired or is not yet valid[^"\n]*/.exec(troubles.join('\n'))?.[0];
 }
 
-export function describeOutdatedState(releases: NewerRelease[]): CauseDescription {
+export function describeOutdatedState(releases: NewerRelease[], unknown: string[] = []): CauseDescription {
   const alike = ({ of, found, recorded }: NewerRelease): string => `${of} ${found} instead of ${recorded}`;
   const differences = [...new Set(releases.map(alike))].map((text) => {
     const names = releases.filter((one) => alike(one) === text).map(({ node }) => node);
     return `${named(names)} ${names.length === 1 ? 'has' : 'have'} ${text}.`;
   });
+  if (unknown.length > 0)
+    differences.push(`It does not have the control plane${unknown.length === 1 ? '' : 's'} ${named(unknown)}.`);
+  const restored =
+    unknown.length > 0 ? '\nIf you have restored the VM of a node that was removed, stop that VM instead.' : '';
   return {
     code: 'stale-state',
     object: 'the state',
     message: `The state of this folder is older than the cluster. ${differences.join(' ')}`,
-    way: person(`Use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}`),
+    way: person(`Use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}${restored}`),
   };
 }
 

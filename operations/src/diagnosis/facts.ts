@@ -77,6 +77,8 @@ export interface DiagnosisFacts {
   etcdSnapshot?: { path: string; at: number } | undefined;
   /** Releases that VMs have got from another copy of the state. */
   newerReleases?: NewerRelease[];
+  /** Control planes in service whose VMs have our ownership tag, but that neither the state nor the stack file has. */
+  unknownControlPlanes?: string[];
   nodes: NodeFacts[];
 }
 

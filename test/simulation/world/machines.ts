@@ -257,7 +257,10 @@ export class Machines {
       return this.later(vm, KUBELET, () => this.register(vm, { name, role, satellite: false }));
     const path = `/api/v1/nodes/${name}`;
     this.api.change(path, {
-      metadata: { name, labels: { 'kubernetes.io/hostname': name } },
+      metadata: {
+        name,
+        labels: { 'kubernetes.io/hostname': name, ...(role === 'controlplane' && { [CONTROL_PLANE.key]: '' }) },
+      },
       spec: this.api.at(path)?.spec ?? (role === 'controlplane' ? { taints: [CONTROL_PLANE] } : {}),
       status: nodeStatus(vm),
     });

@@ -3,6 +3,7 @@ import type { WayOut } from '@prox-ops/operations/runtime/finding';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { settingSubject } from '@prox-ops/operations/preflight/lostSettings';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import semver from 'semver';
 import { stepOf } from '../../../config/planner/differences';
 import { slotFor } from '../../../config/releases/slots';
@@ -15,10 +16,10 @@ import { compareVm } from '../machines/vm';
 import { actionFor } from './actions';
 import { clonesByHand } from './clones';
 import { detaching, disksByHand } from './disks';
-import { type Drift, driftOf } from './drift';
+import { type Drift, driftOf, FIRST_MAC } from './drift';
 import { type ObservedNode, liveSchematic, type Sides } from './sides';
 import { vmByHand } from './vmState';
-import { command } from '@prox-ops/operations/runtime/ways';
+import { command, onHost } from '@prox-ops/operations/runtime/ways';
 import { keeping } from './ways';
 import { tagChange } from './tags';
 
@@ -175,6 +176,17 @@ function hostByHand({ config }: HandSources, { wanted, recorded, live: { row } }
   ];
 }
 
+/** Without an address from cloud-init, a machine gets its address by its MAC, so another one makes it unreachable. */
+function restoringMac(
+  { recorded, live: { row, config = {} } }: Sides,
+  { setting }: OptionDifference,
+): WayOut | undefined {
+  const mac = plannedOptions(recorded.vm ?? {})['net0']?.['macaddr'];
+  if (setting !== FIRST_MAC || !row || mac === undefined || /ip=\d/.test(String(config['ipconfig0']))) return undefined;
+  const nic = String(config['net0']).replace(/(\w\w:){5}\w\w/, mac);
+  return onHost('give it its MAC address back', row.node, ['qm', 'set', row.vmid, '--net0', nic]);
+}
+
 function hardwareByHand({ config }: HandSources, sides: Sides): Drift[] {
   const { wanted, recorded, live } = sides;
   const [{ vm, isVmUnsure }, { options }] = [recorded, live];
@@ -193,7 +205,7 @@ function hardwareByHand({ config }: HandSources, sides: Sides): Drift[] {
     const drift = { ...byDifference(wanted.name, 'hardware', difference), action: actionFor(difference.setting) };
     const tag = tagChange(wanted.name, live, difference, differences);
     if (tag) return { ...drift, message: tag.message, ways: { ...drift.ways, undo: tag.undo } };
-    const ways = { ...drift.ways, undo: detach ?? undoing(wanted.name, lost, true) };
+    const ways = { ...drift.ways, undo: restoringMac(sides, difference) ?? detach ?? undoing(wanted.name, lost, true) };
     return lost.includes(difference.setting) ? { ...drift, ways } : drift;
   });
 }

@@ -83,7 +83,7 @@ function ofDataDisk(sides: Sides, disk: LiveDisk): Drift | undefined {
   if (isOwnedByVm(disk)) {
     // The holder cannot make room for the disk while it has the earlier one attached.
     const { config = {} } = disk.holder ?? {};
-    const earlier = fileIn(config[Object.keys(config).find((key) => ATTACHED.test(key)) ?? '']);
+    const earlier = disk.withoutHolder ?? fileIn(config[Object.keys(config).find((key) => ATTACHED.test(key)) ?? '']);
     return (earlier === undefined ? undefined : ofHolder(disk, earlier)) ?? unprotected(sides, disk);
   }
   if (!disk.exists || disk.volume === undefined) return missing(sides, disk);

@@ -35,10 +35,15 @@ export function driftBy(
   return { ...about, text: `${about.setting} changed in Proxmox`, action, message, ways };
 }
 
+/** The MAC address of the NIC in the cluster's network. */
+export const FIRST_MAC = 'net0.macaddr';
+
 /** Whether it must be put right before its VM is started. @param all of the cluster. */
-export function comesBeforeStart({ node, action, ways }: Drift, all: Drift[]): boolean {
+export function comesBeforeStart({ node, action, setting, ways }: Drift, all: Drift[]): boolean {
   // No node is drained while another one is down.
   if (action === undefined || ways?.undo.command?.[1] === 'reboot') return false;
+  // Only a MAC address that the node's address depends on is set back on the host.
+  if (setting === FIRST_MAC) return ways?.undo.host !== undefined;
   // `restore-disk` refuses a VM with snapshots.
   const lacksDisk = (): boolean => all.some((one) => one.node === node && one.action === 'remove-data-disk');
   return ACTIONS[action].beforeStart === true || (action === 'snapshot' && lacksDisk());

@@ -28,6 +28,8 @@ export interface LiveDisk {
   exists: boolean;
   /** The copy that the holder has of a disk which the node's VM owns. */
   earlier?: string;
+  /** The VM owns its disk, and this volume is left from a holder that was deleted. */
+  withoutHolder?: string;
   /** Why the holder cannot have that volume. */
   obstacle?: PreconditionFailed | undefined;
 }
@@ -66,8 +68,12 @@ async function readDisk(
   if (attached !== undefined && ownerOf(attached) === user.vmId) {
     const obstacle = await checkOwnedDisk(api, user).then(() => undefined, refusalIn);
     const earlier = row && !obstacle ? await earlierDisk(api, user, row) : undefined;
+    const isOrphaned = !row && recorded !== undefined && !rows.some(({ vmid }) => vmid === ownerOf(recorded));
+    const isLeft =
+      isOrphaned && obstacle !== undefined && (await volumeExists(api, user.host, recorded).catch(trueIfHidden));
     return {
       ...found,
+      ...(isLeft && { withoutHolder: recorded }),
       volume: attached,
       exists: true,
       obstacle,

@@ -340,7 +340,7 @@ export async function createHolder(api: Api, order: HolderOrder, disk: FirstDisk
 
 /**
  * An id without a guest and without volumes: Proxmox would delete volumes of a reused id with the holder.
- * @throws Error if the holder is missing, but not its disk: a new one would silently replace it.
+ * @throws PreconditionFailed if the holder is missing, but not its disk: a new one would silently replace it.
  */
 async function freeId(api: Api, order: HolderOrder): Promise<number> {
   const { vmId, host, storage, node } = order;
@@ -351,11 +351,10 @@ async function freeId(api: Api, order: HolderOrder): Promise<number> {
     const left = volumes.find(({ vmid }) => vmid === id);
     if (!left) return id;
     if (id === holderId(vmId, order.slot))
-      throw new Error(
-        `The disk ${left.volid} may have the data of ${node}, but its VM ${id} (${holderName(order)}) no longer exists. ` +
-          `No disk was changed.\nNext: ${restoreHolder(order, left.volid)}\n` +
-          'Or delete the disk, if you do not need its data. Then run the same command again.',
-      );
+      throw new PreconditionFailed({
+        message: `The disk ${left.volid} may have the data of ${node}, but its VM ${id} (${holderName(order)}) no longer exists. No disk was changed.`,
+        remedy: { fix: `${restoreHolder(order, left.volid)}\nOr delete the disk, if you do not need its data` },
+      });
   }
   throw new Error(`No data disk can be created, because Proxmox has no free VM id above ${FIRST_ID}.`);
 }

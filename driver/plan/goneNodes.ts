@@ -13,7 +13,10 @@ import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 /** The nodes whose VM no longer exists, although no run has deleted it. */
 export function goneNodes(state: StackState, site: ProxmoxSite | undefined): string[] {
   if (!site) return [];
-  const replaced = state.halfReplacedNodes();
+  // A run deletes a VM only after it has recorded the volumes of its data disks.
+  const hasLostDisk = (name: string): boolean =>
+    state.hasDataDisk(name) && Object.keys(state.dataVolumes(name)).length === 0;
+  const replaced = state.halfReplacedNodes().filter((name) => !hasLostDisk(name));
   return state
     .joinedNodes()
     .filter((node) => !node.metal && !replaced.includes(node.name) && lacksVm(site, node))

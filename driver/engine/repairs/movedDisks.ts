@@ -41,11 +41,6 @@ export async function followMovedDisks(
       onError([ProxmoxError, PreconditionFailed], () => undefined),
     );
     const isHeld = valueAt(ready?.inputs, ['node', 'keepsDataDisk']) === true;
-    if (volume === undefined && ready && !isHeld && (await isLostBeforeHandover(proxmox.writer, vms, user))) {
-      entry.outputs = { ...entry.outputs, volume: '' };
-      report(`the data disk of ${order.node} was deleted with its VM: the state no longer has it as ${known}`);
-      hasChanged = true;
-    }
     if (volume === undefined) continue;
     const moved = (properties: unknown): Mapping => withVolume(mapping(plain(properties)), keyOf(order), volume);
     // `pulumi refresh` may have read a name that the disk had for a while.
@@ -63,16 +58,6 @@ export async function followMovedDisks(
     hasChanged = true;
   }
   return hasChanged;
-}
-
-/** A replacement records the name that a disk will get from its holder. Until the handover, the node's VM owns that disk. */
-async function isLostBeforeHandover(api: Api, vms: ProxmoxRow[], user: DiskUser): Promise<boolean> {
-  if (vms.some(({ vmid }) => vmid === user.vmId)) return false;
-  const isEmpty = async (): Promise<boolean> => {
-    const holder = await findHolder(api, vms, user);
-    return holder !== undefined && (await heldVolume(api, holder)) === undefined;
-  };
-  return isEmpty().catch(onError([ProxmoxError, PreconditionFailed], () => false));
 }
 
 /** Undefined if Proxmox shows no disk, or two. */

@@ -17,6 +17,7 @@ import { reopenUnfinishedAddOns } from './installedAddOns';
 import { followMovedDisks } from './movedDisks';
 import { followMovedVms, followOldTemplates } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
+import { forgetPromisedVolumes } from './ownedDisks';
 import { armGuards } from './guards';
 import { restoreRefreshedVms } from './refreshedVms';
 import { tieConfigurationsToVms } from './restoredNodes';
@@ -70,6 +71,10 @@ const OF_PLACES: Correction[] = [
   {
     make: ({ stack, exported, found, report }) =>
       found && followOldTemplates(stack, exported.deployment.resources ?? [], found, report),
+  },
+  {
+    make: ({ exported, found }) => found && forgetPromisedVolumes(exported.deployment.resources ?? [], found),
+    says: (count) => `corrected ${counted(count, 'data disk')} in the state, because no new VM has got it`,
   },
   {
     make: ({ exported, found, report }) =>

@@ -59,7 +59,8 @@ export async function provideMissingHolders(
 ): Promise<void> {
   const { dataSlots = [1] } = state.joinedNodes().find((node) => node.name === name) ?? {};
   const missing = dataDisks.filter(({ slot }) => !state.keepsDataDisk(name) || !dataSlots.includes(slot));
-  if (missing.length > 0) await steps.withoutLease('preflight', (step) => provideHolders(step, missing));
+  if (missing.length > 0)
+    await steps.withoutLease('preflight', (step) => provideHolders(step, missing, state.dataVolumes(name)));
 }
 
 /** The node as it last joined, unless its VM is the next one already. */

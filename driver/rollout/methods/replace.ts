@@ -25,6 +25,8 @@ export class Replacement extends Restorable {
   private isUpdated = false;
   /** False if this run only continues what an earlier one has begun. */
   private hasBegun = false;
+  /** Its update has begun while its VM owned the data disk. */
+  private hasPromisedDisk = false;
 
   /** @param withoutApi its VM is that of the only control plane, whose API server has never started. */
   constructor(
@@ -81,10 +83,12 @@ export class Replacement extends Restorable {
     const { name, tracker, hasBegun } = this;
     const { failed, done } = tracker;
     // If the first step fails, it has released the lease again.
-    if (hasBegun && (tracker.untouched || (failed === 'preflight' && done.length === 0)))
-      return { machine: 'untouched' };
+    const isUntouched = hasBegun && (tracker.untouched || (failed === 'preflight' && done.length === 0));
     // The engine may have been killed, or the VM deleted by hand.
-    if (tracker.isUnderWay || failed === 'delete VM') await reconcile({ stack, log });
+    if (!isUntouched && (tracker.isUnderWay || failed === 'delete VM')) await reconcile({ stack, log });
+    // The state names the disk as the next VM would have it. If Proxmox does not answer, the next run corrects that.
+    else if (this.hasPromisedDisk) await reconcile({ stack, log }).catch(() => undefined);
+    if (isUntouched) return { machine: 'untouched' };
     const progress = await readProgress(stack, name);
     if (this.hasNoOldVm() || !progress.hasVm) return { machine: 'changed', failed };
     const isDeleting = hasBegun ? tracker.begun.includes('delete VM') : progress.isPastLastCheck;
@@ -114,14 +118,15 @@ export class Replacement extends Restorable {
     const { options } = this;
     const nodes = members.map(({ node }) => node);
     const names = nodes.map(({ name }) => name);
-    const state = nodes.some(({ forced }) => forced) ? await readState(options.stack) : undefined;
+    const state = await readState(options.stack);
+    for (const one of members) one.hasPromisedDisk = one.node.keepsDataDisk === true && !state.keepsDataDisk(one.name);
     // Not a second time.
     const forced = members.flatMap((one) =>
-      state?.hasVm(one.name) && !one.hasNoOldVm() ? (one.node.forced ?? []) : [],
+      state.hasVm(one.name) && !one.hasNoOldVm() ? (one.node.forced ?? []) : [],
     );
     const inRun = (node: PlannedNode): NodeInRun => ({
       ...ranBefore(node),
-      isReplaced: replacesVm(node),
+      isReplaced: replacesVm(node) || (node.action === 'finish' && !state.hasVm(node.name)),
       ...(node.action === 'finish' && { keepsNothing: true }),
       isRequested: forced.includes(node.forced ?? ''),
       isLinked: options.linkable?.includes(node.name) === true,

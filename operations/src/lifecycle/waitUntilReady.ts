@@ -3,6 +3,7 @@ import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { nodeInRun } from '../runtime/runContext.js';
 import { silent, WaitTimeout, type PollResult } from '../runtime/waiting.js';
 import { Downloads } from '../node/downloads.js';
 import { waitForNetworkPlugins } from '../node/networkPlugins.js';
@@ -171,7 +172,9 @@ class JoiningMachine {
     if (version !== release.talos)
       throw new PreconditionFailed({ message: `The machine runs Talos ${version} instead of ${release.talos}.` });
     const schematic = schematicOf(extensions) ?? '(none)';
-    if (schematic !== release.schematic && !isOwnInstaller(release.schematic))
+    // A node that returns with its old VM has got no image. If it was adopted, its schematic is not that of its next VM.
+    const hasOldVm = nodeInRun(this.step.node.name, this.step.deps.env).restored !== undefined;
+    if (schematic !== release.schematic && !isOwnInstaller(release.schematic) && !hasOldVm)
       throw new PreconditionFailed({
         message: `The machine runs an image with the schematic ${schematic} instead of ${release.schematic}.`,
       });

@@ -77,15 +77,19 @@ function volumesOf({ session, node }: Step): Promise<TalosVolume[]> {
   return session.talos.volumes(node.address).catch(onError([TalosError], () => []));
 }
 
-/** Creates the VMs that get the disks of a VM that is about to be replaced. Safe to repeat. */
+/**
+ * Creates the VMs that get the disks of a VM that is about to be replaced. Safe to repeat.
+ * @param recorded the volumes of the state, by slot. It has none for a disk that the VM owns.
+ */
 export async function provideHolders(
   step: Step,
   disks: Pick<DataDiskOrder, 'slot' | 'size' | 'storage'>[],
+  recorded: Record<number, string>,
 ): Promise<void> {
   for (const { slot = 1, size, storage } of disks) {
     // An order without a description would leave the disk with its VM.
     const order = { ...userOf(step), slot, size, storage, description: 'its next VM' };
-    await provideDataDisk(step.session.proxmox.writer, order, true);
+    await provideDataDisk(step.session.proxmox.writer, order, true, recorded[slot] ?? '');
   }
 }
 

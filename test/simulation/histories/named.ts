@@ -1,5 +1,6 @@
 import type { Step } from './draw';
 import { NAMED_ADOPTED } from './namedAdopted';
+import { NAMED_WAYS_OUT } from './namedWaysOut';
 import { type Cluster, LARGE, LARGE_AND_OLD } from './simulate';
 
 /** Histories that have found a fault. A seed would draw another one as soon as a list of edits or actions grows. */
@@ -381,4 +382,5 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     { system: 'ceph', data: 'local-lvm' },
   ],
   ...NAMED_ADOPTED,
+  ...NAMED_WAYS_OUT,
 };

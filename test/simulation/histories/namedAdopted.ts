@@ -64,4 +64,35 @@ export const NAMED_ADOPTED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph', adopted: 'Terraform' },
   ],
+  'an adopted VM that returns to service after its deletion was refused': [
+    [
+      { does: 'trap', what: 'replacement', badReads: true, seed: 346501867 },
+      { does: 'settle', seed: 1004415275 },
+    ],
+    { system: 'ceph', data: 'ceph', adopted: 'ISO' },
+  ],
+  'a refused replacement of an adopted VM that owns its data disk': [
+    [
+      { does: 'trap', what: 'id of a node', badReads: true, seed: 1860739372 },
+      { does: 'settle', seed: 621427924 },
+    ],
+    { system: 'ceph', data: 'local-lvm', adopted: 'Terraform' },
+  ],
+  'an adopted VM that is lost with its data disk while it is out of service': [
+    [
+      { does: 'second cluster', seed: 1638654572 },
+      { does: 'trap', what: 'id of a node', seed: 1634978101 },
+      { does: 'settle', seed: 1955789309 },
+    ],
+    { system: 'ceph', data: 'local-lvm', adopted: 'Terraform' },
+  ],
+  'a restore with new MAC addresses of a node that uses DHCP': [
+    [
+      { does: 'lost host', seed: 961238094 },
+      { does: 'settle', seed: 904900386 },
+      { does: 'in Proxmox', what: 'uuid', seed: 1897924804 },
+      { does: 'settle', seed: 949277842 },
+    ],
+    { system: 'ceph', data: 'ceph', adopted: 'ISO' },
+  ],
 };

@@ -1,0 +1,39 @@
+import type { Step } from './draw';
+import type { Cluster } from './simulate';
+
+/** Histories in which the advice was missing, or led nowhere. */
+export const NAMED_WAYS_OUT: Record<string, [Step[], Cluster]> = {
+  'an old copy of the state that lacks a control plane': [
+    [
+      { does: 'trap', what: 'old state', seed: 120328835 },
+      { does: 'settle', seed: 1108831665 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
+  'a restore over a node whose holder was deleted': [
+    [
+      { does: 'in Proxmox', what: 'holder-delete', seed: 1525041480 },
+      { does: 'in Proxmox', what: 'restore-data-disk', seed: 357981229 },
+      { does: 'settle', seed: 1747704680 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
+  'a start after a rollout was killed while it added a node': [
+    [
+      { does: 'edit', kinds: ['kubelet argument', 'Talos minor', 'Kubernetes patch'], seed: 881431716 },
+      { does: 'edit', kinds: ['Talos patch', 'Kubernetes patch', 'Kubernetes patch'], seed: 1544360563 },
+      { does: 'edit', kinds: ['address'], seed: 1018380156 },
+      { does: 'edit', kinds: ['host', 'worker added'], seed: 1032651916 },
+      { does: 'killed run', seed: 207875347 },
+      { does: 'settle', seed: 1393516227 },
+      { does: 'edit', kinds: ['memory', 'Talos minor', 'Kubernetes patch'], seed: 1305480202 },
+      { does: 'edit', kinds: ['Talos minor', 'timeout'], seed: 334542092 },
+      { does: 'edit', kinds: ['control plane exchanged'], seed: 1111054752 },
+      { does: 'edit in a run', kinds: ['timeout', 'tag'], seed: 893478308 },
+      { does: 'killed run', seed: 1189251264 },
+      { does: 'by hand', what: 'stop', seed: 852170251 },
+      { does: 'settle', seed: 134622394 },
+    ],
+    { system: 'ceph', data: 'ceph', isLarge: true, adopted: 'Terraform' },
+  ],
+};

@@ -388,7 +388,10 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     delete lab.cluster.site.vms.find(HOLDER)!.config['unused0'];
     await assert.rejects(provide(), /is missing: VM 1008004 .*\nNext: on odin: qm disk rescan --vmid 1008004/);
     lab.cluster.byHand.remove(HOLDER);
-    await assert.rejects(provide(), /vm-1008004-disk-0 may have .*\n.*qm create 1008004 .*rescan --vmid 1008004/);
+    await assert.rejects(provide(), {
+      message: /vm-1008004-disk-0 may have /,
+      next: /qm create 1008004 .*rescan --vmid 1008004/,
+    });
   });
 
   it('is not given to another cluster that has the same name', async () => {

@@ -14,6 +14,7 @@ import { ProxmoxCluster, type ResolveImage } from '../proxmox/index.js';
 import { ImageFactory } from '../talos/index.js';
 import { LabNetwork } from '../world/network.js';
 import type { World } from '../world/world.js';
+import { reservedLeases, startDhcpServer } from './dhcp-server.js';
 import { RealFleet } from './fleet.js';
 import { type Image, imageOf } from './images.js';
 import { startNameServer } from './name-server.js';
@@ -74,6 +75,7 @@ async function serveMachines(parts: Parts, closers: Closers): Promise<Map<string
   closers.add(() => registry.close());
   const nameServer = await startNameServer(GATEWAY, PORTS.dns);
   closers.add(() => nameServer.close());
+  closers.add(await startDhcpServer(parts.base, mkdtempSync(join(MEMORY, 'dhcp-')), reservedLeases()));
   return added;
 }
 

@@ -10,7 +10,7 @@ import { newSecrets, renderMachine } from '../../driver/stack/renderMachine';
 import { Closers } from '../../lab/daemon/closers';
 import { command } from '../../lab/real/command';
 import { writeCloudInit } from '../../lab/vm/cloud-init';
-import { startDhcpServer } from '../../lab/vm/dhcp-server';
+import { startDhcpServer } from '../../lab/real/dhcp-server';
 import type { Platform } from '../../lab/vm/imager';
 import { ensureVmParts, SCHEMATICS, type VmParts } from '../../lab/vm/parts';
 import { Qemu } from '../../lab/vm/qemu';
@@ -58,7 +58,7 @@ export class VmNode {
     await openSite(parts, node.file('.'), node.closers);
     if (platform === 'metal') {
       const lease = { mac: plan.nics[0]!.mac, address: plan.address };
-      node.closers.add(await startDhcpServer(parts.debian, node.file('.'), lease));
+      node.closers.add(await startDhcpServer(parts.debian, node.file('.'), [lease]));
     }
     return node;
   }

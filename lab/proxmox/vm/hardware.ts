@@ -76,10 +76,11 @@ function ipConfigsOf(cloudInit: Config, nics: Hardware['nics']): Hardware['ipCon
   return configs;
 }
 
-/** The lab's DHCP server gives 127.20.67.5 to 02:00:7F:14:43:05, and nothing to other MAC addresses. */
+/** The lab's DHCP server gives 127.20.67.5 to 02:00:7F:14:43:05, and 192.168.77.100 to 02:00:C0:A8:4D:64. Other MAC addresses get none. */
 function reservedAddress(mac: string): string | undefined {
-  const [, bytes] = /^02:00:(7F(?::[0-9A-F]{2}){3})$/i.exec(mac) ?? [];
-  return bytes && `${bytes.replaceAll(/[^:]+/g, (byte) => String(parseInt(byte, 16))).replaceAll(':', '.')}/16`;
+  const [, bytes] = /^02:00:(7F(?::[0-9A-F]{2}){3}|C0:A8:4D:[0-9A-F]{2})$/i.exec(mac) ?? [];
+  const bits = /^7F/i.test(bytes ?? '') ? 16 : 24;
+  return bytes && `${bytes.replaceAll(/[^:]+/g, (byte) => String(parseInt(byte, 16))).replaceAll(':', '.')}/${bits}`;
 }
 
 /** The system disk comes first. */

@@ -32,6 +32,19 @@ describe('common kinds of cluster', function () {
       return ['virtio1', 'sata1'].map((key) => config[key]?.match(/\b(serial=\w+|cache=write\w+|ssd=1|discard=on)/g));
     };
 
+    it('returns a worker to service whose VM cannot be deleted, and then has an empty plan', async () => {
+      const { world, parts } = lab.engine.lab;
+      const { config } = parts.proxmox.site.vms.find(VM_ID) ?? assert.fail();
+      const before = generations(lab.engine);
+      const stop = world.events.subscribe((event) => {
+        if (event.type === 'vm.stopped' && event.vmid === VM_ID) config['protection'] = '1';
+      });
+      await lab.proxOps(3, 'roll', '--yes', '--replace', WORKER, ...QUICK).finally(stop);
+      delete config['protection'];
+      assert.deepEqual([generations(lab.engine), dataDisks().length], [before, 2]);
+      await assertNothingToDo(lab);
+    });
+
     it("gives a worker's next VM its disks on VirtIO and SATA, with their data, serial numbers and options", async () => {
       const before = generations(lab.engine);
       for (const { slot, content } of dataDisks()) content.state['photos'] = slot;

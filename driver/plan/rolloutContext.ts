@@ -47,6 +47,8 @@ export interface RolloutContext {
   controlPlanes: string[];
   /** Set by `compareMachines`. */
   causes?: Cause[];
+  /** Also set by `compareMachines`, if the Kubernetes API answers. */
+  machines?: Comparison;
 }
 
 /** Changes nothing. @param isFirstBuild no cluster is asked, because that would take until a timeout. */
@@ -77,7 +79,7 @@ export async function compareMachines(
   stack: Stack,
   context: RolloutContext,
   depth: Depth = 'by hand',
-): Promise<RolloutContext & { machines?: Comparison }> {
+): Promise<RolloutContext> {
   const { snapshot, state } = context;
   if ('unbuilt' in snapshot || !state.isBuilt()) return context;
   const answers = kubernetesIn(context) !== undefined;

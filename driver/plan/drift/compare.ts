@@ -158,6 +158,7 @@ async function readSides(stack: ReadableStack, known: StackAndState, joined: Joi
   const readers = {
     talos: ports.talos(String(state.outputs()['talosconfig'])),
     proxmox,
+    retries: what === 'by hand',
     site,
     rows,
     ownIds: [...state.builtNodes(), ...planCluster(config).nodes].map(({ vmId }) => vmId),

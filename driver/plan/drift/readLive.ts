@@ -3,6 +3,7 @@ import { TalosError } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeState } from '@prox-ops/operations/node/status';
+import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { schematicIn } from '@prox-ops/operations/preflight/installed';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { readVm } from './readVm';
@@ -32,11 +33,12 @@ export async function readLive(
   };
 }
 
-async function readMachine({ talos }: Readers, { node, release }: RecordedNode): Promise<ObservedNode> {
+async function readMachine({ talos, retries }: Readers, { node, release }: RecordedNode): Promise<ObservedNode> {
+  const ask = <T>(read: () => Promise<T>): Promise<T> => (retries ? withRetry(read) : read());
   try {
     const [extensions, { active, stored }] = await Promise.all([
-      talos.extensions(node.address),
-      talos.machineConfigurations(node.address),
+      ask(() => talos.extensions(node.address)),
+      ask(() => talos.machineConfigurations(node.address)),
     ]);
     const reported = schematicIn(extensions);
     // A machine cannot report an own installer.

@@ -81,6 +81,8 @@ export interface Sides {
 export interface Readers {
   talos: Pick<TalosCli, 'extensions' | 'machineConfigurations'>;
   proxmox: Pick<ProxmoxClient, 'vm' | 'runningConfig' | 'writer'>;
+  /** A machine that does not answer blocks a plan, so a plan asks twice. */
+  retries?: boolean;
   site?: ProxmoxSite | undefined;
   /** The name of the cluster. */
   cluster: string;

@@ -1,12 +1,7 @@
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
-import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
-import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { NodeEdit } from '@prox-ops/operations/preflight/placement';
-import { onError } from '@prox-ops/operations/runtime/errors';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
-import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import type { VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { isHeld, isUndescribed } from '../../../config/migrations/adopted';
 import type { NodePlan } from '../../../config/plan';
@@ -15,23 +10,18 @@ import type { StackConfig } from '../../../config/schema';
 import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, type StackState } from '../../engine/state';
 import { differenceOf } from './configuration';
 import { byHardwareAddress } from './documents';
-import { compareImage, readImage } from './image';
+import { compareImage, type LiveImage } from './image';
 import { hasContentsOf } from './imageContents';
 import { nodeEditOf } from './nodeEdits';
 import { changesWithStaged } from './settings';
 import { compareVm } from './vm';
-import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { appliedVm, inputsOf } from '../../engine/appliedVm';
-import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 
 export interface ComparisonSources {
   config: StackConfig;
   state: Pick<StackState, 'ofNode'>;
   /** The text of a schematic of the state, by its id. */
   schematicText?: (id: unknown) => string | undefined;
-  proxmox: Pick<ProxmoxClient, 'vm'>;
-  talos: Pick<TalosCli, 'machineConfiguration' | 'specs'>;
-  nextConfiguration: (node: NodePlan) => Promise<string>;
   /** The values that the stack file has as secrets. */
   encrypted: string[];
 }
@@ -39,34 +29,35 @@ export interface ComparisonSources {
 /** What a node gets. Each includes those before it. */
 export type Renewal = 'configuration' | 'image' | 'vm';
 
+/** What was read of a node's machine. Without `configuration`, that of the last update counts. */
+export interface MachineReading {
+  options?: VmOptions | undefined;
+  configuration?: string | undefined;
+  /** The configuration for its next boot, if that is another one. */
+  stored?: string | undefined;
+  image?: LiveImage | undefined;
+}
+
 export interface MachineComparison extends Record<Renewal, OptionDifference[]> {
-  /** Why the machine was not read. Its configuration is then that of the last update. */
-  unread?: string;
-  /** Why its VM was not read. */
-  unreadVm?: string;
   /** Absent if its configuration stays. */
   nodeEdit?: NodeEdit;
 }
 
 /**
- * Compares the live machine of a node with the next one. The state shows which differences come from the stack file.
- * @param answers false for a machine that is known to be down.
+ * Compares the live machine of a node with the next one. The state shows which differences come from the stack file. Pure.
+ * @param next its next machine configuration. Undefined if it has never got one.
  */
-export async function compareMachine(
+export function compareMachine(
   sources: ComparisonSources,
   node: NodePlan,
-  gets: Renewal,
-  answers = true,
-): Promise<MachineComparison> {
+  { gets, next }: { gets: Renewal; next: string | undefined },
+  live: MachineReading,
+): MachineComparison {
   const { config, state } = sources;
   const applied = appliedVm(state, node.name);
-  let unreadVm: string | undefined;
-  const noteWhy = onError([ProxmoxError], ({ message }): undefined => {
-    unreadVm = message;
-  });
-  const options = gets === 'vm' && applied ? await readVm(sources, applied).catch(noteWhy) : undefined;
+  const options = gets === 'vm' && applied ? live.options : undefined;
   const macs = options ? macsOf(options) : node.nics.map(({ mac }) => mac.toLowerCase());
-  const { configuration, image, unread, nodeEdit } = await compareTalos(sources, node, gets, macs, answers);
+  const { configuration, image, nodeEdit } = compareTalos(sources, node, next, live, macs);
   const vm = options ? compareVm(config, node, options, applied) : [];
   const corrected = (differences: OptionDifference[]): OptionDifference[] =>
     differences.map((one) => (isUndescribed(config, node.name, one.setting) ? { ...one, isIntended: false } : one));
@@ -77,8 +68,6 @@ export async function compareMachine(
     configuration: keepsConfiguration ? [] : corrected(configuration),
     image: corrected(image),
     ...(nodeEdit && !keepsConfiguration && { nodeEdit }),
-    ...(unreadVm && { unreadVm }),
-    ...(unread && { unread }),
   };
 }
 
@@ -108,44 +97,23 @@ export function macsOf(options: VmOptions): string[] {
   return macs;
 }
 
-/** Undefined for a VM that is missing or is another one: these have their own findings. */
-async function readVm(
-  { proxmox }: ComparisonSources,
-  { vmId, name }: Record<string, unknown>,
-): Promise<VmOptions | undefined> {
-  const vm = await proxmox.vm(Number(vmId));
-  if (!vm?.config || !looksLikeOurs({ kind: 'node', vmId: vm.vmid, name: String(name) }, vm.config)) return undefined;
-  return liveOptions(vm.config, vm.vmid);
-}
-
-async function compareTalos(
-  { config, state, talos, nextConfiguration, encrypted, schematicText }: ComparisonSources,
+function compareTalos(
+  { config, state, encrypted, schematicText }: ComparisonSources,
   node: NodePlan,
-  gets: Renewal,
+  next: string | undefined,
+  { image, ...live }: MachineReading,
   macs: string[],
-  answers: boolean,
-): Promise<Omit<MachineComparison, 'vm'>> {
+): Omit<MachineComparison, 'vm'> {
   const applied = appliedConfiguration(state, node.name);
-  if (applied === undefined) return { configuration: [], image: [] };
-  const address = String(inputsOf(state, node.name, CONFIGURATION_TYPE)?.['node']);
-  let unread = answers ? undefined : 'a node that is not Ready';
-  const noteWhy = onError([TalosError, UnexpectedOutput], ({ message }): undefined => {
-    unread = message;
-  });
-  const [next, live = applied, stored = live, image] = await Promise.all([
-    nextConfiguration(node),
-    answers ? withRetry(() => talos.machineConfiguration(address)).catch(noteWhy) : undefined,
-    answers ? withRetry(() => talos.machineConfiguration(address, 'stored')).catch(noteWhy) : undefined,
-    answers && gets !== 'configuration' ? withRetry(() => readImage(talos, address)).catch(noteWhy) : undefined,
-  ]);
+  if (applied === undefined || next === undefined) return { configuration: [], image: [] };
+  const { configuration = applied, stored = configuration } = live;
   const read = (text: string) => byHardwareAddress(documentsOf(text), macs);
-  const changes = changesWithStaged([read(live), read(stored)], read(next), read(applied));
+  const changes = changesWithStaged([read(configuration), read(stored)], read(next), read(applied));
   const schematic = valueAt(inputsOf(state, node.name, NODE_READY_TYPE), ['release', 'schematic']);
   const wasDescribed = image?.schematic === schematic || hasContentsOf(image, schematicText?.(schematic));
   return {
     configuration: changes.map((change) => differenceOf(node.name, change, encrypted)),
     image: image ? compareImage(config, node, image, wasDescribed) : [],
     ...(changes.length > 0 && { nodeEdit: nodeEditOf(changes) }),
-    ...(unread && { unread }),
   };
 }

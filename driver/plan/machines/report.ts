@@ -5,7 +5,7 @@ import { person } from '@prox-ops/operations/runtime/ways';
 import { concerns } from '@prox-ops/operations/runtime/subject';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
 import { type NodeEdit, placementFindings } from '@prox-ops/operations/preflight/placement';
-import { planCluster } from '../../../config/plan';
+import { type NodePlan, planCluster } from '../../../config/plan';
 import { ofKind } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { connectKubernetes } from '../../engine/access';
@@ -19,7 +19,14 @@ import { secrets } from '../../run/secretFilter';
 import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
 import { kubernetesIn, proxmoxOf, type RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
-import { compareMachine, type Renewal, resizedDataDisks, type ComparisonSources } from './compare';
+import { readingOf } from './reading';
+import {
+  appliedConfiguration,
+  compareMachine,
+  type Renewal,
+  resizedDataDisks,
+  type ComparisonSources,
+} from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
@@ -32,6 +39,10 @@ interface MachineReport {
 
 export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> &
   Partial<Pick<RollPlan, 'remaining' | 'refused' | 'byHand'>>;
+
+interface ReportSources extends ComparisonSources, Omit<NicSources, 'config' | 'state'> {
+  nextConfiguration: (node: NodePlan) => Promise<string>;
+}
 
 const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
   replace: 'vm',
@@ -74,9 +85,9 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
   const report: MachineReport = { differences: [], findings: [] };
   if ((!token && hasProxmox(config)) || !live) return report;
   const { nodes, lease } = live;
-  let sources: (ComparisonSources & NicSources) | undefined;
+  let sources: ReportSources | undefined;
   const edits = new Map<string, NodeEdit>();
-  // One at a time, because each starts three talosctl processes.
+  // One at a time, because each starts several talosctl processes.
   for (const planned of planCluster(config).nodes) {
     const node = planned.name;
     const entries = plan.nodes.filter(({ name }) => name === node);
@@ -89,7 +100,11 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const gets = action ? RENEWALS[action] : isConfigured ? 'configuration' : undefined;
     if (!gets) continue;
     sources ??= await sourcesOf(stack, plan, context);
-    const compared = await compareMachine(sources, planned, gets, isReady);
+    const [next, reading] = await Promise.all([
+      appliedConfiguration(context.state, node) && sources.nextConfiguration(planned),
+      readingOf(sources.talos, context.machines?.sides.get(node), gets, isReady),
+    ]);
+    const compared = compareMachine(sources, planned, { gets, next }, reading);
     if (compared.nodeEdit) edits.set(node, compared.nodeEdit);
     const isDrained = action !== undefined && action !== 'apply';
     // A node that is out of service must return, and a new configuration may be the cure for one that is not Ready.
@@ -105,12 +120,12 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     }
     const renamed = isReady ? await renamedNics(sources, planned, nicChange(entries, gets)) : [];
     report.findings.push(...renamed.map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)));
-    const failure = compared.unread ?? compared.unreadVm;
+    const failure = reading.unread ?? reading.unreadVm;
     if (failure !== undefined && isReady && mayBlock)
       report.findings.push(...unanswered(context, node, 'which settings would be lost', failure));
     // The machine of a node that an earlier run has left out of service may be gone already.
-    else if (compared.unread !== undefined && !isOut && !entries.some(({ isVmGone }) => isVmGone))
-      report.findings.push(unread(node, compared.unread));
+    else if (reading.unread !== undefined && !isOut && !entries.some(({ isVmGone }) => isVmGone))
+      report.findings.push(unread(node, reading.unread));
   }
   report.findings.push(...placementFindings(edits, live));
   return secrets.clean(report);
@@ -139,11 +154,11 @@ async function sourcesOf(
   stack: ReadableStack,
   { prepare }: ComparedPlan,
   { config, state, causes }: RolloutContext,
-): Promise<ComparisonSources & NicSources> {
+): Promise<ReportSources> {
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const plaintexts = await nestedSecrets(stack);
   const render = configurationsOf(stack, config, state, plaintexts);
-  const nextConfiguration: ComparisonSources['nextConfiguration'] = ({ name, variant, installer }) => {
+  const nextConfiguration: ReportSources['nextConfiguration'] = ({ name, variant, installer }) => {
     const isNew = prepare.some((one) => one.type === SCHEMATIC_TYPE && one.name === `schematic-${variant}`);
     return render(name, isNew && installer === undefined ? { schematic: NEW_SCHEMATIC } : {});
   };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS, TalosError } from '@prox-ops/operations';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
+import { liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { stringify } from 'yaml';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -8,6 +9,7 @@ import { cloudInitOf } from '../../../config/machines/cloudInit';
 import { vmHardware } from '../../../config/machines/vmHardware';
 import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import { compareMachine, type Renewal, type ComparisonSources } from '../../../driver/plan/machines/compare';
+import { readingOf } from '../../../driver/plan/machines/reading';
 import { differenceLines } from '../../../driver/show/differences';
 import { production } from '../../support/stack-files';
 
@@ -89,18 +91,15 @@ async function plan({
   const sources: ComparisonSources = {
     config,
     state: { ofNode: () => Object.entries(inputs).map(([type, own]) => ({ urn: '', type, inputs: own })) },
-    proxmox: {
-      vm: (vmid) => Promise.resolve({ vmid, name: 'c1', host: '', uuid: '', config: { ...builtVm(before), ...vm } }),
-    },
-    talos: {
-      machineConfiguration: () =>
-        live instanceof Error ? Promise.reject(live) : Promise.resolve(stringify({ machine: live })),
-      specs: () => Promise.resolve(layers.map((metadata) => ({ metadata }))),
-    },
-    nextConfiguration: () => Promise.resolve(stringify({ machine: next })),
     encrypted: ['hush-encrypted'],
   };
-  const compared = await compareMachine(sources, { ...NODE, ...is }, gets);
+  const talos = { specs: () => Promise.resolve(layers.map((metadata) => ({ metadata }))) };
+  const observed = {
+    options: liveOptions({ ...builtVm(before), ...vm }, NODE.vmId),
+    ...(live instanceof Error ? { image: { trouble: live.message } } : { configuration: stringify({ machine: live }) }),
+  };
+  const reading = await readingOf(talos, { live: observed, recorded: { node: NODE } as never }, gets, true);
+  const compared = compareMachine(sources, { ...NODE, ...is }, { gets, next: stringify({ machine: next }) }, reading);
   const all = [...compared.vm, ...compared.image, ...compared.configuration];
   const findings = lostSettingFindings({ node: 'c1', topic: 'node' }, all, [], {
     ...DEFAULT_SETTINGS,
@@ -112,7 +111,7 @@ async function plan({
     blocked: blockers.map(({ object }) => object),
     remedy: blockers.map(({ next }) => next?.text).join('\n'),
     text: differenceLines(all.map((one) => ({ ...one, node: 'c1', of: 'vm' }))).join('\n'),
-    unread: compared.unread,
+    unread: reading.unread,
   };
 }
 

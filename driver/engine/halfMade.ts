@@ -13,14 +13,14 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { ended, capitalized } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/ways';
 import { aboutVm, concerns } from '@prox-ops/operations/runtime/subject';
-import { proxmoxToken, savedEtcd } from './access';
+import { savedEtcd } from './access';
 import { nodeOf } from '../run/urn';
 import { Blocked } from '../run/exit';
 import { CONFIGURATION_TYPE, VM_TYPE, type StackState } from './state';
 import { stackConfig } from '../stack/stackFile';
-import { clusterPorts } from './ports';
 import { doomedVm, isOwnVm, type VmEntry, witnessesOf } from './doomed';
 import { hasMark } from './owner';
+import { proxmoxOf } from './clients';
 
 /** A half-made VM: a run was killed between its clone and the end of its configuration. */
 export interface HalfMade {
@@ -198,8 +198,4 @@ async function isUnfinishedTemplate({ inputs }: VmEntry, proxmox: ProxmoxClient)
   if (!config) return false;
   const disks = disksOf(inputs);
   return Number(config['template']) !== 1 || disks.some((disk) => (sizeIn(config[disk.interface]) ?? 0) < disk.size);
-}
-
-async function proxmoxOf(stack: Stack): Promise<ProxmoxClient> {
-  return clusterPorts(stack).proxmox((await stackConfig(stack)).proxmox.endpoint, await proxmoxToken(stack));
 }

@@ -3,13 +3,12 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { StackConfig } from '../../config/schema';
 import { CommandError } from '../run/exit';
-import { proxmoxToken } from './access';
 import type { ReadableStack } from './directRead';
-import { clusterPorts } from './ports';
 import { placeOf } from '../../config/nodes/placement';
 import { valueAt } from '../../config/reading/values';
 import { lastVm } from './appliedVm';
 import type { StackState } from './state';
+import { proxmoxOf } from './clients';
 
 /**
  * Shows the policies on which hosts no control plane can be placed any more. Proxmox is asked only if control planes share a
@@ -21,7 +20,7 @@ export async function removedHostsIn(stack: ReadableStack, config: StackConfig |
   const empty = config?.proxmox.hosts.filter(({ name }) => !nodes.some(({ host }) => host === name)) ?? [];
   if (!config || empty.length === 0 || new Set(used).size === used.length) return {};
   const ask = async (): Promise<RunContext> => {
-    const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+    const proxmox = await proxmoxOf(stack, config);
     const states = await Promise.all(empty.map(({ name }) => proxmox.hostState(name)));
     return { removedHosts: empty.filter((_, index) => states[index] === 'removed').map(({ name }) => name) };
   };

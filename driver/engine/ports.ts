@@ -25,12 +25,19 @@ export const backendPorts = portsOr({
 });
 export type BackendPorts = ReturnType<typeof backendPorts>;
 
+/** For credentials that belong to no stack yet. With a stack, use `clusterPorts`. */
+export const realClients = {
+  /** @param timeout of a request, in milliseconds. */
+  proxmox: (endpoint: string, token: string, timeout?: number): ProxmoxClient =>
+    new ProxmoxClient(endpoint, token, timeout),
+  talos: (talosconfig: string): TalosCli => new TalosCli(talosconfig),
+};
+
 export const clusterPorts = portsOr({
   clock: realClock,
   /** For lifecycle steps that the driver runs itself. */
   deps: { ...realDeps, ...OWN_RUN },
-  proxmox: (endpoint: string, token: string): ProxmoxClient => new ProxmoxClient(endpoint, token),
-  talos: (talosconfig: string): TalosCli => new TalosCli(talosconfig),
+  ...realClients,
   provideTalosctl: (): Promise<void> => provideTalosctl(),
 });
 export type ClusterPorts = ReturnType<typeof clusterPorts>;

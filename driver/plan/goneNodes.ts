@@ -7,8 +7,9 @@ import { planCluster } from '../../config/plan';
 import { keepsVm } from '../../config/planner/change';
 import type { StackState } from '../engine/state';
 import type { PlannedNode } from './rollPlan';
-import { proxmoxOf, type RolloutContext } from './rolloutContext';
+import { type RolloutContext } from './rolloutContext';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
+import { proxmoxOf } from '../engine/clients';
 
 /** The nodes whose VM no longer exists, although no run has deleted it. */
 export function goneNodes(state: StackState, site: ProxmoxSite | undefined): string[] {

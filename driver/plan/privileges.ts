@@ -1,4 +1,3 @@
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { holderId } from '@prox-ops/operations/dataDisk/holder';
@@ -9,6 +8,7 @@ import { planCluster, type NodePlan, type TemplatePlan } from '../../config/plan
 import type { StackConfig } from '../../config/schema';
 import { placeOf } from '../../config/nodes/placement';
 import { scratchDisksOf } from '../../config/nodes/scratchDisks';
+import { realClients } from '../engine/ports';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -124,7 +124,7 @@ export interface TokenAccess {
 
 /** @throws ProxmoxError when Proxmox does not answer. */
 export async function readTokenAccess(endpoint: string, token: string, vmIds: number[]): Promise<TokenAccess> {
-  const proxmox = new ProxmoxClient(endpoint, token);
+  const proxmox = realClients.proxmox(endpoint, token);
   const [{ version }, granted, memberships] = await Promise.all([
     proxmox.get<{ version: string }>('/version'),
     proxmox.get<Permissions>('/access/permissions'),

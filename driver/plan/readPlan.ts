@@ -8,7 +8,6 @@ import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, needing } from '../../config/planner/differences';
 import { planChanges, type PlanOptions } from '../../config/planner/planner';
 import { isTouched, type ResourceChange } from '../engine/changes';
-import { clusterPorts } from '../engine/ports';
 import { CONFIGURATION_TYPE, VM_TYPE, NODE_READY_TYPE, GUARD_TYPE } from '../engine/state';
 import { Blocked } from '../run/exit';
 import { groupedBy } from '../run/format';
@@ -29,6 +28,7 @@ import { gainsDisk, systemDiskGrowth } from './vmChange';
 import { valueAt } from '../../config/reading/values';
 import { askedMachine, blockOnSilence } from './askedMachine';
 import { readDeletions } from './deletions';
+import { talosIn } from '../engine/clients';
 
 /** `machines`: see `compareMachines`. Without it, the state counts as right. */
 type Known = Pick<RolloutContext, 'config' | 'state'> &
@@ -159,7 +159,7 @@ function settingsReader(
   { config, state }: Known,
   render: NextConfiguration,
 ): (name: string, resources: ResourceChange[]) => Promise<SettingChange[]> {
-  const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
+  const talos = talosIn(stack, state);
   const [joined, controlPlanes] = [state.joinedNodes(), state.controlPlanes()];
   return async (name, resources) => {
     const node = config.nodes[name];

@@ -1,4 +1,3 @@
-import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { readCluster } from '@prox-ops/operations/preflight/findProblems';
@@ -18,7 +17,6 @@ import { person } from '@prox-ops/operations/runtime/ways';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access';
-import type { ReadableStack } from '../engine/directRead';
 import { halfMadeVms, type HalfMade } from '../engine/halfMade';
 import { describeLock } from '../engine/locks/owner';
 import type { StackLock } from '../engine/locks/store';
@@ -31,6 +29,7 @@ import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
 import { hasProxmox } from '../../config/nodes/metal';
+import { proxmoxOf } from '../engine/clients';
 
 const { blocker, warning } = findingsAbout('lock');
 
@@ -94,10 +93,6 @@ export function kubernetesIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): Ku
 
 export function siteIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): ProxmoxSite | undefined {
   return valueOf(snapshot.proxmox);
-}
-
-export async function proxmoxOf(stack: ReadableStack, { proxmox }: StackConfig): Promise<ProxmoxClient> {
-  return clusterPorts(stack).proxmox(proxmox.endpoint, await proxmoxToken(stack));
 }
 
 /** Undefined without Proxmox. @throws CommandError if it does not answer. */

@@ -1,17 +1,16 @@
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import { followReleases } from '../../features/backup/releases';
 import { changeText, openPoints, surveyProxmox } from '../../features/backup/survey';
-import { proxmoxToken } from '../../engine/access';
 import { restoreState, withMachines } from '../../engine/repairs/restored';
 import { StackState } from '../../engine/state';
 import { Blocked, ExitCode, failAs } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { inSession } from '../inSession';
 import { openWithConfig, type RunOptions } from './options';
+import { proxmoxOf } from '../../engine/clients';
 
 const nextText = (): string =>
   'This folder now knows the VMs as they are. No machine was changed. Stop using the other folder, and repeat its edits ' +
@@ -20,7 +19,7 @@ const nextText = (): string =>
 /** `prox-ops catch-up`: writes to the state and the stack file what another folder has changed, as `restore` does. */
 export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
   const { project, stack, config } = await openWithConfig(options);
-  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await proxmoxOf(stack, config);
   return inSession({ project, stack, command: 'catch-up', options }, async ({ log, signal }) => {
     let open: string[] = [];
     await restoreState(stack, { report: log.reconciled, signal }, async (state) => {

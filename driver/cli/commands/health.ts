@@ -2,7 +2,6 @@ import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
 import { failingLogs, type LogEnd } from '@prox-ops/operations/checks/nodeLogs';
 import { ownChecks } from '@prox-ops/operations/checks/own/ownChecks';
 import { awaitRestored } from '@prox-ops/operations/checks/restores';
-import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { awaitHealthy, CHECKS, runChecks } from '@prox-ops/operations/checks/runner';
 import { kubernetesNodesCheck, nodesCheck } from '@prox-ops/operations/cluster/nodes';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
@@ -92,7 +91,7 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
     check === nodesCheck && planned?.role === 'worker' ? kubernetesNodesCheck : check,
   );
   const checks = [...builtIn, userVolumesCheck, ...ownChecks(context.settings)];
-  const waiting = { signal, checks, report: warn, talos: new TalosCli(access.talosconfig) };
+  const waiting = { signal, checks, report: warn, talos: clusterPorts(stack).talos(access.talosconfig) };
   const awaitIt = planned ? awaitHealthy : awaitRestored;
   const diagnosed = async (): Promise<Comparison> => {
     const found = await diagnose(stack);

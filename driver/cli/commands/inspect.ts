@@ -1,6 +1,5 @@
 import { apiServersOf } from '@prox-ops/operations/clients/apiServers';
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
-import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import semver from 'semver';
 import { sayResult, warn } from '../../../tools/print';
@@ -11,6 +10,7 @@ import { inspectionText } from '../../features/inspect/view';
 import { CommandError, ExitCode } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { publishedFindings } from '../../run/publishedFindings';
+import { realClients } from '../../engine/ports';
 
 export interface InspectOptions extends CredentialOptions, TargetReleases {
   json?: boolean;
@@ -30,7 +30,7 @@ export async function inspectCommand(options: InspectOptions): Promise<ExitCode>
   const { context } = kubeconfig;
   warn(`Reading ${context} with the Talos context ${talosconfig.context} …`);
   const kubernetes = new KubernetesClient(kubeconfig.text, realClock, RETRY_FOR);
-  const talos = new TalosCli(talosconfig.text);
+  const talos = realClients.talos(talosconfig.text);
   const apiServers = apiServersOf(kubernetes, talos, () => Promise.resolve(kubeconfig.text));
   const found = secrets.clean(await inspectCluster({ kubernetes, talos, apiServers }, target, realClock));
   const json = {

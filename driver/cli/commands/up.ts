@@ -1,7 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { ENTRIES_NOT_INSTALLED } from '@prox-ops/operations/addOns/installation';
 import { typeToken } from '@prox-ops/operations/runtime/table';
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { lockWaitIn } from '@prox-ops/operations/clients/proxmox/locks';
 import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -52,6 +51,7 @@ import { questionAboutLosses } from '../../features/firstBuild/losses';
 import { givenUpIn } from '../../plan/deletions';
 import { noteGivenUp } from '../../stack/settings';
 import { saveEtcdBeforeAdding } from '../../rollout/node/newControlPlane';
+import { clusterPorts } from '../../engine/ports';
 
 export type UpCommandOptions = RunOptions & PolicyOptions;
 
@@ -71,7 +71,8 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
       session.log.notice('add-ons', warning);
     await refuseFailures(stack, config);
     await refuseMissingPrivileges(token, config);
-    if (isNew && hasProxmox(config)) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
+    if (isNew && hasProxmox(config))
+      await refuseOldProxmox(clusterPorts(stack).proxmox(config.proxmox.endpoint, token));
     const { planDigest, programDigest } = planPorts(stack);
     const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
     await reconcileFirst(stack, session, options.yes, (halfMade) => planBuild(run, config, halfMade));

@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { isHeld } from '@prox-ops/operations/preflight/lease';
 import { read, type UnreadFact, valueOf } from '@prox-ops/operations/runtime/read';
@@ -14,7 +13,6 @@ import { readState, type StackState } from '../../engine/state';
 import { SECRETS_TYPE } from '../../engine/stateEntries';
 import { RecordFile } from '../../features/rebuild/record';
 import { namesInProgress } from '../../rollout/common/namesInProgress';
-import { portsOr } from '../../stack/ports';
 import { stackConfig } from '../../stack/stackFile';
 import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
 import { restoredText } from '@prox-ops/operations/diagnosis/quorum';
@@ -45,7 +43,8 @@ export const AFTER_DESTROY: NonNullable<Situation['next']> = [
 ];
 
 /** With a short timeout: after a power cut, someone waits for the answer. */
-const ports = portsOr({ proxmox: (endpoint: string, token: string) => new ProxmoxClient(endpoint, token, 5_000) });
+/** Milliseconds for a request to Proxmox. */
+const PATIENCE = 5_000;
 
 /**
  * Recognises the situation of the cluster. A running cluster costs two requests to Kubernetes, and none to Proxmox.
@@ -146,7 +145,7 @@ async function withoutApi(
 ): Promise<Situation> {
   const subject = `the cluster ${config.cluster.name}`;
   const cause = `${subject} ${trouble.status === undefined ? 'does not answer' : 'refuses the credentials'}`;
-  const client = ports(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const client = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack), PATIENCE);
   const proxmox = await read(() => client.site());
   const { controlPlanes } = planCluster(config);
   const mayBeOff = controlPlanes.every(({ vmId }) =>

@@ -1,7 +1,5 @@
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { withSecretPipe } from '@prox-ops/operations/clients/secretPipes';
-import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { type SiteDetails, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
@@ -27,6 +25,7 @@ import { stackDocument } from './stackDocument';
 import { checkSystemDisk } from './systemDisk';
 import { tryOut, type Trial } from './trial';
 import { readMetal } from './metal';
+import { realClients } from '../../engine/ports';
 
 export interface AdoptOptions {
   project: Project;
@@ -116,13 +115,13 @@ const NO_HOSTS: SiteDetails = { hosts: [], vms: [], containerIds: [], offline: [
 
 async function readLive(options: AdoptOptions, findings: Findings): Promise<Live> {
   const { proxmoxEndpoint: endpoint, certificate, proxmoxToken, imageFactory, linstorUrl } = options;
-  const talos = new TalosCli(options.talosconfig);
+  const talos = realClients.talos(options.talosconfig);
   const kubeconfig = await talos.kubeconfig(options.controlPlane);
   const kubernetes = new KubernetesClient(kubeconfig, realClock);
   options.report('reading Kubernetes and Talos');
   const nodes = await readNodes(kubernetes, talos);
   if (options.metal !== true) options.report(`reading Proxmox at ${endpoint}`);
-  const client = new ProxmoxClient(endpoint, proxmoxToken);
+  const client = realClients.proxmox(endpoint, proxmoxToken);
   const proxmox = options.metal === true ? NO_HOSTS : await readDetails(client, await readInventory(client));
   const linstor = await readLinstor(kubernetes, linstorUrl, findings);
   const metal = await readMetal(talos, nodes, options.metal ?? [], linstor?.nodes ?? [], findings);

@@ -1,11 +1,10 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError, trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
-import { TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
-import { proxmoxToken, savedEtcd, settingsOfSteps } from '../../engine/access';
+import { savedEtcd, settingsOfSteps } from '../../engine/access';
 import type { Deployment } from '../../engine/deployment';
 import { provideTalosctl } from '../../engine/talosctl';
 import { openStack, type Project } from '../../engine/project';
@@ -34,6 +33,8 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ownAuthorities, ownerIn } from '../../engine/owner';
 import { parseDocument } from 'yaml';
+import { proxmoxOf } from '../../engine/clients';
+import { realClients } from '../../engine/ports';
 
 export interface RestoreResult {
   /** gone: no node has a VM. `rebuild` continues. */
@@ -68,7 +69,7 @@ export async function restore(
   const keychain = keychainStep(project, config.proxmox.certificate);
   if (keychain !== undefined) report(keychain);
   const snapshot = await writeSnapshot(settingsOfSteps(stack, config).snapshotDirectory, archive);
-  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await proxmoxOf(stack, config);
   const compare = ({ deployment }: Deployment): Promise<RestoreSurvey> =>
     surveyProxmox(proxmox, config.cluster.name, deployment.resources ?? []).catch((error: unknown) => {
       throw error instanceof ProxmoxError ? withoutProxmox(project, error) : error;
@@ -116,7 +117,7 @@ async function askMachines(archive: Archive): Promise<'ours' | 'rotated' | 'sile
   const state = new StackState(archive.state);
   const talosconfig = String(state.outputs().talosconfig);
   secrets.addDocument(talosconfig);
-  const talos = new TalosCli(talosconfig);
+  const talos = realClients.talos(talosconfig);
   const addresses = state.joinedNodes().map(({ address }) => address);
   const troubles = await Promise.all(addresses.map((address) => talos.version(address).then(() => 'none', troubleOf)));
   if (troubles.some((trouble) => trouble !== 'unreachable' && trouble !== 'foreign')) return 'ours';
@@ -134,7 +135,7 @@ async function hasOurMark({ state, files, manifest, access }: Archive): Promise<
   );
   if (typeof endpoint !== 'string') return false;
   if (typeof certificate === 'string') trustProxmoxCertificate(certificate);
-  const proxmox = new ProxmoxClient(endpoint, process.env.PROXMOX_VE_API_TOKEN || access.proxmoxToken);
+  const proxmox = realClients.proxmox(endpoint, process.env.PROXMOX_VE_API_TOKEN || access.proxmoxToken);
   const rows = await listVms(proxmox).catch(onError([ProxmoxError], () => []));
   const owner = ownerIn(new StackState(state));
   return rows.some(({ tags, vmid, status }) => status === 'running' && markedAs(tagsIn(tags), owner, vmid) === 'ours');

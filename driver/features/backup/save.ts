@@ -3,14 +3,13 @@ import { mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { exportFlux } from '@prox-ops/operations/addOns/fluxExport';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
-import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stringify } from 'yaml';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { Unreadable } from '../../../config/reading/textFile';
 import { counted, ended } from '@prox-ops/operations/runtime/words';
-import { connectKubernetes, proxmoxToken, settingsOfSteps, talosAccess } from '../../engine/access';
+import { connectKubernetes, proxmoxToken, settingsOfSteps } from '../../engine/access';
 import { requireBackend, shownBackend } from '../../engine/backend';
 import { passphraseIn } from '../../engine/passphrase';
 import type { Project } from '../../engine/project';
@@ -29,6 +28,7 @@ import { decrypt, encrypt, encrypterFor, type EncryptionKey } from './encryption
 import { lastBackup } from './lastBackup';
 import { projectFiles } from './projectFiles';
 import { archiveName, type ArchiveLocation, prune, ReadFailure, storedBytes } from './store';
+import { talosOf } from '../../engine/clients';
 
 export interface SavedBackup {
   address: string;
@@ -184,7 +184,7 @@ async function etcdSnapshot(
   addresses: string[],
   folder: string,
 ): Promise<ArchivedSnapshot> {
-  const talos = new TalosCli(await talosAccess(stack));
+  const talos = await talosOf(stack);
   try {
     return await firstAnswer(addresses, async (address) => {
       // A member that is cut off from the others has old data.

@@ -2,10 +2,9 @@ import { TalosError } from '@prox-ops/operations/clients/talos';
 import { resetCommand } from '@prox-ops/operations/node/metal';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { talosAccess } from '../../engine/access';
-import { clusterPorts } from '../../engine/ports';
 import { readState } from '../../engine/state';
 import { Blocked } from '../../run/exit';
+import { talosOf } from '../../engine/clients';
 
 /**
  * A teardown only forgets a node without a VM. Its pods and its etcd member would keep running, and nothing would manage them.
@@ -14,7 +13,7 @@ import { Blocked } from '../../run/exit';
 export async function refuseRunningMachines(stack: Stack): Promise<void> {
   const nodes = (await readState(stack)).joinedNodes().filter(({ metal }) => metal);
   if (nodes.length === 0) return;
-  const talos = clusterPorts(stack).talos(await talosAccess(stack));
+  const talos = await talosOf(stack);
   const mayRun = (error: unknown): boolean =>
     !(error instanceof TalosError && ['unreachable', 'foreign'].includes(error.trouble));
   const answers = await Promise.all(nodes.map(({ address }) => talos.version(address).then(() => true, mayRun)));

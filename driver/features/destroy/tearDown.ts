@@ -1,11 +1,9 @@
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { proxmoxToken } from '../../engine/access';
 import { dependenciesOf, plain, type StateEntry } from '../../engine/deployment';
 import { destroy } from '../../engine/engine';
 import { recordDeleted } from '../../engine/repairs/repairs';
@@ -26,6 +24,7 @@ import { halfMadeVms } from '../../engine/halfMade';
 import { authorityFindings } from '../../engine/otherAuthorities';
 import { GUARD_TYPE, guardOf, readState } from '../../engine/state';
 import { splitUrn } from '../../run/urn';
+import { proxmoxOf } from '../../engine/clients';
 
 export interface TeardownPlan {
   machines: VmOfState[];
@@ -42,7 +41,7 @@ export interface TeardownPlan {
  */
 export async function planTeardown(stack: Stack, config: StackConfig): Promise<TeardownPlan> {
   const resources = await stateEntries(stack);
-  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await proxmoxOf(stack, config);
   const noAnswer = 'Proxmox does not answer, so no VM can be deleted.';
   const [site, rows] = await Promise.all([proxmox.site(), proxmox.list()]).catch(
     failAs([ProxmoxError], ExitCode.blocked, (why) => `${noAnswer}\n${why}`),
@@ -105,7 +104,7 @@ export async function tearDown(stack: Stack, config: StackConfig, session: RunSe
   const plan = await planTeardown(stack, config);
   if (plan.scope.deleted.length === 0) return plan;
   const vmIds = deletedVms(plan);
-  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await proxmoxOf(stack, config);
   const wait = { clock: realClock, signal, report: log.progress };
   await waitForLocks(proxmox, vmIds, wait);
   if (hasProxmox(config)) await removeMemberships(proxmox.memberships, vmIds, wait);

@@ -9,6 +9,7 @@ import { Blocked } from '../../run/exit';
 import { certificateProblem, certificateToTrust, readCertificate, sameFingerprint } from './certificate';
 import { checkProxmox, CREATE_TOKEN } from './checks';
 import { refused, untilRight, type Dialog } from './dialog';
+import { realClients } from '../../engine/ports';
 
 /** From options or variables. */
 export interface AccessAnswers {
@@ -43,7 +44,7 @@ export async function askAccess(answers: AccessAnswers, dialog: Dialog): Promise
   }
   if (answers.token === undefined) dialog.report(`No API token yet? Run this on a Proxmox host:\n\n${CREATE_TOKEN}\n`);
   const client = await untilRight(dialog, answers.token, async () => {
-    const tried = new ProxmoxClient(endpoint, await readToken(answers.token, dialog));
+    const tried = realClients.proxmox(endpoint, await readToken(answers.token, dialog));
     await checkProxmox(tried);
     return tried;
   });

@@ -1,10 +1,9 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { connect } from '@prox-ops/operations/clients/session';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
-import { clusterAccess, proxmoxToken } from '../../engine/access';
+import { clusterAccess } from '../../engine/access';
 import { CommandError } from '../../run/exit';
 import { nodesOfRuns } from '../../plan/history';
 import { gatherCluster, type ClusterEvidence } from './clusterEvidence';
@@ -16,6 +15,7 @@ import { byKind, type LeftoverSurvey } from './leftover';
 import { ownOf } from './own';
 import { stalePci } from './pciMappings';
 import { hasProxmox } from '../../../config/nodes/metal';
+import { proxmoxOf } from '../../engine/clients';
 
 export interface SurveyInput {
   stack: Stack;
@@ -32,7 +32,7 @@ export async function survey(
   onlyDeletable = false,
 ): Promise<LeftoverSurvey> {
   const own = await ownOf(stack, config, exclusive);
-  const client = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const client = await proxmoxOf(stack, config);
   const proxmox = await gather(client);
   const cluster = await clusterOf(stack, config);
   const history = await nodesOfRuns(directory, stack.name);

@@ -12,8 +12,7 @@ import { returnToService, takeOutOfService } from '@prox-ops/operations/procedur
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { connectCluster, proxmoxToken } from '../../engine/access';
-import { clusterPorts } from '../../engine/ports';
+import { connectCluster } from '../../engine/access';
 import { readState } from '../../engine/state';
 import { preflightReport } from '../../plan/preflightReport';
 import { absenceOf } from '../../plan/preflightRequest';
@@ -30,6 +29,7 @@ import { changeAsUnit, type ShutdownUnit } from './unit';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { permitting } from '../../plan/permissions';
+import { proxmoxOf } from '../../engine/clients';
 
 export interface HostPlan {
   /** The nodes whose VMs are on the host, in the order in which they leave. */
@@ -169,7 +169,7 @@ async function unitOf(
     const isEdited = built !== undefined && !planned.some((one) => isSameMachine(one, built));
     return isEdited ? inputsFromState(stack, state, built) : (await nodeInputs(stack, name, state)).inputs;
   };
-  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await proxmoxOf(stack, config);
   // The steps report a Proxmox that does not answer.
   const rows = await proxmox.list().catch(onError([ProxmoxError], () => []));
   // The state learns of a migration only with the next command that may change it.

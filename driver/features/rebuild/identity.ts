@@ -1,11 +1,11 @@
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
-import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { SecretsBundle } from '../secrets/bundle';
 import { messageOf } from '../../run/exit';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
+import { realClients } from '../../engine/ports';
 
 /** Credentials from before the cluster was destroyed. Secrets. */
 export interface OldAccess {
@@ -36,7 +36,7 @@ export async function identityChecks(
   ];
   if (kubeconfig !== undefined) checks.push(await attempt('old kubeconfig', () => countNodes(kubeconfig)));
   if (talosconfig !== undefined)
-    checks.push(await attempt('old talosconfig', () => new TalosCli(talosconfig).version(controlPlane)));
+    checks.push(await attempt('old talosconfig', () => realClients.talos(talosconfig).version(controlPlane)));
   return checks;
 }
 

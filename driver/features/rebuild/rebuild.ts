@@ -10,7 +10,7 @@ import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { type ClusterPlan, planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { clusterAccess, proxmoxToken, talosAccess } from '../../engine/access';
+import { clusterAccess, proxmoxToken } from '../../engine/access';
 import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { preview, update } from '../../engine/engine';
@@ -30,6 +30,8 @@ import { type ChosenSnapshot, describeSnapshot } from './snapshot';
 import { awaitWorkloads, reportStorage } from './workloads';
 import { permitting } from '../../plan/permissions';
 import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
+import { talosOf } from '../../engine/clients';
+import { realClients } from '../../engine/ports';
 
 export interface RebuildOptions {
   stack: Stack;
@@ -69,7 +71,7 @@ async function oldAccess(stack: Stack): Promise<OldAccess> {
  */
 async function refuseOldMembers(state: StackState, plan: ClusterPlan, talosconfig: string | undefined): Promise<void> {
   if (talosconfig === undefined || state.isBootstrapped()) return;
-  const talos = new TalosCli(talosconfig);
+  const talos = realClients.talos(talosconfig);
   const answers = await Promise.all(plan.controlPlanes.map(({ address }) => runsEtcd(talos, address)));
   const running = plan.controlPlanes.filter((_, index) => answers[index]).map(({ name }) => name);
   if (running.length === 0) return;
@@ -188,7 +190,7 @@ async function adoptBootstrap({ stack, config }: RebuildOptions, report: (what: 
   const { first } = planCluster(config);
   const configured = state.ofNode(first.name).some(({ type, urn }) => type === CONFIGURATION_TYPE && state.exists(urn));
   if (state.isBootstrapped() || !configured) return;
-  if (!(await runsEtcd(new TalosCli(await talosAccess(stack)), first.address))) return;
+  if (!(await runsEtcd(await talosOf(stack), first.address))) return;
   report(`a killed run already bootstrapped etcd on ${first.name}: added to the state`);
   await recordBootstrap(stack, first, { report });
 }

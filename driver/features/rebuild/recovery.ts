@@ -1,5 +1,5 @@
 import { KubernetesClient, KubernetesError, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
-import { TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { endRestoredRollout, type Leftovers } from '@prox-ops/operations/etcd/afterSnapshotRestore';
 import { recoverEtcd } from '@prox-ops/operations/etcd/recoverEtcd';
 import { realClock } from '@prox-ops/operations/runtime/clock';
@@ -11,7 +11,6 @@ import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { talosAccess } from '../../engine/access';
 import { type Permissions, preview, update } from '../../engine/engine';
 import { NODE_READY_TYPE, readState } from '../../engine/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
@@ -19,6 +18,7 @@ import { contextOf } from '../../rollout/common/update';
 import { Blocked, CommandError, ExitCode, failAs } from '../../run/exit';
 import { CLUSTER_TARGETS } from '../../run/urn';
 import { type RunSession, stage } from '../../run/session';
+import { talosOf } from '../../engine/clients';
 
 export interface RecoveryOptions {
   stack: Stack;
@@ -73,7 +73,7 @@ async function buildMachines(options: RecoveryOptions, session: RunSession): Pro
 
 async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, signal }: RunSession): Promise<void> {
   const { name, address } = planCluster(config).first;
-  const talos = new TalosCli(await talosAccess(stack));
+  const talos = await talosOf(stack);
   const { etcdTimeout, nodeReadyTimeout } = stepSettings(config);
   try {
     const timeout = Math.max(etcdTimeout, nodeReadyTimeout);
@@ -93,7 +93,7 @@ async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, 
 async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal }: RunSession): Promise<void> {
   const { leaseNamespace, nodeReadyTimeout } = stepSettings(config);
   const { nodes, first } = planCluster(config);
-  const talos = new TalosCli(await talosAccess(stack));
+  const talos = await talosOf(stack);
   const expected = { nodes: nodes.map(({ name }) => name), leaseNamespace };
   const look = async (): Promise<PollResult<Leftovers>> => {
     try {

@@ -7,7 +7,7 @@ import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
 import { awaitRestored } from '@prox-ops/operations/checks/restores';
 import { storageReport, type NewDisks, type StorageReport } from '@prox-ops/operations/checks/storageReport';
 import { connect } from '@prox-ops/operations/clients/session';
-import { TalosCli, type Talos } from '@prox-ops/operations/clients/talos';
+import { type Talos } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
@@ -19,6 +19,7 @@ import type { StackConfig } from '../../../config/schema';
 import type { RunSession } from '../../run/session';
 import { messageOf } from '../../run/exit';
 import type { RebuildRecord } from './record';
+import { realClients } from '../../engine/ports';
 
 /**
  * Waits until the GitOps tool and the operators have restored the workloads. Runs the same health checks as after a replacement,
@@ -45,7 +46,7 @@ export async function awaitWorkloads(
     const health = await awaitRestored(context, {
       signal,
       report: log.progress,
-      talos: new TalosCli(access.talosconfig),
+      talos: realClients.talos(access.talosconfig),
       checks: [applicationsCheck(config.gitops?.tool), ...CHECKS],
       write: (act) => act(),
     });

@@ -1,6 +1,5 @@
 import { KubernetesClient, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
-import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { until } from '@prox-ops/operations/runtime/waiting';
 import { ended } from '@prox-ops/operations/runtime/words';
@@ -9,6 +8,7 @@ import { secrets } from '../../run/secretFilter';
 import { bundleText, certificateOf, type SecretsBundle } from './bundle';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
 import { type Credentials } from '../../engine/repairs/credentials';
+import { realClients } from '../../engine/ports';
 
 /**
  * Creates client credentials from the same authorities and tests them: a control plane must accept the talosconfig and
@@ -22,7 +22,7 @@ export async function newCredentials(
   signal?: AbortSignal,
 ): Promise<Credentials> {
   const talosconfig = await newTalosconfig(bundle);
-  const talos = new TalosCli(talosconfig);
+  const talos = realClients.talos(talosconfig);
   const kubeconfig = await firstAnswer(controlPlanes, (address) => talos.kubeconfig(address)).catch(
     (error: unknown) => {
       throw refused(`No control plane accepts the new talosconfig: ${messageOf(error)}`);
@@ -52,7 +52,7 @@ export async function newCredentials(
 
 /** It has no endpoints. */
 export async function newTalosconfig(bundle: SecretsBundle): Promise<string> {
-  const talosconfig = await new TalosCli('').clientOf(bundleText(bundle));
+  const talosconfig = await realClients.talos('').clientOf(bundleText(bundle));
   secrets.addDocument(talosconfig);
   assertSignedBy(bundle.certs.os.crt, talosClient(talosconfig).clientCertificate, 'talosconfig');
   return talosconfig;

@@ -1,10 +1,10 @@
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { PROXMOX_TOKEN } from '../../../config/values/secretKeys';
 import { Blocked, type CommandError } from '../../run/exit';
 import { decryptedConfig } from '../../engine/stackSecrets';
 import { secrets } from '../../run/secretFilter';
+import { realClients } from '../../engine/ports';
 
 /** Its key in the stack file. */
 export const TOKEN_KEY = 'prox-ops:proxmoxToken';
@@ -48,7 +48,7 @@ export function tokenName(token: string): string {
 
 async function permissionsOf(endpoint: string, token: string): Promise<Permissions> {
   try {
-    return await new ProxmoxClient(endpoint, token).get<Permissions>('/access/permissions');
+    return await realClients.proxmox(endpoint, token).get<Permissions>('/access/permissions');
   } catch (error) {
     throw refused(`Proxmox does not accept the token ${tokenName(token)}: ${(error as Error).message}`);
   }

@@ -12,9 +12,7 @@ import { secrets } from '../../run/secretFilter';
 import { isHeld } from '../../../config/migrations/adopted';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { planCluster } from '../../../config/plan';
-import { proxmoxToken } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
-import { clusterPorts } from '../../engine/ports';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { HEALTH_GATE_TYPE } from '../../engine/state';
 import { compareImage, readImage } from '../machines/image';
@@ -34,6 +32,7 @@ import { liveSchematic, recordedOf, type Sides } from './sides';
 import { editedValues } from './values';
 import { ownerIn } from '../../engine/owner';
 import { newerReleases, unknownControlPlanes } from '../../engine/repairs/staleState';
+import { proxmoxOf, talosIn } from '../../engine/clients';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
@@ -69,7 +68,7 @@ export async function compareCluster(
   what: Depth,
 ): Promise<Comparison & WithValues> {
   const { config, state } = known;
-  const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
+  const talos = talosIn(stack, state);
   const plaintexts = what === 'causes' ? new Map<string, string>() : await nestedSecrets(stack);
   const configurationOf = configurationsOf(stack, config, state, plaintexts);
   const rendered = new Map<string, string | undefined>();
@@ -147,8 +146,7 @@ type Reading = { read: DiagnosisFacts; all: Sides[]; ofHosts: Drift[] } & Pick<C
 
 async function readSides(stack: ReadableStack, known: StackAndState, joined: Joined[], what: Depth): Promise<Reading> {
   const { config, state } = known;
-  const ports = clusterPorts(stack);
-  const proxmox = ports.proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await proxmoxOf(stack, config);
   const [read, listed] = await Promise.all([
     readClusterFacts(stack, known),
     hasProxmox(config) ? proxmox.list().catch(onError([ProxmoxError], ({ message }) => message)) : [],
@@ -156,7 +154,7 @@ async function readSides(stack: ReadableStack, known: StackAndState, joined: Joi
   const [rows, proxmoxTrouble] = typeof listed === 'string' ? [undefined, listed] : [listed, undefined];
   const site = valueOf(read.proxmox);
   const readers = {
-    talos: ports.talos(String(state.outputs()['talosconfig'])),
+    talos: talosIn(stack, state),
     proxmox,
     retries: what === 'by hand',
     site,

@@ -8,7 +8,6 @@ import { noteDecrypted } from '../../../config/reading/sops';
 import { mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import type { ReadableStack } from '../../engine/directRead';
-import { clusterPorts } from '../../engine/ports';
 import { nestedSecrets, type Plaintexts } from '../../engine/stackSecrets';
 import type { StackState } from '../../engine/state';
 import { Blocked } from '../../run/exit';
@@ -17,6 +16,7 @@ import { portsOr } from '../../stack/ports';
 import { renderMachine, TalosRefusal } from '../../stack/renderMachine';
 import { wantedSchematics } from '../../engine/schematics';
 import { appliedConfiguration } from './compare';
+import { talosIn } from '../../engine/clients';
 
 const renderPorts = portsOr({ renderMachine });
 export type RenderPorts = ReturnType<typeof renderPorts>;
@@ -61,7 +61,7 @@ export function clusterSecrets(stack: ReadableStack, config: StackConfig, state:
     ({ role }) => role === 'controlplane',
   );
   const [applied = ''] = controlPlanes.flatMap(({ name }) => appliedConfiguration(state, name) ?? []);
-  const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
+  const talos = talosIn(stack, state);
   return remembered(secretsByConfiguration, applied, () => talos.secretsOf(applied));
 }
 

@@ -13,11 +13,10 @@ import type { ReadableStack } from '../../engine/directRead';
 import { schematicTextOf } from '../../engine/schematics';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
-import { clusterPorts } from '../../engine/ports';
 import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
 import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
-import { kubernetesIn, proxmoxOf, type RolloutContext } from '../rolloutContext';
+import { kubernetesIn, type RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
 import { readingOf } from './reading';
 import {
@@ -31,6 +30,7 @@ import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { unanswered } from '../unanswered';
+import { proxmoxOf, talosIn } from '../../engine/clients';
 
 interface MachineReport {
   differences: MachineDifference[];
@@ -155,7 +155,7 @@ async function sourcesOf(
   { prepare }: ComparedPlan,
   { config, state, causes }: RolloutContext,
 ): Promise<ReportSources> {
-  const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
+  const talos = talosIn(stack, state);
   const plaintexts = await nestedSecrets(stack);
   const render = configurationsOf(stack, config, state, plaintexts);
   const nextConfiguration: ReportSources['nextConfiguration'] = ({ name, variant, installer }) => {

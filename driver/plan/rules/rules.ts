@@ -22,7 +22,6 @@ import { planPorts } from '../ports';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
 import { missingPrivileges, neededPrivileges } from '../privileges';
 import { removedVolumes } from './removedVolumes';
-import { proxmoxOf } from '../rolloutContext';
 import type { RuleInput } from './ruleInput';
 import { staleStateFindings } from './staleState';
 import { storedOnly } from './storedOnly';
@@ -31,6 +30,7 @@ import { unacceptedFindings } from './unaccepted';
 import { unknownReleases } from './unknownReleases';
 import { updatedVmFindings } from './updatedVms';
 import { separateUpgradeFindings } from './separateUpgrades';
+import { proxmoxOf } from '../../engine/clients';
 
 /* The rules that send requests, or need the state. The others are in operations/src/preflight/rules.ts. */
 

@@ -2,9 +2,9 @@ import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { planCluster } from '../../../config/plan';
 import { staleFindings } from '../../engine/repairs/staleState';
-import { proxmoxOf } from '../rolloutContext';
 import type { RuleInput } from './ruleInput';
 import { unanswered } from '../unanswered';
+import { proxmoxOf } from '../../engine/clients';
 
 /** Whether another copy of the state has changed a VM. */
 export async function staleStateFindings(input: RuleInput): Promise<Finding[]> {

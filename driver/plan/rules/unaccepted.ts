@@ -7,7 +7,6 @@ import { newParts, readsNewForm } from '@prox-ops/operations/talosForm/newParts'
 import semver from 'semver';
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import type { StackConfig } from '../../../config/schema';
-import { clusterPorts } from '../../engine/ports';
 import type { StackState } from '../../engine/state';
 import { groupedBy } from '../../run/format';
 import { dryRun, refusalOf } from '../dryRun';
@@ -15,6 +14,7 @@ import { appliedConfiguration } from '../machines/compare';
 import { configurationsOf, type NextConfiguration } from '../machines/render';
 import type { PlannedNode } from '../rollPlan';
 import type { RuleInput } from './ruleInput';
+import { talosIn } from '../../engine/clients';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -24,7 +24,7 @@ type Replaced = Pick<PlannedNode, 'name' | 'role' | 'to'>;
 export async function unacceptedFindings({ stack, config, state, nodes }: RuleInput): Promise<Finding[]> {
   const due = nodes.filter((node) => !node.isVmGone && mayHaveNewParts(config, node));
   if (due.length === 0) return [];
-  const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
+  const talos = talosIn(stack, state);
   return askBeforeDeletion(talos, state, due, configurationsOf(stack, config, state));
 }
 

@@ -9,9 +9,9 @@ import { firewallNeeds } from './firewall';
 import { guestAddresses } from './guestAddresses';
 import { lostAccess, membershipNeeds, missingPrivileges } from '../privileges';
 import { offlineTargets } from './replication';
-import { proxmoxOf } from '../rolloutContext';
 import type { RuleInput } from './ruleInput';
 import { usedAddresses } from './usedAddresses';
+import { proxmoxOf } from '../../engine/clients';
 
 /* What creating and deleting VMs needs of Proxmox and the network. */
 

@@ -7,11 +7,11 @@ import { clusterPorts } from '../../engine/ports';
 import { recordDiskCopies } from '../../engine/repairs/diskCopies';
 import { readState, VM_TYPE } from '../../engine/state';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { proxmoxOf } from '../../plan/rolloutContext';
 import { messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { bestEffort } from '../common/bestEffort';
 import type { NodeUpdateOptions } from '../common/update';
+import { proxmoxOf } from '../../engine/clients';
 
 /**
  * Copies the templates of a batch while its nodes still serve, and cleans up after `change`. A node without such a copy

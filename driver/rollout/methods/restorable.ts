@@ -23,7 +23,6 @@ import { currentSchematicId } from '../../engine/schematics';
 import { CONFIGURATION_TYPE, DATA_DISK_TYPE, readState } from '../../engine/state';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { proxmoxOf } from '../../plan/rolloutContext';
 import { Blocked, CommandError, ExitCode, failAs } from '../../run/exit';
 import { siblingUrn } from '../../run/urn';
 import { stackConfig } from '../../stack/stackFile';
@@ -35,6 +34,7 @@ import { inputsFromState, nodeInputs, runningNode } from '../node/runningNode';
 import { applyUpdate, contextOf, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { noWayBack, talosRollback } from './wayBack';
 import { takeBackSettings } from './settings';
+import { proxmoxOf } from '../../engine/clients';
 
 type Described = { talos: string; kubernetes?: string | undefined; schematic?: string | undefined };
 

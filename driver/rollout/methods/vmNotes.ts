@@ -5,9 +5,7 @@ import { OWN_DESCRIPTION } from '@prox-ops/operations/vmOptions/vmOptions';
 import { bootConfiguration } from '../../../config/nodes/bootConfiguration';
 import { hasSecureBoot } from '../../../config/nodes/images';
 import { describeMachine, type NodePlan } from '../../../config/plan';
-import { proxmoxToken } from '../../engine/access';
 import { inputsOf } from '../../engine/appliedVm';
-import { clusterPorts } from '../../engine/ports';
 import { recordMachine } from '../../engine/repairs/changedMachine';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { readState, VM_TYPE } from '../../engine/state';
@@ -15,6 +13,7 @@ import { withPlaintexts } from '../../plan/machines/render';
 import { CommandError } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import type { NodeUpdateOptions } from '../common/update';
+import { proxmoxOf } from '../../engine/clients';
 
 /* The notes of a VM have one line of prox-ops, its description. The rest is the owner's, and never reaches the state. */
 
@@ -40,7 +39,7 @@ interface Notes {
 
 /** @returns undefined if the node's VM is not there. */
 async function notesOf({ stack }: NodeUpdateOptions, { vmId, uuid }: NodePlan): Promise<Notes | undefined> {
-  const proxmox = clusterPorts(stack).proxmox((await stackConfig(stack)).proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await proxmoxOf(stack);
   const vm = await proxmox.vm(vmId);
   if (!vm?.config || !looksLikeOurs({ kind: 'node', vmId: vm.vmid, uuid }, vm.config)) return undefined;
   const { description: notes = '' } = vm.config as { description?: string };

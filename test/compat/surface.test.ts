@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { FORMAT_1_NAMES } from '../../operations/src/migrations/events';
 import { REPOSITORY } from '../support/stack-files';
+import { REQUIRES } from './surface/signatures';
 import { isFrozen, listed, surfaceOf } from './surface/surface';
 
 const variables = (names: string) => names.split(' ').map((name) => `variable PROX_OPS_${name}`);
@@ -39,8 +40,29 @@ describe('the public surface', () => {
 
   it('has everything that a release has offered', () => {
     assert.deepEqual(
-      listed().filter((entry) => !present.has(entry)),
+      listed().filter((entry) => !present.has(entry) && !entry.startsWith(REQUIRES)),
       WITHDRAWN.sort(),
+    );
+  });
+
+  it('requires no further parameter or field from the callers of a released function', () => {
+    const released = new Set(listed());
+    const isReleased = (entry: string): boolean => {
+      const [, name, parameter, field] = /^requires (.+?)(\(\d+\))(\..+)?$/.exec(entry) ?? [];
+      const owners = field ? [`takes ${name}${parameter}: object`] : [`export ${name}`, `member ${name}`];
+      return owners.some((owner) => released.has(owner));
+    };
+    assert.deepEqual(
+      [...present].filter((entry) => entry.startsWith(REQUIRES) && !released.has(entry) && isReleased(entry)),
+      [],
+    );
+  });
+
+  it('prints no field in JSON that nobody has added to the list with npm run surface', () => {
+    const released = new Set(listed());
+    assert.deepEqual(
+      [...present].filter((entry) => /^(json|event) /.test(entry) && !entry.includes(' = ') && !released.has(entry)),
+      [],
     );
   });
 });

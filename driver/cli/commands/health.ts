@@ -24,6 +24,7 @@ import { type DiagnosedReport, withDiagnosis, withoutApi } from '../../features/
 import type { Comparison } from '../../plan/drift/compare';
 import { diagnose } from '../../plan/drift/compareNow';
 import { causeLines } from '../../show/findings';
+import { checksJson } from '../../show/json';
 
 /**
  * `prox-ops health`: runs the health checks that follow each replacement, once or until they pass. Its only change is a
@@ -42,7 +43,7 @@ export async function healthCommand(
   try {
     const report = await healthOf(stack, { wait: options.wait === true, probe: true, signal, node });
     if (signal.aborted) return ExitCode.interrupted;
-    sayResult(options, report, reportText(report));
+    sayResult(options, checksJson(report), reportText(report));
     return report.ok ? ExitCode.ok : ExitCode.blocked;
   } catch (error) {
     if (signal.aborted) return ExitCode.interrupted;

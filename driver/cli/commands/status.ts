@@ -1,4 +1,3 @@
-import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { ClusterState } from '@prox-ops/operations/node/status';
 import { listed } from '@prox-ops/operations/runtime/errors';
@@ -23,6 +22,7 @@ import { textTable } from '../../show/table';
 import { type Drift, isByHand } from '../../plan/drift/drift';
 import { editLines, rollLine, handFindings, unreadText } from '../../plan/drift/findings';
 import { causeLines, warningLines } from '../../show/findings';
+import { causeJson, leaseJson } from '../../show/json';
 
 /** `prox-ops status`: shows the situation of the cluster, and how each node differs from the stack file. */
 export async function statusCommand(options: CommonOptions & ExitCodeFlag): Promise<ExitCode> {
@@ -41,7 +41,7 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
       backup,
       pause,
       situation: shown,
-      causes,
+      causes: causes.map(causeJson),
       waiting,
     };
     process.stdout.write(`${JSON.stringify(json, null, 2)}\n`);
@@ -82,7 +82,7 @@ function statusJson({ nodes: planned, state, installed, drifts, unread, linstorT
       differs,
     };
   });
-  const lease = state.lease && withOpenNodes(state.lease);
+  const lease = state.lease && leaseJson(state.lease);
   return { ...state, nodes, lease, stopped: stoppedLines(drifts), differences: drifts, unread, linstorTrouble };
 }
 

@@ -14,12 +14,13 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { clusterPorts } from '../../engine/ports';
 import { type DiagnosedReport, withDiagnosis, withoutApi } from '../../features/verify/diagnosed';
 import { stackConfig } from '../../stack/stackFile';
+import { checksJson } from '../../show/json';
 
 /** `prox-ops verify`: compares the cluster with the stack file and shows the source of each failure. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
   const { project, stack } = await openWithConfig(options);
   const report = await verificationOf(stack, await keptBackup(project));
-  sayResult(options, report, checksText(report, true));
+  sayResult(options, checksJson(report), checksText(report, true));
   return report.ok ? ExitCode.ok : ExitCode.blocked;
 }
 

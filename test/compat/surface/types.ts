@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import ts from 'typescript';
+import { signatureOf } from './signatures';
 
 /** Formats that others define. */
 const FOREIGN = /^(sarifReport|SCHEMAS)/;
@@ -38,7 +39,12 @@ export function typedSurface(checkout: string): string[] {
       const { value } = checker.getTypeOfSymbol(event.getProperty('type')!) as ts.StringLiteralType;
       return fields(checker, event, `event ${value} `);
     }),
-    ...[...packages].flatMap(([name, file]) => exportsOf(file).map((symbol) => `export ${name} ${symbol.name}`)),
+    ...[...packages].flatMap(([name, file]) =>
+      exportsOf(file).flatMap((symbol) => [
+        `export ${name} ${symbol.name}`,
+        ...signatureOf(checker, symbol, `${name} ${symbol.name}`),
+      ]),
+    ),
   ];
 }
 

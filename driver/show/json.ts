@@ -1,0 +1,72 @@
+import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
+import type { Symptom } from '@prox-ops/operations/cluster/check';
+import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { NodeInProgress, RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
+import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
+
+/* What --json prints of internal objects. A field that is named here is a promise to scripts; any other field stays private. */
+
+const OF_CAUSE = [
+  'kind',
+  'layer',
+  'node',
+  'isDown',
+  'stopsApi',
+  'code',
+  'object',
+  'message',
+  'because',
+  'way',
+] as const;
+const OF_PROBLEM = [
+  ...(['key', 'formerKey', 'node', 'subject', 'text', 'message', 'remedy'] as const),
+  ...(['curedBy', 'left', 'occasional', 'recovering', 'retry'] as const),
+];
+const OF_NODE_IN_PROGRESS = [
+  ...(['node', 'step', 'vm', 'wantsNewVm', 'fault', 'undo', 'before', 'served', 'namePaths', 'memberships'] as const),
+  ...(['savedBoot', 'installBoot', 'dataDisk', 'keeps', 'held', 'evacuated', 'replicasLost'] as const),
+  ...(['snapshots', 'pools', 'places', 'longhornDisks'] as const),
+];
+
+export type CauseJson = Pick<Cause, (typeof OF_CAUSE)[number]>;
+type ProblemJson = Pick<Symptom, (typeof OF_PROBLEM)[number]>;
+type NodeInProgressJson = Pick<NodeInProgress, (typeof OF_NODE_IN_PROGRESS)[number]>;
+
+type CheckOutcome = CheckReport['result'];
+type FailedCheck = Extract<CheckOutcome, { outcome: 'fail' }>;
+type CheckJson = Omit<CheckReport, 'result'> & {
+  result: Exclude<CheckOutcome, FailedCheck> | (Omit<FailedCheck, 'problems'> & { problems?: ProblemJson[] });
+};
+export type ChecksJson<T> = Omit<T, 'checks' | 'causes'> & { checks: CheckJson[]; causes?: CauseJson[] };
+
+export type LeaseJson = Omit<RolloutLease, 'inProgress'> & {
+  inProgress: NodeInProgressJson[];
+  open?: NodeInProgressJson;
+  mates?: NodeInProgressJson[];
+};
+
+function only<T extends object, K extends keyof T>(object: T, keys: readonly K[]): Pick<T, K> {
+  return Object.fromEntries(keys.filter((key) => key in object).map((key) => [key, object[key]])) as Pick<T, K>;
+}
+
+export function causeJson(cause: Cause): CauseJson {
+  return only(cause, OF_CAUSE);
+}
+
+/** The report of `health` or `verify`. */
+export function checksJson<T extends HealthReport & { causes?: Cause[] }>({
+  checks,
+  causes,
+  ...rest
+}: T): ChecksJson<T> {
+  return { ...rest, checks: checks.map(checkJson), ...(causes && { causes: causes.map(causeJson) }) };
+}
+
+function checkJson({ id, describe, how, result }: CheckReport): CheckJson {
+  if (result.outcome !== 'fail' || !result.problems) return { id, describe, how, result };
+  return { id, describe, how, result: { ...result, problems: result.problems.map((one) => only(one, OF_PROBLEM)) } };
+}
+
+export function leaseJson(lease: RolloutLease): LeaseJson {
+  return withOpenNodes({ ...lease, inProgress: lease.inProgress.map((node) => only(node, OF_NODE_IN_PROGRESS)) });
+}

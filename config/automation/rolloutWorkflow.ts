@@ -39,8 +39,8 @@ export function rolloutParameters({ cluster, linstor, nodes }: StackConfig): Par
       '30s',
       'Pause before a run resumes after a handover, or retries while another run holds the lease.',
     ],
-    ['controlPlaneTimeout', timeFor('controlplane', 45), 'Time limit for the control planes. No node is interrupted.'],
-    ['workersTimeout', timeFor('worker', 60), 'Time limit for the workers. No node is interrupted.'],
+    ['controlPlaneTimeout', timeFor('controlplane', 45), 'Timeout for the control planes. No node is interrupted.'],
+    ['workersTimeout', timeFor('worker', 60), 'Timeout for the workers. No node is interrupted.'],
   ];
   const overrides = Object.entries(SETTINGS)
     .filter(([, [key]]) => linstor !== undefined || !key.startsWith('linstor.'))

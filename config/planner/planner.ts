@@ -130,6 +130,6 @@ function obstacleOf(
 
 function toKeepVm(needs: Difference[]): string {
   if (needs.length === 0) return 'let it keep its VM: use neither --replace nor the strategy replace';
-  if (needs.some(({ kind }) => kind !== 'kubernetes')) return `take back what needs one: ${reasonsOf(needs)}`;
+  if (needs.some(({ kind }) => kind !== 'kubernetes')) return `revert what needs one: ${reasonsOf(needs)}`;
   return 'roll out Talos first and Kubernetes afterwards, which keeps the VM';
 }

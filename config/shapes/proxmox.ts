@@ -32,7 +32,7 @@ export const proxmox = z
     certificate: form(/^\s*-----BEGIN CERTIFICATE-----/, 'a certificate in PEM')
       .optional()
       .describe(
-        'Certificate that the Proxmox API is trusted by, in PEM: its authority (/etc/pve/pve-root-ca.pem), or a ' +
+        'Certificate that the Proxmox API is trusted by, in PEM: its CA (/etc/pve/pve-root-ca.pem), or a ' +
           'self-signed one. Not needed if your system already trusts it.',
       ),
     hosts: z

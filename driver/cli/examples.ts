@@ -13,7 +13,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   release: [
     ['release', 'use the pinned releases of Talos and Kubernetes'],
     ['release v1.14.8 --kubernetes v1.36.3', 'name the releases yourself'],
-    ['release --undo', 'take back a release that no node runs yet'],
+    ['release --undo', 'revert a release that no node runs yet'],
   ],
   adopt: [['adopt --dry-run', 'show the stack file of an existing cluster']],
   'config check': [['config check --online', 'also check the privileges of the API token']],

@@ -88,7 +88,7 @@ function build(program: Command): void {
       'write a Talos release into the stack file, for the next roll (default: the pinned one, if it is newer)',
     )
     .option('--kubernetes <version>', 'Kubernetes version (default: unchanged, or the pinned one)')
-    .addOption(new Option('--undo', 'take back a release that no node runs yet').conflicts('kubernetes'))
+    .addOption(new Option('--undo', 'revert a release that no node runs yet').conflicts('kubernetes'))
     .action(run(async () => (await import('./commands/release.js')).releaseCommand));
   common(program.command('adopt'))
     .description('import an existing cluster without changing it')
@@ -274,11 +274,7 @@ function wholeCluster(program: Command): void {
     .option('--recipient <age>', 'encrypt that copy for an age recipient (age1...); can be repeated', repeated)
     .option('--lose-secrets <cluster>', 'delete the Talos secrets too; needs TALOS_DESTROY_SECRETS=1')
     .option('--lose-ceph', 'continue although Rook-Ceph loses its monitors, and with them its data')
-    .option(
-      '--lose-vm <names>',
-      'delete these VMs although their machines have other authorities than the state',
-      repeated,
-    )
+    .option('--lose-vm <names>', 'delete these VMs although their machines have other CAs than the state', repeated)
     .action(run(async () => (await import('./commands/destroy.js')).destroyCommand));
   confirmable(withPolicies(audited(program.command('rebuild'))))
     .description('build a destroyed cluster again, so that its old credentials stay valid')
@@ -331,7 +327,7 @@ function secretsCommands(program: Command): void {
     .option('--proxmox-token <file>', 'file with a new API token (-: standard input)')
     .action(run(async () => (await import('./commands/secretsRotate.js')).secretsRotateCommand));
   confirmable(audited(talos.command('accept')))
-    .description('let the state take the authorities that talosctl rotate-ca has made; changes no machine')
+    .description('record in the state the CAs that talosctl rotate-ca has made; changes no machine')
     .option('--talosconfig <file>', "talosconfig that works now (default: the state's)")
     .action(run(async () => (await import('./commands/secretsAccept.js')).secretsAcceptCommand));
   neverAsks(identity(audited(talos.command('import <file>'))))

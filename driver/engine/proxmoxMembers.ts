@@ -100,7 +100,7 @@ export async function standInForEndpoint(project: Project): Promise<string | und
   if (!member)
     return hosts.length < 2
       ? undefined
-      : `${down}, and no other host answers with a certificate of the same authority. If another host runs, set proxmox.endpoint to its address.`;
+      : `${down}, and no other host answers with a certificate of the same CA. If another host runs, set proxmox.endpoint to its address.`;
   const { url: proxmoxStandIn, certificateName: proxmoxStandInName }: { url: string; certificateName?: string } =
     member;
   Object.assign(process.env, runEnvironment({ ...runContext(), proxmoxStandIn, proxmoxStandInName }));

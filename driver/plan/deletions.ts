@@ -76,7 +76,7 @@ async function askAbout(
     const { tags } = rows.find(({ vmid }) => vmid === vm.vmId) ?? {};
     // The plan of a large cluster would ask each of its machines once more.
     if (atMost === 'data' && markedAs(tagsIn(tags), owner, vm.vmId) === 'ours')
-      return { vm, atMost, verdict: { whose: { is: 'marked', because: 'it has our mark' } } };
+      return { vm, atMost, verdict: { whose: { is: 'marked', because: 'it has the ownership tag of this cluster' } } };
     const verdict = await checkDeletion(vm, witnesses, atMost === 'data' ? 'owner' : 'all');
     const isElsewhere = verdict.whose.is === 'unproven' && verdict.live && hasOtherAddress(entry.inputs, verdict.live);
     if (!hasLostMark(entry, verdict) && !isElsewhere) return { vm, atMost, verdict };
@@ -152,11 +152,11 @@ export function deletionFindings(deletions: Deletion[], halfMade: HalfMade[] = [
 function wayOut({ vm, verdict: { holds }, atMost, markCommand }: Deletion): string | undefined {
   if (markCommand !== undefined && vm.node)
     return (
-      `its address is not the one that prox-ops gave it. If it is the VM of ${vm.node.name}, mark it, ${markCommand}\n` +
+      `its address is not the one that prox-ops gave it. If it is the VM of ${vm.node.name}, give it its ownership tag, ${markCommand}\n` +
       `Otherwise, give that VM another id, or ${vm.node.name} another vmId in the stack file`
     );
   if (markCommand !== undefined)
-    return `if it is the template of this cluster, give it its mark back, ${markCommand}\nOtherwise, ${OTHER_TEMPLATE_IDS}`;
+    return `if it is the template of this cluster, give it its ownership tag back, ${markCommand}\nOtherwise, ${OTHER_TEMPLATE_IDS}`;
   if (!vm.node || !holds || !isMore(holds.is, atMost)) return undefined;
   if (holds.is === 'unasked') return 'try again when Kubernetes answers';
   return `undo that edit of the stack file, and let the node finish its join: ${proxOps('up')}\nThen make the edit again, and run ${proxOps('roll')}`;

@@ -23,7 +23,7 @@ export async function undoRelease(
   const { releases, nodes } = await readStackFile(path);
   const other = oppositeOf(releases.active);
   const [active, inactive] = [releases[releases.active], releases[other]];
-  if (!active || !inactive) throw new Blocked('There is no release to take back, because the stack file has only one.');
+  if (!active || !inactive) throw new Blocked('There is no release to revert, because the stack file has only one.');
   const names = Object.keys(running);
   const nodesOn = (release: Release): string[] => names.filter((name) => isSameRelease(release, running[name]));
   // `release` with the earlier version has made that one active again, and has left the mistake in the other slot.
@@ -38,7 +38,7 @@ export async function undoRelease(
   const overwritten = withoutSlot.length > 0 && !inactive.images ? commonRelease(running) : undefined;
   if (withoutSlot.length > 0 && !overwritten)
     throw new Blocked(
-      `The release cannot be taken back, because no slot has the release of ${named(withoutSlot)} any more. ` +
+      `The release cannot be reverted, because no slot has the release of ${named(withoutSlot)} any more. ` +
         `Restore prox-ops:releases in the stack file from Git. To see what the nodes run: ${proxOps('status')}`,
     );
   // With one slot left, a node cannot be kept on another one.
@@ -65,7 +65,7 @@ function isNewer(release: Release, than: Release): boolean {
 function refuseUsedRelease(release: Release, users: string[], all: string[], previous: Release): void {
   const [first] = users;
   if (first === undefined) return;
-  const refusal = `${releaseText(release)} cannot be taken back, because`;
+  const refusal = `${releaseText(release)} cannot be reverted, because`;
   if (users.length < all.length)
     throw new Blocked(
       `${refusal} they already run on ${named(users)}. Roll back every node that has them, and then ` +

@@ -33,7 +33,7 @@ export function withValue(text: string, path: string[], value: unknown): string 
   const wanted = withValueAt(before, at, value);
   for (const edited of edits(text, document, at, wanted)) if (means(edited, wanted)) return edited;
   throw new CommandError(
-    `prox-ops cannot change ${path.join('.')} without changing other values of the file. Edit it by hand.`,
+    `prox-ops cannot change ${path.join('.')} without changing other values of the file. Edit the file yourself.`,
   );
 }
 

@@ -130,7 +130,7 @@ describe('what prox-ops deletes', function () {
     const { cluster } = parseAllDocuments(live ?? '')[0]!.toJS();
     const patch = JSON.stringify({ cluster: { aggregatorCA: cluster.etcd.ca } });
     await site.talosctl(CONTROL_PLANE, 'patch', 'machineconfig', '--patch', patch);
-    const why = /another authority for the API aggregator/;
+    const why = /another CA for the API aggregator/;
     for (const [key, value] of [
       [`nodes.${CONTROL_PLANE}.labels`, { a: 'b' }],
       ['nodes.lab-work-4', worker(778, '10.20.67.96')],
@@ -165,10 +165,10 @@ describe('what prox-ops deletes', function () {
 
     rmSync(state, { recursive: true });
     renameSync(`${state}-of-trial`, state);
-    await refused(/mark of a cluster with other secrets/, 'destroy', '--yes');
+    await refused(/ownership tag of a cluster with other secrets/, 'destroy', '--yes');
     await withEdits(engine, () => {
       setKey(engine, `nodes.${WORKER}.labels`, { a: 'b' });
-      return refused(/another authority for Talos/, 'up', '--yes');
+      return refused(/another CA for Talos/, 'up', '--yes');
     });
     engine.environment.PROX_OPS_TEARDOWN = 'lab';
     await refused(/other secrets/, 'pulumi', 'destroy', '--yes', '--skip-preview', '--exclude-protected');

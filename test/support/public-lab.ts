@@ -47,7 +47,7 @@ function toCreate(key: string, value: string): string {
 export async function assertNothingToDo(lab: HandmadeLab): Promise<void> {
   const output = await lab.proxOps(0, 'plan');
   assert.match(output, /Nothing to do/);
-  assert.doesNotMatch(output, /by hand|outside of prox-ops/);
+  assert.doesNotMatch(output, /by hand|manual(ly| changes)|outside of prox-ops/);
 }
 
 /** Runs `adopt` and `up`. Each VM gets only tags, notes and a startup order, and no machine notices anything. */

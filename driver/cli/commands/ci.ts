@@ -181,7 +181,8 @@ export async function ciRollCommand(options: RunOptions): Promise<ExitCode> {
   };
   const exitCode = await (asked.unattended === true ? withAlarm(options, unattended) : rollCommand(asked));
   if (exitCode === undefined) {
-    const text = 'No rollout is due: no node needs another release. To apply other changes, run this workflow by hand.';
+    const text =
+      'No rollout is due: no node needs another release. To apply other changes, run this workflow manually.';
     addSummary(text);
     if (options.json === true) process.stdout.write(`${JSON.stringify({ due: false })}\n`);
     else say(text);

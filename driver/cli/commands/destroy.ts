@@ -104,7 +104,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
     const { secretsCopy, recipient: recipients = [] } = options;
     const file = secretsCopy === undefined ? {} : { file: resolve(secretsCopy) };
     const copy = await keepCopy(held, { project: project.directory, cluster: name, runId, recipients, ...file });
-    log.progress(`The Talos secrets (OS authority ${fingerprint(held.bundle)}) were copied to ${copy} and verified.`);
+    log.progress(`The Talos secrets (Talos CA ${fingerprint(held.bundle)}) were copied to ${copy} and verified.`);
   }
   const folder = resolve(project.directory, config.rollout.snapshotDirectory);
   const snapshot = await clusterAccess(stack, config)

@@ -52,7 +52,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
   const { name } = config.cluster;
   const etcd = snapshot === undefined ? 'with an empty etcd' : `with etcd from ${describeSnapshot(snapshot)}`;
   const question =
-    `Rebuild ${counted(missing.length, 'node')} of the cluster ${name} with its Talos secrets (OS authority ` +
+    `Rebuild ${counted(missing.length, 'node')} of the cluster ${name} with its Talos secrets (Talos CA ` +
     `${fingerprint(held.bundle)}), and ${state.isBootstrapped() ? 'keep etcd' : etcd}?`;
   if (snapshot === undefined && !state.isBootstrapped()) {
     for (const warning of requireAddOnFiles(config, project.directory)) warn(warning);

@@ -59,7 +59,7 @@ export async function releaseCommand(talos: string | undefined, options: Release
     ...freed.map((name) => `${name} follows the active release again: nodes.${name}.release was removed.`),
     `To see what changes: ${proxOps('plan')}`,
     ...(skipped.length > 0 ? [] : [`To change the nodes: ${proxOps('roll')}`]),
-    `To take a release back: ${proxOps('release --undo')}`,
+    `To revert a release: ${proxOps('release --undo')}`,
   ];
   say(lines.join('\n'));
 }

@@ -41,7 +41,7 @@ export async function secretsExportCommand(file: string, options: ExportOptions)
     const how =
       recipients.length === 0 ? 'in plain text that only you can read' : `encrypted for ${recipients.join(', ')}`;
     log.progress(
-      `The Talos secrets (OS authority ${fingerprint(held.bundle)}) were saved to ${path}, ${how}, and verified.`,
+      `The Talos secrets (Talos CA ${fingerprint(held.bundle)}) were saved to ${path}, ${how}, and verified.`,
     );
     return ExitCode.ok;
   });
@@ -52,7 +52,7 @@ export async function secretsCheckCommand(file: string, options: ImportOptions):
   const stack = await openStack(projectFrom(options));
   const held = await requireSecrets(stack);
   mustBeSame(file, await copyFrom(file, options), held.bundle);
-  say(`${file} is complete, and has the secrets of this stack (OS authority ${fingerprint(held.bundle)}).`);
+  say(`${file} is complete, and has the secrets of this stack (Talos CA ${fingerprint(held.bundle)}).`);
 }
 
 /** `prox-ops secrets import FILE`: restores the secrets of a stack whose state was lost. */
@@ -71,7 +71,7 @@ export async function secretsImportCommand(file: string, options: ImportOptions)
     await importSecrets(stack, copy, log.reconciled);
     mustBeSame(file, copy, (await requireSecrets(stack)).bundle);
     const next = `If the machines still run: ${proxOps('adopt --overwrite')}\nOtherwise: ${proxOps('rebuild')}`;
-    log.progress(`The Talos secrets (OS authority ${fingerprint(copy)}) were imported.\n${next}`);
+    log.progress(`The Talos secrets (Talos CA ${fingerprint(copy)}) were imported.\n${next}`);
     return ExitCode.ok;
   });
 }
@@ -98,5 +98,5 @@ export function agesText(held: HeldSecrets, ages: SecretAge[]): string {
   const due = ages.filter((age) => age.due).length;
   const rule = `${due === 0 ? 'No secret is' : counted(due, 'secret is', 'secrets are')} due for renewal (after ${ROTATION_DAYS} days).`;
   const guard = `The Talos secrets are ${held.protected ? '' : 'NOT '}protected from deletion in the state.`;
-  return `${table}\n${rule} ${guard} Their OS authority is ${fingerprint(held.bundle)}.`;
+  return `${table}\n${rule} ${guard} Their Talos CA is ${fingerprint(held.bundle)}.`;
 }

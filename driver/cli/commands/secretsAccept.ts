@@ -40,12 +40,12 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
       const last = former.at(-1);
       if (last !== undefined)
         adviseAfter(last === held.certs.k8s.crt ? ['Talos'] : ['Kubernetes'], config.talos.importSecrets, log);
-      return { done: 'There is nothing to accept, because the state has these authorities.' };
+      return { done: 'There is nothing to accept, because the state has these CAs.' };
     }
     const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
     log.progress('testing new credentials with Talos and Kubernetes');
     const renewed = await newCredentials(bundle, controlPlanes, API_RESTART, signal);
-    const question = `Let the state of ${cluster} take the new authority for ${named(names)}?`;
+    const question = `Let the state of ${cluster} accept the new CA for ${named(names)}?`;
     if (!(await aside(() => confirmed(question, 'yes', options.yes)))) return ExitCode.interrupted;
     // First, because the state forgets it.
     await note.write([...new Set([...former, held.certs.k8s.crt])]);
@@ -56,7 +56,7 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
     forgetOutputs(stack);
     mustBeSame("the stack's state", (await requireSecrets(stack)).bundle, bundle);
     adviseAfter(names, config.talos.importSecrets, log);
-    return { done: `The state has the new authority for ${named(names)}. No machine was changed.` };
+    return { done: `The state has the new CA for ${named(names)}. No machine was changed.` };
   });
 }
 
@@ -67,7 +67,7 @@ function adviseAfter(names: string[], importSecrets: string | undefined, log: Ru
   if (names.includes('Kubernetes'))
     log.notice(
       'secrets',
-      `Running pods still trust the old authority, so Services and DNS may fail. Reboot each node, workers first: ${proxOps('reboot NODE')}`,
+      `Running pods still trust the old CA, so Services and DNS may fail. Reboot each node, workers first: ${proxOps('reboot NODE')}`,
     );
   log.notice(
     'backup',

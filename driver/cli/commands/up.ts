@@ -182,7 +182,7 @@ export function upText(
   return [
     isNew ? `The cluster ${cluster} is built.` : result,
     ...(differing.length > 0
-      ? [`What was changed by hand on ${named(differing)} still differs from the stack file.`]
+      ? [`What was changed manually on ${named(differing)} still differs from the stack file.`]
       : []),
     ...(situation ? [situationText(situation)] : []),
   ].join(' ');

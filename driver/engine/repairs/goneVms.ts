@@ -84,7 +84,7 @@ async function noteIfDeleted(stack: Stack, state: StackState, entry: VmEntry, re
   state.markDeleted(entry.urn);
   const isHidden = whose.is === 'foreign' && live === undefined;
   const gone = isHidden ? `no longer exists, or is hidden from prox-ops (${whose.because})` : 'no longer exists';
-  const what = isLeft ? 'has lost the mark of this cluster, so it is not deleted' : gone;
+  const what = isLeft ? 'has lost the ownership tag of this cluster, so it is not deleted' : gone;
   report(`VM ${vmId} (${name}) ${what}: recorded in the state`);
   return true;
 }

@@ -163,10 +163,10 @@ class Marker {
       if (!(error instanceof ProxmoxError)) throw error;
       if (error.status === 403)
         throw new Blocked(
-          `Proxmox refuses the tag that marks VM ${row.vmid} as ours, and would refuse a new VM with that tag, too ` +
+          `Proxmox refuses the ownership tag of VM ${row.vmid} as ours, and would refuse a new VM with that tag, too ` +
             `(${error.message}).\nNext: give the API token the privileges that this command names: ${proxOps('config check --online')}`,
         );
-      this.refusals.push(`VM ${row.vmid} gets its mark in a later run (${error.message})`);
+      this.refusals.push(`VM ${row.vmid} gets its ownership tag in a later run (${error.message})`);
     }
   }
 }

@@ -29,7 +29,7 @@ export async function withoutReadBack(
   } finally {
     // The permission of the run still protects the VM, and the update may have left a node to finish.
     await restoreOutputs(stack, before, changes, report).catch((error: unknown) =>
-      report(`the state may keep what was changed by hand in Proxmox: ${messageOf(error)}`),
+      report(`the state may keep manual changes that were made in Proxmox: ${messageOf(error)}`),
     );
   }
 }

@@ -22,7 +22,7 @@ export function restoreRefreshedVms(exported: Deployment, report: (what: string)
     // Notes in the description would replace the VM.
     if ('description' in lost) entry.outputs = editedOutputs({ ...entry.outputs, description: lost['description'] });
     if ('started' in lost) entry.outputs = editedOutputs({ ...entry.outputs, started: true });
-    report(`pulumi refresh has read changes by hand of the VM of ${node}: the state no longer counts them as applied`);
+    report(`pulumi refresh has read manual changes of the VM of ${node}: the state no longer counts them as applied`);
     hasChanged = true;
   }
   return hasChanged;

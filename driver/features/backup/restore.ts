@@ -170,7 +170,7 @@ async function openProject(
       isSameCluster &&
       (authority !== archive.manifest.authority || held.bundle.certs.k8s.crt !== ownAuthorities(saved).Kubernetes);
     for (const note of notes) report(note);
-    const warning = 'Warning: the archive is from before a rotation of the authorities.';
+    const warning = 'Warning: the archive is from before a rotation of the CAs.';
     if (isRotated) report(`${warning} The newer ones in the state are kept.`);
     else if (isRefused) report(`${warning} Next: ${proxOps('secrets accept --talosconfig FILE')}`);
     return stack;

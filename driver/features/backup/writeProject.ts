@@ -14,7 +14,7 @@ import { OWN_FOLDER, OWN_PATHS } from '../../../config/run/ownFolder';
 
 export function otherCluster({ manifest }: Archive, found: string, next = 'use an empty folder'): Blocked {
   return new Blocked(
-    `The archive is of cluster ${manifest.cluster} (OS authority ${manifest.authority}), but ${found}. ` +
+    `The archive is of cluster ${manifest.cluster} (Talos CA ${manifest.authority}), but ${found}. ` +
       `Next: use another archive, or ${next}`,
   );
 }

@@ -24,7 +24,7 @@ export function givenUpInTeardown(machines: VmOfState[], named: string[] = []): 
         'These VMs may belong to another cluster:',
         ...others.map(({ vmId, name, evidence }) => `  VM ${vmId} (${name}): ${evidence}`),
         `If this state is old or belongs to another build, see ${LOST_STATE}`,
-        `If you have rotated the authorities, and want to lose these VMs: ${proxOps(`destroy --lose-vm ${shellWord(others.map(({ name }) => name).join(','))}`)}`,
+        `If you have rotated the CAs, and want to lose these VMs: ${proxOps(`destroy --lose-vm ${shellWord(others.map(({ name }) => name).join(','))}`)}`,
       ].join('\n'),
     );
   return Object.fromEntries(

@@ -68,7 +68,7 @@ export async function shownMachines(stack: Stack, { machines, silent }: Teardown
     machine.hasOtherAuthorities ||
     !rotated.some(({ node = '' }) => state.ofNode(node).some(({ urn }) => urn === machine.urn))
       ? machine
-      : { ...machine, hasOtherAuthorities: true, evidence: 'its machine has other authorities than the state' };
+      : { ...machine, hasOtherAuthorities: true, evidence: 'its machine has other CAs than the state' };
   const unlisted = halfMade.filter(({ urn }) => !machines.some((machine) => machine.urn === urn));
   return [...machines.map(withAuthorities), ...unlisted.map((one) => machineOf(one, one.verdict.live?.row.node ?? ''))];
 }

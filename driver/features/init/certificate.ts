@@ -86,7 +86,7 @@ export async function certificateToTrust(client: ProxmoxClient, served: X509Cert
   }
   throw new Blocked(
     `The certificate of Proxmox was signed by ${served.issuer.replaceAll('\n', ', ')}, which this computer does not ` +
-      'trust. Save the certificate of this authority to a file, set NODE_EXTRA_CA_CERTS and SSL_CERT_FILE to it, and run ' +
+      'trust. Save the certificate of this CA to a file, set NODE_EXTRA_CA_CERTS and SSL_CERT_FILE to it, and run ' +
       'this command again.',
   );
 }

@@ -71,7 +71,7 @@ function isOthers({ vmId, tags }: Pick<Guest, 'vmId' | 'tags'>, { owner }: Owned
 /** The advice for a VM that nothing proves to be ours. Undefined for one that has our mark. */
 function withoutMark({ vmId, host, tags }: Guest, { owner }: OwnedByStack): string | undefined {
   if (markedAs(tags, owner, vmId) === 'ours') return undefined;
-  const doubt = `VM ${vmId} has no mark of this cluster, so it may belong to another one`;
+  const doubt = `VM ${vmId} has no ownership tag of this cluster, so it may belong to another one`;
   if (owner === undefined) return doubt;
   return `${doubt}. If you know that it does not, run on ${host}: qm set ${vmId} --tags ${shellWord(withMark(tags, owner, vmId).join(';'))}`;
 }

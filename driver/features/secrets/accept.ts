@@ -45,11 +45,11 @@ export async function readRotation(rotated: RotatedCluster): Promise<{ bundle: S
   for (const { name, key, part } of ROTATED) {
     const current = bundle.certs[key].crt;
     const issuing = [...configurations].filter(([, text]) => authoritiesIn(text)[name] !== current);
-    if (issuing.length > 0) throw unfinished(issuing, `another authority for ${name} than ${source}`);
+    if (issuing.length > 0) throw unfinished(issuing, `another CA for ${name} than ${source}`);
     const accepting = [...configurations].filter(([node, text]) =>
       acceptedIn(text, part).some((one) => one !== current && !acceptedIn(applied(node), part).includes(one)),
     );
-    if (accepting.length > 0) throw unfinished(accepting, `a further authority in ${part}.acceptedCAs`);
+    if (accepting.length > 0) throw unfinished(accepting, `a further CA in ${part}.acceptedCAs`);
   }
   const names = ROTATED.flatMap(({ name, key }) => (held.certs[key].crt === bundle.certs[key].crt ? [] : name));
   return { bundle, names };
@@ -62,7 +62,7 @@ async function readConfigurations({ talos, nodes }: RotatedCluster): Promise<Map
     if ('trouble' in answer)
       throw refused(
         `It is not known whether the rotation has reached ${name}: ${answer.trouble}`,
-        `If Talos' authority was rotated, pass the new talosconfig with --talosconfig. If that node is dead, or was left out, ` +
+        `If the Talos CA was rotated, pass the new talosconfig with --talosconfig. If that node is dead, or was left out, ` +
           `stop its machine, add ${silenceOf(name)} to rollout.acceptMissing in the stack file, and replace it afterwards.`,
       );
     found.set(name, answer.found);
@@ -96,11 +96,11 @@ export function replacedParts(held: SecretsBundle, bundle: SecretsBundle): [old:
 
 /** What the holder of a leaked credential may have read, and can still use. */
 export function notRevoked(names: string[]): string {
-  const kept = ROTATED.flatMap(({ name }) => (names.includes(name) ? [] : `the authority of ${name}`));
+  const kept = ROTATED.flatMap(({ name }) => (names.includes(name) ? [] : `the CA of ${name}`));
   const all = [
     ...kept,
     'the key that signs service account tokens',
-    'the authorities of etcd and of the API aggregator',
+    'the CAs of etcd and of the API aggregator',
     'the tokens with which machines join',
     "etcd's encryption key",
     'your own Secrets',

@@ -56,7 +56,7 @@ export async function writeCopy(bundle: SecretsBundle, cluster: string, target: 
 function copyText(bundle: SecretsBundle, cluster: string): string {
   const body = bundleText(bundle);
   return [
-    `# Talos secrets of cluster ${cluster} (OS authority ${fingerprint(bundle)}). They give full access to the cluster.`,
+    `# Talos secrets of cluster ${cluster} (Talos CA ${fingerprint(bundle)}). They give full access to the cluster.`,
     `# sha256: ${sum(body)}`,
     body,
   ].join('\n');
@@ -101,8 +101,8 @@ export function mustBeSame(file: string, found: SecretsBundle, expected: Secrets
   if (wrong.length === 0) return;
   const [theirs, ours] = [fingerprint(found), fingerprint(expected)];
   if (found.cluster.id === expected.cluster.id && wrong.every((path) => /^certs\.(os|k8s)\./.test(path)))
-    throw refused(file, 'has other authorities than this stack, because it is from before or after a rotation');
-  if (theirs !== ours) throw refused(file, `has the secrets of another cluster (OS authority ${theirs}, not ${ours})`);
+    throw refused(file, 'has other CAs than this stack, because it is from before or after a rotation');
+  if (theirs !== ours) throw refused(file, `has the secrets of another cluster (Talos CA ${theirs}, not ${ours})`);
   throw refused(file, `has other values than this stack for ${named(wrong)}`);
 }
 

@@ -61,7 +61,7 @@ export async function newTalosconfig(bundle: SecretsBundle): Promise<string> {
 /** A certificate from another authority would belong to another cluster. */
 function assertSignedBy(authority: string, certificate: string, what: string): void {
   if (certificateOf(certificate).verify(certificateOf(authority).publicKey)) return;
-  throw refused(`The new ${what} was signed by the authority of another cluster`);
+  throw refused(`The new ${what} was signed by the CA of another cluster`);
 }
 
 function refused(reason: string): CommandError {

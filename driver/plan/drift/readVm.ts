@@ -60,7 +60,11 @@ async function readOwnVm(readers: Readers, recorded: RecordedNode): Promise<Obse
     const ifOurs = address
       ? `give it the address ${address} back in Cloud-Init`
       : 'give its first NIC its MAC address back';
-    return { row, stranger: `a VM named ${vm.name} without our mark, and with another address`, ifOurs };
+    return {
+      row,
+      stranger: `a VM named ${vm.name} without the ownership tag of this cluster, and with another address`,
+      ifOurs,
+    };
   }
   const options = config && liveOptions(config, vm.vmid);
   const found = { row: { ...row, node: vm.host }, config, options, mismatches, owner: readers.owner };

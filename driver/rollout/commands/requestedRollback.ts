@@ -81,7 +81,7 @@ export async function rollBackOnRequest(
   if (ofFactory && release.schematic !== wantedSchematics(await readState(stack))[config.nodes[name]?.variant ?? ''])
     options.log.progress(
       'it ran that release with other extensions or kernel arguments than the stack file has, and a rollback does not ' +
-        `take that edit back. If they are the cause, revert them in the stack file, and run ${proxOps('roll')}`,
+        `revert that edit. If they are the cause, revert them in the stack file, and run ${proxOps('roll')}`,
       name,
     );
   const planned = replaces ? 'roll back' : 'upgrade';

@@ -94,7 +94,7 @@ export class Deadline {
           'raise a duration in rollout.windows',
         );
     }
-    const what = isLimit ? 'the time limit' : 'the maintenance window';
+    const what = isLimit ? 'the timeout' : 'the maintenance window';
     const why =
       needs && !this.isOver() ? `${needs}, and ${what} ends in ${duration(this.left())}` : `${what} has ended`;
     const names = named([...new Set(left.map(({ name }) => name))], Infinity) || 'the changes that replace no node';

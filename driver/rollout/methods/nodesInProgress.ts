@@ -142,7 +142,7 @@ export function interruptedSettings(options: Asker, lease: RolloutLease | undefi
  * again. @throws CommandError if a node stays in progress.
  */
 export async function takeBackInterrupted(options: NodeUpdateOptions, names: string[]): Promise<void> {
-  options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: taking it back first`);
+  options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: reverting it first`);
   options.log.noteChange();
   const methods = names.map((name) => new Restorable(permitted(options, toRestore([name])), name));
   const { ending, problems } = await recover(options, methods, 'resume');

@@ -102,7 +102,7 @@ export function awaitAuthorities(
     },
     onTimeout: ({ waiting }) => {
       throw new Error(
-        `The machine at ${address} got no configuration, because it does not show its authorities: ${ended(waiting)}\n` +
+        `The machine at ${address} got no configuration, because it does not show its CAs: ${ended(waiting)}\n` +
           `Next: find out why it does not answer: ${proxOps('status')}`,
       );
     },
@@ -122,8 +122,8 @@ function pemOf(certificate = ''): string {
 
 export function otherAuthoritiesText(machine: string, names: string[]): string {
   return (
-    `${machine} has another authority for ${named(names)} than the state, so prox-ops does not change this cluster. ` +
-    'The authority was rotated, or the state belongs to another build.'
+    `${machine} has another CA for ${named(names)} than the state, so prox-ops does not change this cluster. ` +
+    'The CA was rotated, or the state belongs to another build.'
   );
 }
 

@@ -132,16 +132,20 @@ function ownership(
       is: 'other authorities',
       because: `the machine at ${node?.address} refuses the certificate of this state`,
     };
-  if (markedAs(tagsIn(config.tags), owner, vmId) !== 'none') return { is: 'marked', because: 'it has our mark' };
+  if (markedAs(tagsIn(config.tags), owner, vmId) !== 'none')
+    return { is: 'marked', because: 'it has the ownership tag of this cluster' };
   if (machine === 'ours') return { is: 'proven', because: 'its machine accepts our certificate' };
-  return { is: 'unproven', because: node ? `it has no mark, and ${MACHINE[machine]}` : 'it has no mark' };
+  return {
+    is: 'unproven',
+    because: node ? `it has no ownership tag, and ${MACHINE[machine]}` : 'it has no ownership tag',
+  };
 }
 
 const MACHINE: Record<Machine, string> = {
   off: 'it is off',
   new: 'its machine is in maintenance mode',
   ours: 'its machine has a configuration',
-  other: 'its machine has other authorities',
+  other: 'its machine has other CAs',
   silent: 'its machine does not answer',
 };
 

@@ -32,7 +32,7 @@ export function whyNotOurs(vm: ExpectedVm, guest: SeenGuest, owner?: string): Id
   const isConfigured = !isBareClone(vm, guest);
   const table: [applies: boolean, is: IdentityMismatch['is'], because: string][] = [
     [vm.name !== undefined && guest.name !== vm.name, 'other name', `it is ${guest.name ?? 'a VM without a name'}`],
-    [mark === 'other cluster', 'other cluster', 'it has the mark of a cluster with other secrets'],
+    [mark === 'other cluster', 'other cluster', 'it has the ownership tag of a cluster with other secrets'],
     [isTemplate && vm.kind !== 'template', 'template', 'it is a template'],
     [!isTemplate && vm.kind === 'template' && !vm.isHalfMade, 'no template', 'it is no template'],
     [isConfigured && mark === 'copy', 'copy', `it is a copy of VM ${marksIn(tags)[0]?.vmId}`],

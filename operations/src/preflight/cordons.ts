@@ -22,7 +22,7 @@ export function cordonFindings(node: Node, changes: ChangeForRules[]): FindingOr
           ? 'This rollout continues with that node.'
           : isCordoned
             ? `Return it to service first: ${proxOps(`abort ${name}`)}`
-            : `It was uncordoned by hand. If ${proxOps(`abort ${name}`)} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
+            : `It was uncordoned manually. If ${proxOps(`abort ${name}`)} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
       ),
     });
   if (!isCordoned) return [];

@@ -73,7 +73,7 @@ function ofGoneCopy(copy: LastCopy, node: string): { message: string; next: WayO
       : `If Proxmox has a backup of the VM of ${node}, restore it with its own id.`;
   return {
     message: `${copyName(copy)} would be missing on the new VM of ${node}, because its only copy was on a disk that is gone.`,
-    next: person(`${restore}\nOnly if you give up that data: ${withSetting(expendable([copy]))}`),
+    next: person(`${restore}\nOnly if you accept the loss of that data: ${withSetting(expendable([copy]))}`),
   };
 }
 

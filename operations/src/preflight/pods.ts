@@ -118,7 +118,9 @@ function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
       node,
       object: `pod ${fullName(pod)}`,
       message: `The drain of ${node} would stop at the pod ${fullName(pod)}, because ${cause}.`,
-      next: person(`To give up only this pod: ${giveUp}\nTo accept that for all pods, set rollout.${setting} to true.`),
+      next: person(
+        `To accept the loss of only this pod: ${giveUp}\nTo accept that for all pods, set rollout.${setting} to true.`,
+      ),
     });
   });
 }

@@ -59,7 +59,7 @@ export function storeOf({ system }: Setting): SettingStore {
   const found = [linstorSettings, longhornSettings].find(({ name }) => name === system);
   if (found) return found;
   throw new Error(
-    `This release of prox-ops cannot take back the settings of ${system} that a newer one has changed. Update prox-ops.`,
+    `This release of prox-ops cannot restore the settings of ${system} that a newer one has changed. Update prox-ops.`,
   );
 }
 

@@ -39,7 +39,7 @@ export async function restoreSettings(step: Step): Promise<void> {
   for (const setting of progress.held)
     if (await hasValue(step, setting, setting.away)) await change(step, setting, setting.was);
   await recordProgress(step, { held: [] });
-  step.report(`${counted(progress.held.length, 'storage setting')} taken back`);
+  step.report(`${counted(progress.held.length, 'storage setting')} restored`);
 }
 
 /** LINSTOR may answer with an error although it has made the change, so the value is read again. */

@@ -37,7 +37,7 @@ interface Checked {
 export function certificatesCheck(expected: ExpectedCluster): Check {
   return {
     id: 'certificates',
-    describe: 'certificates of clients and servers are valid for long enough and from the right authority',
+    describe: 'certificates of clients and servers are valid for long enough and from the right CA',
     how: 'kubeconfig and talosconfig in the state; TLS handshakes with the Kubernetes API, every Talos API and Proxmox',
     run: async ({ access, clock }) => {
       const now = clock.now();
@@ -49,7 +49,7 @@ export function certificatesCheck(expected: ExpectedCluster): Check {
       const all = [...ofClients, ...ofServers];
       const problems = all.flatMap(({ problem }) => problem ?? []);
       const good = `${all.length} valid; ${nextEnd(all, now)}`;
-      return verdict(problems, 'valid certificates from the right authority', good);
+      return verdict(problems, 'valid certificates from the right CA', good);
     },
   };
 }
@@ -94,7 +94,7 @@ async function checkServer({ what, host, port, least, authority }: Server, now: 
       const { valid_to: validTo } = socket.getPeerCertificate();
       const checked = checkEnd(what, Date.parse(validTo), least, now, name);
       if (authority === undefined || socket.authorized) return end(checked);
-      const why = `not signed by the cluster's authority: ${messageOf(socket.authorizationError)}`;
+      const why = `not signed by the cluster's CA: ${messageOf(socket.authorizationError)}`;
       end({ ...checked, problem: symptom(`${what}: ${why}`, `The ${name} is ${why}.`) });
     });
     socket.on('timeout', () => unread(`no answer within ${TIMEOUT / 1000} s`));

@@ -190,7 +190,7 @@ export async function assertComplete(access: ProxmoxAccess, vm: GuardedVm): Prom
     );
   const next = vm.template
     ? `If you do not need this VM, delete it in Proxmox, then run ${proxOps('up')}`
-    : `To remove a half-made VM, run ${proxOps('up')}\nTo replace a VM in use, run ${proxOps(`roll --replace ${vm.node ?? vm.name}`)}`;
+    : `To remove a VM whose creation was interrupted, run ${proxOps('up')}\nTo replace a VM in use, run ${proxOps(`roll --replace ${vm.node ?? vm.name}`)}`;
   throw new Error(
     `VM ${vm.vmId} (${String(config?.['name'])}) is not a complete ${vm.name}: ${missing.join('; ')}. It was not changed.\n${next}`,
   );

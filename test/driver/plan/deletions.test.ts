@@ -43,7 +43,7 @@ describe('the deletions of a plan', () => {
     const vm = { kind: 'template', vmId: 9000, name: 'talos' } as const;
     const [finding] = deletionFindings([{ ...deletion('unproven', 'nothing'), vm, markCommand: 'on thor: qm set' }]);
     assert.equal(finding?.severity, 'blocker');
-    assert.match(finding?.next?.text ?? '', /mark back, on thor: qm set\nOtherwise, set proxmox.templateIds/);
+    assert.match(finding?.next?.text ?? '', /ownership tag back, on thor: qm set\nOtherwise, set proxmox.templateIds/);
   });
 
   it('hand a node that has joined late to its lifecycle steps', () => {

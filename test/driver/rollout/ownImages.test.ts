@@ -36,7 +36,7 @@ describe('a rollout with own images', () => {
     assert.throws(() => decided({ action: 'add', from: undefined }), refusal);
     assert.throws(() => decided({}, { strategy: 'replace' }), refusal);
     assert.throws(() => decided({ differences: [{ kind: 'requested' }] }), refusal);
-    assert.throws(() => decided({ differences: [BIOS] }), /take back what needs one: bios changed/);
+    assert.throws(() => decided({ differences: [BIOS] }), /revert what needs one: bios changed/);
     assert.equal(decided({ action: 'remove' })?.action, 'remove');
   });
 

@@ -79,6 +79,6 @@ describe('an upgrade in place that is killed when its installer may have started
       await site.expect(0, site[command]());
       assert.match(site.story, /installing \S+:v1\.12\.5[^]*installing \S+:v1\.12\.4/);
       await site.expect(0, site.roll());
-      assert.doesNotMatch(site.story, /by hand/);
+      assert.doesNotMatch(site.story, /by hand|changed manually/);
     });
 });

@@ -131,7 +131,7 @@ describe('verification over the network', () => {
       const found = await look('certificates', `https://${HOST}:1`);
       assert.match(found, /kubeconfig: expires in 10 d, expected at least 30 d/);
       assert.match(found, /talosconfig: expired 5 d ago/);
-      assert.match(found, /Kubernetes API: not signed by the cluster's authority: /);
+      assert.match(found, /Kubernetes API: not signed by the cluster's CA: /);
       assert.match(found, /Proxmox: .*ECONNREFUSED/);
     });
   });

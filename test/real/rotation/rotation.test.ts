@@ -40,22 +40,18 @@ describe('real Talos nodes whose authorities are rotated', function () {
     await rotate('old', '--talos=false');
     for (const command of ['status', 'health'])
       await eventually(async () =>
-        assert.match((await flat(command)).output, /another authority for Kubernetes.*prox-ops secrets accept/),
+        assert.match((await flat(command)).output, /another CA for Kubernetes.*prox-ops secrets accept/),
       );
   });
 
-  it('refuses while a node accepts a further authority', async () => {
+  it('refuses while a node accepts a further CA', async () => {
     const { contexts, context } = parse(readFileSync(file('old'), 'utf8'));
     const { ca } = contexts[context];
     const patch = (acceptedCAs: unknown) =>
       talosctlOn(worker, 'old', 'patch', 'machineconfig', '--patch', JSON.stringify({ cluster: { acceptedCAs } }));
     assert.equal((await patch([{ crt: ca }])).code, 0);
     const { code, output } = await flat('secrets', 'accept', '--yes');
-    assert.deepEqual(
-      [code, /not finished, because .*lab-work-1 ha.* a further authority/.test(output)],
-      [2, true],
-      output,
-    );
+    assert.deepEqual([code, /not finished, because .*lab-work-1 ha.* a further CA/.test(output)], [2, true], output);
     const removal = await patch({ $patch: 'delete' });
     assert.equal(removal.code, 0, removal.output);
   });

@@ -85,10 +85,7 @@ function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: CiFacts): str
       ...regionStep,
     ];
   if (hasStateCa || !endpoint.startsWith('https:')) return regionStep;
-  return [
-    `If ${endpoint} has a private certificate authority, save it as ${STATE_CA}, and run this command again.`,
-    ...regionStep,
-  ];
+  return [`If ${endpoint} has a private CA, save it as ${STATE_CA}, and run this command again.`, ...regionStep];
 }
 
 function renovateStep(facts: RepositoryFacts): string {

@@ -21,7 +21,7 @@ export const ROLLOUT_MINUTES = 350;
 /** Rolls out what was merged. */
 export function rolloutWorkflow(facts: CiFacts): string {
   return `# Rolls out what was merged, inside the maintenance windows of the stack file. The schedule starts or continues it when a
-# window opens. A run by hand applies every change at once. To stop all rollouts, disable this workflow.
+# window opens. A manual run applies every change at once. To stop all rollouts, disable this workflow.
 name: prox-ops rollout
 on:
   push:

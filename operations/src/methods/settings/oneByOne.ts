@@ -68,7 +68,7 @@ export class OneByOne {
       throw needsRollout(`${step.node.name} keeps its NICs, because Proxmox would unplug one under running pods.`);
     await new Promise<void>((letEngineWork, refuse) => {
       const updateVm = (kept?: object): Promise<void> => {
-        if (kept) return Promise.reject(new Error('A Pulumi update cannot take back a change of the VM.'));
+        if (kept) return Promise.reject(new Error('A Pulumi update cannot revert a change of the VM.'));
         return new Promise((updated, giveUp) => {
           const timer = new AbortController();
           this.updating.set(step.node.name, () => {
@@ -138,7 +138,7 @@ function needsRollout(why: string): Error {
 function afterwards(ending: Ending): string[] {
   if (ending === 'restored')
     return ['The node has its previous settings again. Fix the cause, then run the same command again.'];
-  return ending === 'unfinished' ? [`The node still has the new settings. To take them back: ${proxOps('abort')}`] : [];
+  return ending === 'unfinished' ? [`The node still has the new settings. To revert them: ${proxOps('abort')}`] : [];
 }
 
 /** The same update may replace another node, whose steps run in another process. After the timeout, the lease refuses. */

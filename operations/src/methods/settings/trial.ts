@@ -39,7 +39,7 @@ export async function tryConfiguration(
   const forApiServer = restartsApiServer(step, before, after) ? settings.healthTimeout : 0;
   const seconds = timeout + forApiServer + MARGIN;
   await whileHeld(step, () => session.talos.applyConfiguration(node.address, after, 'try', seconds));
-  step.report(`trying the new configuration. Talos takes it back after ${seconds} s unless it works`);
+  step.report(`trying the new configuration. Talos reverts it after ${seconds} s unless it works`);
   await machine.awaitWorking(step, timeout, failures);
   if (forApiServer > 0)
     await awaitApiServer({ ...step, settings: { ...settings, nodeReadyTimeout: forApiServer } }, false, () =>
@@ -47,7 +47,7 @@ export async function tryConfiguration(
     );
   // If this process was suspended, the checks may have seen the previous configuration.
   if (riskyChanges(await session.talos.machineConfiguration(node.address), after).length > 0)
-    throw new Error(`Talos took them back before they had passed the checks, after ${seconds} s.`);
+    throw new Error(`Talos reverted them before they had passed the checks, after ${seconds} s.`);
   await whileHeld(step, () => session.talos.applyConfiguration(node.address, after, 'no-reboot'));
   step.report('the machine works with the new configuration');
 }

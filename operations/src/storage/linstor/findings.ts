@@ -38,7 +38,7 @@ export function wrongController(found: string): Finding {
     object: 'LINSTOR',
     message: `prox-ops cannot protect the data in LINSTOR, because ${found}.`,
     next: person(
-      'Correct linstor in the stack file, or restore the database of the controller. Only if you have given up the data ' +
+      'Correct linstor in the stack file, or restore the database of the controller. Only if you accept the loss of the data ' +
         'of a PersistentVolume, delete it.',
     ),
   });
@@ -86,7 +86,7 @@ export function lostNodeFindings(view: LinstorView, node: string): Finding[] {
       object: 'LINSTOR',
       effect: 'data loss',
       message: `${node} cannot get an empty disk, because no other node has a good copy of ${named(only)} in LINSTOR.`,
-      next: person(`${howToRestoreDisk(node)}\nOnly if you give up that data: linstor node lost ${node}`),
+      next: person(`${howToRestoreDisk(node)}\nOnly if you accept the loss of that data: linstor node lost ${node}`),
     }),
   ];
 }

@@ -23,7 +23,7 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
         return [{ code: 'longhorn-stays-attached', object, message, next }];
       }
       if (!isAttachedByHand(volume, name, objects, cluster)) return [];
-      const message = `${endless} the ${object} was attached there by hand.`;
+      const message = `${endless} the ${object} was attached there manually.`;
       return [
         { code: 'longhorn-attached-by-hand', object, message, next: person("Detach it in Longhorn's web interface.") },
       ];

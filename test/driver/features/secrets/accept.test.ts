@@ -44,8 +44,8 @@ describe('a rotation of the authorities', () => {
   });
 
   it('is refused with the node that lacks the new one, still accepts the old one, or does not answer', async () => {
-    await assert.rejects(read(configurationOf(held)), /not finished, because w1 has another authority for Kubernetes/);
-    await assert.rejects(read(configurationOf(rotated, [held.certs.k8s.crt])), /w1 has a further authority/);
+    await assert.rejects(read(configurationOf(held)), /not finished, because w1 has another CA for Kubernetes/);
+    await assert.rejects(read(configurationOf(rotated, [held.certs.k8s.crt])), /w1 has a further CA/);
     await assert.rejects(read(undefined), /whether the rotation has reached w1.*w1:answers/s);
   });
 

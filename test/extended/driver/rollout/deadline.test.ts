@@ -118,7 +118,7 @@ describe('a rollout with a deadline', () => {
     assert.match(site.message, /^w1 .* 25m06s, but --time-limit/);
     await site.expect(0, start({ timeLimit: 25 * 60 + 10 }, 20));
     assert.deepEqual([changed(), outcome()], [['w1'], 'paused']);
-    assert.match(site.message, /time limit ends .* npx prox-ops roll$/);
+    assert.match(site.message, /timeout ends .* npx prox-ops roll$/);
     site.assertHealthy();
   });
 

@@ -282,7 +282,7 @@ describe("an owner's cluster", () => {
     merge('v1.12.5');
     await ops('roll');
     await ops('rollback', 'w1');
-    assert.match(JSON.stringify(site.site.events), /a rollback does not take that edit back/);
+    assert.match(JSON.stringify(site.site.events), /a rollback does not revert that edit/);
   });
 
   for (const [what, change, key, value] of [

@@ -175,7 +175,7 @@ describe('new settings in an update of all nodes', () => {
       }),
     );
     assert.deepEqual(changed, ['w1']);
-    assert.match(errors[0] ?? '', /w1 is not Ready[^]*To take them back: npx prox-ops abort/);
+    assert.match(errors[0] ?? '', /w1 is not Ready[^]*To revert them: npx prox-ops abort/);
   });
 
   it('wait two minutes for the engine to change a VM, and then reach no other one', async () => {

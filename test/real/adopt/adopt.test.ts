@@ -191,9 +191,9 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     await assertNodesRun(NEW.talos, OLD.kubernetes);
   });
 
-  it('gets new VMs with a minor release of Kubernetes', async () => {
+  it('gets a minor release of Kubernetes: with a new VM for the worker, and in place on the only control plane', async () => {
     await lab.proxOps('release', NEW.talos, '--kubernetes', NEW.kubernetes);
-    assert.deepEqual((await roll()).replaced, ['ctrl', 'work']);
+    assert.deepEqual((await roll()).replaced, ['work']);
     await assertNodesRun(NEW.talos, NEW.kubernetes);
   });
 });

@@ -5,8 +5,9 @@ import { parseDocument } from 'yaml';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { SHORT_WATCH } from '../../lab/inventory/project';
-import { generations } from '../support/engine-cluster';
+import { generations, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
+import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
 
@@ -73,5 +74,20 @@ describe('plain pulumi in a project that `init` made', () => {
     await shell(`${PROX_OPS} health && ${PROX_OPS} kubeconfig home.yaml`);
     const subnets = await shell('kubectl --kubeconfig home.yaml get nodes -o jsonpath={..podCIDRs}');
     assert.match(subnets, /"10\.42\.\d+\.0\/24","fd00:42:/);
+  });
+
+  it("runs the README's three commands while a release is pending", async () => {
+    const [block = ''] = /^pulumi up [^`]+/m.exec(readPage('../README.md')) ?? [];
+    const [up, roll, check] = block.split('\n').map((line) => line.replace(/ *#.*/, ''));
+    const run = (script: string) => shell(`eval "$(${PROX_OPS} env)"; ${script}`);
+    const running = () => talosVersions(engine)['home-ctrl-1'] ?? '';
+    const release = running().replace(/\d+$/, (patch) => String(Number(patch) - 1));
+
+    await run(`${PROX_OPS} release ${release} && ${check}`);
+    assert.notEqual(running(), release);
+    // Without a terminal, --yes answers the confirmation prompt.
+    await run(`${roll} --yes`);
+    assert.equal(running(), release);
+    assert.match(await run(`${up} --yes --expect-no-changes`), /unchanged/);
   });
 });

@@ -1,8 +1,8 @@
 import { join, relative } from 'node:path';
-import { bootstrapFiles } from '../../../config/addOns/bootstrap';
-import { PINS_FILE } from '../../../config/shapes/pins';
-import type { Project } from '../../engine/project';
-import { checkStackFile } from '../../stack/stackFile';
+import { bootstrapFiles } from '../../../../config/addOns/bootstrap';
+import { PINS_FILE } from '../../../../config/shapes/pins';
+import type { Project } from '../../../engine/project';
+import { checkStackFile } from '../../../stack/stackFile';
 import { git } from './git';
 
 const PROGRAM = /^(Pulumi\.yaml|package(-lock)?\.json|tsconfig\.json|.*\.[cm]?[jt]s)$/;

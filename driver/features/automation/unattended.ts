@@ -2,25 +2,32 @@ import { resolve } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { z } from 'zod';
-import { nextWindow, type NextWindow } from '../../config/releases/windows';
-import { say, warn } from '../../tools/print';
+import { nextWindow, type NextWindow } from '../../../config/releases/windows';
+import { say, warn } from '../../../tools/print';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import type { StackConfig } from '../../config/schema';
-import { readableStack, type Project } from '../engine/project';
-import { stackStatus } from '../plan/stackStatus';
+import type { StackConfig } from '../../../config/schema';
+import { readableStack, type Project } from '../../engine/project';
+import { stackStatus } from '../../plan/stackStatus';
 import { causeOf, clearAlarm, raiseAlarm } from './alarms';
 import type { PlannedFiles } from './applied/plannedFiles';
 import { missedWindow, noteFirstSeen, waitingText } from './waiting';
-import { StackNote } from '../engine/stackNote';
-import { isActive, tryReadLease } from '../rollout/common/lease';
-import { type Pause, pauseText, readPause } from '../rollout/guards/pause';
-import { newRunId } from '../run/actor';
-import { EVENT_VERSION, type RunFinishedEvent } from '../run/events';
-import { ExitCode, exitCodeOfError, messageOf } from '../run/exit';
-import type { RunSession } from '../run/session';
-import { isUndelivered } from '../show/notify/notifier';
-import { readStackFile } from '../stack/stackFile';
-import { projectFrom, type RunOptions } from './commands/options';
+import { StackNote } from '../../engine/stackNote';
+import { isActive, tryReadLease } from '../../rollout/common/lease';
+import { type Pause, pauseText, readPause } from '../../rollout/guards/pause';
+import { newRunId } from '../../run/actor';
+import { EVENT_VERSION, type RunFinishedEvent } from '../../run/events';
+import { ExitCode, exitCodeOfError, messageOf } from '../../run/exit';
+import type { RunSession } from '../../run/session';
+import { isUndelivered } from '../../show/notify/notifier';
+import { readStackFile } from '../../stack/stackFile';
+
+/** The options of the command that an unattended run needs. */
+interface UnattendedOptions {
+  cwd?: string | undefined;
+  stack?: string | undefined;
+  json?: boolean | undefined;
+  summaryFile?: string | undefined;
+}
 
 const DAY = 86_400_000;
 
@@ -28,7 +35,11 @@ const DAY = 86_400_000;
 const notified = new WeakSet<object>();
 
 /** Runs an unattended command. If it fails before it has an event log, that is sent as a notification. */
-export async function withAlarm<T>(options: RunOptions, act: (project: Project) => Promise<T>): Promise<T> {
+export async function withAlarm<T, O extends UnattendedOptions>(
+  options: O,
+  projectFrom: (options: O) => Project,
+  act: (project: Project) => Promise<T>,
+): Promise<T> {
   let project: Project | undefined;
   try {
     project = projectFrom(options);
@@ -42,7 +53,7 @@ export async function withAlarm<T>(options: RunOptions, act: (project: Project) 
 }
 
 /** A project whose folder or stack file is missing. */
-function askedFor({ cwd = '.', stack = process.env.PULUMI_STACK ?? 'prox-ops' }: RunOptions): Project {
+function askedFor({ cwd = '.', stack = process.env.PULUMI_STACK ?? 'prox-ops' }: UnattendedOptions): Project {
   const stackName = stack.replaceAll(/[^\w.-]/g, '-');
   return { directory: resolve(cwd), stackName, stackFile: resolve(cwd, `Pulumi.${stackName}.yaml`) };
 }
@@ -99,7 +110,7 @@ export class UnattendedRun {
    * Ends the run if its files are older than those that were applied, and says so once. Call it outside the windows, too: an
    * edit may be merged and reverted between two of them.
    */
-  async skipIfBehind(files: PlannedFiles, options: RunOptions): Promise<ExitCode | undefined> {
+  async skipIfBehind(files: PlannedFiles, options: UnattendedOptions): Promise<ExitCode | undefined> {
     const { project, config, now } = this;
     if (!config) return undefined;
     await noteFirstSeen(project, config.rollout.windows, now);
@@ -138,7 +149,7 @@ export class UnattendedRun {
    * Ends a run that does not start, and reports the changes that no later one may apply either.
    * @param hasOldSchedule Argo has started it with the objects of release 0.5.0 or earlier, which have a copy of the windows.
    */
-  async skip(reason: string, options: RunOptions, hasOldSchedule: boolean): Promise<ExitCode> {
+  async skip(reason: string, options: UnattendedOptions, hasOldSchedule: boolean): Promise<ExitCode> {
     if (this.pause) return skipRun(reason, options);
     const old = `Argo may never start a run in a maintenance window, because its schedule is from an earlier release of prox-ops. To renew it: ${proxOps('up')}`;
     // The run in a window reports a cluster that does not answer.
@@ -214,7 +225,7 @@ function endingOf({ outcome, exitCode, message }: RunFinishedEvent): string {
 }
 
 /** Ends a run that has not started. It leaves no event log and no metrics, which would hide those of the last rollout. */
-function skipRun(message: string, { json, summaryFile }: RunOptions): ExitCode {
+function skipRun(message: string, { json, summaryFile }: UnattendedOptions): ExitCode {
   const event = finished('paused', ExitCode.ok, message);
   if (json === true) process.stdout.write(`${JSON.stringify(event)}\n`);
   else say(message);

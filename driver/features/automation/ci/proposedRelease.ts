@@ -3,12 +3,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { replaceFile, restoringFiles } from '@prox-ops/operations/runtime/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { z } from 'zod';
-import { valueAt } from '../../../config/reading/values';
-import { yamlValue } from '../../../config/reading/yaml';
-import type { Release, StackConfig } from '../../../config/schema';
-import { ownImage } from '../../../config/shapes/images';
-import { readStackFile, setRelease } from '../../stack/stackFile';
-import { withValue } from '../../stack/yamlEdit';
+import { valueAt } from '../../../../config/reading/values';
+import { yamlValue } from '../../../../config/reading/yaml';
+import type { Release, StackConfig } from '../../../../config/schema';
+import { ownImage } from '../../../../config/shapes/images';
+import { readStackFile, setRelease } from '../../../stack/stackFile';
+import { withValue } from '../../../stack/yamlEdit';
 
 const RELEASES = ['config', 'prox-ops:releases'];
 const release = z.object({

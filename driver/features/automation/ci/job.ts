@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { appendFileSync, readFileSync } from 'node:fs';
-import { CommandError } from '../../run/exit';
-import { secrets } from '../../run/secretFilter';
+import { CommandError } from '../../../run/exit';
+import { secrets } from '../../../run/secretFilter';
 
 /** The pull request that started the job. @throws CommandError if there is none. */
 export function pullRequestNumber(): number {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
-import { Blocked } from '../../../run/exit';
+import { Blocked } from '../../../../run/exit';
 import { checksWorkflow } from './checksWorkflow';
 import { planWorkflow } from './planWorkflow';
 import { PUBLIC_WORKFLOW, publicWorkflow } from './publicWorkflow';

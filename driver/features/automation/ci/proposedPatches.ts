@@ -2,15 +2,15 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { patchLists } from '../../../config/reading/expand';
-import { fileNamedBy, readPatchFile } from '../../../config/reading/patchFiles';
-import { cleanStack } from '../../../config/rules/cleanStack';
-import { isSopsText } from '../../../config/reading/sops';
-import { valueAt } from '../../../config/reading/values';
-import { yamlValue } from '../../../config/reading/yaml';
-import { Blocked } from '../../run/exit';
-import { withValue } from '../../stack/yamlEdit';
-import { OWN_PATHS } from '../../../config/run/ownFolder';
+import { patchLists } from '../../../../config/reading/expand';
+import { fileNamedBy, readPatchFile } from '../../../../config/reading/patchFiles';
+import { cleanStack } from '../../../../config/rules/cleanStack';
+import { isSopsText } from '../../../../config/reading/sops';
+import { valueAt } from '../../../../config/reading/values';
+import { yamlValue } from '../../../../config/reading/yaml';
+import { Blocked } from '../../../run/exit';
+import { withValue } from '../../../stack/yamlEdit';
+import { OWN_PATHS } from '../../../../config/run/ownFolder';
 
 /**
  * Copies the patch files of a pull request. They get new names, because their own could replace a file that is trusted.

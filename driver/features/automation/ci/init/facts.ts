@@ -2,11 +2,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, posix, resolve, sep } from 'node:path';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { namedBackend, projectBackend, shownBackend } from '../../../engine/backend';
-import { stateLocation } from '../../../engine/locks/location';
-import type { Project } from '../../../engine/project';
-import { Blocked } from '../../../run/exit';
-import { encryptedFilesOf, readStackFile } from '../../../stack/stackFile';
+import { namedBackend, projectBackend, shownBackend } from '../../../../engine/backend';
+import { stateLocation } from '../../../../engine/locks/location';
+import type { Project } from '../../../../engine/project';
+import { Blocked } from '../../../../run/exit';
+import { encryptedFilesOf, readStackFile } from '../../../../stack/stackFile';
 import { git } from '../git';
 
 /** The certificate authority of an S3 server, if the user has put it there. */

@@ -1,4 +1,4 @@
-import { TARGET_VARIABLES } from '../../../show/notify/targets';
+import { TARGET_VARIABLES } from '../../../../show/notify/targets';
 import type { CiFacts } from './facts';
 import {
   ACTIONS,

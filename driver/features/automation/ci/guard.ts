@@ -1,4 +1,4 @@
-import { Blocked } from '../../run/exit';
+import { Blocked } from '../../../run/exit';
 import { callGitHub, type Repository } from './github';
 
 /** A repository variable, for plans of GitHub whose private repositories have no environments. */

@@ -1,9 +1,9 @@
 import { Octokit } from '@octokit/rest';
 import type { Environment } from '@prox-ops/operations/runtime/runContext';
 import { ended, named } from '@prox-ops/operations/runtime/words';
-import { warn } from '../../../tools/print';
-import { CommandError } from '../../run/exit';
-import { secrets } from '../../run/secretFilter';
+import { warn } from '../../../../tools/print';
+import { CommandError } from '../../../run/exit';
+import { secrets } from '../../../run/secretFilter';
 
 /** Milliseconds for one request with its whole answer. */
 const TIMEOUT = 30_000;

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import type { Project } from '../../engine/project';
-import { CommandError } from '../../run/exit';
+import type { Project } from '../../../engine/project';
+import { CommandError } from '../../../run/exit';
 
 /** Runs git in a folder. @returns what it prints. @throws CommandError if it fails. */
 export function git(directory: string, ...args: string[]): Promise<string> {

@@ -1,6 +1,6 @@
-import { type Mapping, mapping } from '../../../config/reading/values';
-import type { StackConfig } from '../../../config/schema';
-import { planCluster } from '../../../config/plan';
+import { type Mapping, mapping } from '../../../../config/reading/values';
+import type { StackConfig } from '../../../../config/schema';
+import { planCluster } from '../../../../config/plan';
 
 /** Settings that decide where credentials are sent or files are read from. A pull request must not change them. */
 const DESTINATIONS: [path: string, value: (config: StackConfig) => unknown][] = [

@@ -1,4 +1,4 @@
-import { shortened } from '../../show/markdown';
+import { shortened } from '../../../show/markdown';
 import { callGitHub, type Repository } from './github';
 
 /** An HTML comment, invisible on GitHub, by which we find our own comments. */

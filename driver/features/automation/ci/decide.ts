@@ -1,10 +1,10 @@
-import { machineDigest } from '../../../config/automation/wantedMachine';
-import { hasSecureBoot } from '../../../config/nodes/images';
-import { planCluster, type NodePlan } from '../../../config/plan';
-import type { StackConfig } from '../../../config/schema';
-import { differenceBetween, type VersionStep } from '../../../config/releases/upgradePath';
-import { schematicText } from '../../../config/nodes/variants';
-import type { Drift } from '../../plan/drift/drift';
+import { machineDigest } from '../../../../config/automation/wantedMachine';
+import { hasSecureBoot } from '../../../../config/nodes/images';
+import { planCluster, type NodePlan } from '../../../../config/plan';
+import type { StackConfig } from '../../../../config/schema';
+import { differenceBetween, type VersionStep } from '../../../../config/releases/upgradePath';
+import { schematicText } from '../../../../config/nodes/variants';
+import type { Drift } from '../../../plan/drift/drift';
 import { startsWithoutWindow } from '../waiting';
 
 /** Whether a merged change starts a rollout, and whether it needs approval. */

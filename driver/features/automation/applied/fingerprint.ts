@@ -3,12 +3,12 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import { keptFile } from '../../../config/reading/keptFiles';
-import { fileNamedBy, isInProject } from '../../../config/reading/patchFiles';
-import { isMapping, mapping, type Mapping } from '../../../config/reading/values';
-import { contentOf, yamlValue } from '../../../config/reading/yaml';
-import { unlessMissing } from '../../engine/locks/files';
-import type { Project } from '../../engine/project';
+import { keptFile } from '../../../../config/reading/keptFiles';
+import { fileNamedBy, isInProject } from '../../../../config/reading/patchFiles';
+import { isMapping, mapping, type Mapping } from '../../../../config/reading/values';
+import { contentOf, yamlValue } from '../../../../config/reading/yaml';
+import { unlessMissing } from '../../../engine/locks/files';
+import type { Project } from '../../../engine/project';
 
 /**
  * A short digest of each value in a stack's files, by its path: `nodes.work-1.vmId`, or `@patches/a.yaml.0.machine.type`.

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { shortened } from '../../show/markdown';
+import { shortened } from '../../../show/markdown';
 import { marker } from './comment';
 import { callGitHub, type Repository } from './github';
 

@@ -2,21 +2,21 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { z } from 'zod';
-import { warn } from '../../tools/print';
-import { readableStack, type Project } from '../engine/project';
-import { StackNote } from '../engine/stackNote';
-import { decryptedConfig } from '../engine/stackSecrets';
-import { messageOf } from '../run/exit';
-import { keepOwnFolderOutOfGit } from '../run/outOfGit';
-import { secrets } from '../run/secretFilter';
-import { postFor } from '../show/notify/bodies';
-import type { Message } from '../show/notify/messages';
-import { LIMITS } from '../show/notify/notifier';
-import { send } from '../show/notify/send';
-import { targetsFrom } from '../show/notify/targets';
-import type { RunFinishedEvent } from '../run/events';
+import { warn } from '../../../tools/print';
+import { readableStack, type Project } from '../../engine/project';
+import { StackNote } from '../../engine/stackNote';
+import { decryptedConfig } from '../../engine/stackSecrets';
+import { messageOf } from '../../run/exit';
+import { keepOwnFolderOutOfGit } from '../../run/outOfGit';
+import { secrets } from '../../run/secretFilter';
+import { postFor } from '../../show/notify/bodies';
+import type { Message } from '../../show/notify/messages';
+import { LIMITS } from '../../show/notify/notifier';
+import { send } from '../../show/notify/send';
+import { targetsFrom } from '../../show/notify/targets';
+import type { RunFinishedEvent } from '../../run/events';
 import { digestOf } from './applied/fingerprint';
-import { OWN_FOLDER } from '../../config/run/ownFolder';
+import { OWN_FOLDER } from '../../../config/run/ownFolder';
 
 /* Notifications of unattended runs that have no event log: they could not start, or they only wait. */
 

@@ -75,6 +75,7 @@ const FLOORS = {
     ['destroy', 'init', 'inspect'],
     ['rebuild'],
     ['backup'],
+    ['automation'],
   ],
 };
 
@@ -149,7 +150,7 @@ const WRITE_DIRECTLY = [
   'operations/src/{clients/secretFile,clients/secretPipes,runtime/runFolder,runtime/stopNote}.ts',
   'driver/{engine/locks/probe,engine/project,engine/stateFile,features/adopt/scratch}.ts',
   // The event log only grows, and GitHub's runner owns the files of a step.
-  'driver/{run/runLog,cli/ci/job,show/report/stepSummary}.ts',
+  'driver/{run/runLog,features/automation/ci/job,show/report/stepSummary}.ts',
   // It opens a file only to read it.
   'operations/src/etcd/contents.ts',
 ];

@@ -31,7 +31,7 @@ import { confirmed } from './ask';
 import type { RunOptions } from './commands/options';
 import { checkSituation } from './situation/check';
 import { REACTIONS } from './situation/table';
-import type { UnattendedRun } from './unattended';
+import type { UnattendedRun } from '../features/automation/unattended';
 import { rememberMembers } from '../engine/proxmoxMembers';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
 import { doubtText, type HalfMade } from '../engine/halfMade';

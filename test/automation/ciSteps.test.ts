@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { planCluster } from '../../config/plan';
-import { reasonToRoll } from '../../driver/cli/ci/dueRollout';
-import { repositoryFrom } from '../../driver/cli/ci/github';
-import { requireSafeSettings } from '../../driver/cli/ci/guard';
-import { moveProposedRelease } from '../../driver/cli/ci/proposedRelease';
+import { reasonToRoll } from '../../driver/features/automation/ci/dueRollout';
+import { repositoryFrom } from '../../driver/features/automation/ci/github';
+import { requireSafeSettings } from '../../driver/features/automation/ci/guard';
+import { moveProposedRelease } from '../../driver/features/automation/ci/proposedRelease';
 import { driftOf } from '../../driver/plan/drift/drift';
 import { readStackFile, setRelease } from '../../driver/stack/stackFile';
 import { AWS, ciProject } from '../support/ciProject';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rollIfDue } from '../../driver/cli/ci/dueRollout';
+import { rollIfDue } from '../../driver/features/automation/ci/dueRollout';
 import { newRunId } from '../../driver/run/actor';
 import type { RunEvent } from '../../driver/run/events';
 import { ExitCode } from '../../driver/run/exit';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { foreignDestinations } from '../../driver/cli/ci/proposed';
+import { foreignDestinations } from '../../driver/features/automation/ci/proposed';
 import { rollInputs } from '../../driver/cli/ci/rollInputs';
 import type { StackConfig } from '../../config/schema';
 import { production } from '../support/stack-files';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parse } from 'yaml';
 import { valueAt } from '../../config/reading/values';
-import { generatedFiles } from '../../driver/cli/ci/init/files';
+import { generatedFiles } from '../../driver/features/automation/ci/init/files';
 import { rollInputs } from '../../driver/cli/ci/rollInputs';
 import { REPOSITORY } from '../support/stack-files';
 import { type Context, expressions, type Expressions, type Job, type Workflow, workflows } from '../support/workflows';

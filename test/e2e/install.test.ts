@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { NODE } from '../../driver/cli/ci/init/steps';
+import { NODE } from '../../driver/features/automation/ci/init/steps';
 import { GitSource } from '../package/gitSource';
 import { writeModel } from '../package/model';
 import { withNpm } from '../support/installedPackage';

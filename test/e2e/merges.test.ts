@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { parse, parseAllDocuments } from 'yaml';
 import { openingsFrom } from '../../config/releases/windows';
-import { generatedFiles } from '../../driver/cli/ci/init/files';
+import { generatedFiles } from '../../driver/features/automation/ci/init/files';
 import { runEvents, runIds } from '../../driver/run/eventLog';
 import { AUTOMATION } from '../components/support/automation';
 import { release, setKey, talosVersions } from '../support/engine-cluster';

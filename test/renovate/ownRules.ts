@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { pins } from '../../config/shapes/pins';
-import { ACTIONS } from '../../driver/cli/ci/init/steps';
+import { ACTIONS } from '../../driver/features/automation/ci/init/steps';
 import { renovateConfig } from '../support/renovate';
 import { REPOSITORY } from '../support/stack-files';
 import { type Dependency, passed, type Renovate } from './renovate';

@@ -15,8 +15,8 @@ import { compareVersions, type Versions } from '../../stack/versions';
 import { healthOf } from '../commands/health';
 import { agesText, requireSecrets } from '../commands/secrets';
 import { installedVersions } from '../commands/versions';
-import { waitingText } from '../waiting';
-import type { ScheduledResult } from './issues';
+import { waitingText } from '../../features/automation/waiting';
+import type { ScheduledResult } from '../../features/automation/ci/issues';
 
 type Verdict = Pick<ScheduledResult, 'ok' | 'text'>;
 

@@ -11,7 +11,7 @@ import { type NodeLines, linesOf, textReport } from '../../policyCheck/text';
 import { ExitCode } from '../../run/exit';
 import { openStack } from '../../engine/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
-import { addSummary } from '../ci/job';
+import { addSummary } from '../../features/automation/ci/job';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 
 export interface CheckCommandOptions extends CommonOptions, PolicyOptions {

@@ -3,7 +3,7 @@ import { replaceFile } from '@prox-ops/operations/runtime/replaceFile';
 import { named } from '@prox-ops/operations/runtime/words';
 import { sayResult } from '../../../tools/print';
 import { planBatches } from '../../plan/batches';
-import { addSummary } from '../ci/job';
+import { addSummary } from '../../features/automation/ci/job';
 import { CommandError, ExitCode } from '../../run/exit';
 import { leaseIn } from '../../rollout/common/lease';
 import { interruptedSettings, unfinishedOfBatch } from '../../rollout/methods/nodesInProgress';

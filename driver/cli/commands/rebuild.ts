@@ -9,7 +9,7 @@ import { Blocked, type CommandError, ExitCode } from '../../run/exit';
 import { keptDataDisks, missingNodes, rebuild } from '../../features/rebuild/rebuild';
 import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
-import { PlannedFiles } from '../applied/plannedFiles';
+import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import { readState, type StackState } from '../../engine/state';
 import { refuseFailures } from '../../rollout/guards/blockers';

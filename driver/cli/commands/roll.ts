@@ -12,11 +12,11 @@ import { refuseOtherCluster } from '../../rollout/guards/otherCluster';
 import { watchPause } from '../../rollout/guards/pause';
 import { openStack, type Project } from '../../engine/project';
 import { roll } from '../../rollout/commands/roll';
-import { PlannedFiles } from '../applied/plannedFiles';
+import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession } from '../inSession';
 import { showValues } from '../showValues';
 import { rollQuestion } from '../questions';
-import { UnattendedRun, withAlarm } from '../unattended';
+import { UnattendedRun, withAlarm } from '../../features/automation/unattended';
 import { areStoredSettings, CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
 import { withPlanOptions, type PlanFlags } from './planOptions';
 import { planText } from '../../show/planView';
@@ -45,7 +45,7 @@ export async function rollCommand(
   const { set = [], ...others } = given;
   const isStored = process.env[CLUSTER_VARIABLE] !== undefined && areStoredSettings(set);
   const own = { ...(isStored ? others : given), unattended: true };
-  return withAlarm(given, async (project) => {
+  return withAlarm(given, projectFrom, async (project) => {
     await refuseOtherCluster(project);
     const unattended = await UnattendedRun.read(project, Date.now(), given.onlyInWindows);
     const skipped = await unattended.skipIfBehind(await PlannedFiles.read(project), own);

@@ -6,7 +6,7 @@ import { forgetFailures, isTemporaryRun, withMemory } from '../../features/backu
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { CommandError, ExitCode } from '../../run/exit';
 import { refuseOwnNode } from '../../rollout/guards/ownNode';
-import { forgetKeptSlot, PlannedFiles } from '../applied/plannedFiles';
+import { forgetKeptSlot, PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import { rollBackOnRequest } from '../../rollout/commands/requestedRollback';
 import { setNodeSlot, stackConfig, stackFileOf } from '../../stack/stackFile';

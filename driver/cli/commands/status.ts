@@ -16,7 +16,7 @@ import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';
 import { readSituation, type Situation, situationText } from '../situation/read';
 import { type ExitCodeFlag, exitCodeOfStatus } from '../pending';
-import { whyWaiting } from '../waiting';
+import { whyWaiting } from '../../features/automation/waiting';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { type Drift, isByHand } from '../../plan/drift/drift';

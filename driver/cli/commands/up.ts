@@ -26,7 +26,7 @@ import { refuseFailures, refuseMissingPrivileges } from '../../rollout/guards/bl
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { RecordFile } from '../../features/rebuild/record';
 import { importEncryptedSecrets } from '../../features/secrets/importing';
-import { PlannedFiles } from '../applied/plannedFiles';
+import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import { showValues } from '../showValues';
 import { whyNotDone } from '../../rollout/guards/inEffect';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { UnattendedRun } from '../../../driver/cli/unattended';
+import { UnattendedRun } from '../../../driver/features/automation/unattended';
 import { pauseNote, watchPause } from '../../../driver/rollout/guards/pause';
 import { RunLog } from '../../../driver/run/runLog';
 import type { RunSession } from '../../../driver/run/session';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { releaseTemplates } from '../../../config/automation/releaseTemplates';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { decide } from '../../../driver/cli/ci/decide';
+import { decide } from '../../../driver/features/automation/ci/decide';
 import { production } from '../../support/stack-files';
 
 function released(talos: string, kubernetes = 'v1.34.1'): StackConfig {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { parse } from 'yaml';
 import { validate } from '../../../config/validate';
-import { foreignDestinations } from '../../../driver/cli/ci/proposed';
+import { foreignDestinations } from '../../../driver/features/automation/ci/proposed';
 import { driverRoles } from '../../../operations/src/clients/roles';
 import { ownChecks, stepSettings } from '../../../operations/src/index';
 import { section } from '../../support/manual';

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, parseDocument } from 'yaml';
-import { forgetKeptSlot, PlannedFiles } from '../../../../driver/cli/applied/plannedFiles';
+import { forgetKeptSlot, PlannedFiles } from '../../../../driver/features/automation/applied/plannedFiles';
 import type { Project } from '../../../../driver/engine/project';
 import { git } from '../../../support/actionsRunner';
 import { describeCluster, emptyProject, OLD } from '../../../driver/features/backup/sample';

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { UnattendedRun } from '../../../../driver/cli/unattended';
+import { UnattendedRun } from '../../../../driver/features/automation/unattended';
 import type { RunFinishedEvent } from '../../../../driver/run/events';
 import { RunLog } from '../../../../driver/run/runLog';
 import type { RunSession } from '../../../../driver/run/session';

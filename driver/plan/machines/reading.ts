@@ -30,8 +30,7 @@ export async function readingOf(
     unreadVm: gets === 'vm' && !options ? vmTrouble : undefined,
   };
   if (!answers) return { ...ofVm, unread: 'a node that is not Ready' };
-  if (configuration === undefined)
-    return { ...ofVm, unread: image && 'trouble' in image ? image.trouble : 'it was not asked' };
+  if (configuration === undefined && image && 'trouble' in image) return { ...ofVm, unread: image.trouble };
   const read = { ...ofVm, configuration, stored };
   if (gets === 'configuration') return read;
   return withRetry(() => readImage(talos, sides.recorded.node.address)).then(

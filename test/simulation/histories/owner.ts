@@ -29,6 +29,8 @@ export class Owner {
   private earlier: string[] = [];
   /** By node: the release that it ran before its current one. */
   private readonly ranBefore = new Map<string, string>();
+  /** Nodes with a release that was set by hand, and that the stack file has not got. */
+  private readonly withManualRelease = new Set<string>();
   private readonly undecided = new Undecided();
   /** No run has succeeded since one was killed. */
   private wasKilled = false;
@@ -136,6 +138,7 @@ export class Owner {
     this.tell(`${node}: ${JSON.stringify(changes[what])}`);
     await this.site.byHand(node, changes[what]);
     this.undecided.add(node, changes[what], nodes[node]!);
+    if (what === 'upgrade' || what === 'kubelet') this.withManualRelease.add(node);
     this.ranBefore.delete(node);
   }
 
@@ -305,9 +308,13 @@ export class Owner {
   /** I13: a plan without blockers runs to its end. */
   protected async roll(flags: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
     const before = await this.site.nodes();
+    for (const name of this.withManualRelease)
+      if (name in this.stack.nodes && releaseOf(this.stack.release(name)) === releaseOf(before[name]))
+        this.withManualRelease.delete(name);
     const ended = await this.run(['roll', ...flags], killedAt, meanwhile);
-    // A release that was set by hand and is undone has never been one of the stack file, so it is no way back.
-    const isUndone = (name: string): boolean => flags.some((flag) => flag.includes(`acceptMissing=${name}:`));
+    // A release that was set by hand and is undone or overtaken has never been one of the stack file, so it is no way back.
+    const isUndone = (name: string): boolean =>
+      this.withManualRelease.has(name) || flags.some((flag) => flag.includes(`acceptMissing=${name}:`));
     // Nor is the release of a new VM that a killed run has left before it joined.
     const interrupted = this.wasKilled ? ended.begun[0] : undefined;
     this.wasKilled = ended.exitCode === 'killed' || (this.wasKilled && ended.exitCode !== 0);

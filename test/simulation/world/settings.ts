@@ -110,7 +110,7 @@ export class Settings {
     const settings = this.all.get(vm)!;
     const { active } = settings;
     if (mode !== 'try') settings.trial = undefined;
-    if (mode !== 'staged' && text.includes('"env"') !== active.includes('"env"'))
+    if (mode !== 'staged' && /\benv"?:/.test(text) !== /\benv"?:/.test(active))
       throw new TalosError('other', "this config change can't be applied in immediate mode");
     if (mode !== 'try') Object.assign(settings, { persisted: text, isWritten: true });
     else {

@@ -36,12 +36,13 @@ export function lostInRefresh(state: State, node: string): Mapping {
   const notes = withoutNotes(vm);
   if (!isRefreshed(vm.inputs)) return notes;
   const [inputs, hardware] = [mapping(plain(vm.inputs)), mapping(plain(ready.inputs['hardware']))];
-  const { host } = mapping(plain(ready.inputs['node']));
+  const { host, name, vmName = name } = mapping(plain(ready.inputs['node']));
   return {
     ...Object.fromEntries(changedProperties(inputs, { ...inputs, ...hardware }).map((key) => [key, hardware[key]])),
     // `prox-ops start` starts a VM that someone has stopped.
     ...(inputs['started'] === false && { started: true }),
     ...(host !== inputs['nodeName'] && { nodeName: host }),
+    ...(vmName !== inputs['name'] && { name: vmName }),
     ...notes,
   };
 }

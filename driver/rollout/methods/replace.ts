@@ -52,7 +52,11 @@ export class Replacement extends Restorable {
     this.hasBegun = true;
     if (this.withoutApi) await this.discard();
     if (this.node.action === 'roll back') await reconcile({ stack, log });
-    if (this.node.action === 'finish') await this.startOldVm(await readProgress(stack, this.name));
+    if (this.node.action === 'finish' || this.node.action === 'add') {
+      const progress = await readProgress(stack, this.name);
+      await this.startOldVm(progress);
+      await this.startUnjoinedVm(progress);
+    }
     await saveEtcdBeforeAdding(this.options, [this.node]);
     if (this.driverSteps.length === 0) return this.repeatLeave(this.options);
     const steps = await this.steps();

@@ -162,6 +162,25 @@ export class Restorable implements ChangeMethod {
     await steps.withoutLease('roll back', startStoppedVm);
   }
 
+  /** Starts a new VM that has got its configuration, and was stopped before it joined. No update would do that. */
+  protected async startUnjoinedVm({
+    state,
+    resources,
+    ready,
+    identity,
+    hasVm,
+    hasUnjoinedVm,
+  }: NodeProgress): Promise<void> {
+    const { options, name, tracker } = this;
+    const isConfigured = resources.some((one) => one.type === CONFIGURATION_TYPE && !one.pendingReplacement);
+    if (!identity || identity.metal || !hasVm || !isConfigured || (ready && !hasUnjoinedVm)) return;
+    const steps = new NodeSteps(
+      await inputsFromState(options.stack, state, identity),
+      stepOptions(options, name, tracker),
+    );
+    await steps.withoutLease('join', startStoppedVm);
+  }
+
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */
   private async restoring(progress: NodeProgress, events: PhaseTracker | ChangeSet): Promise<UpdateOptions> {
     const { options, name } = this;

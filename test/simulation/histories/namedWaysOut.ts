@@ -36,4 +36,33 @@ export const NAMED_WAYS_OUT: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph', isLarge: true, adopted: 'Terraform' },
   ],
+  'a refresh of a VM that was renamed, and then got its name back': [
+    [
+      { does: 'in Proxmox', what: 'move-system-disk', seed: 415230697 },
+      { does: 'in Proxmox', what: 'rename', seed: 1667494756 },
+      { does: 'refresh', seed: 1337819358 },
+      { does: 'settle', seed: 432438508 },
+      { does: 'replace', seed: 682623094 },
+      { does: 'settle', seed: 845961628 },
+    ],
+    { system: 'local-lvm', data: 'local-lvm' },
+  ],
+  'a new worker that is stopped before it has joined': [
+    [
+      { does: 'edit', kinds: ['worker removed', 'merged release', 'Kubernetes minor'], seed: 1956759368 },
+      { does: 'edit in a run', kinds: ['worker added'], seed: 327735659 },
+      { does: 'killed run', seed: 380486302 },
+      { does: 'killed run', seed: 851308366 },
+      { does: 'by hand', what: 'stop', seed: 1927844246 },
+      { does: 'refresh', seed: 451483963 },
+      { does: 'whole run', seed: 319577335 },
+      { does: 'edit', kinds: ['extension', 'Kubernetes patch', 'extension'], seed: 1822858841 },
+      { does: 'by hand', what: 'memory', seed: 1707055969 },
+      { does: 'refresh', seed: 1995645240 },
+      { does: 'edit', kinds: ['timeout', 'Kubernetes patch'], seed: 1133000759 },
+      { does: 'partial run', seed: 1145155546 },
+      { does: 'settle', seed: 655452343 },
+    ],
+    { system: 'ceph', data: 'ceph', isLarge: true, adopted: 'ISO' },
+  ],
 };

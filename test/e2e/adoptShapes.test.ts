@@ -39,8 +39,9 @@ describe('common kinds of cluster', function () {
       const stop = world.events.subscribe((event) => {
         if (event.type === 'vm.stopped' && event.vmid === VM_ID) config['protection'] = '1';
       });
-      await lab.proxOps(3, 'roll', '--yes', '--replace', WORKER, ...QUICK).finally(stop);
+      await lab.proxOps(4, 'roll', '--yes', '--replace', WORKER, ...QUICK).finally(stop);
       delete config['protection'];
+      await lab.proxOps(0, 'abort', '--yes');
       assert.deepEqual([generations(lab.engine), dataDisks().length], [before, 2]);
       await assertNothingToDo(lab);
     });

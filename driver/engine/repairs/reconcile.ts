@@ -74,7 +74,7 @@ const OF_PLACES: Correction[] = [
   },
   {
     make: ({ exported, found }) => found && forgetPromisedVolumes(exported.deployment.resources ?? [], found),
-    says: (count) => `corrected ${counted(count, 'data disk')} in the state, because no new VM has got it`,
+    says: (count) => `corrected ${counted(count, 'data disk')} in the state after a replacement that has stopped`,
   },
   {
     make: ({ exported, found, report }) =>

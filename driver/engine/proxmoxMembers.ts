@@ -1,6 +1,6 @@
 import { isIP, isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { probeEndpoint } from '@prox-ops/operations/clients/proxmox/request';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { z } from 'zod';

@@ -67,7 +67,7 @@ const OF_OUTCOME: Record<string, Act[]> = {
 
 /** No other event announces the new configuration that may cure a node. */
 const CURE = 'the new machine configuration is applied first';
-const TAKES_BACK = /taking it back|returning (it|them) to service/;
+const TAKES_BACK = /reverting it first|returning (it|them) to service/;
 
 /** I15 for one run. It gets the run's events and what really happens to the nodes, both in their order. */
 export class ShownRun {

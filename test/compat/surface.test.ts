@@ -58,7 +58,7 @@ describe('the public surface', () => {
     );
   });
 
-  it('prints no field in JSON that nobody has added to the list with npm run surface', () => {
+  it('prints no field in JSON that is missing from the list (npm run surface adds it)', () => {
     const released = new Set(listed());
     assert.deepEqual(
       [...present].filter((entry) => /^(json|event) /.test(entry) && !entry.includes(' = ') && !released.has(entry)),

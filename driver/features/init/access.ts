@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { proxmoxOrigin } from '../../../config/reading/typed';

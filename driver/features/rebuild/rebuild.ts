@@ -1,6 +1,6 @@
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
-import { TalosCli } from '@prox-ops/operations/clients/talos';
+import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { withDataDisk } from '@prox-ops/operations/dataDisk/holder';
 import { missingOfSnapshot } from '@prox-ops/operations/etcd/afterSnapshotRestore';
 import { realClock } from '@prox-ops/operations/runtime/clock';

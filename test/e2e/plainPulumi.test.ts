@@ -50,7 +50,7 @@ describe('plain pulumi in a project that `init` made', () => {
     writeFileSync(join(folder, 'token'), token, { mode: 0o600 });
     const site = `--proxmox ${endpoint} --fingerprint ${fingerprint256} --token-file token`;
     const factory = `--image-factory ${engine.lab.world.network.imageFactoryUrl}`;
-    await shell(`${PROX_OPS} init --yes ${site} ${factory} --control-planes 1 --workers 0 && rm token`);
+    await shell(`${PROX_OPS} init --yes ${site} ${factory} --talos v1.14.7 --control-planes 1 --workers 0 && rm token`);
     const file = join(folder, 'Pulumi.home.yaml');
     const text = parseDocument(readFileSync(file, 'utf8'));
     const at = (key: string) => ['config', ...`prox-ops:${key}`.split('.')];
@@ -81,7 +81,7 @@ describe('plain pulumi in a project that `init` made', () => {
     const [up, roll, check] = block.split('\n').map((line) => line.replace(/ *#.*/, ''));
     const run = (script: string) => shell(`eval "$(${PROX_OPS} env)"; ${script}`);
     const running = () => talosVersions(engine)['home-ctrl-1'] ?? '';
-    const release = running().replace(/\d+$/, (patch) => String(Number(patch) - 1));
+    const release = running().replace(/\d+$/, (patch) => String(Number(patch) + 1));
 
     await run(`${PROX_OPS} release ${release} && ${check}`);
     assert.notEqual(running(), release);

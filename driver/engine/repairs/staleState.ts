@@ -14,13 +14,12 @@ import semver from 'semver';
 import { planCluster, readDescription, type NodePlan } from '../../../config/plan';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
-import { proxmoxToken } from '../access';
 import { plain } from '../deployment';
 import { ownerIn } from '../owner';
-import { clusterPorts } from '../ports';
 import { readState, type StackState, VM_TYPE } from '../state';
 import { authorityFindings } from '../otherAuthorities';
 import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
+import { proxmoxOf } from '../clients';
 
 /*
  * Every VM shows in its description which releases the last update gave it. Pulumi compares the stack
@@ -38,27 +37,24 @@ interface KnownVm {
   description?: string;
 }
 
-/** How the VMs differ from both the state and the stack file. @param ifUnread the findings for a VM that does not answer. */
+/** How the VMs differ from both the state and the stack file. A VM that does not answer is left out. */
 export async function staleFindings(
   state: Pick<StackState, 'ofNode'>,
   nodes: NodePlan[],
   proxmox: Pick<ProxmoxClient, 'vm'>,
-  ifUnread: (node: string, why: string) => Finding[] = () => [],
 ): Promise<Finding[]> {
   const found = nodes.map(async (node): Promise<Finding[]> => {
     const known = knownVm(state, node.name);
     if (!known) return [];
-    const vm = await proxmox.vm(Number(known.vmId)).catch(onError([ProxmoxError], ({ message }) => message));
-    if (typeof vm === 'string') return ifUnread(node.name, vm);
-    return newerReleases(state, node, vm && { ...vm.config, name: vm.name }).map(findingFor);
+    const vm = await proxmox.vm(Number(known.vmId)).catch(onError([ProxmoxError], () => undefined));
+    return newerReleases(state, node, vm && { ...vm.config, name: vm.name }).map(newerReleaseFinding);
   });
   return (await Promise.all(found)).flat();
 }
 
 /** Call before the first change of a run. @throws Blocked if the run could downgrade a node, or give it old authorities. */
 export async function refuseStaleState(stack: Stack): Promise<void> {
-  const [state, config, token] = await Promise.all([readState(stack), stackConfig(stack), proxmoxToken(stack)]);
-  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, token);
+  const [state, config, proxmox] = await Promise.all([readState(stack), stackConfig(stack), proxmoxOf(stack)]);
   const [findings, [other]] = await Promise.all([
     staleFindings(state, planCluster(config).nodes, proxmox),
     authorityFindings(stack, state),
@@ -106,7 +102,7 @@ function knownVm(state: Pick<StackState, 'ofNode'>, node: string): KnownVm | und
   return !entry || entry.pendingReplacement || entry.initErrors?.length ? undefined : (plain(entry.inputs) as KnownVm);
 }
 
-function findingFor(release: NewerRelease): Finding {
+export function newerReleaseFinding(release: NewerRelease): Finding {
   const { node, of, found, recorded } = release;
   const { code, message, way } = describeOutdatedState([release]);
   const about = { node, object: of, expected: recorded, found: `${of} ${found}` };

@@ -1,7 +1,7 @@
 import { type Finding, findingsAbout, type Ways } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
-import { person } from '@prox-ops/operations/runtime/ways';
+import { choiceOf } from '@prox-ops/operations/runtime/ways';
 import { aboutSetting } from '@prox-ops/operations/runtime/subject';
 import { groupedBy } from '../../run/format';
 import { ACTIONS } from './actions';
@@ -15,8 +15,6 @@ const SETTING_LOST = 'setting-lost';
 /** A change by hand with its ways out. @param isInTheWay the rollout would undo it, or cannot drain a node meanwhile. */
 export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): Finding {
   const { node, of, setting, found = 'none', wanted: expected = 'none', ways, cause } = drift;
-  // With two ways, the owner must choose.
-  const next = ways.keep ? person(`${ways.keep.text}\n${ways.undo.text}`) : ways.undo;
   const message =
     isInTheWay && drift.message === undefined
       ? `The rollout would undo a change that was made outside of prox-ops: ${hasText(drift)}.`
@@ -31,7 +29,7 @@ export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): 
     expected,
     found,
     message,
-    next,
+    next: choiceOf(ways),
     ways,
     ...(cause && { cause }),
   } as const;

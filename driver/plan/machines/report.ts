@@ -1,8 +1,8 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
-import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout, type Ways } from '@prox-ops/operations/runtime/finding';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { person } from '@prox-ops/operations/runtime/ways';
-import { concerns } from '@prox-ops/operations/runtime/subject';
+import { concerns, aboutSetting } from '@prox-ops/operations/runtime/subject';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
 import { type NodeEdit, placementFindings } from '@prox-ops/operations/preflight/placement';
 import { type NodePlan, planCluster } from '../../../config/plan';
@@ -63,20 +63,12 @@ export function machineReport(
 ): Promise<MachineReport> {
   return doing('Comparing the machines with the stack file', async () => {
     const { differences, findings } = await compareAll(stack, plan, context);
-    return { differences, findings: withWays(findings, plan.byHand ?? []) };
+    // A manual change that the rollout would lose is reported once, as that loss.
+    const staying = (plan.byHand ?? []).filter(
+      (drift) => !findings.some((lost) => lost.node === drift.node && concerns(lost, drift)),
+    );
+    return { differences, findings: [...findings, ...staying] };
   });
-}
-
-/** One finding for each change by hand. If the rollout would lose the setting, that is the one. */
-function withWays(lost: Finding[], byHand: Finding[]): Finding[] {
-  const twinOf = (one: Finding, others: Finding[]): Finding | undefined =>
-    others.find((other) => other.node === one.node && concerns(other, one));
-  const withTwins = lost.map((one): Finding => {
-    const { ways, next } = twinOf(one, byHand) ?? {};
-    if (!ways || one.ways) return one;
-    return { ...one, ways, ...(one.severity === 'blocker' && next && { next }) };
-  });
-  return [...withTwins, ...byHand.filter((one) => !twinOf(one, lost))];
 }
 
 async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: RolloutContext): Promise<MachineReport> {
@@ -112,10 +104,12 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     for (const size of action ? resizedDataDisks(context.state, planned) : [])
       if (!compared.vm.some(({ setting }) => setting === size.setting))
         report.differences.push({ node, of: 'vm', ...size });
+    const waysOfDrift = (setting: string): Ways | undefined =>
+      plan.byHand?.find((drift) => drift.node === node && concerns(drift, aboutSetting(setting)))?.ways;
     for (const of of ['vm', 'image', 'configuration'] as const) {
       report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
       const topic = of === 'vm' ? 'proxmox' : 'node';
-      const lost = lostSettingFindings({ node, topic }, compared[of], nodes, stepSettings(config));
+      const lost = lostSettingFindings({ node, topic }, compared[of], nodes, stepSettings(config), waysOfDrift);
       report.findings.push(...lost.map((one): Finding => (mayBlock ? one : { ...one, severity: 'warning' })));
     }
     const renamed = isReady ? await renamedNics(sources, planned, nicChange(entries, gets)) : [];

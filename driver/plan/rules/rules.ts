@@ -23,7 +23,6 @@ import { previousDiskFindings, previousReleaseFindings } from './previousRelease
 import { missingPrivileges, neededPrivileges } from '../privileges';
 import { removedVolumes } from './removedVolumes';
 import type { RuleInput } from './ruleInput';
-import { staleStateFindings } from './staleState';
 import { storedOnly } from './storedOnly';
 import { strandedDiskFindings } from './strandedDisks';
 import { unacceptedFindings } from './unaccepted';
@@ -31,6 +30,7 @@ import { unknownReleases } from './unknownReleases';
 import { updatedVmFindings } from './updatedVms';
 import { separateUpgradeFindings } from './separateUpgrades';
 import { proxmoxOf } from '../../engine/clients';
+import { newerReleaseFinding } from '../../engine/repairs/staleState';
 
 /* The rules that send requests, or need the state. The others are in operations/src/preflight/rules.ts. */
 
@@ -51,8 +51,12 @@ export const RULES: PreflightRule<(input: RuleInput) => Finding[] | Promise<Find
     find: ({ plan, halfMade }) => deletionFindings(plan.deletions ?? [], halfMade),
   },
   { concerns: 'every run', passedBy: [], find: ({ compared }) => compared },
-  // `up` has refused an outdated state already, so this could only be a VM that did not answer.
-  { concerns: 'every run', commands: WHOLE_STACK, passedBy: ['up'], find: staleStateFindings },
+  {
+    concerns: 'every run',
+    commands: WHOLE_STACK,
+    passedBy: [],
+    find: ({ machines }) => machines?.facts.newerReleases?.map(newerReleaseFinding) ?? [],
+  },
 
   {
     concerns: 'every run',

@@ -7,9 +7,9 @@ import { deviceId, devicesIn, type OptionDifference, vmDifferences } from '../vm
 import { liveOptions } from '../vmOptions/vmOptions.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
-import { type Finding, type FindingOrList, findingsAbout } from '../runtime/finding.js';
+import { type Finding, type FindingOrList, findingsAbout, type Ways } from '../runtime/finding.js';
 import { howToAccept } from '../runtime/remedy.js';
-import { person } from '../runtime/ways.js';
+import { person, choiceOf } from '../runtime/ways.js';
 import { aboutSetting } from '../runtime/subject.js';
 
 const { blocker, warning } = findingsAbout('node');
@@ -19,12 +19,16 @@ export function settingSubject(setting: string): string {
   return setting.replaceAll(/[^\w./-]/g, '-');
 }
 
-/** What a node would lose although no change of the stack file asks for it. It blocks until it is accepted. */
+/**
+ * What a node would lose although no change of the stack file asks for it. It blocks until it is accepted.
+ * @param waysOfDrift the commands that keep or undo a setting, if it is known as a manual change.
+ */
 export function lostSettingFindings(
   about: { node: string; topic: Finding['topic'] },
   differences: OptionDifference[],
   nodes: Node[],
   settings: Settings,
+  waysOfDrift: (setting: string) => Ways | undefined = () => undefined,
 ): Finding[] {
   const { node } = about;
   const offered = nodes.filter(({ metadata }) => metadata.name === node).flatMap((one) => Object.keys(devicesOf(one)));
@@ -47,13 +51,10 @@ export function lostSettingFindings(
     const keep = toKeep === undefined ? 'The stack file has no key for it.' : `To keep it, ${toKeep}`;
     const only = resources.length > 1 ? ' (leave out the resources of other devices)' : '';
     const accept = howToAccept(subjects);
-    const ways = { keep: { text: keep }, undo: { text: `To let it go${only}: ${accept}` } };
-    return blocker('setting-lost', {
-      ...details,
-      next: person(`${ways.keep.text}\n${ways.undo.text}`),
-      // The comparison of the machines has the ways out for other settings. It does not know a card's resources.
-      ...(resources.length > 0 && { ways }),
-    });
+    const described = { keep: { text: keep }, undo: { text: `To let it go${only}: ${accept}` } };
+    // The ways out of a manual change do not include the resources of a card.
+    const ways = resources.length > 0 ? described : waysOfDrift(setting);
+    return blocker('setting-lost', { ...details, next: choiceOf(ways ?? described), ...(ways && { ways }) });
   });
 }
 

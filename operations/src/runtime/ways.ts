@@ -1,4 +1,4 @@
-import type { WayOut } from './finding.js';
+import type { WayOut, Ways } from './finding.js';
 import { proxOps } from './remedy.js';
 import { shellWord } from './shellWord.js';
 
@@ -15,6 +15,11 @@ export function after(lead: string, ...words: string[]): WayOut {
 /** A way out that no script can take. The text says what a person must do or decide. */
 export function person(text: string): WayOut {
   return { text };
+}
+
+/** If a manual change can be kept as well as undone, the owner must choose. */
+export function choiceOf({ keep, undo }: Ways): WayOut {
+  return keep ? person(`${keep.text}\n${undo.text}`) : undo;
 }
 
 /** The same way with a further line. */

@@ -136,6 +136,24 @@ const LEAKS = [
   ],
 ];
 
+const NO_LEAKS = LEAKS.map(([name, message]) => ({
+  selector: `CallExpression > MemberExpression.callee[property.name='${name}']`,
+  message,
+}));
+
+/** These work with credentials that belong to no stack, or are ports themselves. */
+const WITHOUT_STACK = [
+  'driver/engine/ports.ts',
+  'driver/{cli/commands/inspect,plan/privileges,plan/rules/usedAddresses}.ts',
+  'driver/features/{adopt/adopt,backup/restore,init/access,inspect/read}.ts',
+];
+
+const ONLY_CLIENTS_OF_STACK = [
+  'NewExpression[callee.name=/^(KubernetesClient|ProxmoxClient|ProxmoxWriter|TalosCli)$/]',
+  'ImportSpecifier[imported.name=/^real(Clients|Clock|Deps)$/]',
+  "ImportDeclaration[source.value=/clients.session$/] > ImportSpecifier[imported.name='connect']",
+].map((selector) => ({ selector, message: 'A run gets its clock and its clients from clusterPorts(stack).' }));
+
 /** Functions of `fs` that leave a part of a file after a failure. */
 const DIRECT_WRITES = ['writeFile', 'appendFile', 'copyFile', 'cp', 'truncate', 'open'].flatMap((name) => [
   name,
@@ -210,18 +228,8 @@ export default tseslint.config(
     rules: { 'prox-ops/floors': 'error', 'prox-ops/plain-words': 'error' },
   },
   ...directions,
-  {
-    files: ['driver/**/*.ts'],
-    rules: {
-      'no-restricted-syntax': [
-        'error',
-        ...LEAKS.map(([name, message]) => ({
-          selector: `CallExpression > MemberExpression.callee[property.name='${name}']`,
-          message,
-        })),
-      ],
-    },
-  },
+  { files: ['driver/**/*.ts'], rules: { 'no-restricted-syntax': ['error', ...NO_LEAKS, ...ONLY_CLIENTS_OF_STACK] } },
+  { files: WITHOUT_STACK, rules: { 'no-restricted-syntax': ['error', ...NO_LEAKS] } },
   {
     files: ['{backend,components,config,driver,operations,policies}/**/*.ts'],
     ignores: WRITE_DIRECTLY,

@@ -109,6 +109,12 @@ export async function connectCluster(stack: ReadableStack, config: StackConfig):
   return deps.connect(await clusterAccess(stack, config), clock);
 }
 
+/** For a cluster that may be gone: a request that fails is not repeated. */
+export function connectWithoutRetries(stack: ReadableStack, access: ClusterAccess): Promise<Session> {
+  const { deps, clock } = clusterPorts(stack);
+  return deps.connect(access, clock, { patient: false });
+}
+
 export async function connectKubernetes(stack: ReadableStack, config: StackConfig): Promise<Kubernetes> {
   return (await connectCluster(stack, config)).kubernetes;
 }

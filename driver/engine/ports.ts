@@ -9,6 +9,7 @@ import { lockStore } from './locks/store';
 import type * as Programs from './programs';
 import { requireCurrentLayout, writeState } from './stateFile';
 import { provideTalosctl } from './talosctl';
+import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 
 /** What Pulumi keeps on this machine and in its backend. */
 export const backendPorts = portsOr({
@@ -31,8 +32,12 @@ export const realClients = {
   proxmox: (endpoint: string, token: string, timeout?: number): ProxmoxClient =>
     new ProxmoxClient(endpoint, token, timeout),
   talos: (talosconfig: string): TalosCli => new TalosCli(talosconfig),
+  /** @param retryFor how long a request is repeated while the API does not respond, in milliseconds. */
+  kubernetes: (kubeconfig: string, retryFor?: number): KubernetesClient =>
+    new KubernetesClient(kubeconfig, realClock, retryFor),
 };
 
+/** The clock and the clients of a run. */
 export const clusterPorts = portsOr({
   clock: realClock,
   /** For lifecycle steps that the driver runs itself. */

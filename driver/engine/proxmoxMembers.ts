@@ -9,7 +9,7 @@ import { stackConfig } from '../stack/stackFile';
 import { proxmoxToken } from './access';
 import { type Project, readableStack } from './project';
 import { StackNote } from './stackNote';
-import { realClients } from './ports';
+import { clusterPorts } from './ports';
 
 /*
  * Every member of a Proxmox cluster serves the whole API, but the stack file names only one. No host can be asked for the
@@ -45,7 +45,8 @@ export async function rememberMembers(project: Project): Promise<void> {
   if (endpoint === '' || runContext().proxmoxStandIn !== undefined) return;
   const { authority } = await probeEndpoint(endpoint, PATIENCE);
   if (authority === undefined) return;
-  const proxmox = realClients.proxmox(endpoint, await proxmoxToken(readableStack(project)), PATIENCE);
+  const stack = readableStack(project);
+  const proxmox = clusterPorts(stack).proxmox(endpoint, await proxmoxToken(stack), PATIENCE);
   const rows = await proxmox.get<{ type: string; name: string; ip?: string }[]>('/cluster/status');
   const note = noteOf(project);
   const known = await note.read();

@@ -1,4 +1,5 @@
 import { type ProxmoxClient, type TalosCli, TalosError } from '@prox-ops/operations';
+import type { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import type { ProxmoxVm } from '@prox-ops/operations/clients/proxmox/client';
 import type { AccessPorts } from '../../driver/engine/access';
 import type { StackLock, StackLocks } from '../../driver/engine/locks/store';
@@ -71,6 +72,7 @@ export function portsOf({ world, backend, file, events = [] }: Site, process: Pr
           return vm ? Promise.resolve(linksOf(world, vm)) : Promise.reject(new TalosError('unreachable', 'no machine'));
         },
       }) as unknown as TalosCli,
+    kubernetes: () => session.kubernetes as KubernetesClient,
     provideTalosctl: nothing,
     renderMachine: (config, node) => awake(() => world.render(config, node)),
     readAccess: (_stack, config) => awake(() => accessOf(config, backend.isWhole ? file.read().plan : world.plan)),

@@ -4,14 +4,13 @@ import { counted, ended, named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { say, warn } from '../../../tools/print';
-import { clusterAccess, proxmoxToken } from '../../engine/access';
+import { clusterAccess, proxmoxToken, connectWithoutRetries } from '../../engine/access';
 import { confirmed } from '../ask';
 import { splitUrn } from '../../run/urn';
 import { checkExisting, deleteSecrets, keepCopy, shouldDeleteSecrets } from '../../features/destroy/forget';
 import { keptDisks } from '../../features/destroy/keptDisks';
 import { lastSnapshot, type SourceReport, survey } from '../../features/destroy/survey';
 import { refuseUndeletable } from '../../features/destroy/proxmoxSettings';
-import { readTokenAccess } from '../../plan/privileges';
 import { deletedVms, planTeardown, runNodes, shownMachines, tearDown } from '../../features/destroy/tearDown';
 import { planText } from '../../features/destroy/view';
 import { waitForStackLock } from '../../engine/engine';
@@ -30,6 +29,7 @@ import { givenUpInTeardown } from '../../features/destroy/consent';
 import { dataVmLines } from '../../features/destroy/dataVms';
 import { noteGivenUp } from '../../stack/settings';
 import { unmarkVms } from '../../engine/repairs/marks';
+import { planPorts } from '../../plan/ports';
 
 export interface DestroyCommandOptions extends RunOptions {
   /** File for the copy of the Talos secrets. */
@@ -58,12 +58,15 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   const givenUp = givenUpInTeardown(machines, options.loseVm);
   const vmIds = deletedVms(teardown);
   if (hasProxmox(config))
-    refuseUndeletable(await readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds), vmIds);
+    refuseUndeletable(
+      await planPorts(stack).readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds),
+      vmIds,
+    );
   const [sources, disks] = await Promise.all([
     clusterAccess(stack, config)
-      .then((access) => survey(access))
+      .then((access) => survey(stack, access))
       .catch((error: unknown) => [unanswered('Kubernetes', error)]),
-    keptDisks(config, machines, () => clusterAccess(stack, config)),
+    keptDisks(config, machines, async () => connectWithoutRetries(stack, await clusterAccess(stack, config))),
   ]);
   const plan = { cluster: name, machines, deleted: scope.deleted.length, kept: scope.kept, sources, deletesSecrets };
   (options.json === true ? warn : say)(planText({ ...plan, disks }));
@@ -108,7 +111,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   }
   const folder = resolve(project.directory, config.rollout.snapshotDirectory);
   const snapshot = await clusterAccess(stack, config)
-    .then((access) => lastSnapshot(access, planCluster(config).controlPlanes, folder))
+    .then((access) => lastSnapshot(stack, access, planCluster(config).controlPlanes, folder))
     .catch((error: unknown) => unanswered('etcd', error));
   if (snapshot.answered) log.progress(snapshot.found);
   else log.notice(snapshot.source, `No final etcd snapshot could be saved: ${snapshot.found}`);

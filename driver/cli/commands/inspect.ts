@@ -1,5 +1,4 @@
 import { apiServersOf } from '@prox-ops/operations/clients/apiServers';
-import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import semver from 'semver';
 import { sayResult, warn } from '../../../tools/print';
@@ -29,7 +28,7 @@ export async function inspectCommand(options: InspectOptions): Promise<ExitCode>
   await provideTalosctl();
   const { context } = kubeconfig;
   warn(`Reading ${context} with the Talos context ${talosconfig.context} …`);
-  const kubernetes = new KubernetesClient(kubeconfig.text, realClock, RETRY_FOR);
+  const kubernetes = realClients.kubernetes(kubeconfig.text, RETRY_FOR);
   const talos = realClients.talos(talosconfig.text);
   const apiServers = apiServersOf(kubernetes, talos, () => Promise.resolve(kubeconfig.text));
   const found = secrets.clean(await inspectCluster({ kubernetes, talos, apiServers }, target, realClock));

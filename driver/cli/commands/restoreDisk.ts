@@ -1,6 +1,4 @@
-import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import type { DataDiskOrder } from '@prox-ops/operations/dataDisk/holder';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { checkRestoredDisk, giveDiskBack, type RestoredDisk } from '@prox-ops/operations/dataDisk/restoredDisk';
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
@@ -11,7 +9,6 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { nextVm } from '../../../config/machines/vmHardware';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { proxmoxToken } from '../../engine/access';
 import { appliedVm } from '../../engine/appliedVm';
 import { plain } from '../../engine/deployment';
 import { waitForStackLock } from '../../engine/engine';
@@ -22,6 +19,7 @@ import { confirmed } from '../ask';
 import { inSession } from '../inSession';
 import { openWithConfig, type RunOptions } from './options';
 import { ownerIn } from '../../engine/owner';
+import { proxmoxOf } from '../../engine/clients';
 
 export interface RestoreDiskOptions extends RunOptions {
   from: number;
@@ -32,7 +30,7 @@ export interface RestoreDiskOptions extends RunOptions {
 export async function restoreDiskCommand(node: string, options: RestoreDiskOptions): Promise<ExitCode> {
   const { project, stack, config } = await openWithConfig(options);
   const disks = await disksOf(stack, config, node, options);
-  const api = new ProxmoxWriter(config.proxmox.endpoint, await proxmoxToken(stack), realClock);
+  const { writer: api } = await proxmoxOf(stack, config);
   const [first] = await Promise.all(disks.map((disk) => checkRestoredDisk(api, disk))).catch(refuse);
   const { from } = options;
   const question = `Give ${node} the ${disks.length === 1 ? 'disk' : 'disks'} ${named(disks.map(keyOf))} of VM ${from}? Its applications get the data of that backup.`;

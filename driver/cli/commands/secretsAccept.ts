@@ -44,7 +44,7 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
     }
     const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
     log.progress('testing new credentials with Talos and Kubernetes');
-    const renewed = await newCredentials(bundle, controlPlanes, API_RESTART, signal);
+    const renewed = await newCredentials(stack, bundle, controlPlanes, API_RESTART, signal);
     const question = `Let the state of ${cluster} accept the new CA for ${named(names)}?`;
     if (!(await aside(() => confirmed(question, 'yes', options.yes)))) return ExitCode.interrupted;
     // First, because the state forgets it.

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { KubernetesClient, KubernetesError, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
+import { type KubernetesClient, KubernetesError, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import type { Lease } from '@prox-ops/operations/clients/kubernetesObjects';
 import { STATE_LEASE_NAME } from '@prox-ops/operations/clients/permissions';
 import type { Clock } from '@prox-ops/operations/runtime/contract';
@@ -31,9 +31,9 @@ export async function underEditLease(
 ): Promise<void> {
   const { kubeconfig } = new StackState(structuredClone(state)).outputs();
   if (typeof kubeconfig !== 'string') return write();
-  const { clock } = clusterPorts(stack);
+  const { clock, kubernetes } = clusterPorts(stack);
   const { leaseNamespace } = (await stackConfig(stack)).rollout;
-  return underLease(new KubernetesClient(kubeconfig, clock, 0), leaseNamespace, { ...options, clock }, write);
+  return underLease(kubernetes(kubeconfig, 0), leaseNamespace, { ...options, clock }, write);
 }
 
 export async function underLease(

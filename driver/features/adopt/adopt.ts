@@ -1,6 +1,4 @@
-import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import { withSecretPipe } from '@prox-ops/operations/clients/secretPipes';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import { type SiteDetails, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
@@ -117,7 +115,7 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const { proxmoxEndpoint: endpoint, certificate, proxmoxToken, imageFactory, linstorUrl } = options;
   const talos = realClients.talos(options.talosconfig);
   const kubeconfig = await talos.kubeconfig(options.controlPlane);
-  const kubernetes = new KubernetesClient(kubeconfig, realClock);
+  const kubernetes = realClients.kubernetes(kubeconfig);
   options.report('reading Kubernetes and Talos');
   const nodes = await readNodes(kubernetes, talos);
   if (options.metal !== true) options.report(`reading Proxmox at ${endpoint}`);

@@ -1,6 +1,4 @@
-import { connect } from '@prox-ops/operations/clients/session';
-import { realClock } from '@prox-ops/operations/runtime/clock';
-import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import type { Session } from '@prox-ops/operations/clients/session';
 import { cephLostWithVms } from '@prox-ops/operations/storage/rookCeph/teardown';
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import { planCluster } from '../../../config/plan';
@@ -19,7 +17,7 @@ export interface KeptDisks {
 export async function keptDisks(
   config: StackConfig,
   machines: Pick<VmOfState, 'vmId' | 'found' | 'losesData'>[],
-  access: () => Promise<ClusterAccess>,
+  connect: () => Promise<Session>,
 ): Promise<KeptDisks | undefined> {
   const deleted = machines.filter(({ found, losesData }) => found === 'ours' && !losesData).map(({ vmId }) => vmId);
   const nodes = planCluster(config).nodes.filter(
@@ -27,8 +25,8 @@ export async function keptDisks(
   );
   if (nodes.length === 0) return undefined;
   const addresses = Object.fromEntries(nodes.map(({ name, address }) => [name, address]));
-  const ceph = await access()
-    .then(async (found) => cephLostWithVms(await connect(found, realClock, { patient: false }), addresses))
+  const ceph = await connect()
+    .then((session) => cephLostWithVms(session, addresses))
     .catch(() => undefined);
   return { ceph, sealed: nodes.filter((node) => patchesOf(config, node).some(needsTpm)).map(({ name }) => name) };
 }

@@ -1,11 +1,12 @@
-import { connect, type Session } from '@prox-ops/operations/clients/session';
+import type { Session } from '@prox-ops/operations/clients/session';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { NodePlan } from '../../../config/plan';
 import { messageOf } from '../../run/exit';
 import { answerWithin } from '../../run/answerWithin';
+import { connectWithoutRetries } from '../../engine/access';
+import type { ReadableStack } from '../../engine/directRead';
 
 /** What a source reports about the cluster, or why it does not answer. */
 export interface SourceReport {
@@ -19,8 +20,8 @@ export interface SourceReport {
 const ANSWER_TIMEOUT = 20_000;
 
 /** Reports which workloads and volumes will be deleted, if Kubernetes and LINSTOR still answer. Never throws. */
-export async function survey(access: ClusterAccess): Promise<SourceReport[]> {
-  const session = () => connect(access, realClock, { patient: false });
+export async function survey(stack: ReadableStack, access: ClusterAccess): Promise<SourceReport[]> {
+  const session = (): Promise<Session> => connectWithoutRetries(stack, access);
   const reports = [ask('Kubernetes', async () => podsText(await session()))];
   if (access.linstor) reports.push(ask('LINSTOR', async () => volumesText(await session())));
   const [etcd, ...others] = await Promise.all([ask('etcd', async () => askEtcd(await session(), access)), ...reports]);
@@ -36,12 +37,13 @@ async function askEtcd({ talos }: Session, { controlPlanes }: ClusterAccess): Pr
 
 /** Saves a final etcd snapshot from the first control plane that answers. Never throws. */
 export async function lastSnapshot(
+  stack: ReadableStack,
   access: ClusterAccess,
   controlPlanes: NodePlan[],
   directory: string,
 ): Promise<SourceReport> {
   const errors: string[] = [];
-  const { talos } = await connect(access, realClock, { patient: false });
+  const { talos } = await connectWithoutRetries(stack, access);
   for (const { name, address } of controlPlanes) {
     const names = { cluster: access.clusterName, node: name, at: Date.now() };
     const saved = await ask('etcd', async () => {

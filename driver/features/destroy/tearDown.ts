@@ -1,6 +1,5 @@
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -25,6 +24,7 @@ import { authorityFindings } from '../../engine/otherAuthorities';
 import { GUARD_TYPE, guardOf, readState } from '../../engine/state';
 import { splitUrn } from '../../run/urn';
 import { proxmoxOf } from '../../engine/clients';
+import { clusterPorts } from '../../engine/ports';
 
 export interface TeardownPlan {
   machines: VmOfState[];
@@ -105,7 +105,7 @@ export async function tearDown(stack: Stack, config: StackConfig, session: RunSe
   if (plan.scope.deleted.length === 0) return plan;
   const vmIds = deletedVms(plan);
   const proxmox = await proxmoxOf(stack, config);
-  const wait = { clock: realClock, signal, report: log.progress };
+  const wait = { clock: clusterPorts(stack).clock, signal, report: log.progress };
   await waitForLocks(proxmox, vmIds, wait);
   if (hasProxmox(config)) await removeMemberships(proxmox.memberships, vmIds, wait);
   const progress = new ClusterProgress(log, runNodes(config), 'delete VM');

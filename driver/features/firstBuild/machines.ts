@@ -2,11 +2,11 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
-import { proxmoxToken } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
 import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
 import { readState } from '../../engine/state';
 import { secrets } from '../../run/secretFilter';
+import { proxmoxOf } from '../../engine/clients';
 
 export interface FirstBuildClients {
   talos: TalosCli;
@@ -18,6 +18,5 @@ export async function machinesOf(stack: Stack, config: StackConfig): Promise<Fir
   const { talosconfig } = credentialsIn(await readState(stack));
   if (talosconfig === undefined) throw new Error('The state has no talosconfig yet.');
   secrets.addDocument(talosconfig);
-  const { talos, proxmox } = clusterPorts(stack);
-  return { talos: talos(talosconfig), proxmox: proxmox(config.proxmox.endpoint, await proxmoxToken(stack)) };
+  return { talos: clusterPorts(stack).talos(talosconfig), proxmox: await proxmoxOf(stack, config) };
 }

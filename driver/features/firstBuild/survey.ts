@@ -2,9 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import { apiServerUrl } from '@prox-ops/operations/clients/apiServers';
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
-import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import { etcdOn } from '@prox-ops/operations/etcd/firstBootstrap';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { ciliumRelease } from '../../../config/addOns/ciliumRelease';
@@ -25,6 +23,7 @@ import type { RollPlan } from '../../plan/rollPlan';
 import type { BegunMachine, HalfBuilt } from './halfBuilt';
 import { type FirstBuildClients, machinesOf } from './machines';
 import { isInUse } from '@prox-ops/operations/vm/inCluster';
+import { clusterPorts } from '../../engine/ports';
 
 /** Asks the machines that earlier runs of a first build have left. */
 export async function surveyBuild(
@@ -60,7 +59,7 @@ export async function surveyBuild(
     return { ...known, isBlank, isLost: !known.isConfigured && !isBlank, etcd: 'no' };
   });
   const member = nodes.find((_, index) => machines[index]?.etcd === 'yes');
-  return { machines, bootstrap, isUsed: member && (await isUsed(member, clients).catch(() => undefined)) };
+  return { machines, bootstrap, isUsed: member && (await isUsed(stack, member, clients).catch(() => undefined)) };
 }
 
 /** Whether one of these control planes has the data of etcd, although the state has no bootstrap. */
@@ -100,7 +99,7 @@ function hasOtherCilium({ workspace }: Stack, config: StackConfig, state: StackS
 }
 
 /** It asks the machine itself, because the VIP may be the mistake. */
-async function isUsed({ address }: NodeTarget, { talos }: FirstBuildClients): Promise<boolean> {
+async function isUsed(stack: Stack, { address }: NodeTarget, { talos }: FirstBuildClients): Promise<boolean> {
   const kubeconfig = (await talos.kubeconfig(address)).replace(/(?<=\bserver: )\S+/, apiServerUrl(address));
-  return isInUse(new KubernetesClient(kubeconfig, realClock, 0));
+  return isInUse(clusterPorts(stack).kubernetes(kubeconfig, 0));
 }

@@ -1,11 +1,12 @@
 import { talosAddress, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { LinstorNode, LinstorResource } from '@prox-ops/operations/clients/linstor/types';
-import { connect, type Session } from '@prox-ops/operations/clients/session';
+import type { Session } from '@prox-ops/operations/clients/session';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { hostsOf, readEtcd, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { ask } from './evidence';
+import { connectWithoutRetries } from '../../engine/access';
+import type { ReadableStack } from '../../engine/directRead';
 
 /** The members that the cluster knows. A source that did not answer is absent, and listed in `unknown`. */
 export interface ClusterEvidence {
@@ -19,10 +20,9 @@ export interface ClusterEvidence {
 }
 
 /** Reads Kubernetes, LINSTOR and etcd. Changes nothing and never throws. */
-export async function gatherCluster(access: ClusterAccess): Promise<ClusterEvidence> {
+export async function gatherCluster(stack: ReadableStack, access: ClusterAccess): Promise<ClusterEvidence> {
   const found: ClusterEvidence = { answering: new Map(), unknown: [] };
-  // The cluster may be gone, so do not retry.
-  const session = await ask(found, 'the cluster', () => connect(access, realClock, { patient: false }));
+  const session = await ask(found, 'the cluster', () => connectWithoutRetries(stack, access));
   if (!session) return found;
   await Promise.all([
     ask(found, 'Kubernetes', async () => {

@@ -1,11 +1,9 @@
-import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { ORPHAN_STEP } from '@prox-ops/operations/lease/leaseDecision';
 import { releaseOrphanLease, forgetOrphan } from '@prox-ops/operations/lifecycle/steps';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import { PreconditionFailed, StepError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { clusterAccess, proxmoxToken, settingsOfSteps } from '../../engine/access';
+import { clusterAccess, settingsOfSteps } from '../../engine/access';
 import { CommandError, ExitCode, failAs } from '../../run/exit';
 import { tryReadLease } from '../../rollout/common/lease';
 import type { RunSession } from '../../run/session';
@@ -16,6 +14,7 @@ import { requireDeletable } from '@prox-ops/operations/deletion/refusal';
 import { NO_CONSENT } from '@prox-ops/operations/runtime/consent';
 import { ownerIn } from '../../engine/owner';
 import { readState } from '../../engine/state';
+import { proxmoxOf } from '../../engine/clients';
 
 /** Kubernetes nodes are removed last, because their UUIDs prove that the other records belong to this stack. */
 const LAST = 'Kubernetes node';
@@ -56,7 +55,7 @@ async function remove(surveyed: SurveyInput, target: DeletionTarget, session: Ru
     await forgetOrphan(await inputsOf(surveyed, target.machine), target, contextOf(session)).catch(unfinished);
     return;
   }
-  const api = new ProxmoxWriter(surveyed.config.proxmox.endpoint, await proxmoxToken(surveyed.stack), realClock);
+  const { writer: api } = await proxmoxOf(surveyed.stack, surveyed.config);
   if (target.kind === 'vm') {
     const witnesses = { api, owner: ownerIn(await readState(surveyed.stack)) };
     const template = { kind: 'template', vmId: target.vmId, name: target.name } as const;

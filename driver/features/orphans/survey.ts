@@ -1,9 +1,7 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import { connect } from '@prox-ops/operations/clients/session';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
-import { clusterAccess } from '../../engine/access';
+import { clusterAccess, connectWithoutRetries } from '../../engine/access';
 import { CommandError } from '../../run/exit';
 import { nodesOfRuns } from '../../plan/history';
 import { gatherCluster, type ClusterEvidence } from './clusterEvidence';
@@ -43,7 +41,7 @@ export async function survey(
   if (!onlyDeletable) {
     const mappings = [...config.proxmox.hosts, ...Object.values(config.nodes)].flatMap(({ pci }) => pci);
     const kubernetes = async (): Promise<Kubernetes> =>
-      (await connect(await clusterAccess(stack, config), realClock, { patient: false })).kubernetes;
+      (await connectWithoutRetries(stack, await clusterAccess(stack, config))).kubernetes;
     const gone = goneMachines(members, history.keys(), proxmox, own);
     if (hasProxmox(config)) parts.push(await stalePci(client, proxmox, mappings));
     parts.push(await staleRecords(gone, { kubernetes, nameservers: config.cluster.nameservers }));
@@ -57,7 +55,7 @@ export async function survey(
 /** If the cluster was never finished or does not answer, its members are unknown. */
 async function clusterOf(stack: Stack, config: StackConfig): Promise<ClusterEvidence> {
   try {
-    return await gatherCluster(await clusterAccess(stack, config));
+    return await gatherCluster(stack, await clusterAccess(stack, config));
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     return { answering: new Map(), unknown: [error.message] };

@@ -1,11 +1,10 @@
-import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
-import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { SecretsBundle } from '../secrets/bundle';
 import { messageOf } from '../../run/exit';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
-import { realClients } from '../../engine/ports';
+import type { ClusterPorts } from '../../engine/ports';
 
 /** Credentials from before the cluster was destroyed. Secrets. */
 export interface OldAccess {
@@ -22,6 +21,7 @@ export interface IdentityCheck {
 
 /** Checks that a rebuilt cluster has the old CAs and endpoint, and accepts the old credentials. Never throws. */
 export async function identityChecks(
+  { kubernetes, talos }: ClusterPorts,
   bundle: SecretsBundle,
   endpoint: string,
   now: ClusterAccess,
@@ -34,9 +34,9 @@ export async function identityChecks(
     compared('Talos CA', talosClient(now.talosconfig).caCertificate, bundle.certs.os.crt),
     { what: 'endpoint', ok: host === endpoint, found: host },
   ];
-  if (kubeconfig !== undefined) checks.push(await attempt('old kubeconfig', () => countNodes(kubeconfig)));
+  if (kubeconfig !== undefined) checks.push(await attempt('old kubeconfig', () => countNodes(kubernetes(kubeconfig))));
   if (talosconfig !== undefined)
-    checks.push(await attempt('old talosconfig', () => realClients.talos(talosconfig).version(controlPlane)));
+    checks.push(await attempt('old talosconfig', () => talos(talosconfig).version(controlPlane)));
   return checks;
 }
 
@@ -46,8 +46,8 @@ function compared(what: string, found: string | undefined, expected: string): Id
   return { what, ok, found: ok ? 'matches the secrets' : 'differs from the secrets' };
 }
 
-async function countNodes(kubeconfig: string): Promise<string> {
-  const nodes = await new KubernetesClient(kubeconfig, realClock).list('/api/v1/nodes');
+async function countNodes(kubernetes: Kubernetes): Promise<string> {
+  const nodes = await kubernetes.list('/api/v1/nodes');
   return counted(nodes?.length ?? 0, 'node');
 }
 

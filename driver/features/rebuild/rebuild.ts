@@ -1,16 +1,14 @@
-import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
-import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { withDataDisk } from '@prox-ops/operations/dataDisk/holder';
 import { missingOfSnapshot } from '@prox-ops/operations/etcd/afterSnapshotRestore';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { type ClusterPlan, planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { clusterAccess, proxmoxToken } from '../../engine/access';
+import { clusterAccess } from '../../engine/access';
 import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { preview, update } from '../../engine/engine';
@@ -30,8 +28,8 @@ import { type ChosenSnapshot, describeSnapshot } from './snapshot';
 import { awaitWorkloads, reportStorage } from './workloads';
 import { permitting } from '../../plan/permissions';
 import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
-import { talosOf } from '../../engine/clients';
-import { realClients } from '../../engine/ports';
+import { talosOf, proxmoxOf } from '../../engine/clients';
+import { clusterPorts } from '../../engine/ports';
 
 export interface RebuildOptions {
   stack: Stack;
@@ -69,9 +67,14 @@ async function oldAccess(stack: Stack): Promise<OldAccess> {
  * name, CAs and addresses.
  * @throws CommandError that names the machines with an etcd member.
  */
-async function refuseOldMembers(state: StackState, plan: ClusterPlan, talosconfig: string | undefined): Promise<void> {
+async function refuseOldMembers(
+  { stack, config }: RebuildOptions,
+  state: StackState,
+  talosconfig: string | undefined,
+): Promise<void> {
   if (talosconfig === undefined || state.isBootstrapped()) return;
-  const talos = realClients.talos(talosconfig);
+  const plan = planCluster(config);
+  const talos = clusterPorts(stack).talos(talosconfig);
   const answers = await Promise.all(plan.controlPlanes.map(({ address }) => runsEtcd(talos, address)));
   const running = plan.controlPlanes.filter((_, index) => answers[index]).map(({ name }) => name);
   if (running.length === 0) return;
@@ -120,7 +123,7 @@ async function saveRecord(options: RebuildOptions, state: StackState, nodes: Run
   const { kubeconfig, talosconfig } = known ?? (await oldAccess(stack));
   // etcd may already run from an interrupted rebuild, before the state has its bootstrap.
   const resumes = known?.begun === true;
-  if (!resumes) await refuseOldMembers(state, planCluster(config), talosconfig);
+  if (!resumes) await refuseOldMembers(options, state, talosconfig);
   const made = known?.made ?? [];
   const added = nodes.map(({ name }) => name).filter((name) => !made.includes(name));
   const saved: RebuildRecord = {
@@ -140,12 +143,11 @@ async function saveRecord(options: RebuildOptions, state: StackState, nodes: Run
 
 /** Those of the nodes whose data disks exist. Ask before their VMs are created: a new disk looks the same. */
 export async function keptDataDisks(stack: Stack, config: StackConfig, nodes: string[]): Promise<string[]> {
-  const { cluster, proxmox } = config;
-  const api = new ProxmoxWriter(proxmox.endpoint, await proxmoxToken(stack), realClock);
+  const { writer: api } = await proxmoxOf(stack, config);
   const users = planCluster(config)
     .nodes.filter(({ name, hardware }) => nodes.includes(name) && hardware.dataDisk !== undefined)
     .map(({ name: node, vmId, host, dataDisks }) => ({
-      cluster: cluster.name,
+      cluster: config.cluster.name,
       node,
       vmId,
       host,
@@ -201,21 +203,23 @@ async function checkRebuilt(options: RebuildOptions, saved: RebuildRecord, sessi
   const { log } = session;
   forgetOutputs(stack);
   const access = await clusterAccess(stack, config);
+  const ports = clusterPorts(stack);
   const sameIdentity = await stage(log, 'identity', () => checkIdentity(options, access, saved, session));
-  const healthy = await stage(log, 'workloads', () => awaitWorkloads(access, config, session));
-  const volumesComplete = await reportStorage(access, config, saved, session);
+  const healthy = await stage(log, 'workloads', () => awaitWorkloads(ports, access, config, session));
+  const volumesComplete = await reportStorage(ports, access, config, saved, session);
   return sameIdentity && healthy && volumesComplete;
 }
 
 async function checkIdentity(
-  { config, held, snapshot }: RebuildOptions,
+  { stack, config, held, snapshot }: RebuildOptions,
   now: ClusterAccess,
   old: OldAccess,
   { log }: RunSession,
 ): Promise<boolean> {
   const { endpoint, first } = planCluster(config);
-  const checks = await identityChecks(held.bundle, endpoint, now, old, first.address);
-  if (snapshot) checks.push(await checkRestored(now.kubeconfig, snapshot));
+  const ports = clusterPorts(stack);
+  const checks = await identityChecks(ports, held.bundle, endpoint, now, old, first.address);
+  if (snapshot) checks.push(await checkRestored(ports.kubernetes(now.kubeconfig), snapshot));
   for (const { what, ok, found } of checks)
     log.emit({ type: ok ? 'progress' : 'notice', subject: 'identity', message: `${what}: ${found}` });
   for (const missing of ['kubeconfig', 'talosconfig'] as const)
@@ -224,8 +228,8 @@ async function checkIdentity(
 }
 
 /** Checks that objects of the snapshot exist again. */
-async function checkRestored(kubeconfig: string, { contents }: ChosenSnapshot): Promise<IdentityCheck> {
-  const missing = await missingOfSnapshot(new KubernetesClient(kubeconfig, realClock), contents);
+async function checkRestored(kubernetes: Kubernetes, { contents }: ChosenSnapshot): Promise<IdentityCheck> {
+  const missing = await missingOfSnapshot(kubernetes, contents);
   if (missing.length > 0) return { what: 'snapshot', ok: false, found: `missing: ${missing.join(', ')}` };
   const found = `restored: kube-system has its old UID, and all ${contents.namespaces.length} namespaces exist`;
   return { what: 'snapshot', ok: true, found };

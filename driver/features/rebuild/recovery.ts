@@ -1,8 +1,7 @@
-import { KubernetesClient, KubernetesError, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
+import { KubernetesError, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { endRestoredRollout, type Leftovers } from '@prox-ops/operations/etcd/afterSnapshotRestore';
 import { recoverEtcd } from '@prox-ops/operations/etcd/recoverEtcd';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { type PollResult, silent, until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
@@ -19,6 +18,7 @@ import { Blocked, CommandError, ExitCode, failAs } from '../../run/exit';
 import { CLUSTER_TARGETS } from '../../run/urn';
 import { type RunSession, stage } from '../../run/session';
 import { talosOf } from '../../engine/clients';
+import { clusterPorts } from '../../engine/ports';
 
 export interface RecoveryOptions {
   stack: Stack;
@@ -74,10 +74,11 @@ async function buildMachines(options: RecoveryOptions, session: RunSession): Pro
 async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, signal }: RunSession): Promise<void> {
   const { name, address } = planCluster(config).first;
   const talos = await talosOf(stack);
+  const { clock } = clusterPorts(stack);
   const { etcdTimeout, nodeReadyTimeout } = stepSettings(config);
   try {
     const timeout = Math.max(etcdTimeout, nodeReadyTimeout);
-    await recoverEtcd({ talos, name, address, snapshot, timeout, clock: realClock, signal, report: log.progress });
+    await recoverEtcd({ talos, name, address, snapshot, timeout, clock, signal, report: log.progress });
   } catch (error) {
     if (!(error instanceof PreconditionFailed)) throw error;
     throw new CommandError(
@@ -94,10 +95,11 @@ async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal
   const { leaseNamespace, nodeReadyTimeout } = stepSettings(config);
   const { nodes, first } = planCluster(config);
   const talos = await talosOf(stack);
+  const { clock, kubernetes: clientFor } = clusterPorts(stack);
   const expected = { nodes: nodes.map(({ name }) => name), leaseNamespace };
   const look = async (): Promise<PollResult<Leftovers>> => {
     try {
-      const kubernetes = new KubernetesClient(await talos.kubeconfig(first.address), realClock, 0);
+      const kubernetes = clientFor(await talos.kubeconfig(first.address), 0);
       return { done: await endRestoredRollout(kubernetes, expected) };
     } catch (error) {
       if ([KubernetesError, KubernetesUnreachable, TalosError].some((kind) => error instanceof kind))
@@ -106,7 +108,7 @@ async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal
     }
   };
   const onWaiting = (): void => log.progress('waiting for the Kubernetes API');
-  const waiting = { clock: realClock, signal, timeout: nodeReadyTimeout * 1000, every: 2_000, look, onWaiting };
+  const waiting = { clock, signal, timeout: nodeReadyTimeout * 1000, every: 2_000, look, onWaiting };
   const noStart = (why: string): string => `Kubernetes does not start on the restored etcd: ${ended(why)} ${retry()}`;
   const { cleaned, toDecide } = await until(waiting).catch(failAs([WaitTimeout], ExitCode.outOfService, noStart));
   cleaned.forEach(log.reconciled);

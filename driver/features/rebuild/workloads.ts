@@ -6,9 +6,7 @@ import { followFlux } from '@prox-ops/operations/checks/flux';
 import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
 import { awaitRestored } from '@prox-ops/operations/checks/restores';
 import { storageReport, type NewDisks, type StorageReport } from '@prox-ops/operations/checks/storageReport';
-import { connect } from '@prox-ops/operations/clients/session';
-import { type Talos } from '@prox-ops/operations/clients/talos';
-import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { Talos } from '@prox-ops/operations/clients/talos';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { readKeptPlaces } from '@prox-ops/operations/storage/dataDisk';
@@ -19,34 +17,35 @@ import type { StackConfig } from '../../../config/schema';
 import type { RunSession } from '../../run/session';
 import { messageOf } from '../../run/exit';
 import type { RebuildRecord } from './record';
-import { realClients } from '../../engine/ports';
+import type { ClusterPorts } from '../../engine/ports';
 
 /**
  * Waits until the GitOps tool and the operators have restored the workloads. Runs the same health checks as after a replacement,
  * follows the restores of VolSync, and logs the progress of Flux. @returns whether all checks pass.
  */
 export async function awaitWorkloads(
+  { clock, deps, talos }: ClusterPorts,
   access: ClusterAccess,
   config: StackConfig,
   session: RunSession,
 ): Promise<boolean> {
   const { log, signal } = session;
-  const cluster = await connect(access, realClock);
+  const cluster = await deps.connect(access, clock);
   const finished = new AbortController();
   const stop = AbortSignal.any([signal, finished.signal]);
-  const progress = followFlux(cluster.kubernetes, { clock: realClock, signal: stop }, (objects) => {
+  const progress = followFlux(cluster.kubernetes, { clock, signal: stop }, (objects) => {
     log.emit({ type: 'flux', objects });
   }).catch((error: unknown) => {
     log.emit({ type: 'notice', subject: 'Flux', message: messageOf(error) });
   });
   const probe = probeOnRequest(cluster, access, signal);
-  const context = { session: cluster, access, settings: stepSettings(config), clock: realClock, probe };
+  const context = { session: cluster, access, settings: stepSettings(config), clock, probe };
   try {
-    await reportBuilt(cluster.kubernetes, realClock.now());
+    await reportBuilt(cluster.kubernetes, clock.now());
     const health = await awaitRestored(context, {
       signal,
       report: log.progress,
-      talos: realClients.talos(access.talosconfig),
+      talos: talos(access.talosconfig),
       checks: [applicationsCheck(config.gitops?.tool), ...CHECKS],
       write: (act) => act(),
     });
@@ -60,12 +59,13 @@ export async function awaitWorkloads(
 
 /** Logs LINSTOR volumes that are lost or degraded. @returns true if there are none. */
 export async function reportStorage(
+  { clock, deps }: ClusterPorts,
   access: ClusterAccess,
   config: StackConfig,
   rebuilt: RebuildRecord,
   { log }: RunSession,
 ): Promise<boolean> {
-  const { kubernetes, linstor, talos } = await connect(access, realClock);
+  const { kubernetes, linstor, talos } = await deps.connect(access, clock);
   if (!linstor) return true;
   const report = await newDisks(talos, config, rebuilt)
     .then((disks) => storageReport(kubernetes, linstor, disks))

@@ -1,14 +1,14 @@
-import { KubernetesClient, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
+import { KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import { until } from '@prox-ops/operations/runtime/waiting';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { Blocked, type CommandError, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { bundleText, certificateOf, type SecretsBundle } from './bundle';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
-import { type Credentials } from '../../engine/repairs/credentials';
-import { realClients } from '../../engine/ports';
+import type { Credentials } from '../../engine/repairs/credentials';
+import { clusterPorts } from '../../engine/ports';
+import type { ReadableStack } from '../../engine/directRead';
 
 /**
  * Creates client credentials from the same authorities and tests them: a control plane must accept the talosconfig and
@@ -16,13 +16,15 @@ import { realClients } from '../../engine/ports';
  * @param patience how long the Kubernetes API may stay silent, in milliseconds. @throws CommandError if one of them does not work.
  */
 export async function newCredentials(
+  stack: ReadableStack,
   bundle: SecretsBundle,
   controlPlanes: string[],
   patience = 0,
   signal?: AbortSignal,
 ): Promise<Credentials> {
-  const talosconfig = await newTalosconfig(bundle);
-  const talos = realClients.talos(talosconfig);
+  const ports = clusterPorts(stack);
+  const talosconfig = await newTalosconfig(stack, bundle);
+  const talos = ports.talos(talosconfig);
   const kubeconfig = await firstAnswer(controlPlanes, (address) => talos.kubeconfig(address)).catch(
     (error: unknown) => {
       throw refused(`No control plane accepts the new talosconfig: ${messageOf(error)}`);
@@ -30,12 +32,12 @@ export async function newCredentials(
   );
   secrets.addDocument(kubeconfig);
   assertSignedBy(bundle.certs.k8s.crt, kubeconfigClient(kubeconfig).client.clientCertificate, 'kubeconfig');
-  const client = new KubernetesClient(kubeconfig, realClock, 0);
+  const client = ports.kubernetes(kubeconfig, 0);
   const refuse = (why: string): never => {
     throw refused(`The Kubernetes API does not accept the new kubeconfig: ${why}`);
   };
   await until({
-    clock: realClock,
+    clock: ports.clock,
     timeout: patience,
     ...(signal && { signal }),
     every: 2_000,
@@ -51,8 +53,8 @@ export async function newCredentials(
 }
 
 /** It has no endpoints. */
-export async function newTalosconfig(bundle: SecretsBundle): Promise<string> {
-  const talosconfig = await realClients.talos('').clientOf(bundleText(bundle));
+export async function newTalosconfig(stack: ReadableStack, bundle: SecretsBundle): Promise<string> {
+  const talosconfig = await clusterPorts(stack).talos('').clientOf(bundleText(bundle));
   secrets.addDocument(talosconfig);
   assertSignedBy(bundle.certs.os.crt, talosClient(talosconfig).clientCertificate, 'talosconfig');
   return talosconfig;

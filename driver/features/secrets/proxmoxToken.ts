@@ -4,7 +4,7 @@ import { PROXMOX_TOKEN } from '../../../config/values/secretKeys';
 import { Blocked, type CommandError } from '../../run/exit';
 import { decryptedConfig } from '../../engine/stackSecrets';
 import { secrets } from '../../run/secretFilter';
-import { realClients } from '../../engine/ports';
+import { clusterPorts } from '../../engine/ports';
 
 /** Its key in the stack file. */
 export const TOKEN_KEY = 'prox-ops:proxmoxToken';
@@ -34,7 +34,7 @@ export async function checkToken(stack: Stack, endpoint: string, to: string): Pr
   secrets.addToken(from);
   // The command runs again after an interrupt.
   if (from === to) return { from, to };
-  const [before, after] = await Promise.all([permissionsOf(endpoint, from), permissionsOf(endpoint, to)]);
+  const [before, after] = await Promise.all([permissionsOf(stack, endpoint, from), permissionsOf(stack, endpoint, to)]);
   const missing = lacking(before, after);
   if (missing.length > 0)
     throw refused(`The new token lacks permissions that the current one has: ${missing.join(', ')}`);
@@ -46,9 +46,9 @@ export function tokenName(token: string): string {
   return token.slice(0, token.indexOf('='));
 }
 
-async function permissionsOf(endpoint: string, token: string): Promise<Permissions> {
+async function permissionsOf(stack: Stack, endpoint: string, token: string): Promise<Permissions> {
   try {
-    return await realClients.proxmox(endpoint, token).get<Permissions>('/access/permissions');
+    return await clusterPorts(stack).proxmox(endpoint, token).get<Permissions>('/access/permissions');
   } catch (error) {
     throw refused(`Proxmox does not accept the token ${tokenName(token)}: ${(error as Error).message}`);
   }

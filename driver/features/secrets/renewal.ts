@@ -25,7 +25,7 @@ export async function renewIfDue(stack: Stack, { log, signal }: RunSession): Pro
     const held = await heldSecrets(stack);
     if (!held) return;
     const addresses = planCluster(await stackConfig(stack)).controlPlanes.map(({ address }) => address);
-    const renewed = await newCredentials(held.bundle, addresses);
+    const renewed = await newCredentials(stack, held.bundle, addresses);
     const old = { talosconfig: String(outputs.talosconfig), kubeconfig: String(outputs.kubeconfig) };
     await renewCertificates(stack, old, renewed, { report: log.progress, signal });
     forgetOutputs(stack);
@@ -45,9 +45,9 @@ export async function validCredentials(stack: ReadableStack, kind: keyof Credent
   const held = expiredOn(outputs) === undefined ? undefined : await heldSecrets(stack);
   if (!held) return outputs[kind];
   // It needs no control plane, and is how one is repaired.
-  if (kind === 'talosconfig') return withClient(kind, String(outputs[kind]), await newTalosconfig(held.bundle));
+  if (kind === 'talosconfig') return withClient(kind, String(outputs[kind]), await newTalosconfig(stack, held.bundle));
   const addresses = planCluster(await stackConfig(stack)).controlPlanes.map(({ address }) => address);
-  const renewed = await newCredentials(held.bundle, addresses).catch((error: unknown) => {
+  const renewed = await newCredentials(stack, held.bundle, addresses).catch((error: unknown) => {
     throw new Blocked(`The kubeconfig has expired, and no new one could be made. ${messageOf(error)}`);
   });
   return withClient(kind, String(outputs[kind]), renewed.kubeconfig);

@@ -127,7 +127,7 @@ async function putIntoState(
   report: (what: string) => void,
 ): Promise<Deployment | undefined> {
   const addresses = planCluster(config).controlPlanes.map(({ address }) => address);
-  const credentials = await newCredentials(held.bundle, addresses);
+  const credentials = await newCredentials(stack, held.bundle, addresses);
   report('created new client certificates: a control plane and the Kubernetes API accept them');
   const before = await rotateCredentials(stack, credentials, assertOnlyCredentials, { report });
   report('saved them in the state; updating everything that uses the old ones');

@@ -17,7 +17,7 @@ import { ended } from '../runtime/words.js';
 
 /** External dependencies of a step. Tests replace them. */
 export interface StepDeps {
-  connect: (access: LifecycleInputs['access'], clock: Clock) => Promise<Session>;
+  connect: (access: LifecycleInputs['access'], clock: Clock, options?: { patient?: boolean }) => Promise<Session>;
   /** Proxmox only: during a destroy the rest of the cluster may be down. */
   proxmox: (access: LifecycleInputs['access']) => Pick<Proxmox, 'vm' | 'hostState' | 'isOff'>;
   /** The machine API only: a new control plane has no Kubernetes yet. */

@@ -233,7 +233,7 @@ export async function reconcileFirst(
     halfMade.map(({ vm }) => vmText(vm)),
     Infinity,
   );
-  const question = `${halfMade.map(doubtText).join('')} Delete ${names}, which an earlier run left half made?`.trim();
+  const question = `${halfMade.map(doubtText).join('')} Delete ${names}, whose creation was interrupted?`.trim();
   if (!(await session.aside(() => confirmed(question, 'yes', yes)))) throw notConfirmed();
   await reconcile(run);
   session.log.noteChange();

@@ -15,7 +15,7 @@ export function rollQuestion(
   const changes = namesByVerb(nodes).map(
     ([verb, names]) => `${verb} ${names.length > MOST_NAMES ? counted(names.length, 'node') : named(names)}`,
   );
-  const all = [...(removed.length > 0 ? [`delete the half-made ${named(removed)}`] : []), ...changes].join(', and ');
+  const all = [...(removed.length > 0 ? [`delete the incomplete ${named(removed)}`] : []), ...changes].join(', and ');
   const pace = parallel > 1 ? `, up to ${parallel} workers at the same time` : ', one node at a time';
   return `${all.charAt(0).toUpperCase()}${all.slice(1)}${namesOf(nodes).length > 1 ? pace : ''}?`;
 }

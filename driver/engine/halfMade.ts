@@ -84,7 +84,7 @@ export async function removeHalfMade(stack: Stack, state: StackState, { vm, cons
     }),
   );
   if (host === undefined) return `${vmText(vm)} did not exist yet`;
-  return `removed ${vmText(vm)} on ${host}, which a killed run had left half made`;
+  return `removed ${vmText(vm)} on ${host}, whose creation was interrupted`;
 }
 
 /** @throws CommandError for the first VM that is in use. */
@@ -101,11 +101,11 @@ export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
     const { vm, verdict, consent } = one;
     const refusal = refusalOf(vm, verdict, consent);
     const removed = {
-      message: `An earlier run has left ${vmText(vm)} half made.${doubtText(one)}`,
+      message: `The creation of ${vmText(vm)} was interrupted.${doubtText(one)}`,
       next: person('A rollout removes it after you confirm.'),
     };
     const inUse = verdict.holds && {
-      message: `The state has ${vmText(vm)} as half made, but it is not removed, because it may be in use: ${ended(verdict.holds.because)}`,
+      message: `According to the state, the creation of ${vmText(vm)} was interrupted. That VM is not removed, because it may be in use: ${ended(verdict.holds.because)}`,
       next: person(wayToFree(one)),
     };
     return (refusal ? blocker : warning)('half-made-vm', {

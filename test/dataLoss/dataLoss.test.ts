@@ -62,7 +62,7 @@ describe('the guards against data loss, on the real engine', function () {
     const roll = await engine.proxOps('roll', '--yes');
     await engine.pulumiSucceeds('stack', 'import', '--file', stateFile('newest'));
     assert.equal(roll.code, 2, roll.output);
-    assert.match(roll.output, /VM 8005 .*half made[^]*Kubernetes\s+node\s+k8s-work-2/);
+    assert.match(roll.output, /creation of VM 8005 .*was interrupted[^]*Kubernetes\s+node\s+k8s-work-2/);
     assert.deepEqual(generations(engine), before);
     await assertInvariants(engine);
   });

@@ -34,13 +34,13 @@ export async function removeHalfMadeVm(
   const name = await nameOf(api, row);
   if (name !== vm.name)
     throw new ForeignVmError(
-      `VM ${vm.vmId} on ${row.node} is not the half-made ${vm.name}, but ${name ?? 'a VM without a name'}, which is not ours. ` +
+      `VM ${vm.vmId} on ${row.node} is not the incomplete ${vm.name}, but ${name ?? 'a VM without a name'}, which is not ours. ` +
         `That VM was not touched.\nNext: set another id for ${vm.name} in the stack file, then run ${proxOps('roll')}`,
     );
   await api.untilUnlocked(path);
   if ((await readStatus(api, row)) !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);
   await api.task(row.node, 'DELETE', path);
-  return `removed VM ${vm.vmId} (${vm.name}) on ${row.node}, which a killed run had left half made`;
+  return `removed VM ${vm.vmId} (${vm.name}) on ${row.node}, whose creation was interrupted`;
 }
 
 /** Whether a VM with this id and name exists. Waits for a running clone, because Proxmox sets the name at its end. */

@@ -153,7 +153,7 @@ function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {
     : 'a machine that the API token may not see';
   const next =
     holder?.name === vm.name
-      ? `If a killed run has left that VM half made, remove it with ${proxOps('up')}\nIf the VM is in use, the state was lost: see ${LOST_STATE}`
+      ? `If a run was killed while it created that VM, remove it with ${proxOps('up')}\nIf the VM is in use, the state was lost: see ${LOST_STATE}`
       : `Next: ${vm.template ? OTHER_TEMPLATE_IDS : `set another vmId for ${vm.name} in the stack file`}`;
   const isNode = !vm.template && holder?.name !== vm.name && tagsIn(holder?.tags).includes('prox-ops');
   const renamed = isNode

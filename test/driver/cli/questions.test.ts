@@ -19,7 +19,7 @@ describe('the question before a rollout', () => {
   });
 
   it('names what is cleaned up or taken back first', () => {
-    assert.equal(rollQuestion({ nodes: [], removed: ['VM 111 (w1)'] }), 'Delete the half-made VM 111 (w1)?');
+    assert.equal(rollQuestion({ nodes: [], removed: ['VM 111 (w1)'] }), 'Delete the incomplete VM 111 (w1)?');
     assert.equal(rollQuestion({ nodes: [], takenBack: ['w1'] }), 'Give w1 the previous settings back?');
   });
 });

@@ -100,7 +100,10 @@ describe('checks before a VM is created or changed', () => {
 
   it('refuse an id with our own name, and suggest the command for a killed run', async () => {
     rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
-    await assert.rejects(assertIdIsFree(access, NODE), /half made.*npx prox-ops up\n.*state was lost/);
+    await assert.rejects(
+      assertIdIsFree(access, NODE),
+      /killed while it created that VM.*npx prox-ops up\n.*state was lost/,
+    );
   });
 
   it('refuse a data disk that another VM uses, because two running VMs destroy its file system', async () => {

@@ -154,31 +154,23 @@ export class Restorable implements ChangeMethod {
 
   /** The engine deletes the machine configuration right before the VM, which may be off by then. */
   protected async startOldVm({ state, resources, ready, hasVm, hasUnjoinedVm }: NodeProgress): Promise<void> {
-    const { options, name, tracker } = this;
     const node = ready?.inputs.node as NodeTarget | undefined;
     const isDeleted = resources.some((one) => one.type === CONFIGURATION_TYPE && one.pendingReplacement);
-    if (!node || !isDeleted || !hasVm || hasUnjoinedVm) return;
-    const steps = new NodeSteps(await inputsFromState(options.stack, state, node), stepOptions(options, name, tracker));
-    await steps.withoutLease('roll back', startStoppedVm);
+    if (node && isDeleted && hasVm && !hasUnjoinedVm) await this.startVm('roll back', state, node);
   }
 
   /** Starts a new VM that has got its configuration, and was stopped before it joined. No update would do that. */
-  protected async startUnjoinedVm({
-    state,
-    resources,
-    ready,
-    identity,
-    hasVm,
-    hasUnjoinedVm,
-  }: NodeProgress): Promise<void> {
-    const { options, name, tracker } = this;
+  protected async startUnjoinedVm(progress: NodeProgress): Promise<void> {
+    const { state, resources, ready, identity, hasVm, hasUnjoinedVm } = progress;
     const isConfigured = resources.some((one) => one.type === CONFIGURATION_TYPE && !one.pendingReplacement);
     if (!identity || identity.metal || !hasVm || !isConfigured || (ready && !hasUnjoinedVm)) return;
-    const steps = new NodeSteps(
-      await inputsFromState(options.stack, state, identity),
-      stepOptions(options, name, tracker),
-    );
-    await steps.withoutLease('join', startStoppedVm);
+    await this.startVm('join', state, identity);
+  }
+
+  private async startVm(step: 'roll back' | 'join', state: NodeProgress['state'], node: NodeTarget): Promise<void> {
+    const { options, name, tracker } = this;
+    const steps = new NodeSteps(await inputsFromState(options.stack, state, node), stepOptions(options, name, tracker));
+    await steps.withoutLease(step, startStoppedVm);
   }
 
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */

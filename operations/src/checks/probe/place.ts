@@ -1,5 +1,6 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import { holds, type EndpointSlice, type Node } from '../../clients/kubernetesObjects.js';
+import { CONTROL_PLANE } from '../../talosForm/places.js';
 
 /** A pod to connect to. */
 export interface Peer {
@@ -9,7 +10,6 @@ export interface Peer {
 }
 
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices';
-const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
 
 /** A CoreDNS pod on another node: every cluster has them, and they accept TCP connections. */
 export async function peerOf(kubernetes: Kubernetes, node: string): Promise<Peer | undefined> {

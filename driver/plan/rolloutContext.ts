@@ -30,6 +30,7 @@ import { backendPorts, clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
 import { hasProxmox } from '../../config/nodes/metal';
 import { proxmoxOf } from '../engine/clients';
+import { type ReadConfigurations, readingOnce } from './readOnce';
 
 const { blocker, warning } = findingsAbout('lock');
 
@@ -44,6 +45,8 @@ export interface RolloutContext {
   halfMade: HalfMade[];
   /** Addresses of the current and the planned control planes. */
   controlPlanes: string[];
+  /** What the snapshot has read, for `compareMachines`. */
+  configurations?: ReadConfigurations;
   /** Set by `compareMachines`. */
   causes?: Cause[];
   /** Also set by `compareMachines`, if the Kubernetes API answers. */
@@ -55,10 +58,11 @@ export async function readRolloutContext(stack: Stack, isFirstBuild = false): Pr
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   // A control plane that was removed from the stack file is still an etcd member until a rollout removes it.
   const controlPlanes = [...new Set([...plannedControlPlanes(config), ...state.controlPlanes()])];
+  const configurations: ReadConfigurations = new Map();
   const readSnapshot = async (): Promise<RolloutContext['snapshot']> => {
     const found = isFirstBuild
       ? { unbuilt: 'it is not built yet' }
-      : await readClusterSnapshot(stack, config, controlPlanes);
+      : await readClusterSnapshot(stack, config, controlPlanes, configurations);
     if (!('unbuilt' in found) || state.isBuilt()) return found;
     return { ...found, proxmox: await read(async () => (await proxmoxOf(stack, config)).site()) };
   };
@@ -70,7 +74,7 @@ export async function readRolloutContext(stack: Stack, isFirstBuild = false): Pr
   ]);
   // Without it, the plan skips its checks of Proxmox. That is right only if the snapshot reports a silent Proxmox.
   const token = known ?? (siteIn({ snapshot }) && (await readToken(stack, config)));
-  return { config, state, snapshot, locks, token, halfMade, controlPlanes };
+  return { config, state, snapshot, locks, token, halfMade, controlPlanes, configurations };
 }
 
 /** The context, with its causes and with what was changed by hand. Without the Kubernetes API, only the causes are known. */
@@ -118,6 +122,7 @@ export async function readClusterSnapshot(
   stack: Stack,
   config: StackConfig,
   controlPlanes = plannedControlPlanes(config),
+  configurations?: ReadConfigurations,
 ): Promise<RolloutContext['snapshot']> {
   try {
     const access = await clusterAccess(stack, config);
@@ -128,7 +133,10 @@ export async function readClusterSnapshot(
     );
     const saved = savedEtcd(stack, config);
     if (saved === undefined || 'value' in snapshot.kubernetes)
-      return await withBootProblems(snapshot, clusterPorts(stack).talos(access.talosconfig));
+      return await withBootProblems(
+        snapshot,
+        readingOnce(clusterPorts(stack).talos(access.talosconfig), configurations),
+      );
     return { unbuilt: `the only control plane is being replaced, and its etcd is in ${saved}` };
   } catch (error) {
     if (error instanceof CommandError) return { unbuilt: error.message };

@@ -33,6 +33,7 @@ import { editedValues } from './values';
 import { ownerIn } from '../../engine/owner';
 import { newerReleases, unknownControlPlanes } from '../../engine/repairs/staleState';
 import { proxmoxOf, talosIn } from '../../engine/clients';
+import { readingOnce } from '../readOnce';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
@@ -154,7 +155,7 @@ async function readSides(stack: ReadableStack, known: StackAndState, joined: Joi
   const [rows, proxmoxTrouble] = typeof listed === 'string' ? [undefined, listed] : [listed, undefined];
   const site = valueOf(read.proxmox);
   const readers = {
-    talos: talosIn(stack, state),
+    talos: readingOnce(talosIn(stack, state), known.configurations),
     proxmox,
     retries: what === 'by hand',
     site,

@@ -15,12 +15,14 @@ import { appliedConfiguration } from '../machines/compare';
 import { objects } from '../machines/documents';
 import { planPorts } from '../ports';
 import { readInstallations } from './installations';
+import type { ReadConfigurations } from '../readOnce';
 
 export interface StackAndState {
   config: StackConfig;
   state: StackState;
   /** What the caller has read already. */
   lists?: Partial<Lists>;
+  configurations?: ReadConfigurations;
 }
 
 /** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */

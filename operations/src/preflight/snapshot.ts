@@ -29,7 +29,7 @@ import type { StorageSource } from '../storage/backend.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import { keptPlaces, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
-import { problemsOfVolumes, type BootProblem } from '../node/nextBoot.js';
+import { problemsOfVolumes, type BootProblem, type BootReader } from '../node/nextBoot.js';
 import { workloadOf } from '../workloads/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
 import { slicesFor, type ServingObjects } from '../workloads/missing.js';
@@ -164,7 +164,7 @@ export function withGoneMachines(snapshot: ClusterSnapshot, settings: Settings):
 }
 
 /** Reads the machine configurations, which have the cluster's secrets. A machine that is left out is asked again by its step. */
-export async function withBootProblems(snapshot: ClusterSnapshot, talos: Session['talos']): Promise<ClusterSnapshot> {
+export async function withBootProblems(snapshot: ClusterSnapshot, talos: BootReader): Promise<ClusterSnapshot> {
   const atBoot: ClusterSnapshot['atBoot'] = {};
   await fewAtOnce(valueOf(snapshot.kubernetes)?.nodes ?? [], async (node) => {
     const { name } = node.metadata;

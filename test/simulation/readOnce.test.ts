@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import type { TalosCli } from '@prox-ops/operations';
+import { SimulatedStack } from './engine/stack';
+import { Process } from './process';
+import { product } from './product';
+import { Scenario } from './scenario';
+
+const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
+
+const NODES = ['w1', 'w2'];
+
+describe('the reading of a plan', () => {
+  it('asks each machine once for its configuration, and the next plan asks again', async () => {
+    const site = await Scenario.start({ nodes: NODES, method: 'apply' });
+    const simulated = new SimulatedStack(site, new Process(site.world, 'laptop', 'command'), NODES);
+    const talos = simulated.ports.talos('');
+    const asked: string[] = [];
+    const counting: Partial<TalosCli> = {
+      machineConfiguration: (address, which) => (asked.push(address), talos.machineConfiguration(address, which)),
+      machineConfigurations: (address) => (asked.push(address), talos.machineConfigurations(address)),
+    };
+    simulated.ports.talos = () => Object.assign(Object.create(talos), counting);
+    const stack = simulated.asStack();
+    const read = () =>
+      site.world.clock.run(
+        readRolloutContext(stack).then((context) => compareMachines(stack, context)),
+        3_600_000,
+      );
+
+    const { state } = await read();
+    const times = () => state.joinedNodes().map(({ address }) => asked.filter((one) => one === address).length);
+    assert.deepEqual(times(), [1, 1]);
+    await read();
+    assert.deepEqual(times(), [2, 2]);
+  });
+});

@@ -114,9 +114,11 @@ export class Picture {
   }
 
   private progressLines(now: number, activity: string | undefined): string[] {
+    if (this.ended) return [];
     const { latest, preparing = activity } = this;
+    const earlier = latest && latest.count > 1 ? `${latest.count} done, last: ` : '';
     return [
-      ...(latest === undefined ? [] : [`${this.frame(now)} ${latest.count} done, last: ${latest.message}`]),
+      ...(latest === undefined ? [] : [`${this.frame(now)} ${earlier}${latest.message}`]),
       ...(preparing === undefined ? [] : [pc.cyan(`${this.frame(now)} ${preparing}`)]),
     ];
   }

@@ -186,6 +186,13 @@ describe('driver/show', () => {
     assert.match(shown(built).join('\n'), /2 done, last: create VmLegacy k8s-work-2-vm/);
   });
 
+  it('counts no single message as done, and shows none once the run has ended', () => {
+    const progress: RunEvent = { type: 'progress', message: 'finishing with one Pulumi update' };
+    assert.match(shown(record(progress)).join('\n'), /^. finishing with one Pulumi update$/m);
+    const ended = record(progress, { type: 'run.finished', outcome: 'done', ms: 1, exitCode: 0 });
+    assert.doesNotMatch(shown(ended).join('\n'), /finishing/);
+  });
+
   it('marks a failed node and shows each line of its message', () => {
     const message = 'expected 0 faulty\nfound 2';
     const end: RunEvent = { type: 'node.finished', node: 'k8s-ctrl-1', outcome: 'restored', ms: 2000, message };

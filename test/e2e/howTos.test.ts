@@ -27,7 +27,7 @@ describe('a cluster that grows and shrinks as the manual describes', () => {
     await engine.exits(0, 'config', 'check', '--online');
     await engine.exits(0, 'plan', '--exit-code');
 
-    addNode('k8s-work-20', 'worker', 8020, 'thor');
+    addNode('k8s-work-20', 'worker', 8050, 'thor');
     await planAndRoll();
     assert.ok(guestsOnThor().some(({ template }) => template));
     assert.ok(guestsOnThor().some((vm) => vm.name === 'k8s-work-20' && vm.running));
@@ -52,7 +52,7 @@ describe('a cluster that grows and shrinks as the manual describes', () => {
     const before = generations(engine)['k8s-ctrl-1'];
     addNode('k8s-ctrl-2', 'controlplane', 8002, 'heimdall');
     addNode('k8s-ctrl-3', 'controlplane', 8003, 'odin');
-    assert.match(await planAndRoll(), /etcd snapshot/);
+    assert.match(await planAndRoll(), /k8s-ctrl-2: etcd: snapshot verified/);
     const voters = engine.lab.status().etcd.members.filter(({ role }) => role === 'voter');
     assert.deepEqual(voters.map(({ node }) => node).sort(), ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3']);
     assert.equal(generations(engine)['k8s-ctrl-1'], before);

@@ -40,7 +40,7 @@ describe('a cluster that grows and shrinks as the manual describes', () => {
     const left = guestsOnThor();
     assert.deepEqual(
       left.map(({ name }) => name),
-      ['prox-ops-k8s-work-20-data'],
+      ['k8s-work-20-data'],
     );
     const { output } = await engine.proxOps('orphans');
     assert.match(output, new RegExp(`qm destroy ${left[0]!.vmid}`));

@@ -32,7 +32,7 @@ export function testVerify(engine: EngineLab): void {
     assert.deepEqual(Object.keys(found), ['etcd snapshots'], JSON.stringify(found));
   });
 
-  it('passes once a snapshot exists, and shows the source of each result', async () => {
+  it('passes once a snapshot exists, and has the source of each result in its JSON', async () => {
     const absolute = join(engine.project, 'elsewhere');
     editStack(engine, (document) => document.setIn(['config', 'prox-ops:rollout', 'snapshotDirectory'], absolute));
     const snapshot = await engine.proxOps('snapshot');
@@ -46,8 +46,9 @@ export function testVerify(engine: EngineLab): void {
     assert.match(output, /vlans .*62, 81/);
     assert.match(output, /volsync +source data\/db synced/);
     assert.match(output, /ingress +1 reachable/);
-    assert.match(output, /talosctl time of every node/);
+    assert.doesNotMatch(output, /talosctl time of every node/);
     const { checks } = reported(await engine.proxOps('verify', '--json'));
+    assert.equal(checks.find(({ id }) => id === 'clocks')?.how, 'talosctl time of every node');
     assert.deepEqual(
       checks.filter(({ result }) => result.outcome !== 'pass').map(({ id }) => id),
       ['disk backups', 'gpu'],

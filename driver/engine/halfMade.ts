@@ -84,7 +84,7 @@ export async function removeHalfMade(stack: Stack, state: StackState, { vm, cons
     }),
   );
   if (host === undefined) return `${vmText(vm)} did not exist yet`;
-  return `removed ${vmText(vm)} on ${host}, whose creation was interrupted`;
+  return `removed ${vmText(vm)} on ${host}, because its creation was interrupted`;
 }
 
 /** @throws CommandError for the first VM that is in use. */

@@ -40,7 +40,7 @@ export async function removeHalfMadeVm(
   await api.untilUnlocked(path);
   if ((await readStatus(api, row)) !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);
   await api.task(row.node, 'DELETE', path);
-  return `removed VM ${vm.vmId} (${vm.name}) on ${row.node}, whose creation was interrupted`;
+  return `removed VM ${vm.vmId} (${vm.name}) on ${row.node}, because its creation was interrupted`;
 }
 
 /** Whether a VM with this id and name exists. Waits for a running clone, because Proxmox sets the name at its end. */

@@ -27,7 +27,10 @@ function vmSettings({ vm }: Machine): [string, unknown][] {
   );
   return options.flatMap(([key, value]) => {
     const option = key.replace(/^(scsi|virtio)0$/, 'system');
-    if (key === 'description') return value.startsWith('Talos v') ? [] : [[key, value]];
+    if (key === 'description') {
+      const ownersNotes = value.replace(/^Talos v.*/, '').trim();
+      return ownersNotes === '' ? [] : [[key, ownersNotes]];
+    }
     if (key === 'tags') return value.split(';').map((tag): [string, unknown] => [`tags.${tag}`, true]);
     const text = value.replace(/:vm-\d+-disk-\d+|;ide\d|cputype=|enabled=(?=1)|file=/g, '');
     return (key === 'vga' ? text.replace('type=', '') : text)

@@ -11,6 +11,7 @@ import { notRevoked, readRotation, replacedParts } from '../../features/secrets/
 import { mustBeSame } from '../../features/secrets/copy';
 import { formerAuthorities } from '../../features/secrets/formerAuthorities';
 import { newCredentials } from '../../features/secrets/newCredentials';
+import { awaitPublishedCa } from '../../features/secrets/publishedCa';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { ExitCode } from '../../run/exit';
 import { confirmed } from '../ask';
@@ -19,7 +20,7 @@ import type { RunLog } from '../../run/runLog';
 import { openWithConfig, type RunOptions } from './options';
 import { requireSecrets } from './secrets';
 
-/** The API servers restart after a rotation. */
+/** The API servers and controller managers restart after a rotation. */
 const API_RESTART = 180_000;
 
 /** `prox-ops secrets accept`: lets the state take the authorities that `talosctl rotate-ca` has made. Changes no machine. */
@@ -45,6 +46,14 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
     const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
     log.progress('testing new credentials with Talos and Kubernetes');
     const renewed = await newCredentials(stack, bundle, controlPlanes, API_RESTART, signal);
+    // Before the state changes, so that a run which is killed meanwhile waits again.
+    if (names.includes('Kubernetes')) {
+      log.progress('waiting until Kubernetes gives the new CA to new pods');
+      const { kubernetes, clock } = clusterPorts(stack);
+      const waiting = { clock, signal, timeout: API_RESTART };
+      const warning = await awaitPublishedCa(kubernetes(renewed.kubeconfig, 0), bundle.certs.k8s.crt, waiting);
+      if (warning !== undefined) log.notice('secrets', warning);
+    }
     const question = `Let the state of ${cluster} accept the new CA for ${named(names)}?`;
     if (!(await aside(() => confirmed(question, 'yes', options.yes)))) return ExitCode.interrupted;
     // First, because the state forgets it.

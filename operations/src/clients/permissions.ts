@@ -156,14 +156,12 @@ const TABLE = [
 /** Client certificate for the LINSTOR controller: only if the stack file sets `linstor.clientSecret`. */
 const SECRET = ['linstor', '/api/v1', 'secrets', 'get'] as const satisfies Row;
 
-/** It is taken with the administrator's kubeconfig from the state, so no role needs it. */
-const STATE_LEASE = [
-  'lease',
-  '/apis/coordination.k8s.io/v1',
-  'leases',
-  'get update',
-  STATE_LEASE_NAME,
-] as const satisfies Row;
+/** These are sent with the administrator's kubeconfig, so no role needs them. */
+const AS_ADMINISTRATOR = [
+  ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'get update', STATE_LEASE_NAME],
+  // `secrets accept`: the CA that new pods get.
+  ['everywhere', '/api/v1', 'configmaps', 'list', 'kube-root-ca.crt'],
+] as const satisfies readonly Row[];
 
 export const PERMISSIONS: readonly KubernetesPermission[] = TABLE.map(permissionOf);
 export const CLIENT_SECRET = permissionOf(SECRET);
@@ -200,14 +198,16 @@ type PathTo<P extends Row, V extends Verb> = P extends Row
   : never;
 
 /** An API path, starting with /api or /apis, that the table allows for this verb. */
-export type ApiPath<V extends Verb> = PathTo<(typeof TABLE)[number] | typeof SECRET | typeof STATE_LEASE, V>;
+export type ApiPath<V extends Verb> = PathTo<(typeof TABLE | typeof AS_ADMINISTRATOR)[number] | typeof SECRET, V>;
 
 /** The permission for a request; undefined if the table has none. */
 export function permissionFor(verb: Verb, path: string): KubernetesPermission | undefined {
   const target = parseApiPath(path);
   return (
     target &&
-    [...PERMISSIONS, CLIENT_SECRET, permissionOf(STATE_LEASE)].find((permission) => covers(permission, verb, target))
+    [...PERMISSIONS, CLIENT_SECRET, ...AS_ADMINISTRATOR.map(permissionOf)].find((permission) =>
+      covers(permission, verb, target),
+    )
   );
 }
 

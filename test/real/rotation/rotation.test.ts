@@ -62,6 +62,16 @@ describe('real Talos nodes whose authorities are rotated', function () {
     const { code, output } = await flat('secrets', 'accept', '--yes', '--talosconfig', file('new'));
     assert.equal(code, 0, output);
     assert.match(output, /has not revoked.*Save a new one now/);
+    await lab.proxOps('kubeconfig', file('kubeconfig'));
+    const kubeconfig = parse(readFileSync(file('kubeconfig'), 'utf8'));
+    const ca = Buffer.from(kubeconfig.clusters[0].cluster['certificate-authority-data'], 'base64').toString();
+    const forPods = ['configmap', 'kube-root-ca.crt', '-n', 'kube-system', '--kubeconfig', file('kubeconfig')];
+    // The API server may be restarting once more, but its first answer counts.
+    let published = '';
+    await eventually(async () => {
+      published = (await lab.get<{ data: Record<string, string> }>(...forPods)).data['ca.crt'] ?? '';
+    });
+    assert.ok(published.includes(ca.trim()), 'A pod that starts now gets the old CA.');
     assert.notEqual((await talosctl('old', 'version')).code, 0);
     assert.match((await flat('secrets', 'accept', '--yes')).output, /nothing to accept/);
     assert.match(output, /Reboot each node, workers first/);

@@ -22,7 +22,7 @@ describe('the wait for the CA that new pods get', () => {
     return { warning, seconds: time / 1000 };
   }
 
-  it('ends once every namespace has it, also beside another CA', async () => {
+  it('ends once every namespace has it, also together with another CA', async () => {
     const { warning, seconds } = await wait((now) => ({
       'kube-system': now < 10 ? OLD : NEW,
       cilium: now < 40 ? OLD : OLD + NEW,

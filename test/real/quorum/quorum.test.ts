@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { clientOf } from '../../../lab/cli/context';
 import { MEMORY } from '../../../lab/real/sandbox';
-import { MINUTE, RealLab } from '../harness';
+import { eventually, MINUTE, RealLab } from '../harness';
 
 const NODES = ['lab-ctrl-1', 'lab-ctrl-2', 'lab-ctrl-3'];
 
@@ -24,8 +24,13 @@ describe('three real control planes that have lost their quorum', function () {
   /** Runs in the folder with the machines' disks. */
   const onDisks = (script: string) =>
     execFileSync('sh', ['-ec', script], { cwd: `/proc/${clientOf(lab.target).record.pid}/root${MEMORY}` });
+  /** A write times out while etcd elects a new leader, and may be stored all the same. */
   const write = (name: string, through: string) =>
-    lab.kubectl('create', 'namespace', name, `--server=https://${through}:6443`);
+    eventually(async () => {
+      const create = ['create', 'namespace', name, `--server=https://${through}:6443`];
+      const { code, output } = await lab.command('run', 'kubectl', ...create);
+      assert.ok(code === 0 || output.includes('AlreadyExists'), output);
+    }, 5);
 
   /** Pastes the first command that `status` prints. */
   async function followAdvice(cause: RegExp): Promise<void> {

@@ -24,7 +24,7 @@ describe('three real control planes that have lost their quorum', function () {
   /** Runs in the folder with the machines' disks. */
   const onDisks = (script: string) =>
     execFileSync('sh', ['-ec', script], { cwd: `/proc/${clientOf(lab.target).record.pid}/root${MEMORY}` });
-  /** A write times out while etcd elects a new leader, and may be stored all the same. */
+  /** A write times out while etcd elects a new leader, but may still be stored. */
   const write = (name: string, through: string) =>
     eventually(async () => {
       const create = ['create', 'namespace', name, `--server=https://${through}:6443`];

@@ -71,6 +71,16 @@ describe('Containerfile', () => {
     assert.doesNotMatch(stages.slice(1).join(''), /^COPY (?!--from=build \/(opt|usr\/local) )/m);
   });
 
+  it('compiles no JSON file that a pattern finds, because the compiler copies it to those folders', () => {
+    const patterns = ['operations/tsconfig.json', 'sdks/talos/tsconfig.json', 'tsconfig.product.json'].flatMap(
+      (file) => (JSON.parse(text(file)) as { include: string[] }).include,
+    );
+    assert.deepEqual(
+      patterns.filter((pattern) => /\*.*\.json$/.test(pattern)),
+      [],
+    );
+  });
+
   it('installs each file of the npm package that a run may read', () => {
     const { files } = JSON.parse(text('package.json')) as { files: string[] };
     const unread = /^docs\/|\.md$|^Pulumi\.prod\.yaml$|^tools\/(?!talosctl)/;

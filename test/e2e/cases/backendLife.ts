@@ -38,10 +38,11 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
     cpSync(engine.project, folder(name), { recursive: true, verbatimSymlinks: true, filter });
     return ['--cwd', folder(name)];
   };
-  const assertGuarded = async () => {
+  const assertGuarded = async ({ templates = true } = {}) => {
     const { deployment } = JSON.parse(await engine.pulumiSucceeds('stack', 'export')) as Deployment;
     const ids = (wanted: string) => deployment.resources!.flatMap(({ type, id }) => (type === wanted ? [id] : []));
-    assert.ok(ids(VM_TYPE).length > 4);
+    if (templates) assert.ok(ids(VM_TYPE).length > 4);
+    else assert.equal(ids(VM_TYPE).length, 4);
     assert.deepEqual(ids(GUARD_TYPE).sort(), ids(VM_TYPE).sort());
   };
   const loseState = () => engine.pulumiSucceeds('stack', 'rm', '--force', '--yes', '--preserve-config');
@@ -130,8 +131,9 @@ export function testLifeOn(base: number, startBackend: () => Promise<TestBackend
     const more = ['--image-factory', imageFactoryUrl, '--linstor-url', linstorUrl];
     const before = generations(engine);
     await exits(0, 'adopt', '--yes', '--talosconfig', 'talosconfig', ...more);
-    await assertGuarded();
+    await assertGuarded({ templates: false });
     await exits(0, 'up', '--yes');
+    await assertGuarded();
     assert.deepEqual(generations(engine), before);
     const { invariants } = await engine.lab.monitor.judgement();
     assert.deepEqual(

@@ -70,9 +70,9 @@ export function testPlan(engine: EngineLab, nodes: string[]): void {
       assert.equal(leaks.length, 0, `${leaks.length} of ${secrets.length} secret values are in the exported state`);
     });
 
-    it('reports a wrong passphrase and a misspelt node in one line', async () => {
+    it('reports a wrong passphrase and a misspelt node briefly', async () => {
       const wrong = await engine.proxOpsWith({ PULUMI_CONFIG_PASSPHRASE: 'wrong' }, 'plan');
-      assert.match(wrong.output, /^prox-ops: .*PULUMI_CONFIG_PASSPHRASE.*\n$/);
+      assert.match(wrong.output, /^prox-ops: .*PULUMI_CONFIG_PASSPHRASE.*\nNothing was changed\.\n$/);
       const abort = await engine.proxOps('abort', 'k8s-wrok-1');
       assert.equal(abort.code, 1, abort.output);
       assert.match(abort.output, /^prox-ops: .*k8s-ctrl-1, .*k8s-wrok-1/m);

@@ -25,6 +25,17 @@ class InstallationRecord extends OwnResource {
   }
 }
 
+/**
+ * The record of a new cluster cannot depend on the kubeconfig. So no record does, or the second update would change the state.
+ * @returns an empty text if this update does not know the kubeconfig.
+ */
+function withoutDependency(kubeconfig: pulumi.Output<string>): pulumi.Output<string> {
+  let text: string | undefined;
+  // `isSecret` settles after the callback, and also if the callback is skipped for an unknown value.
+  const read = pulumi.isSecret(kubeconfig.apply((known) => (text = known)));
+  return pulumi.secret(read.then(() => text ?? ''));
+}
+
 export interface InstallationsArgs {
   /** Prefix of the names of resources. */
   name: string;
@@ -70,7 +81,7 @@ export class Installations {
     const inputs = {
       addOn,
       isNewCluster: unlessNew(() => valueOf(provider.urn).then(() => false), true),
-      kubeconfig: unlessNew(() => kubeconfig, ''),
+      kubeconfig: unlessNew(() => withoutDependency(kubeconfig), ''),
       ...(isAdded && { isAdded: unlessNew(() => isAdded, true) }),
     };
     const record = new InstallationRecord(name, inputs, { parent });

@@ -37,6 +37,7 @@ interface Gate {
   codes?: Partial<Record<'others' | 'drain' | 'move' | 'newVm', string>>;
 }
 
+const BY_HAND = 'changed-by-hand';
 const DRAINS: Command[] = ['roll', 'reboot', 'rollback', 'host drain'];
 const always = (...commands: Command[]): Gate => ({ all: commands });
 const NO_PROXMOX: Gate = { all: ['roll', 'host drain'], lacks: ['deletion'] };
@@ -102,7 +103,7 @@ export const GATES: Record<Cause['kind'], Gate> = {
   'api refuses': always('roll', 'reboot', 'host drain'),
   'api silent': always('roll', 'host drain'),
   // New settings may be what its kubelet needs to register.
-  unregistered: { ...BROKEN, others: 'drains', lacks: ['same node'] },
+  unregistered: { ...BROKEN, others: 'drains', lacks: ['same node'], codes: { others: BY_HAND, drain: BY_HAND } },
   'leftover node': BROKEN,
   'not ready': BROKEN,
   pressure: BROKEN,

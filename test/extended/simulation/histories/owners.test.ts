@@ -304,6 +304,18 @@ describe("an owner's cluster", () => {
     assert.match(JSON.stringify(site.site.events.filter(({ type }) => type === 'preflight')), /prox-ops start/);
   });
 
+  for (const [whose, node] of Object.entries({ 'another node': 'w2', 'that node': 'w1' }))
+    it(`names a deleted Node once, as a change by hand, if it blocks the drain of ${whose}`, async () => {
+      site.site.world.api.remove('/api/v1/nodes/w1');
+      set(`nodes.${node}.hardware`, { memory: 9216 });
+      const { blockers = [], warnings = [] } = (await site.plan()) ?? {};
+      const about = [...blockers, ...warnings].filter(({ cause }) => cause?.kind === 'unregistered');
+      assert.deepEqual(
+        about.map(({ severity, code, ways }) => [severity, code, ways?.undo.command]),
+        [['blocker', 'changed-by-hand', ['prox-ops', 'start']]],
+      );
+    });
+
   it('blocks a resize of a VM whose size was changed by hand', async () => {
     await site.byHand('w1', { what: 'memory', memory: 16384 });
     for (const hardware of [{ memory: 9216 }, { cores: 6 }]) {

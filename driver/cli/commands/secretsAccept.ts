@@ -46,6 +46,8 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
     const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
     log.progress('testing new credentials with Talos and Kubernetes');
     const renewed = await newCredentials(stack, bundle, controlPlanes, API_RESTART, signal);
+    const question = `Let the state of ${cluster} accept the new CA for ${named(names)}?`;
+    if (!(await aside(() => confirmed(question, 'yes', options.yes)))) return ExitCode.interrupted;
     // Before the state changes, so that a run which is killed meanwhile waits again.
     if (names.includes('Kubernetes')) {
       log.progress('waiting until Kubernetes gives the new CA to new pods');
@@ -54,8 +56,6 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
       const warning = await awaitPublishedCa(kubernetes(renewed.kubeconfig, 0), bundle.certs.k8s.crt, waiting);
       if (warning !== undefined) log.notice('secrets', warning);
     }
-    const question = `Let the state of ${cluster} accept the new CA for ${named(names)}?`;
-    if (!(await aside(() => confirmed(question, 'yes', options.yes)))) return ExitCode.interrupted;
     // First, because the state forgets it.
     await note.write([...new Set([...former, held.certs.k8s.crt])]);
     const outputs = await decryptedOutputs(stack);

@@ -21,10 +21,11 @@ export function awaitPublishedCa(
 ): Promise<string | undefined> {
   const certificate = Buffer.from(ca, 'base64').toString().trim();
   const compare = (maps: ConfigMap[] = []): PollResult<undefined> => {
+    if (maps.length === 0) return { waiting: `no namespace has the ConfigMap ${CONFIG_MAP}` };
     const outdated = maps.filter(({ data }) => !data?.['ca.crt']?.includes(certificate));
     if (outdated.length === 0) return { done: undefined };
     const namespaces = named(outdated.map(({ metadata }) => metadata.namespace ?? ''));
-    return { waiting: `the ConfigMap ${CONFIG_MAP} lacks it in ${namespaces}` };
+    return { waiting: `the ConfigMap ${CONFIG_MAP} lacks the new CA in ${namespaces}` };
   };
   return until<string | undefined>({
     ...waiting,

@@ -37,11 +37,17 @@ describe('the wait for the CA that new pods get', () => {
     assert.ok(seconds >= 30 && seconds <= 32, String(seconds));
   });
 
+  it('does not end while no namespace has the ConfigMap', async () => {
+    const { warning, seconds } = await wait((now) => (now < 20 ? {} : { default: NEW }));
+    assert.equal(warning, undefined);
+    assert.ok(seconds >= 20 && seconds <= 22, String(seconds));
+  });
+
   it('warns against a reboot when the time has run out, and names the namespace or the silence', async () => {
     const late = await wait(() => ({ default: NEW, 'kube-system': OLD }));
     assert.match(
       late.warning ?? '',
-      /after 180 s, the ConfigMap kube-root-ca\.crt lacks it in kube-system\. Reboot no/,
+      /after 180 s, the ConfigMap kube-root-ca\.crt lacks the new CA in kube-system\. Reboot no/,
     );
     const silent = await wait(() => assert.fail('ECONNREFUSED'));
     assert.match(silent.warning ?? '', /the Kubernetes API does not answer.*Reboot no node/);

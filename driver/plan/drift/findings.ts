@@ -43,7 +43,7 @@ function messageOf(drift: Drift): string {
   if (drift.message !== undefined) return drift.message;
   if (of === 'host')
     return `The VM of ${node} was migrated from ${wanted} to ${found}. It stays there, but a new VM would be created on ${wanted}.`;
-  return `${hasText(drift)}. That was changed outside of prox-ops.`;
+  return `${hasText(drift)}. The difference comes from outside of prox-ops.`;
 }
 
 function hasText({ node, of, setting, found, wanted }: Drift): string {

@@ -47,4 +47,15 @@ describe('changes by hand that pulumi refresh has read', function () {
     assert.deepEqual([site.cluster.vm(SECOND).generation, site.cluster.vm(SECOND).memory], [generation, 4096 * MIB]);
     assert.deepEqual(await differences(), [`${SECOND} host by hand`, `${SECOND} watchdog by hand`]);
   });
+
+  it('replaces a VM that has got its name back after the refresh', async () => {
+    const { byHand } = site.cluster.engine.lab.parts.proxmox;
+    const [vmId, { generation }] = [vmIdOf(FIRST), site.cluster.vm(FIRST)];
+    byHand.edit(vmId, { name: 'mine' });
+    await site.refresh();
+    byHand.edit(vmId, { name: FIRST });
+    await site.cluster.succeeds('roll', '--yes', '--replace', FIRST);
+    assert.notEqual(site.cluster.vm(FIRST).generation, generation);
+    assert.deepEqual(await differences(), [`${SECOND} host by hand`, `${SECOND} watchdog by hand`]);
+  });
 });

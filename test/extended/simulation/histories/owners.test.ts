@@ -309,11 +309,11 @@ describe("an owner's cluster", () => {
       site.site.world.api.remove('/api/v1/nodes/w1');
       set(`nodes.${node}.hardware`, { memory: 9216 });
       const { blockers = [], warnings = [] } = (await site.plan()) ?? {};
-      const about = [...blockers, ...warnings].filter(({ cause }) => cause?.kind === 'unregistered');
-      assert.deepEqual(
-        about.map(({ severity, code, ways }) => [severity, code, ways?.undo.command]),
-        [['blocker', 'changed-by-hand', ['prox-ops', 'start']]],
-      );
+      const about = (all: typeof blockers) =>
+        all
+          .filter((one) => JSON.stringify(one).includes('unregistered'))
+          .map(({ code, ways }) => [code, ways?.undo.command]);
+      assert.deepEqual([about(blockers), about(warnings)], [[['changed-by-hand', ['prox-ops', 'start']]], []]);
     });
 
   it('blocks a resize of a VM whose size was changed by hand', async () => {

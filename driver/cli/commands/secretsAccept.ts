@@ -78,10 +78,12 @@ function adviseAfter(names: string[], importSecrets: string | undefined, log: Ru
   log.notice('secrets', notRevoked(names));
   log.notice('secrets', `Update your copies: ${proxOps('kubeconfig --merge')} && ${proxOps('talosconfig --merge')}`);
   // A restart of only the pods is not enough: kube-proxy 1.33 keeps the rules that its predecessor has emptied.
+  // A drain may never end, because a pod that moves to a node with the old kube-proxy may not reach the API.
   if (names.includes('Kubernetes'))
     log.notice(
       'secrets',
-      `Running pods still trust the old CA, so Services and DNS may fail. Reboot each node, workers first: ${proxOps('reboot NODE')}`,
+      'Running pods still trust the old CA, so Services and DNS may fail until every node has restarted. ' +
+        `Restart the whole cluster, which stops your applications for some minutes: ${proxOps('shutdown')} && ${proxOps('start')}`,
     );
   log.notice(
     'backup',

@@ -11,7 +11,7 @@ type ConfigMap = KubeObject & { data?: Record<string, string> };
 
 /**
  * Waits until a pod that starts gets this CA of Kubernetes. kube-proxy and others read the CA only when they start, so a node
- * that is rebooted earlier has no Services afterwards.
+ * that restarts earlier has no Services afterwards.
  * @param ca as in secrets.yaml. @returns a warning if the time has run out.
  */
 export function awaitPublishedCa(
@@ -36,6 +36,6 @@ export function awaitPublishedCa(
         .then(compare, (error: unknown) => silent('the Kubernetes API', error)),
     onTimeout: (timeout) =>
       `New pods may not get the new CA yet: after ${timeout.seconds} s, ${timeout.waiting}. ` +
-      `Reboot no node until kube-controller-manager runs, which gives pods the CA. To check that: ${proxOps('health')}`,
+      `Restart no node until kube-controller-manager runs, which gives pods the CA. To check that: ${proxOps('health')}`,
   });
 }

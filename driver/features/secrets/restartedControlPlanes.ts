@@ -13,7 +13,7 @@ interface ControlPlaneClients {
 
 /**
  * Waits until each control plane runs the static pods that Talos has defined last. Its kubelet may start them almost a minute after
- * `talosctl rotate-ca` has ended. The API answers until then, but a reboot that begins meanwhile is refused or loses the API.
+ * `talosctl rotate-ca` has ended. The API answers until then, so a command that begins meanwhile would lose it.
  * @returns a warning if the time has run out.
  */
 export function awaitRestartedControlPlanes(
@@ -40,6 +40,6 @@ export function awaitRestartedControlPlanes(
         .then(compare, (error: unknown) => silent('the Kubernetes API', error)),
     onTimeout: (timeout) =>
       `The control plane has not restarted with the new CA within ${timeout.seconds} s: ${timeout.waiting}. ` +
-      `Reboot no node until its pods run. To check them: ${proxOps('health')}`,
+      `Restart no node until its pods run. To check them: ${proxOps('health')}`,
   });
 }

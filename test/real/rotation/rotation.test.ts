@@ -74,8 +74,9 @@ describe('real Talos nodes whose authorities are rotated', function () {
     assert.ok(published.includes(ca.trim()), 'A pod that starts now gets the old CA.');
     assert.notEqual((await talosctl('old', 'version')).code, 0);
     assert.match((await flat('secrets', 'accept', '--yes')).output, /nothing to accept/);
-    assert.match(output, /Reboot each node, workers first/);
-    for (const node of ['lab-work-1', 'lab-ctrl-1']) await lab.proxOps('reboot', node, '--yes');
+    assert.match(output, /prox-ops shutdown && npx prox-ops start/);
+    await lab.proxOps('shutdown', '--yes');
+    await lab.proxOps('start');
     await lab.proxOps('health', '--wait');
     await lab.proxOps('status', '--exit-code');
     await lab.proxOps('plan', '--exit-code');

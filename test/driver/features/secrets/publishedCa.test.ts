@@ -43,14 +43,14 @@ describe('the wait for the CA that new pods get', () => {
     assert.ok(seconds >= 20 && seconds <= 22, String(seconds));
   });
 
-  it('warns against a reboot when the time has run out, and names the namespace or the silence', async () => {
+  it('warns against a restart when the time has run out, and names the namespace or the silence', async () => {
     const late = await wait(() => ({ default: NEW, 'kube-system': OLD }));
     assert.match(
       late.warning ?? '',
-      /after 180 s, the ConfigMap kube-root-ca\.crt lacks the new CA in kube-system\. Reboot no/,
+      /after 180 s, the ConfigMap kube-root-ca\.crt lacks the new CA in kube-system\. Restart no/,
     );
     const silent = await wait(() => assert.fail('ECONNREFUSED'));
-    assert.match(silent.warning ?? '', /the Kubernetes API does not answer.*Reboot no node/);
+    assert.match(silent.warning ?? '', /the Kubernetes API does not answer.*Restart no node/);
   });
 
   it("does not let the driver's role read further ConfigMaps", () => {

@@ -34,9 +34,9 @@ describe('the wait for the control planes after a rotation of the CA', () => {
     assert.ok(seconds >= 60 && seconds <= 62, String(seconds));
   });
 
-  it('warns against a reboot when the time has run out, and names the node and what it lacks', async () => {
+  it('warns against a restart when the time has run out, and names the node and what it lacks', async () => {
     const late = await wait((_now, pod) => ({ isReady: pod !== 'kube-controller-manager-c1' }));
-    assert.match(late.warning ?? '', /within 180 s: on c1, kube-controller-manager does not serve.*Reboot no node/);
+    assert.match(late.warning ?? '', /within 180 s: on c1, kube-controller-manager does not serve.*Restart no node/);
     assert.match((await wait(() => ({}), 'c2.test')).warning ?? '', /on c2, Talos does not answer \(timeout\)/);
   });
 });

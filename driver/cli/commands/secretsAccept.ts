@@ -12,7 +12,6 @@ import { mustBeSame } from '../../features/secrets/copy';
 import { formerAuthorities } from '../../features/secrets/formerAuthorities';
 import { newCredentials } from '../../features/secrets/newCredentials';
 import { awaitPublishedCa } from '../../features/secrets/publishedCa';
-import { awaitRestartedControlPlanes } from '../../features/secrets/restartedControlPlanes';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { ExitCode } from '../../run/exit';
 import { confirmed } from '../ask';
@@ -44,21 +43,17 @@ export async function secretsAcceptCommand(options: RunOptions & { talosconfig?:
         adviseAfter(last === held.certs.k8s.crt ? ['Talos'] : ['Kubernetes'], config.talos.importSecrets, log);
       return { done: 'There is nothing to accept, because the state has these CAs.' };
     }
-    const controlPlanes = nodes.filter(({ role }) => role === 'controlplane');
-    const addresses = controlPlanes.map(({ address }) => address);
+    const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
     log.progress('testing new credentials with Talos and Kubernetes');
-    const renewed = await newCredentials(stack, bundle, addresses, API_RESTART, signal);
+    const renewed = await newCredentials(stack, bundle, controlPlanes, API_RESTART, signal);
     const question = `Let the state of ${cluster} accept the new CA for ${named(names)}?`;
     if (!(await aside(() => confirmed(question, 'yes', options.yes)))) return ExitCode.interrupted;
     // Before the state changes, so that a run which is killed meanwhile waits again.
     if (names.includes('Kubernetes')) {
-      log.progress('waiting until the control plane has restarted, and gives the new CA to new pods');
-      const ports = clusterPorts(stack);
-      const clients = { talos, kubernetes: ports.kubernetes(renewed.kubeconfig, 0) };
-      const waiting = { clock: ports.clock, signal, timeout: API_RESTART };
-      const warning =
-        (await awaitRestartedControlPlanes(clients, controlPlanes, waiting)) ??
-        (await awaitPublishedCa(clients.kubernetes, bundle.certs.k8s.crt, waiting));
+      log.progress('waiting until Kubernetes gives the new CA to new pods');
+      const { kubernetes, clock } = clusterPorts(stack);
+      const waiting = { clock, signal, timeout: API_RESTART };
+      const warning = await awaitPublishedCa(kubernetes(renewed.kubeconfig, 0), bundle.certs.k8s.crt, waiting);
       if (warning !== undefined) log.notice('secrets', warning);
     }
     // First, because the state forgets it.

@@ -36,6 +36,6 @@ export function awaitPublishedCa(
         .then(compare, (error: unknown) => silent('the Kubernetes API', error)),
     onTimeout: (timeout) =>
       `New pods may not get the new CA yet: after ${timeout.seconds} s, ${timeout.waiting}. ` +
-      `Restart no node until kube-controller-manager runs, which gives pods the CA. To check that: ${proxOps('health')}`,
+      `Before you restart a node, wait until kube-controller-manager runs, which gives pods the CA. To check that: ${proxOps('health')}`,
   });
 }

@@ -1,8 +1,6 @@
-import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
+import type { Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 
-export const API_SERVER = 'kube-apiserver';
-const COMPONENTS = [API_SERVER, 'kube-controller-manager', 'kube-scheduler'];
 const MIRROR = 'kubernetes.io/config.mirror';
 /** Images of a control plane's static pods. On Talos etcd is a service, not a pod. */
 const COMPONENT = /\/(kube-apiserver|kube-controller-manager|kube-scheduler):(v\d+\.(\d+)[^@/:]*)/;
@@ -34,33 +32,4 @@ export function awaitsNewerApi(pod: Pod, all: readonly Pod[]): boolean {
     .flatMap((other) => componentOf(other) ?? [])
     .filter(({ minor }) => minor < own.minor);
   return ['kube-apiserver', own.name].every((needed) => older.some(({ name }) => name === needed));
-}
-
-/**
- * @param defined what Talos has given to the kubelet of this control plane. @param pods those of kube-system.
- * @returns the static pods that do not run as they are defined; empty if all do.
- */
-export function missingStaticPods(node: string, defined: readonly KubeObject[], pods: readonly Pod[]): string {
-  // A machine's configuration may disable the other two.
-  if (!defined.some(({ metadata }) => metadata.name === API_SERVER)) return 'Talos has not defined its static pods yet';
-  return defined
-    .filter(({ metadata }) => COMPONENTS.includes(metadata.name))
-    .flatMap((wanted) => {
-      const { name } = wanted.metadata;
-      const pod = mirrorOf(node, pods, name);
-      if (!pod || !isCurrent(pod, wanted)) return [`${name} has not started`];
-      const reason = pod.status?.containerStatuses?.[0]?.state?.waiting?.reason ?? 'not ready';
-      return isServing(pod) || awaitsNewerApi(pod, pods) ? [] : [`${name} does not serve (${reason})`];
-    })
-    .join(', ');
-}
-
-export function mirrorOf(node: string, pods: readonly Pod[], component: string): Pod | undefined {
-  return pods.find(({ metadata }) => metadata.name === `${component}-${node}`);
-}
-
-/** Talos annotates a static pod with the versions of its settings and secrets. */
-function isCurrent({ metadata }: Pod, wanted: KubeObject): boolean {
-  const annotations = Object.entries(wanted.metadata.annotations ?? {});
-  return annotations.every(([key, value]) => metadata.annotations?.[key] === value);
 }

@@ -1,9 +1,10 @@
 import { apiServerProblems } from '../cluster/apiServers.js';
 import { textOf } from '../cluster/check.js';
 import { readEtcd, type EtcdView } from '../cluster/etcdView.js';
-import { API_SERVER, mirrorOf, missingStaticPods } from '../cluster/staticPods.js';
+import { awaitsNewerApi } from '../cluster/staticPods.js';
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
-import type { Pod } from '../clients/kubernetesObjects.js';
+import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
+import { isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { Downloads } from './downloads.js';
@@ -15,6 +16,8 @@ import { moveVip } from './vip.js';
 import { ended } from '../runtime/words.js';
 import { talosConditions } from '../cluster/timeoutReasons.js';
 
+const API_SERVER = 'kube-apiserver';
+const COMPONENTS = [API_SERVER, 'kube-controller-manager', 'kube-scheduler'];
 /** Seconds. On a slow disk, `/readyz` fails now and then. */
 const OTHERS_ANSWER = 30;
 
@@ -44,7 +47,7 @@ export async function handOverApi(
  */
 export async function stopApiServer(step: Step): Promise<void> {
   const { session, node } = step;
-  const pod = mirrorOf(node.name, await systemPods(step), API_SERVER);
+  const pod = mirrorOf(step, await systemPods(step), API_SERVER);
   // Without the id, Talos may choose an earlier container of the pod.
   const id = /:\/\/(\w+)$/.exec(pod?.status?.containerStatuses?.[0]?.containerID ?? '')?.slice(1) ?? [];
   const container = [`kube-system/${API_SERVER}-${node.name}`, API_SERVER, ...id].join(':');
@@ -96,7 +99,24 @@ async function missingPods(step: Step, holdsLease: boolean): Promise<string> {
   // In a first build, the node may wait for the user's CNI. Until then, Kubernetes marks its pods as not ready.
   if (found?.status?.conditions?.some(({ message }) => message?.includes('NetworkPluginNotReady'))) return '';
   const [defined, pods] = await Promise.all([step.session.talos.staticPods(step.node.address), systemPods(step)]);
-  return missingStaticPods(step.node.name, defined, pods);
+  // A machine's configuration may disable the other two.
+  if (!defined.some(({ metadata }) => metadata.name === API_SERVER)) return 'Talos has not defined its static pods yet';
+  return defined
+    .filter(({ metadata }) => COMPONENTS.includes(metadata.name))
+    .flatMap((wanted) => {
+      const { name } = wanted.metadata;
+      const pod = mirrorOf(step, pods, name);
+      if (!pod || !isCurrent(pod, wanted)) return [`${name} has not started`];
+      const reason = pod.status?.containerStatuses?.[0]?.state?.waiting?.reason ?? 'not ready';
+      return isServing(pod) || awaitsNewerApi(pod, pods) ? [] : [`${name} does not serve (${reason})`];
+    })
+    .join(', ');
+}
+
+/** Talos annotates a static pod with the versions of its settings and secrets. */
+function isCurrent({ metadata }: Pod, wanted: KubeObject): boolean {
+  const annotations = Object.entries(wanted.metadata.annotations ?? {});
+  return annotations.every(([key, value]) => metadata.annotations?.[key] === value);
 }
 
 /** Only if the machine and the other API servers answer, and the node's still fails. */
@@ -114,4 +134,8 @@ async function isOwnFault(step: Step): Promise<boolean> {
 
 export async function systemPods({ session }: Step): Promise<Pod[]> {
   return (await session.kubernetes.list<Pod>('/api/v1/namespaces/kube-system/pods')) ?? [];
+}
+
+function mirrorOf({ node }: Step, pods: Pod[], component: string): Pod | undefined {
+  return pods.find(({ metadata }) => metadata.name === `${component}-${node.name}`);
 }

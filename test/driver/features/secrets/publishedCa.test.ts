@@ -47,10 +47,10 @@ describe('the wait for the CA that new pods get', () => {
     const late = await wait(() => ({ default: NEW, 'kube-system': OLD }));
     assert.match(
       late.warning ?? '',
-      /after 180 s, the ConfigMap kube-root-ca\.crt lacks the new CA in kube-system\. Restart no/,
+      /after 180 s, the ConfigMap kube-root-ca\.crt lacks the new CA in kube-system\. Before you restart/,
     );
     const silent = await wait(() => assert.fail('ECONNREFUSED'));
-    assert.match(silent.warning ?? '', /the Kubernetes API does not answer.*Restart no node/);
+    assert.match(silent.warning ?? '', /the Kubernetes API does not answer.*Before you restart a node/);
   });
 
   it("does not let the driver's role read further ConfigMaps", () => {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { keyOf, NODE_POOL } from '../../lab/linstor/model/state';
 import { seedResources } from '../../lab/linstor/seed';
 import type { WorldEvent } from '../../lab/world/events';
-import { dataDisk, generations, powerCut } from '../support/engine-cluster';
+import { dataDisk, generations, killAtEvent } from '../support/engine-cluster';
 import { HandmadeLab, QUICK } from '../support/handmade-lab';
 import { assertInvariants } from '../support/invariants';
 import { PUBLIC_CLUSTERS } from '../support/public-clusters';
@@ -34,21 +34,17 @@ describe('the first replacement of an adopted VM whose data disk has the only re
   });
   after(() => lab?.engine.close());
 
-  async function killRoll(type: WorldEvent['type'], isCut: (event: WorldEvent) => boolean, ...flags: string[]) {
-    const run = lab.engine.begin(...ROLL, ...flags);
-    const stop = lab.engine.lab.world.events.on(type, (event) => isCut(event) && powerCut(run));
-    const { signal, output } = await lab.engine.finished(run).finally(stop);
-    assert.equal(signal, 'SIGKILL', output);
-  }
+  const killRoll = (isCut: (event: WorldEvent) => boolean, ...flags: string[]) =>
+    killAtEvent(lab.engine, lab.engine.begin(...ROLL, ...flags), isCut);
 
-  const isWorker = (event: WorldEvent) => 'name' in event && event.name === 'w0';
-
-  it('is killed after the shutdown', () => killRoll('vm.stopped', isWorker, '--replace', 'w0'));
+  it('is killed after the shutdown', () =>
+    killRoll((event) => event.type === 'vm.stopped' && event.name === 'w0', '--replace', 'w0'));
 
   it('resumes, and is killed after the holder has got the disk', () =>
-    killRoll('proxmox.task', (event) => event.type === 'proxmox.task' && event.task === 'qmmove'));
+    killRoll((event) => event.type === 'proxmox.task' && event.task === 'qmmove'));
 
-  it('resumes, and is killed after the deletion of the VM', () => killRoll('vm.deleted', isWorker));
+  it('resumes, and is killed after the deletion of the VM', () =>
+    killRoll((event) => event.type === 'vm.deleted' && event.name === 'w0'));
 
   it('resumes, and gives the next VM the disk with its data', async () => {
     await lab.proxOps(0, ...ROLL);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { WorldEvent } from '../../lab/world/events';
 import { edited, StackView } from '../simulation/histories/edits';
-import { powerCut } from '../support/engine-cluster';
+import { killAtEvent } from '../support/engine-cluster';
 import { LabHistory } from '../support/labHistory';
 
 /**
@@ -70,12 +70,7 @@ describe('the replacement of a VM that owns its data disk', function () {
       const storage = await giveDiskToVm();
       const before = workerVm();
       const run = site.cluster.begin('roll', '--yes', '--replace', worker);
-      const stops = (['vm.stopped', 'proxmox.task', 'vm.deleted', 'vm.started'] as const).map((type) =>
-        lab().world.events.on(type, (event) => isCut(event) && powerCut(run)),
-      );
-      const { signal, output } = await site.cluster.engine.finished(run);
-      for (const stop of stops) stop();
-      assert.equal(signal, 'SIGKILL', output);
+      await killAtEvent(site.cluster.engine, run, isCut);
       await succeeds('roll');
       await assertReplaced(before, storage);
     });

@@ -8,6 +8,7 @@ import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { type Document, parseDocument } from 'yaml';
 import type { RunEvent } from '../../driver/run/events';
 import type { Phase } from '../../driver/run/phases';
+import type { WorldEvent } from '../../lab/world/events';
 import type { VirtualDisk } from '../../lab/world/world';
 import type { EngineLab, Finished } from './engine-lab';
 import { phaseOf, untilEvent } from './run-events';
@@ -157,12 +158,16 @@ export async function killAt(...how: Parameters<typeof runUntil>): Promise<Finis
   return finished;
 }
 
-/** Starts `prox-ops ARGS`, and kills it when the lab has seen this happen to a node. */
-export async function killAfter(engine: EngineLab, type: 'vm.started' | 'vm.deleted', ...args: string[]) {
-  const driver = engine.begin(...args);
-  const stop = engine.lab.world.events.on(type, ({ name }) => /^k8s-\w+-\d+$/.test(name) && powerCut(driver));
-  const { signal, output } = await engine.finished(driver).finally(stop);
+/** Kills a run at the first event of the lab that `isCut` accepts. Fails if the run ends before that. */
+export async function killAtEvent(engine: EngineLab, run: ChildProcess, isCut: (event: WorldEvent) => boolean) {
+  const stop = engine.lab.world.events.subscribe((event) => isCut(event) && powerCut(run));
+  const { signal, output } = await engine.finished(run).finally(stop);
   assert.equal(signal, 'SIGKILL', output);
+}
+
+/** Starts `prox-ops ARGS`, and kills it when the lab has seen this happen to a node. */
+export function killAfter(engine: EngineLab, type: 'vm.started' | 'vm.deleted', ...args: string[]) {
+  return killAtEvent(engine, engine.begin(...args), (event) => event.type === type && /^k8s-\w+-\d+$/.test(event.name));
 }
 
 /** Starts a roll of one node and resolves when it reaches the phase. */

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoordinationV1Api, KubeConfig } from '@kubernetes/client-node';
 import { readBundle } from '../../../driver/features/secrets/bundle';
-import { clusterVms, cordoned, coreApi, killAfter, powerCut } from '../../support/engine-cluster';
+import { clusterVms, cordoned, coreApi, killAfter, killAtEvent } from '../../support/engine-cluster';
 import type { EngineLab, Finished } from '../../support/engine-lab';
 import { snapshotOf } from '../../support/foreign-snapshot';
 import { assertInvariants } from '../../support/invariants';
@@ -137,9 +137,7 @@ export function testSnapshotRebuild(engine: EngineLab, nodes: string[], credenti
     it('keeps the new etcd after a kill and restores everything that was in the snapshot', async () => {
       const before = members();
       // The unfinished rebuild knows its snapshot.
-      const driver = engine.begin('rebuild', '--yes');
-      const stop = engine.lab.world.events.on('etcd.member', () => powerCut(driver));
-      assert.equal((await engine.finished(driver).finally(stop)).signal, 'SIGKILL');
+      await killAtEvent(engine, engine.begin('rebuild', '--yes'), ({ type }) => type === 'etcd.member');
       const { code, output } = await engine.proxOps('rebuild', '--yes', '--snapshot', snapshot);
       // Exit code 4: some volumes are lost with their disks, and the snapshot has a node that no longer exists.
       assert.equal(code, 4, output);

@@ -30,6 +30,12 @@ export function tolerates({ spec }: Pod, taint: V1Taint): boolean {
   return (spec?.tolerations ?? []).some((toleration) => covers(toleration, taint));
 }
 
+/** With `tolerationSeconds`, a NoExecute taint still evicts the pod after that time. Kubernetes uses the first toleration that fits. */
+export function toleratesForever({ spec }: Pod, taint: V1Taint): boolean {
+  const used = spec?.tolerations?.find((toleration) => covers(toleration, taint));
+  return used !== undefined && used.tolerationSeconds === undefined;
+}
+
 function covers({ key = '', operator = 'Equal', value = '', effect = '' }: V1Toleration, taint: V1Taint): boolean {
   if (effect !== '' && effect !== taint.effect) return false;
   if (key !== '' && key !== taint.key) return false;

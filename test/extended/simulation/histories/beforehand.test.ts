@@ -132,6 +132,22 @@ describe('what prox-ops says before a change', () => {
     assert.deepEqual(await codes('warnings'), []);
   });
 
+  it('names a pod that tolerates a taint only for a while', async () => {
+    await ops('roll');
+    const { api } = site.site.world;
+    taint('w1', 'NoExecute');
+    const warnsWith = async (...tolerations) => {
+      for (const { metadata } of api.all('/api/v1/pods'))
+        api.change(`/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, { spec: { tolerations } });
+      return (await codes('warnings')).includes('pods-lose-node');
+    };
+    const always = { operator: 'Exists', effect: 'NoExecute' };
+    assert.equal(await warnsWith(always), false);
+    assert.equal(await warnsWith({ ...always, tolerationSeconds: 60 }), true);
+    assert.equal(await warnsWith({ ...always, tolerationSeconds: 0 }), true);
+    assert.equal(await warnsWith({ ...always, key: 'other', tolerationSeconds: 60 }, always), false);
+  });
+
   it('names a workload that no node takes after a taint, or without a label', async () => {
     await ops('roll');
     const { api } = site.site.world;

@@ -6,7 +6,7 @@ import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { whyNotOn } from '../../../scheduler/causes.js';
 import { fitOf } from '../../../scheduler/fit.js';
-import { isSelected, tolerates, untolerated } from '../../../scheduler/nodeFilters.js';
+import { isSelected, toleratesForever, untolerated } from '../../../scheduler/nodeFilters.js';
 import { Scene, type SceneObjects } from '../../../scheduler/scene.js';
 import { claimElsewhere } from '../../../scheduler/volumeFilters.js';
 import { podController, workloadOf } from '../../../workloads/objects.js';
@@ -66,7 +66,7 @@ function isDaemon(pod: Pod): boolean {
 /** Only a DaemonSet removes a running pod from a node that it no longer selects. */
 function mayStay(pod: Pod, node: Node): boolean {
   const evicting = (node.spec?.taints ?? []).filter(({ effect }) => effect === 'NoExecute');
-  return evicting.every((taint) => tolerates(pod, taint)) && (!isDaemon(pod) || isSelected(pod, node));
+  return evicting.every((taint) => toleratesForever(pod, taint)) && (!isDaemon(pod) || isSelected(pod, node));
 }
 
 function mayStart(pod: Pod, node: Node, scene: Scene): boolean {

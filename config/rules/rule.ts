@@ -61,19 +61,22 @@ export function* claimedTwice(what: string, claims: UniqueValue[]): Generator<Pr
       );
 }
 
-/** The same rule, but a value that nodes have from their role is reported there, and once. */
+/**
+ * The same rule, but it reports a value where the owner wrote it. If three workers inherit a wrong value from `roles.worker`, there
+ * is one problem at the role, instead of three under `nodes`.
+ */
 export function atRole(original: StackFileRule): StackFileRule {
   const check = (config: StackConfig): Problem[] => {
-    const moved = new Set<string>();
+    const reported = new Set<string>();
     return original.check(config).flatMap((problem) => {
       const { at, expected, found, sentence } = problem;
       const [section, name = '', key = ''] = at;
-      const place = ['roles', String(valueAt(config, ['nodes', name, 'role'])), ...at.slice(2)];
-      const value = section === 'nodes' && key in sharedKeys ? valueAt(config, place) : undefined;
+      const inRole = ['roles', String(valueAt(config, ['nodes', name, 'role'])), ...at.slice(2)];
+      const value = section === 'nodes' && key in sharedKeys ? valueAt(config, inRole) : undefined;
       if (value === undefined || value !== valueAt(config, at)) return problem;
-      const ofRole = new Problem(place, expected, found, sentence);
-      if (moved.has(ofRole.path)) return [];
-      moved.add(ofRole.path);
+      const ofRole = new Problem(inRole, expected, found, sentence);
+      if (reported.has(ofRole.path)) return [];
+      reported.add(ofRole.path);
       return ofRole;
     });
   };

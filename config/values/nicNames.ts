@@ -11,6 +11,7 @@ export function hasPredictableNames(kernelArgs: string[], platform = 'nocloud'):
   for (const name of new Set(given.map(([first]) => first))) {
     const own = given.filter(([first]) => first === name).map(([, value = '']) => value);
     if (name === 'net.ifnames') values = [...values, ...own];
+    // `-net.ifnames` removes all values, and `-net.ifnames=0` only that one.
     if (name === PREDICTABLE_NAMES) values = own[0] === '' ? [] : values.filter((value) => !own.includes(value));
   }
   return !['0', 'no', 'false', 'off'].includes(values.at(-1) ?? '');
@@ -20,7 +21,7 @@ export function isPredictableName(name: string): boolean {
   return name.startsWith('en');
 }
 
-/** Whether a text names the NIC, or one of its VLANs like ens19.30. */
+/** Whether a text names the NIC, or one of its VLANs like ens19.30. In JSON, an escaped line break or tab ends a word, too. */
 export function namesNic(text: string, name: string): boolean {
   return text.split(/\\[nt]|[^\w-]/).includes(name);
 }
@@ -39,13 +40,17 @@ export const NAME_BY_SLOT = /(?<![\w-])en(?:p[06])?s(?:1[89]|2[0-3])(?![\w-])/;
  * @param name may be that of a VLAN like `eth0.30`, or end with Cilium's wildcard `+`.
  */
 export function isAbsentNic(name: string, { count, isPredictable }: VmNics): boolean {
+  // eth1, eth0.30, eth+ and ens18 are such names. ethos is not.
   const [, prefix, number] = /^(en|eth)(?:(\d+)|[opsx]\w*)?(?:\.\d+|\+)?$/.exec(name) ?? [];
   if (prefix === undefined || /^eth[opsx]/.test(name)) return false;
   if (prefix === 'en') return !isPredictable;
   return isPredictable || Number(number ?? 0) >= count;
 }
 
-/** Completes "..., but". @param key of the stack file with the kernel arguments of the VM. */
+/**
+ * The parts of a message like "This patch names the NIC ens18, but FACT. REMEDY."
+ * @param key of the stack file with the kernel arguments of the VM.
+ */
 export function presentNics(absent: string, { isPredictable }: VmNics, key: string): [fact: string, remedy: string] {
   if (isPredictable)
     return ['a new VM calls its NICs after their slots, like ens18', `Remove ${PREDICTABLE_NAMES} from ${key}`];

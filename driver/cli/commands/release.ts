@@ -38,9 +38,9 @@ export async function releaseCommand(talos: string | undefined, options: Release
   }
   const { kubernetes } = options;
   for (const typed of [talos, kubernetes]) if (typed !== undefined) requireVersion(typed);
-  const pinned = talos === undefined ? await pinnedUnlessOlder(project) : undefined;
+  const defaults = talos === undefined ? await pinnedUnlessOlder(project) : undefined;
   const release = {
-    ...(pinned ?? { talos: withV(talos ?? '') }),
+    ...(defaults ?? { talos: withV(talos ?? '') }),
     ...(kubernetes !== undefined && { kubernetes: withV(kubernetes) }),
   };
   if (talos === undefined && kubernetes !== undefined) release.talos = await talosToSet(project, release.talos);
@@ -49,13 +49,14 @@ export async function releaseCommand(talos: string | undefined, options: Release
   const slot = await setRelease(project.stackFile, release, undefined, running);
   const { releases, nodes } = await readStackFile(project.stackFile);
   const freed = Object.keys(nodes).filter((name) => nodes[name]?.release !== before.nodes[name]?.release);
+  // `running` is also empty if the state was not read. Then the nodes are taken to run the release that was active.
   const skipped = skippedMinors(
     running.length > 0 ? running : [before.releases[before.releases.active]!],
     releases[releases.active]!,
   );
   const lines = [
     `${project.stackFile}: slot ${slot} is now active, with ${releaseText(releases[releases.active] as Release)}. No node was changed yet.`,
-    ...(pinned && kubernetes === undefined ? olderPinsText(pinned) : []),
+    ...(defaults && kubernetes === undefined ? olderPinsText(defaults) : []),
     ...skipped,
     ...freed.map((name) => `${name} follows the active release again: nodes.${name}.release was removed.`),
     `To see what changes: ${proxOps('plan')}`,
@@ -122,7 +123,10 @@ async function releasesInUse(project: Project, release: Partial<Release>): Promi
   }
 }
 
-/** A user who names only Kubernetes may not expect another Talos. Without a terminal, the command sets the pinned one. */
+/**
+ * A user who names only Kubernetes may not expect another Talos. So a terminal asks, and a script on `prox-ops/driver` keeps the
+ * current Talos. In a pipe or in CI, the command sets the pinned one.
+ */
 async function talosToSet(project: Project, pinned: string): Promise<string> {
   const { releases } = await readStackFile(project.stackFile);
   const current = releases[releases.active]?.talos ?? pinned;

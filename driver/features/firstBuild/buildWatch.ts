@@ -46,7 +46,7 @@ interface WatchPorts {
 /** Says what an update waits for while it builds nodes. The providers say nothing until their time is up. */
 export class BuildWatch {
   private readonly awaited = new Map<string, Awaited>();
-  /** The steps that the engine runs, by their URN. */
+  /** The operations that the engine runs, by their URN. */
   private readonly running = new Map<string, { urn: string; isWait: boolean }>();
   private readonly shown = new Set<string>();
 
@@ -61,13 +61,15 @@ export class BuildWatch {
   }
 
   add({ resourcePreEvent, resOutputsEvent, resOpFailedEvent }: EngineEvent): void {
-    const step = (resourcePreEvent ?? resOutputsEvent ?? resOpFailedEvent)?.metadata;
-    const resource = step?.new ?? step?.old;
-    if (!step || !resource?.custom || step.op === 'replace') return;
-    const { urn, type, op } = step;
+    const operation = (resourcePreEvent ?? resOutputsEvent ?? resOpFailedEvent)?.metadata;
+    const resource = operation?.new ?? operation?.old;
+    // `replace` only announces a creation and a deletion, which have their own events.
+    if (!operation || !resource?.custom || operation.op === 'replace') return;
+    const { urn, type, op } = operation;
     const name = nodeOfResource(urn, resource.parent);
     const { node } = this.awaited.get(name ?? '') ?? {};
-    const isWait = WAITS.includes(type) && !op.startsWith('delete') && (name === undefined || node !== undefined);
+    const isOfClusterOrAwaitedNode = name === undefined || node !== undefined;
+    const isWait = WAITS.includes(type) && !op.startsWith('delete') && isOfClusterOrAwaitedNode;
     const isDone = resOutputsEvent !== undefined || op === 'same';
     if (resourcePreEvent && !isDone) this.running.set(urn, { urn, isWait });
     else this.running.delete(urn);
@@ -103,7 +105,7 @@ export class BuildWatch {
     const before = this.awaited.get(node.name);
     const now = { node, phase, since: this.ports.clock.elapsed() };
     this.awaited.set(node.name, now);
-    // A wait is shown a few seconds after its report, unless another one takes its place.
+    // The step log holds a wait back for a few seconds. Replace it, or it would be shown although that phase is over.
     if (before?.isReported) this.reportWait(now);
   }
 

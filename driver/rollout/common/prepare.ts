@@ -4,7 +4,7 @@ import { GUARD_TYPE, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/st
 import { detachLinkedClones } from './detachClones';
 import { applyUpdate, type NodeUpdateOptions } from './update';
 
-/** The options for the updates of a run with this plan. */
+/** Adds the URNs that the plan's preview deletes to the options for the updates of its run. */
 export function withPreview<T extends NodeUpdateOptions>(options: T, { changes }: Pick<RollPlan, 'changes'>): T {
   return changes ? { ...options, deleted: changes.filter(isOnlyDeleted).map(({ urn }) => urn) } : options;
 }
@@ -24,6 +24,7 @@ export async function prepareFor(
     await applyUpdate(options, { targets, run: { onlyNodes: [] }, message: `prox-ops ${command}: prepare`, signal });
     log.emit({ type: 'prepare.finished', ms: Date.now() - started });
   }
+  // The state must know what VMs have got without Pulumi, or an update would stop them to set it again.
   const vms = new Map(nodes.flatMap(({ name, liveVm }) => (liveVm ? [[name, liveVm] as const] : [])));
   if (vms.size > 0) await recordVms(stack, vms, { report: log.reconciled, signal });
 }

@@ -10,19 +10,21 @@ import type { NodeChange, PreflightRequest } from './request.js';
 /* What the gates get from a preflight: the causes, and what each change needs. */
 
 /**
- * The diagnosis of a caller with the state, and for each other node what the lists show. A step has no state, and a node may
- * have been added manually.
+ * What is broken now. `known` is a diagnosis that the caller has made already, as the driver does with Pulumi's state. The lists
+ * add the causes that it lacks, such as those of a node that was added manually. Without `known`, they are the only source.
  */
 export function causesIn(
   lists: Lists,
   known: readonly Cause[] | undefined,
   { changes = [], settings }: Partial<Pick<PreflightRequest, 'changes' | 'settings'>>,
 ): Cause[] {
+  // That diagnosis has judged the VMs. The lists would only guess a node's VM from its name.
   const listed = known ? { ...lists, proxmox: undefined } : lists;
   const members = listedMembers(listed, settings?.goneNodes).map((member) => withVm(member, listed, changes));
   // Only the state shows that an etcd member should have a Node.
   const found = causesOf(listedFacts(listed, members)).filter(({ kind }) => kind !== 'unregistered');
   if (!known) return found;
+  // It also has the causes of the whole cluster. And a node that it makes block the others needs no second cause.
   const isKnown = ({ node, kind }: Cause): boolean =>
     node === undefined || known.some((one) => one.node === node && (one.kind === kind || GATES[one.kind].others));
   return [...known, ...found.filter((cause) => !isKnown(cause))];
@@ -56,7 +58,7 @@ export function gatedChanges(
       movesHost: guest !== undefined && guest.host !== host,
     };
   });
-  // These updates come last, so they must not keep another node from its new VM.
+  // Updates without a drain, like a new tag, come last. So one that cannot be made must not keep another node from its new VM.
   const last = changes.every(keepsVm) ? updates.filter(({ name }) => !unfinished.includes(name)) : [];
   return [...ofNodes, ...last.map((update): GatedChange => ({ ...update, does: 'apply' }))];
 }
@@ -68,7 +70,7 @@ export function gatedAction(change: WithAction): NonNullable<GatedChange['does']
 }
 
 function needsOf(change: NodeChange): ChangeRequirement[] {
-  // The rows of the gates name these commands.
+  // A reboot or a host drain returns the node as it is. The gates block such commands by name, not by what they need.
   if (change.ignoresStackFile) return [];
   const needs: Record<ChangeRequirement, boolean> = {
     host: isDrained(change),

@@ -17,41 +17,45 @@ export interface MachineToAsk extends Partial<AskedMachine> {
 }
 
 /**
- * Like `riskyChanges`, but a permanent setting may change to what the cluster or the volume really has. That repairs a node,
- * and lets the stack file follow a manual migration. A machine that is down proves nothing.
- * @throws PreconditionFailed if another one does not answer: that must not cost it its disk.
+ * Like `riskyChanges`, but a permanent setting may change to what the cluster or the volume really has. Two examples: the owner
+ * has migrated the pod subnet with talosctl, and the stack file follows. Or a volume fails under a setting that never fitted it,
+ * and the stack file reverts that setting. A machine that is known to be down proves nothing, so its changes stay permanent.
+ * @throws PreconditionFailed if this machine does not answer although it may be up: silence must not cost it its disk.
  */
 export async function changesOn(machine: MachineToAsk, before: string, after: string): Promise<SettingChange[]> {
   const changes = riskyChanges(before, after);
   if (!changes.some(isPermanent)) return changes;
   const { talos, address, controlPlanes, name: node = address, isDown = () => Promise.resolve(false) } = machine;
-  const leftOn = async (one: string): Promise<SettingChange[]> =>
+  const differencesOn = async (one: string): Promise<SettingChange[]> =>
     riskyChanges(await talos.machineConfiguration(one), after);
   // Without any answer, such a change is refused.
   const asked = changes.some(takesEffect('new cluster')) ? [address, ...controlPlanes] : [];
-  const inCluster = await Promise.all(asked.map((one) => withRetry(() => leftOn(one)).catch(() => undefined)));
+  const inCluster = await Promise.all(asked.map((one) => withRetry(() => differencesOn(one)).catch(() => undefined)));
   // One request at a time, so that a slow machine answers each within its limit.
   const ask = <T>(read: () => Promise<T>): Promise<T | undefined> =>
     unlessDown({ name: node, isDown }, 'whether its volumes fit the new settings', read);
   const volumes = changes.some(takesEffect('new disk', 'new volume'))
     ? await ask(() => talos.volumes(address))
     : undefined;
-  const own = volumes && (await ask(() => leftOn(address)));
-  const problems = volumes && (await ask(() => problemsOfVolumes(talos, address, volumes, before)));
-  const nextProblems = volumes && (await ask(() => problemsOfVolumes(talos, address, volumes, after)));
+  const own = volumes && (await ask(() => differencesOn(address)));
+  const problemsBefore = volumes && (await ask(() => problemsOfVolumes(talos, address, volumes, before)));
+  const problemsAfter = volumes && (await ask(() => problemsOfVolumes(talos, address, volumes, after)));
   return changes.map((change): SettingChange => {
     const { name, effect } = change;
-    const hasIt = (left: SettingChange[] | undefined): boolean =>
-      left?.some((one) => one.name === name && isPermanent(one)) === false;
+    // Undefined: the machine has not answered.
+    const hasNewValue = (differences: SettingChange[] | undefined): boolean =>
+      differences !== undefined && !differences.some((one) => one.name === name && isPermanent(one));
     if (effect === 'new cluster')
-      return inCluster.some(hasIt)
+      return inCluster.some(hasNewValue)
         ? { ...change, effect: 'next boot', because: 'its pods must follow the cluster' }
         : change;
     const id = volumeIdOf(name);
     const isWrong =
-      problems?.some(({ volume }) => volume === id) || volumes?.some((one) => one.id === id && one.phase === 'failed');
-    const fits = nextProblems?.every(({ volume }) => volume !== id) === true;
-    return isPermanent(change) && fits && (isWrong || hasIt(own)) ? { ...change, effect: 'at once' } : change;
+      problemsBefore?.some(({ volume }) => volume === id) ||
+      volumes?.some((one) => one.id === id && one.phase === 'failed');
+    const fits = problemsAfter?.every(({ volume }) => volume !== id) === true;
+    // No new disk is needed if the volume fits the new setting, and either never fitted the old one or has the new one already.
+    return isPermanent(change) && fits && (isWrong || hasNewValue(own)) ? { ...change, effect: 'at once' } : change;
   });
 }
 

@@ -53,8 +53,8 @@ export function mayBeAccepted(reported: ReportedCode): boolean {
 }
 
 /**
- * The first number in each message about a recovery: objects, placement groups or daemons. While a daemon is down, Ceph
- * cannot become complete, and the objects change only with what the cluster writes and deletes.
+ * The first number in each message about a recovery: "2 osds down" gives 2, and a message without a number counts as 1. While
+ * a daemon is down, only the daemons count. Otherwise, what applications write and delete would look like progress.
  */
 export function leftToRecover(ceph: ObjectWithConditions): RemainingWork {
   const codes = reportedCodes(ceph).filter((one) => endsByItself(one) && !isHarmless(one));
@@ -77,17 +77,17 @@ export function nodeExplainingCodes(
   codes: readonly ReportedCode[],
   cluster: NodesAndPods,
 ): string | undefined {
-  // Ceph also counts daemons that have no pod, or whose pod is Ready.
-  const reported = (code: string): number =>
+  const countIn = (code: string): number =>
     Number(/^\d+/.exec(ceph.status?.ceph?.details?.[code]?.message ?? '')?.[0] ?? 1);
   const explains = (node: string): boolean => {
     const site = cephOn(node, ceph, cluster);
     const daemons = [site.osds, site.monitors];
     const [osds = 0, monitors = 0] = daemons.map(({ here }) => here.filter((pod) => !isServing(pod)).length);
+    // If Ceph counts more daemons as down than this node has stopped, another one is down without a pod, or with a Ready one.
     const isExplained = ({ code }: ReportedCode): boolean =>
       code === 'MON_DOWN'
-        ? monitors >= reported(code)
-        : meaningOf(code).followsOsds === true && osds >= reported('OSD_DOWN');
+        ? monitors >= countIn(code)
+        : meaningOf(code).followsOsds === true && osds >= countIn('OSD_DOWN');
     return daemons.every(({ elsewhere }) => elsewhere.every(isServing)) && codes.every(isExplained);
   };
   return codes.length === 0 ? undefined : cluster.nodes.map(({ metadata }) => metadata.name).find(explains);

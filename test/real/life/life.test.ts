@@ -178,7 +178,8 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
     const { replaced, requests } = await lab.watching(async () => {
       const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes');
       assert.equal(code, 4, output);
-      assert.match(output, /static pods of lab-ctrl/);
+      // Talos may count as ready before its static pods exist, so either of two waits runs out. Both must name the API server.
+      assert.match(output, /\(rollout\.nodeReadyTimeout\): .*kube-apiserver/);
     });
 
     assert.equal(replaced.length, 1);

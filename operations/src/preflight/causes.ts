@@ -70,7 +70,7 @@ export function gatedAction(change: WithAction): NonNullable<GatedChange['does']
 }
 
 function needsOf(change: NodeChange): ChangeRequirement[] {
-  // A reboot or a host drain returns the node as it is. The gates block such commands by name, not by what they need.
+  // A reboot, a host drain and a rollback in place ignore the stack file. The gates block such commands by name, not by what they need.
   if (change.ignoresStackFile) return [];
   const needs: Record<ChangeRequirement, boolean> = {
     host: isDrained(change),

@@ -136,7 +136,7 @@ describe('what prox-ops says before a change', () => {
     await ops('roll');
     const { api } = site.site.world;
     taint('w1', 'NoExecute');
-    const warnsWith = async (...tolerations) => {
+    const warnsWith = async (...tolerations: object[]) => {
       for (const { metadata } of api.all('/api/v1/pods'))
         api.change(`/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, { spec: { tolerations } });
       return (await codes('warnings')).includes('pods-lose-node');

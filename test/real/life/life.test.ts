@@ -179,7 +179,7 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
       const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes');
       assert.equal(code, 4, output);
       // Talos may count as ready before its static pods exist, so either of two waits runs out. Both must name the API server.
-      assert.match(output, /\(rollout\.nodeReadyTimeout\): .*kube-apiserver/);
+      assert.match(output, /lab-ctrl-\d.*\(rollout\.nodeReadyTimeout\): .*kube-apiserver/);
     });
 
     assert.equal(replaced.length, 1);

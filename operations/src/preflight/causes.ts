@@ -24,7 +24,7 @@ export function causesIn(
   // Only the state shows that an etcd member should have a Node.
   const found = causesOf(listedFacts(listed, members)).filter(({ kind }) => kind !== 'unregistered');
   if (!known) return found;
-  // It also has the causes of the whole cluster. And a node that it makes block the others needs no second cause.
+  // `known` has the causes of the whole cluster. A node whose known cause blocks other nodes needs no second cause.
   const isKnown = ({ node, kind }: Cause): boolean =>
     node === undefined || known.some((one) => one.node === node && (one.kind === kind || GATES[one.kind].others));
   return [...known, ...found.filter((cause) => !isKnown(cause))];

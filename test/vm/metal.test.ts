@@ -38,14 +38,16 @@ describe('a real VM that was installed as metal, with DHCP and a generated host 
   async function machine() {
     const macs = node.plan.nics.map(({ mac }) => mac.toLowerCase());
     const links = await node.talos.links(ADDRESS);
+    const [bootImage, ...kernelArguments] = (await node.shell('cat /proc/cmdline')).split(' ');
     return {
       platform: (await spec('platformmetadatas'))?.['platform'],
       hostname: (await spec('hostnamestatuses'))?.['hostname'],
       timeServers: (await spec('timeserverstatuses'))?.['timeServers'],
       nics: macs.map((mac) => links.find((link) => link.mac === mac)?.name),
       schematic: reportedSchematic(await node.talos.extensions(ADDRESS)),
+      bootImage,
       // Talos 1.13 adds this one itself.
-      kernelArguments: (await node.shell('cat /proc/cmdline')).replace(' proc_mem.force_override=never', ''),
+      kernelArguments: kernelArguments.filter((one) => one !== 'proc_mem.force_override=never'),
       file: await node.shell('cat /var/kept'),
     };
   }
@@ -54,6 +56,7 @@ describe('a real VM that was installed as metal, with DHCP and a generated host 
     const before = await machine();
     assert.equal(await node.talos.version(ADDRESS), EARLIER_RELEASE.talos);
     assert.deepEqual([before.platform, before.nics, before.timeServers], ['metal', ['ens18', 'ens19'], [GATEWAY]]);
+    assert.equal(before.bootImage, 'BOOT_IMAGE=/B/vmlinuz');
 
     const step = await node.step('upgrade');
     const image = installerImage(node.config, SCHEMATICS.installer, RELEASE.talos, node.plan);
@@ -63,6 +66,7 @@ describe('a real VM that was installed as metal, with DHCP and a generated host 
 
     assert.equal(await node.talos.version(ADDRESS), RELEASE.talos);
     await soon(() => node.shell('true'));
-    assert.deepEqual(await machine(), before);
+    // Each installation takes the other of GRUB's two slots.
+    assert.deepEqual(await machine(), { ...before, bootImage: 'BOOT_IMAGE=/A/vmlinuz' });
   });
 });

@@ -1,8 +1,9 @@
 import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
+import { cordonIfRegistered } from '@prox-ops/operations/node/cordon';
 import { replacesVm } from '@prox-ops/operations/preflight/action';
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
-import { driverSteps, entryOf } from '@prox-ops/operations/runtime/contract/table';
+import { driverSteps, entryOf, type LifecycleStep, stepsFor } from '@prox-ops/operations/runtime/contract/table';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { vmNeedsOf } from '../../../config/machines/vmHardware';
@@ -51,6 +52,15 @@ export class Replacement extends Restorable {
     return this.tracker.done.includes('create VM');
   }
 
+  check(): Promise<void> {
+    this.hasBegun = true;
+    return this.leaveSteps(stepsFor('lease'));
+  }
+
+  async cordon(): Promise<void> {
+    await (await this.steps()).underLease('drain', cordonIfRegistered);
+  }
+
   async leave(): Promise<void> {
     const { stack, log } = this.options;
     this.hasBegun = true;
@@ -63,6 +73,11 @@ export class Replacement extends Restorable {
     }
     await saveEtcdBeforeAdding(this.options, [this.node]);
     if (this.driverSteps.length === 0) return this.repeatLeave(this.options);
+    await this.leaveSteps(this.batch.members.length > 1 ? stepsFor('drain') : this.driverSteps);
+  }
+
+  private async leaveSteps(due: LifecycleStep[]): Promise<void> {
+    const { stack } = this.options;
     const steps = await this.steps();
     // For a disk that the VM owns, only the update decides whether it is handed over, so these steps do not count on it.
     const fate = recordedCustody(steps.inputs.node) === 'held' ? plannedFate(this.node) : undefined;
@@ -70,7 +85,7 @@ export class Replacement extends Restorable {
       const state = await readState(stack);
       await provideMissingHolders(steps, state, (await nodeInputs(stack, this.name, state)).planned);
     }
-    await steps.leave(this.driverSteps, {
+    await steps.leave(due, {
       wantsNewVm: this.node.forced !== undefined,
       ...(fate && { plannedFate: fate }),
     });

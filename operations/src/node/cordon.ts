@@ -18,6 +18,12 @@ export async function cordon(step: Step, node: Node): Promise<void> {
   step.report('cordoned', 'routine');
 }
 
+/** A machine that has not registered has nothing to cordon. */
+export async function cordonIfRegistered(step: Step): Promise<void> {
+  const node = await readNode(step);
+  if (node) await cordon(step, node);
+}
+
 /** Uncordons the node if prox-ops cordoned it. @returns the result, for the operator. */
 export async function uncordon(step: Step): Promise<string> {
   const node = await readNode(step);

@@ -17,6 +17,10 @@ export interface ChangeMethod {
   readonly isReversible?: boolean;
   /** Whether `restore` leaves the machine running, so that its logs stay. */
   readonly keepsLogs?: boolean;
+  /** Only in a batch of several: the first part of `leave`, which takes the lease and checks that the node may leave. */
+  check?(): Promise<void>;
+  /** Only in a batch of several: keeps new pods off the node. */
+  cordon?(): Promise<void>;
   /** Takes the lease, and the node out of service. May return early after Ctrl-C. */
   leave?(): Promise<void>;
   /** Changes its machine, at the same time as the others of its batch. */
@@ -56,6 +60,12 @@ export interface Run {
 
 const STOPPED = 'The change was stopped by Ctrl-C.';
 
+/**
+ * Each of these is done for all nodes of a batch before the next. Otherwise a pod could move to another node of the batch.
+ * It would be evicted twice, and could leave the tie breaker of its LINSTOR volume there, which the first node needs.
+ */
+const BATCH_STAGES = ['check', 'cordon', 'leave'] as const;
+
 /** A node that has begun to leave. */
 interface Open {
   method: ChangeMethod;
@@ -72,23 +82,24 @@ export async function changeNodes(batch: ChangeMethod[], run: Run): Promise<Endi
 }
 
 /**
- * The first half. Nodes leave one after the other, so that budgets and storage are checked for each.
+ * The first half. Nodes are drained one after the other, so that budgets and storage are checked for each.
  * @returns undefined if all machines are changed. The lease then names the nodes until `returnToService`.
  */
 export async function takeOutOfService(batch: ChangeMethod[], run: Run): Promise<Ending | undefined> {
-  const open: Open[] = [];
-  for (const method of batch) {
-    run.started?.(method.name);
-    const node = await attempt(method, () => method.leave?.());
-    open.push(node);
-    if (node.cause || run.signal?.aborted) {
-      const why = node.cause ? `${method.name} of the same batch could not be drained.` : STOPPED;
-      return conclude(
-        open.map((one): Open => ({ cause: 'stop', error: why, ...one })),
-        run,
-      );
+  const open = new Map<ChangeMethod, Open>();
+  for (const stage of batch.length > 1 ? BATCH_STAGES : (['leave'] as const))
+    for (const method of batch) {
+      if (!open.has(method)) run.started?.(method.name);
+      const node = await attempt(method, () => method[stage]?.());
+      open.set(method, node);
+      if (node.cause || run.signal?.aborted) {
+        const why = node.cause ? `${method.name} of the same batch could not be drained.` : STOPPED;
+        return conclude(
+          [...open.values()].map((one): Open => ({ cause: 'stop', error: why, ...one })),
+          run,
+        );
+      }
     }
-  }
   const changed = await Promise.all(batch.map((method) => attempt(method, () => method.change?.())));
   return changed.some(({ cause }) => cause) ? conclude(changed, run) : undefined;
 }

@@ -151,6 +151,34 @@ describe('a batch of workers with data disks', () => {
     assert.doesNotMatch(site.story, /evacuated:/);
   });
 
+  /** The nodes that are cordoned at each eviction. */
+  function cordonedAtEvictions({ world: { api, workloads } }: Scenario): string[] {
+    const seen: string[] = [];
+    const evict = workloads.evict.bind(workloads);
+    workloads.evict = (path, uid) => {
+      const cordoned = api.all('/api/v1/nodes').filter(({ spec }) => spec?.unschedulable === true);
+      seen.push(cordoned.map(({ metadata }) => metadata.name).join());
+      evict(path, uid);
+    };
+    return seen;
+  }
+
+  it('lets no pod move from one of its nodes to the other', async () => {
+    const site = await Scenario.start(METHODS['a batch']![0]);
+    const seen = cordonedAtEvictions(site);
+    await site.expect(0, site.change());
+    assert.deepEqual([...new Set(seen)], ['w1,w4']);
+  });
+
+  it('evicts no pod if its second node is refused', async () => {
+    const fault = { kind: 'refused request' } as const;
+    const site = await Scenario.start(METHODS['a batch']![0], { step: 'preflight w4', request: 1, fault });
+    const seen = cordonedAtEvictions(site);
+    await site.expect(3, site.change());
+    assert.deepEqual([site.outcomeOf('w1'), site.outcomeOf('w4'), seen], ['restored', 'refused', []]);
+    site.assertHealthy();
+  });
+
   for (const [phase, planned] of [
     ['drain', ['w4']],
     ['create VM', ['w1', 'w4']],

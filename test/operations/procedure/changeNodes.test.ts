@@ -64,8 +64,28 @@ describe('the procedure for a batch of nodes', () => {
   it('restores the last node first, and drains no other, if one cannot leave', async () => {
     const batch = [method('a'), method('b', { machine: 'old', failed: 'drain' }, 'leave'), method('c')];
     assert.equal(await changeNodes(batch, run), 'restored');
-    assert.deepEqual(calls, ['leave a', 'leave b', 'restore b', 'b restored', 'restore a', 'a restored']);
+    assert.deepEqual(calls, [
+      'leave a',
+      'leave b',
+      ...['c', 'b', 'a'].flatMap((one) => [`restore ${one}`, `${one} restored`]),
+    ]);
   });
+
+  for (const [failing, expected] of [
+    [undefined, 'check a, check b, cordon a, cordon b, leave a, leave b, change a, change b'],
+    ['cordon', 'check a, check b, cordon a, restore b, b restored, restore a, a restored'],
+  ] as const)
+    it(`checks and cordons all nodes before it drains one${failing ? ', and restores all if that fails' : ''}`, async () => {
+      const batch = ['a', 'b'].map((name) => {
+        const call = (stage: string) => async () => {
+          calls.push(`${stage} ${name}`);
+          if (stage === failing) throw new Error(`${stage} failed`);
+        };
+        return { ...method(name), check: call('check'), cordon: call('cordon') };
+      });
+      await takeOutOfService(batch, run);
+      assert.equal(calls.join(', '), expected);
+    });
 
   const stopped = (or: 'abort' | 'roll back') =>
     new StepError('a', 'drain', {

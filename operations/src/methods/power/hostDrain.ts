@@ -1,7 +1,7 @@
 import { readEtcd } from '../../cluster/etcdView.js';
 import { cordonedByUs } from '../../cluster/nodes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
-import { cordon, readNode, uncordon } from '../../node/cordon.js';
+import { cordonIfRegistered, readNode, uncordon } from '../../node/cordon.js';
 import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { fenced, readRolloutLease, releaseLease } from '../../lease/rolloutLease.js';
@@ -50,7 +50,7 @@ export class HostDrain implements ChangeMethod {
       this.machine = off.length > 0 ? 'off' : 'old';
     }
     // First all, so that no pod moves to another node of this host.
-    await this.untilStopped((node) => node.underLease('drain', cordonNode));
+    await this.untilStopped((node) => node.underLease('drain', cordonIfRegistered));
     await this.untilStopped((node) => node.leave(stepsFor('drain')));
     await this.untilStopped((node) => node.phase('etcd quorum', () => node.underLease('etcd', checkBeforeStop)));
     await this.untilStopped((node) =>
@@ -153,11 +153,6 @@ export class HostDrain implements ChangeMethod {
     for (const node of this.nodes) if (await node.withoutLease('preflight', isOff)) off.push(node);
     return off;
   }
-}
-
-async function cordonNode(step: Step): Promise<void> {
-  const node = await readNode(step);
-  if (node) await cordon(step, node);
 }
 
 function powerOf(step: Step): Power {

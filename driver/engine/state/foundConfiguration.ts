@@ -4,7 +4,7 @@ import { CONFIGURATION_TYPE } from './state';
 
 /**
  * The output of an adopted node's configuration resource that has the text which the node runs. Its input is our rendering, or
- * the first update would send that. The provider drops this output when it sends a configuration.
+ * the first update would send that. The provider drops this output when it sends a configuration, and in `pulumi refresh`.
  */
 export const FOUND_CONFIGURATION = 'foundConfiguration';
 

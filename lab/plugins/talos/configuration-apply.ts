@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { PlannedResource } from '../protocol/planned-resource.js';
 import type { PlannedFrom } from '../protocol/planned-resource.js';
-import type { State } from '../protocol/provider.js';
+import type { ReadCall, State } from '../protocol/provider.js';
 import { text } from '../protocol/read-value.js';
 import { string } from '../protocol/schema.js';
 import type { Deadline } from '../protocol/timing.js';
@@ -29,6 +29,12 @@ export class ConfigurationApplyResource extends PlannedResource {
       machineConfigurationHash: string({ outputOnly: true }),
       resolvedApplyMode: string({ outputOnly: true }),
     });
+  }
+
+  /** As in the real provider: a refresh drops the outputs that the schema lacks. */
+  override read(call: ReadCall): ReturnType<PlannedResource['read']> {
+    const own = Object.entries(call.properties).filter(([name]) => name in this.schema);
+    return super.read({ ...call, properties: Object.fromEntries(own) });
   }
 
   protected override refine(planned: PropertyMap, { inputs }: PlannedFrom): PropertyMap {

@@ -341,6 +341,15 @@ describe('talos plugin', () => {
         assert.equal(changes, false);
       });
 
+      it('loses an output in a refresh that is not its own', async () => {
+        const properties = { ...state.properties, foundConfiguration: new Secret('machine: {}') };
+        const read = await plugin.read(APPLY, { ...state, properties }, inputs);
+        assert.deepEqual(
+          ['machineConfiguration', 'foundConfiguration'].map((name) => name in (read?.properties ?? {})),
+          [true, false],
+        );
+      });
+
       it('overwrites the input in a refresh, as a secret', async () => {
         const read = await plugin.read(APPLY, state, { ...inputs, machineConfigurationInput: 'other' });
         assert.deepEqual(

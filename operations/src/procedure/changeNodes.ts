@@ -17,9 +17,9 @@ export interface ChangeMethod {
   readonly isReversible?: boolean;
   /** Whether `restore` leaves the machine running, so that its logs stay. */
   readonly keepsLogs?: boolean;
-  /** Only in a batch of several: the first part of `leave`, which takes the lease and checks that the node may leave. */
+  /** Only if the batch has several nodes: takes the lease and checks that the node may leave. `leave` then skips that. */
   check?(): Promise<void>;
-  /** Only in a batch of several: keeps new pods off the node. */
+  /** Only if the batch has several nodes: keeps new pods off the node. */
   cordon?(): Promise<void>;
   /** Takes the lease, and the node out of service. May return early after Ctrl-C. */
   leave?(): Promise<void>;
@@ -61,8 +61,8 @@ export interface Run {
 const STOPPED = 'The change was stopped by Ctrl-C.';
 
 /**
- * Each of these is done for all nodes of a batch before the next. Otherwise a pod could move to another node of the batch.
- * It would be evicted twice, and could leave the tie breaker of its LINSTOR volume there, which the first node needs.
+ * All nodes of a batch finish one stage before the next begins. Otherwise, a pod could move to another node of the batch and
+ * be evicted twice. LINSTOR could also keep its volume's tie breaker there, so that the two nodes could not be down together.
  */
 const BATCH_STAGES = ['check', 'cordon', 'leave'] as const;
 

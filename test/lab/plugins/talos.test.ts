@@ -341,7 +341,7 @@ describe('talos plugin', () => {
         assert.equal(changes, false);
       });
 
-      it('loses an output in a refresh that is not its own', async () => {
+      it('loses outputs that the schema lacks in a refresh', async () => {
         const properties = { ...state.properties, foundConfiguration: new Secret('machine: {}') };
         const read = await plugin.read(APPLY, { ...state, properties }, inputs);
         assert.deepEqual(

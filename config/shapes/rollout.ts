@@ -82,12 +82,12 @@ export const rollout = z
     expendableVolumes: z
       .array(
         form(
-          /^([a-z0-9*][a-z0-9*-]*(\/[a-z0-9*][a-z0-9*.-]*|:\/.+)|(storageClass|persistentVolume):[a-z0-9*][a-z0-9*.-]*|snapshot:[\w-]+\/[\w-]+)$/,
-          'NAMESPACE/CLAIM, NAMESPACE:/PATH, storageClass:NAME or persistentVolume:NAME, with * for any text, or snapshot:RESOURCE/NAME',
+          /^([a-z0-9*][a-z0-9*-]*(\/[a-z0-9*][a-z0-9*.-]*|:\/.+)|(storageClass|persistentVolume):[a-z0-9*][a-z0-9*.-]*|snapshot:[\w-]+\/[\w-]+|(emptyDir|vmSnapshot|oneHost|disk):[\w*][\w*./:-]*)$/,
+          'NAMESPACE/CLAIM, NAMESPACE:/PATH, storageClass:NAME, or the name that a blocker shows, with * for any text',
         ),
       )
       .default([])
-      .describe("Volumes whose last copy may be deleted with a node's VM, and LINSTOR snapshots that may be copied."),
+      .describe('Data that may be lost, by the name that its blocker shows, and LINSTOR snapshots that may be copied.'),
     safeDrivers: z
       .array(form(/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/, 'the name of a CSI driver, like disk.csi.example.com'))
       .default([])

@@ -71,6 +71,7 @@ const finding = z.object({
   remedy: z.string().describe('how to fix it'),
   advice: z.string().exactOptional().describe('what a person reads instead of remedy; empty: nothing to do'),
   effect: z.enum(EFFECTS).exactOptional().describe('the cost that it reports'),
+  lost: z.array(z.string()).exactOptional().describe('the names by which rollout.expendableVolumes accepts a loss'),
   workload: z.string().exactOptional().describe('the application that is down'),
 });
 

@@ -60,7 +60,7 @@ export const REFUSALS: Record<string, string> = {
   'endpoint-without-tls':
     'line 6, prox-ops:proxmox.endpoint: expected a URL with https, found "http://10.0.0.250:8006"',
   'expendable-volume-without-namespace':
-    'line 23, prox-ops:rollout.expendableVolumes.0: expected NAMESPACE/CLAIM, NAMESPACE:/PATH, storageClass:NAME or persistentVolume:NAME, with * for any text, or snapshot:RESOURCE/NAME, found "db-0"',
+    'line 23, prox-ops:rollout.expendableVolumes.0: expected NAMESPACE/CLAIM, NAMESPACE:/PATH, storageClass:NAME, or the name that a blocker shows, with * for any text, found "db-0"',
   'gateway-is-network':
     "line 4, prox-ops:cluster.gateway: expected a host's address in 10.0.0.0/24, found 10.0.0.0, the network's own address",
   'gateway-outside-subnet': 'line 4, prox-ops:cluster.gateway: expected an address in 10.0.0.0/24, found 10.0.1.254',

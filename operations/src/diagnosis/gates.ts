@@ -144,7 +144,7 @@ export interface Intent {
   command: Command;
   /** In their order. */
   changes: readonly GatedChange[];
-  settings?: Pick<Settings, 'acceptMissing' | 'goneNodes'>;
+  settings?: Pick<Settings, 'acceptMissing' | 'goneNodes' | 'expendableVolumes'>;
   /** The other nodes of a batch that are out of service. */
   away?: readonly string[];
   /** A node that is out of service must return, whatever is wrong with the others. */

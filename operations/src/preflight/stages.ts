@@ -1,6 +1,7 @@
 import type { Cause } from '../diagnosis/cause.js';
 import { causeFindings, hidesOthers, waitingChanges, type Intent } from '../diagnosis/gates.js';
 import { distinctFindings, type Finding } from '../runtime/findings/finding.js';
+import { decideLosses } from '../runtime/findings/loss.js';
 import { valueOf } from '../runtime/read.js';
 import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
 import { aboutVm, concerns } from '../runtime/findings/subject.js';
@@ -34,6 +35,8 @@ type Stage = (findings: Finding[], facts: DecisionFacts, results: RuleResult[]) 
 /** The way of a finding from its rule to the user, in order. Each comment is the scenario that needs the stage. */
 const STAGES: { eachRule: RuleStage[]; together: Stage[] } = {
   eachRule: [
+    // The VM of w1 has the last copy of a volume. No rule chooses the severity of that: only the owner can accept it, by name.
+    ({ findings }, { intent }) => decideLosses(findings, intent.settings ?? {}),
     // A run was killed after it had stopped the VM of w1. A budget can no longer block that drain, and its steps guard its data.
     withoutEndedDrains,
     // A health check fails because a killed run has left w1 cordoned. If that blocked, no run could return w1 to service.

@@ -1,16 +1,16 @@
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
-import { acceptedBy, isLossAccepted, unreachableNodeRemedy, waysOut } from '../storage/acceptance.js';
+import { acceptedBy, isLossAccepted } from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
-import { mayBeOnDataDisk, sortLastCopies } from '../storage/dataDisk.js';
+import { sortLastCopies } from '../storage/dataDisk.js';
 import { describeCopy, type StorageSnapshot } from '../storage/guard.js';
 import { keptPlacesOf, keptSystems } from './keptStorage.js';
 import { stepKeepsDisk } from './stepFate.js';
 import { otherMembersOut, requireLease } from '../lease/rolloutLease.js';
 import { batchOf } from '../step/batch.js';
 import { refuseBlockers } from '../runtime/findings/finding.js';
-import { proxOps } from '../runtime/findings/remedy.js';
-import { named, ended } from '../runtime/words.js';
+import { refuseLosses } from '../runtime/findings/loss.js';
+import { named } from '../runtime/words.js';
 import { lossFindings } from '../preflight/rules/storage/losses.js';
 
 /**
@@ -23,23 +23,16 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
   const kept = stepKeepsDisk(step) && copies.length > 0;
   const sorted = kept ? sortLastCopies(copies, await keptPlacesOf(step)) : { lost: copies, waiting: [] };
   const lost = sorted.lost.filter((copy) => !isLossAccepted(copy, settings));
-  if (lost.length === 0) {
-    reportLosses(step, sorted.lost);
-    if (sorted.waiting.length > 0)
-      step.report(
-        `these volumes are not available until the node is back: ${sorted.waiting.map(describeCopy).join('; ')}`,
-        'routine',
-      );
-    return;
+  if (lost.length > 0) {
+    const isUnreachable = kept && !(await requireLease(step)).progress.dataDisk;
+    refuseLosses(lossFindings(lost, node.name, settings, isUnreachable), settings);
   }
-  const isUnreachable = kept && !(await requireLease(step)).progress.dataDisk && lost.every(mayBeOnDataDisk);
-  if (settings.goneNodes?.includes(node.name)) refuseBlockers(lossFindings(lost, node.name, settings, false));
-  const fate = node.metal ? 'leave the cluster' : 'are deleted with its VM';
-  const volumes = lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; ');
-  throw new PreconditionFailed({
-    message: `Data would be lost, because the disks of ${node.name} ${fate}. ${ended(volumes)}`,
-    remedy: isUnreachable ? unreachableNodeRemedy(lost) : `${waysOut(lost)}\nThen run ${proxOps('roll')}`,
-  });
+  reportLosses(step, sorted.lost);
+  if (sorted.waiting.length > 0)
+    step.report(
+      `these volumes are not available until the node is back: ${sorted.waiting.map(describeCopy).join('; ')}`,
+      'routine',
+    );
 }
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
-import { BLOCKER_CODES, WARNING_CODES } from '../../../operations/src/runtime/findings/findingCodes';
+import { BLOCKER_CODES, LOSS_CODES, WARNING_CODES } from '../../../operations/src/runtime/findings/findingCodes';
 
 const ROOT = join(__dirname, '../../..');
 const TITLED = ['describe', 'it'];
@@ -48,11 +48,14 @@ describe('the codes of findings in the source', function () {
   });
 
   it('has no code that the product does not use', () => {
-    assert.deepEqual(missingIn(['operations/src', 'driver'], Object.keys({ ...BLOCKER_CODES, ...WARNING_CODES })), []);
+    assert.deepEqual(
+      missingIn(['operations/src', 'driver'], Object.keys({ ...LOSS_CODES, ...BLOCKER_CODES, ...WARNING_CODES })),
+      [],
+    );
   });
 
   it('has a test without the lab for each code that can block', () => {
     const folders = ['operations', 'driver', 'config', 'simulation', 'extended'].map((folder) => `test/${folder}`);
-    assert.deepEqual(missingIn(folders, Object.keys(BLOCKER_CODES)), []);
+    assert.deepEqual(missingIn(folders, Object.keys({ ...LOSS_CODES, ...BLOCKER_CODES })), []);
   });
 });

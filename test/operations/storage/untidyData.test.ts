@@ -75,7 +75,7 @@ describe('data on the disks of a node', () => {
     it(`blocks the plan and the step for ${title}, until the proposed entry accepts it`, async () => {
       prepare();
       assert.equal(await blocked(), nodes);
-      await assert.rejects(home.firstStep(), /Data would be lost/);
+      await assert.rejects(home.firstStep(), /(would|may) be lost with the VM of w1/);
       const entry = /expendableVolumes: \['(.+)'\]/.exec(await home.plan())?.[1];
       home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: [entry] }).expendableVolumes });
       assert.doesNotMatch(await home.plan(['w1', 'w2', 'w3']), /^blocker/m);

@@ -20,7 +20,10 @@ describe("leave steps: data on the node's own disk", () => {
     const { step, facts, details } = await expectStepError(w1.leave('turn'));
     assert.equal(step, 'preflight');
     assert.match(facts.found, /data\/db-0.*pv-db-0/);
-    assert.match(details.next, /expendableVolumes: \['data\/db-0'\][^]*npx prox-ops roll$/);
+    assert.match(
+      details.next,
+      /roll --set rollout.expendableVolumes=data\/db-0\n.*expendableVolumes: \['data\/db-0'\]$/,
+    );
     assert.match(facts.state, /lease .*released/);
     assert.equal(world.node('w1').spec?.unschedulable, undefined);
   });

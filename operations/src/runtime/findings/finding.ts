@@ -38,6 +38,8 @@ export interface Finding extends Mismatch {
   subject?: FindingSubject;
   /** It reports only this cost of a change. */
   effect?: (typeof EFFECTS)[number];
+  /** The names by which `rollout.expendableVolumes` accepts a loss. Absent: no setting accepts it. */
+  lost?: string[];
   /** The application that is down, if `object` is only its pod. */
   workload?: string;
   /** The node that does not work, if the advice is to fix or replace it. */
@@ -121,8 +123,8 @@ export interface PublishedFinding extends Omit<Finding, 'code' | 'subject' | 're
 /** Names each field, so that a new field of `Finding` does not become public automatically. */
 export function published(finding: Finding): PublishedFinding {
   const { code, severity, topic, node, object, expected, found, message } = finding;
-  const { effect, workload, brokenNode, ways, next, cause } = finding;
-  const optional = Object.entries({ code, node, message, effect, workload, brokenNode, ways, next, cause });
+  const { effect, lost, workload, brokenNode, ways, next, cause } = finding;
+  const optional = Object.entries({ code, node, message, effect, lost, workload, brokenNode, ways, next, cause });
   return {
     ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
     ...{ severity, topic, object, expected, found },

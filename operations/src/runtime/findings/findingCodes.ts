@@ -3,6 +3,15 @@
  * `npm run docs finding-codes` writes them to docs/finding-codes.md.
  */
 
+/** A finding with one of these codes reports a loss of data. `loss.ts` makes it a blocker until the owner names what is lost. */
+export const LOSS_CODES = {
+  'last-copy': "The last known copy of a volume would be lost with the node's VM, or was lost with it.",
+  'linstor-last-copy-gone':
+    'A node would get an empty disk, but no other node has a good copy of one of its LINSTOR resources.',
+  'volume-in-use': 'The stack file removes a Talos volume that has the data of pods.',
+  'volume-key-lost': "The node's next VM could not open an encrypted volume on its data disk.",
+};
+
 /** A finding with one of these codes can be a blocker or a warning. */
 export const BLOCKER_CODES = {
   'address-in-use': 'Another device seems to have the address that a node should get.',
@@ -63,13 +72,10 @@ export const BLOCKER_CODES = {
   'kubernetes-kind-removed': 'The cluster has objects of a kind that the next Kubernetes has removed.',
   'kubernetes-setting-removed': 'A node has settings that the next Kubernetes has removed or locked.',
   'kubernetes-unsupported': 'The release of Talos does not support the release of Kubernetes.',
-  'last-copy': "The last known copy of a volume would be lost with the node's VM, or was lost with it.",
   'last-ready-pod': 'The drain would not evict the last Ready pod of a workload, because no other one becomes Ready.',
   'lease-held': 'Another run holds the rollout lease.',
   'linstor-controller-down': 'The LINSTOR controller would be down until the node is back.',
   'linstor-faulty': 'LINSTOR has faulty replicas.',
-  'linstor-last-copy-gone':
-    'A node would get an empty disk, but no other node has a good copy of one of its LINSTOR resources.',
   'linstor-mismatch': 'What LINSTOR reports does not match the cluster, so prox-ops cannot protect its data.',
   'linstor-no-target': 'A LINSTOR replica cannot move to another node.',
   'linstor-not-configured': 'The cluster has LINSTOR volumes, but the stack file does not name LINSTOR.',
@@ -179,8 +185,6 @@ export const BLOCKER_CODES = {
   'vm-role-lost': 'A role on a VM may be lost with it, because the API token cannot grant it again.',
   'vm-storage-unavailable': 'A VM cannot be changed, because its storage is not available on its host.',
   'vm-uuid-changed': "The VM with a node's id has another SMBIOS UUID.",
-  'volume-in-use': 'The stack file removes a Talos volume that has the data of pods.',
-  'volume-key-lost': "The node's next VM could not open an encrypted volume on its data disk.",
   'webhook-admits-itself': 'A webhook has only one pod, and must admit the next one itself.',
   'webhook-blocks-eviction': 'A webhook must admit evictions, and can run only on the drained node.',
   'webhook-blocks-network': "A webhook must admit the pod of the node's network, and can run only on that node.",
@@ -292,5 +296,5 @@ export const WARNING_CODES = {
   'workload-quorum-lost': 'A workload may lose its quorum until the node is back.',
 };
 
-export type BlockerCode = keyof typeof BLOCKER_CODES;
+export type BlockerCode = keyof typeof LOSS_CODES | keyof typeof BLOCKER_CODES;
 export type FindingCode = BlockerCode | keyof typeof WARNING_CODES;

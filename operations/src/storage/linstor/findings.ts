@@ -85,7 +85,6 @@ export function lostNodeFindings(view: LinstorView, node: string): Finding[] {
     blocker('linstor-last-copy-gone', {
       node,
       object: 'LINSTOR',
-      effect: 'data loss',
       message: `${node} cannot get an empty disk, because no other node has a good copy of ${named(only)} in LINSTOR.`,
       next: person(`${howToRestoreDisk(node)}\nOnly if you accept the loss of that data: linstor node lost ${node}`),
     }),

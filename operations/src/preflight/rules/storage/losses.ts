@@ -1,18 +1,10 @@
 import type { Settings } from '../../../runtime/contract/contract.js';
-import {
-  acceptedBy,
-  expendableSetting,
-  howToRestoreDisk,
-  isLossAccepted,
-  unreachableNodeRemedy,
-  waysOut,
-} from '../../../storage/acceptance.js';
+import { acceptedBy, howToRestoreDisk, isLossAccepted } from '../../../storage/acceptance.js';
 import type { LastCopy } from '../../../storage/backend.js';
 import { mayBeOnDataDisk } from '../../../storage/dataDisk.js';
 import { describeCopy, copyName } from '../../../storage/guard.js';
 import { findingsAbout, type Finding, type WayOut } from '../../../runtime/findings/finding.js';
 import { ended, named, capitalized, sentence } from '../../../runtime/words.js';
-import { withSetting } from '../../../runtime/findings/remedy.js';
 import { person } from '../../../runtime/findings/ways.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -27,10 +19,8 @@ export function lossFindings(
   settings: Settings,
   isUnreachable: boolean,
 ): Finding[] {
-  const effect = 'data loss';
   const refused = lost.filter((copy) => !isLossAccepted(copy, settings));
   const isGone = settings.goneNodes?.includes(node) === true;
-  const unconfirmed = refused.filter((copy) => isUnreachable && mayBeOnDataDisk(copy));
   const accepted = new Map<string, [LastCopy, ...LastCopy[]]>();
   for (const copy of lost.filter((one) => !refused.includes(one))) {
     const reason =
@@ -41,8 +31,14 @@ export function lossFindings(
   }
   return [
     ...refused.map((copy) => {
-      const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, node, unconfirmed);
-      return blocker('last-copy', { node, ...words, effect, object: describeCopy(copy) });
+      const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, node, isUnreachable && mayBeOnDataDisk(copy));
+      const isNameable = !copy.wholeSystem && !copy.mustBeDeleted;
+      return blocker('last-copy', {
+        node,
+        ...words,
+        object: describeCopy(copy),
+        ...(isNameable && { lost: [copy.name] }),
+      });
     }),
     ...[...accepted].map(([reason, copies]) => {
       const names = `The ${copies.length} volumes ${named(
@@ -54,14 +50,24 @@ export function lossFindings(
       const fate = isGone ? `${copies.length === 1 ? 'was' : 'were'} lost` : `${isSure ? 'will' : 'may'} be deleted`;
       const message = `${what} ${fate} with the VM of ${node}, and no other copy is known.`;
       const object = copies.length === 1 ? describeCopy(copies[0]) : `${copies.length} volumes`;
-      return warning('last-copy-accepted', { node, object, message, next: person(sentence(reason)), effect });
+      return warning('last-copy-accepted', {
+        node,
+        object,
+        message,
+        next: person(sentence(reason)),
+        effect: 'data loss',
+      });
     }),
   ];
 }
 
-function ofCopy(copy: LastCopy, node: string, unconfirmed: LastCopy[]): { message: string; next: WayOut } {
-  const next = person(capitalized(unconfirmed.includes(copy) ? unreachableNodeRemedy(unconfirmed) : waysOut([copy])));
-  const loss = copy.place === 'unknown' || unconfirmed.includes(copy) ? 'may' : 'would';
+const UNCONFIRMED =
+  'Its machine does not answer, so it cannot confirm that the directory is on its data disk. If it is on a user volume of ' +
+  'that disk, nothing is lost. Then replace only this node.';
+
+function ofCopy(copy: LastCopy, node: string, isUnconfirmed: boolean): { message: string; next: WayOut } {
+  const next = person(isUnconfirmed ? UNCONFIRMED : (copy.mustBeDeleted ? capitalized : sentence)(copy.remedy));
+  const loss = copy.place === 'unknown' || isUnconfirmed ? 'may' : 'would';
   return { message: `${copyName(copy)} ${loss} be lost with the VM of ${node}, because ${ended(copy.why)}`, next };
 }
 
@@ -73,7 +79,7 @@ function ofGoneCopy(copy: LastCopy, node: string): { message: string; next: WayO
       : `If Proxmox has a backup of the VM of ${node}, restore it with its own id.`;
   return {
     message: `${copyName(copy)} would be missing on the new VM of ${node}, because its only copy was on a disk that is gone.`,
-    next: person(`${restore}\nOnly if you accept the loss of that data: ${withSetting(expendableSetting([copy]))}`),
+    next: person(restore),
   };
 }
 

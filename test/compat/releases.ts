@@ -23,6 +23,7 @@ export const RELEASES = {
   '0.7.0': { commit: '9031059fc8a3b3781435908a1ef6c6bbaed6202b', format: 2, archives: true },
   '0.8.0': { commit: 'f25814300dd0146bfbe388a82fe2928f03eef47d', format: 2, archives: true },
   '0.9.0': { commit: 'afed13486bad582fd2ddd8e58e30c7b81bbb2532', format: 2, archives: true },
+  '0.10.0': { commit: 'a6c7fab5341b8c45c5e1337b65fb209ecca4fabe', format: 2, archives: true },
 } satisfies Record<string, Release>;
 
 const run = promisify(execFile);

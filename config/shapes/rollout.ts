@@ -77,7 +77,6 @@ export const rollout = z
   .strictObject({
     drainTimeout: seconds.default(300).describe('Seconds without progress in one attempt to drain a node.'),
     drainAttempts: whole(1).default(3).describe('Attempts before the node is uncordoned again.'),
-    deleteEmptyDirData: flag.default(true).describe('Evict pods with an emptyDir, whose data is lost.'),
     evictUnmanagedPods: flag.default(false).describe('Evict pods without a controller, which are not recreated.'),
     expendableVolumes: z
       .array(

@@ -13,6 +13,12 @@ const WITHDRAWN = [
   ...['BATCH_NODES', 'RUN_SETTINGS', 'TOGETHER'].map((name) => `export @prox-ops/operations ${name}`),
   // PROX_OPS_DEBUG=1 prints a stack trace.
   ...variables('SOURCE_MAPS'),
+  // rollout.expendableVolumes names each emptyDir whose data may be lost. A stack file with this key still opens.
+  'key stack .config.prox-ops:rollout.deleteEmptyDirData',
+  'returns @prox-ops/operations stepSettings().deleteEmptyDirData: boolean',
+  ...['judgePod', 'readCluster', 'sortPods'].map(
+    (name) => `takes @prox-ops/operations ${name}(2).deleteEmptyDirData: boolean`,
+  ),
 ];
 
 /** The entry as it is printed with PROX_OPS_FORMAT=1. */

@@ -80,7 +80,12 @@ function shared(findings: Finding[]): ShownFinding[] {
   return byCause(findings.filter(({ effect }) => effect === undefined));
 }
 
-function byWay(found: Inspection, list: 'blockers' | 'warnings', moreOfReplacement: string[] = []): string[] {
+function byWay(
+  found: Inspection,
+  list: 'blockers' | 'warnings',
+  moreOfBoth: string[] = [],
+  moreOfReplacement: string[] = [],
+): string[] {
   const [inPlace, replacement] = [found.inPlace[list], found.replacement[list]];
   const lines = (own: Finding[], others: Finding[], inBoth: boolean): string[] => {
     const keys = new Set(others.map((one) => one.message));
@@ -89,7 +94,7 @@ function byWay(found: Inspection, list: 'blockers' | 'warnings', moreOfReplaceme
     return found.flatMap(findingLines).map((line) => line.slice(2));
   };
   return [
-    ...under(WAYS.both, lines(inPlace, replacement, true)),
+    ...under(WAYS.both, [...lines(inPlace, replacement, true), ...moreOfBoth]),
     ...under(WAYS.inPlace, lines(inPlace, replacement, false)),
     ...under(WAYS.replacement, [...lines(replacement, inPlace, false), ...moreOfReplacement]),
   ];
@@ -98,7 +103,9 @@ function byWay(found: Inspection, list: 'blockers' | 'warnings', moreOfReplaceme
 function blockerLines(found: Inspection): string[] {
   const volumes = lostVolumes(found.replacement);
   const losses = `✗ ${counted(volumes, 'volume')} would be lost: see DATA AT RISK.`;
-  return byWay(found, 'blockers', volumes > 0 ? [losses] : []);
+  const workloads = found.emptyDirs.length;
+  const ofDrain = `✗ ${counted(workloads, 'workload')} would lose data: see DATA AT RISK.`;
+  return byWay(found, 'blockers', workloads > 0 ? [ofDrain] : [], volumes > 0 ? [losses] : []);
 }
 
 function lostVolumes({ lost }: Outlook): number {
@@ -106,20 +113,11 @@ function lostVolumes({ lost }: Outlook): number {
 }
 
 function dataLines({ emptyDirs, replacement }: Inspection, none: string): string[] {
-  const names = (looksLikeData: boolean): string[] =>
-    emptyDirs.filter((one) => one.looksLikeData === looksLikeData).map(({ workload }) => workload);
-  const unclear = names(false).join(', ');
-  const ofDrain = [
-    ...explained(
-      names(true).map((name) => `! ${name}`),
-      'A drain deletes emptyDir volumes, and these seem to hold data.',
-      'If you need the data, copy it or give the workload a PersistentVolume first.',
-    ),
-    ...explained(
-      unclear === '' ? [] : [`! ${unclear}`],
-      'A drain deletes the emptyDir volumes of these workloads. That is harmless if the files are temporary.',
-    ),
-  ];
+  const ofDrain = explained(
+    emptyDirs.map(({ workload }) => `✗ ${workload}`),
+    'A drain deletes emptyDir volumes, and these hold data.',
+    'Give the workload a PersistentVolumeClaim, or add emptyDir:NAMESPACE/WORKLOAD to rollout.expendableVolumes.',
+  );
   const lost = lossLines(replacement);
   return [
     ...under(WAYS.both, orElse(ofDrain, none)),

@@ -21,6 +21,9 @@ import { fenced } from '../lease/rolloutLease.js';
 import { counted, ended } from '../runtime/words.js';
 import { podWarningEvents, referenceTo } from '../cluster/timeoutReasons.js';
 import { workloadOf } from '../workloads/objects.js';
+import { emptyDirLosses } from '../preflight/rules/storage/lostEmptyDirs.js';
+import { refuseLosses } from '../runtime/findings/loss.js';
+import { emptyDirsWithData } from '../storage/local/emptyDirs.js';
 
 const PODS = '/api/v1/pods';
 const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
@@ -107,7 +110,12 @@ class Eviction {
   }
 
   private async look(): Promise<PollResult<void>> {
-    const { evict } = sortPods(await readPodsOfNode(this.step), this.step.settings);
+    const { settings } = this.step;
+    const pods = await readPodsOfNode(this.step);
+    // Before each round of evictions, because a pod may have come since the first step.
+    if (pods.some((pod) => emptyDirsWithData(pod).length > 0))
+      refuseLosses(emptyDirLosses(await readNode(this.step), pods, settings), settings);
+    const { evict } = sortPods(pods, settings);
     const returned = await this.order.returned(evict);
     const left = evict.filter((pod) => !returned.includes(pod));
     if (left.length === 0) {

@@ -10,7 +10,9 @@ import { type HeldLease, otherMembersOut } from '../lease/rolloutLease.js';
 import { causesIn } from '../preflight/causes.js';
 import { changeOf, runnerOf } from '../preflight/ownChange.js';
 import { preconditions } from '../preflight/preconditions.js';
+import { emptyDirLosses } from '../preflight/rules/storage/lostEmptyDirs.js';
 import { refuseBlockers } from '../runtime/findings/finding.js';
+import { refuseLosses } from '../runtime/findings/loss.js';
 import { tryRead } from '../runtime/read.js';
 import type { Step } from '../step/step.js';
 import type { StorageSystem } from '../storage/backend.js';
@@ -65,6 +67,8 @@ export async function checkCluster(
   }
   refuseBlockers(found);
   if (!ctx.keepsVm) await refuseLastCopies(step, storage);
+  const own = nodes.find(({ metadata }) => metadata.name === step.node.name);
+  if (wasInService && !ctx.keepsRunning) refuseLosses(emptyDirLosses(own, storage.cluster.pods, settings), settings);
 }
 
 /** Asks Proxmox and the machines why other nodes are broken. */

@@ -9,7 +9,7 @@ import { byWorkload, isReplica } from '../workloads/replicas.js';
 import { lastCopiesOn } from './rules/storage/nodeStorage.js';
 import { predictDrain, movingPods, type Drain, whyPending } from './rules/pods/pods.js';
 import { isStorageDaemon } from '../storage/parts.js';
-import { emptyDirsOf } from './rules/pods/podWarnings.js';
+import { emptyDirLosses } from './rules/storage/lostEmptyDirs.js';
 import type { PreflightRequest } from './request.js';
 import type { KubernetesState, ClusterSnapshot } from './snapshot.js';
 
@@ -24,10 +24,10 @@ export interface PredictedOutage {
   cause?: string;
 }
 
-/** A workload whose emptyDir volumes may hold more than temporary files. */
+/** A workload whose emptyDir volumes hold data. */
 export interface EmptyDirs {
   workload: string;
-  /** Judged by the names of the volumes. */
+  /** Always true: temporary files are not listed. */
   looksLikeData: boolean;
 }
 
@@ -46,13 +46,10 @@ export function costsOf(
 ): Costs {
   const scene = new Scene(state);
   const drains = changes.map(({ name }) => predictDrain(name, scene, settings, state.controllers));
-  const evicted = drains.flatMap(({ evict }) => evict).filter((pod) => !isStorageDaemon(pod));
+  const losses = drains.flatMap(({ node, pods }) => emptyDirLosses(scene.node(node), pods, settings));
   return {
     outages: drains.flatMap((drain) => outagesOf(drain, state)),
-    emptyDirs: [...byWorkload(evicted)].flatMap(([workload, pods]) => {
-      const kinds = pods.flatMap(emptyDirsOf).filter((kind) => kind !== 'scratch');
-      return kinds.length > 0 ? [{ workload, looksLikeData: kinds.includes('data') }] : [];
-    }),
+    emptyDirs: [...new Set(losses.map(({ object }) => object))].map((workload) => ({ workload, looksLikeData: true })),
     lost: changes.flatMap((change) =>
       lastCopiesOn(change, changes, snapshot).lost.map((copy) => ({ ...copy, node: change.name })),
     ),

@@ -3,7 +3,7 @@ import { hasEnded, isLiving, isTerminating } from '../clients/podLife.js';
 import type { Settings } from '../runtime/contract/contract.js';
 import { isStatic, podController } from './objects.js';
 
-export type PodSettings = Pick<Settings, 'deleteEmptyDirData' | 'evictUnmanagedPods'>;
+export type PodSettings = Pick<Settings, 'evictUnmanagedPods'>;
 
 /** What a drain does with a pod. */
 export type PodVerdict =
@@ -14,7 +14,6 @@ export type PodVerdict =
   | { kind: 'refuse'; why: string };
 
 const UNMANAGED = 'no controller would recreate it; set rollout.evictUnmanagedPods: true to evict it anyway';
-const EMPTY_DIR = 'the data in its emptyDir volume would be lost; set rollout.deleteEmptyDirData: true to accept that';
 
 /** The rules of `kubectl drain`. */
 export function judgePod(pod: Pod, settings: PodSettings): PodVerdict {
@@ -25,9 +24,7 @@ export function judgePod(pod: Pod, settings: PodSettings): PodVerdict {
   if (hasEnded(pod) && isTerminating(pod) && (pod.metadata.finalizers ?? []).length > 0)
     return { kind: 'leave', why: 'it has ended, and only a finalizer keeps it' };
   if (!isLiving(pod)) return { kind: 'evict' };
-  if (!podController(pod) && !settings.evictUnmanagedPods) return { kind: 'refuse', why: UNMANAGED };
-  const hasEmptyDir = pod.spec?.volumes?.some((volume) => volume.emptyDir !== undefined);
-  return hasEmptyDir && !settings.deleteEmptyDirData ? { kind: 'refuse', why: EMPTY_DIR } : { kind: 'evict' };
+  return podController(pod) || settings.evictUnmanagedPods ? { kind: 'evict' } : { kind: 'refuse', why: UNMANAGED };
 }
 
 export interface SortedPods {

@@ -195,11 +195,15 @@ describe('drain', () => {
     assert.deepEqual(pods(), []);
   });
 
-  it('evicts pods with emptyDir volumes only if the setting allows it', async () => {
+  it('evicts a pod with temporary files, but no pod while another one would lose the data in its emptyDir', async () => {
+    const metadata = { ownerReferences: [{ kind: 'StatefulSet', name: 'db', controller: true }] };
     world.pod('a', 'w1', { spec: { nodeName: 'w1', volumes: [{ name: 'tmp', emptyDir: {} }] } });
-    world.set({ deleteEmptyDirData: false });
-    await expectStepError(drain(), /default\/a: .*rollout\.deleteEmptyDirData/);
-    world.set({ deleteEmptyDirData: true });
+    // It comes after the first step has checked the node.
+    await w1.leave('turn');
+    world.pod('db-0', 'w1', { metadata, spec: { nodeName: 'w1', volumes: [{ name: 'data', emptyDir: {} }] } });
+    await expectStepError(drain(), /rollout\.expendableVolumes=emptyDir:default\/db/, /uncordoned/);
+    assert.deepEqual(evictions(), []);
+    world.set({ expendableVolumes: ['emptyDir:default/db'] });
     await drain();
     assert.deepEqual(pods(), []);
   });

@@ -114,12 +114,10 @@ describe('preflight of a rollout', () => {
   it('blocks pods that the settings do not allow to evict', async () => {
     world.pod('bare', 'w1', { metadata: { ownerReferences: [] } });
     world.pod('cache', 'w1', { spec: { volumes: [{ name: 'x', emptyDir: {} }] } });
-    const settings = { ...DEFAULT_SETTINGS, deleteEmptyDirData: false };
-    const found = await preflight(world, [change(world, 'w1')], { settings });
-    for (const pod of ['default/bare', 'default/cache']) assertBlocks(found, 'pod-not-evictable', pod);
+    assertBlocks(await plan('w1'), 'pod-not-evictable', 'default/bare');
     const allowed = { ...DEFAULT_SETTINGS, evictUnmanagedPods: true };
     const warnings = await preflight(world, [change(world, 'w1')], { settings: allowed });
-    assert.deepEqual([codes(warnings), blockers(warnings)], [['empty-dir-files-lost', 'unmanaged-pod-lost'], []]);
+    assert.deepEqual([codes(warnings), blockers(warnings)], [['unmanaged-pod-lost'], []]);
   });
 
   it('blocks a node with the last copy of a volume, unless the loss is accepted or the VM is kept', async () => {

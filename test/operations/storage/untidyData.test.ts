@@ -12,9 +12,6 @@ describe('data on the disks of a node', () => {
     home.put('/apis/batch/v1', 'cronjobs', 'export', { spec: { jobTemplate: { spec: { template: { spec } } } } });
   const daemon = (name: string, spec: object) =>
     home.world.pod(name, 'w1', { metadata: ownedBy('DaemonSet', name), spec });
-  const affinity = {
-    nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: admitting('w1').nodeAffinity.required },
-  };
   const usedOnW1 = (volume: object) => {
     home.volume('albums', volume);
     home.world.pod('viewer', 'w1', { spec: claiming('albums') });
@@ -64,12 +61,32 @@ describe('data on the disks of a node', () => {
         }),
       'w1',
     ],
+    ['the directory of a DaemonSet', () => daemon('objects', writing('/var/lib/objects')), 'w1'],
+    ['the database of a DaemonSet that also mounts /proc', () => daemon('meter', writing('/proc', '/var/lib/x')), 'w1'],
+    ['data of a DaemonSet among the logs', () => daemon('syslog', writing('/var/log', '/var/log/archive')), 'w1'],
+    ["data in the kubelet's directory", () => daemon('objects', writing('/var/lib/kubelet/objects')), 'w1'],
+    ['a name that begins like that of an agent', () => daemon('search', writing('/var/lib/vector-db')), 'w1'],
     [
-      'the directory of a DaemonSet whose affinity selects one node',
-      () => daemon('radio', { ...writing('/var/radio'), affinity }),
+      'an application in the directory of an agent',
+      () => home.world.pod('search', 'w1', { spec: writing('/var/lib/vector') }),
       'w1',
     ],
-    ['the directory of a DaemonSet for one node', () => daemon('radio', { ...writing('/var/radio'), ...pinned }), 'w1'],
+    [
+      'a subPath of the root directory',
+      () => {
+        const volumeMounts = [{ name: 'v0', mountPath: '/data', subPath: 'var/lib/objects' }];
+        daemon('objects', { ...writing('/'), containers: [{ name: 'app', volumeMounts }] });
+      },
+      'w1',
+    ],
+    [
+      'files that a DaemonSet only serves',
+      () => {
+        const volumeMounts = [{ name: 'v0', mountPath: '/srv', readOnly: true }];
+        daemon('gallery', { ...writing('/var/photos'), containers: [{ name: 'app', volumeMounts }] });
+      },
+      'w1',
+    ],
   ];
   for (const [title, prepare, nodes] of found)
     it(`blocks the plan and the step for ${title}, until the proposed entry accepts it`, async () => {
@@ -102,13 +119,26 @@ describe('data on the disks of a node', () => {
     await assert.rejects(home.firstStep({ keepsDataDisk: true }), advice);
   });
 
-  it('announces the loss of what a DaemonSet keeps on every node', async () => {
-    const spec = { ...writing('/var/lib/resolver'), nodeSelector: { 'kubernetes.io/os': 'linux' } };
-    daemon('resolver', { ...spec, affinity });
-    home.world.pod('resolver-2', 'w2', { metadata: ownedBy('DaemonSet', 'resolver'), spec });
-    assert.match(await home.plan(), /^warning w1 default:\/var\/lib\/resolver [^\n]*$/);
-    await home.firstStep();
-    assert.match(home.world.log, /lost with the VM: default:\/var\/lib\/resolver/);
+  it('does not block for the directory of a DaemonSet if the node keeps its VM, or the directory is on its data disk', async () => {
+    home.world.machine('w1').userVolumes = ['data'];
+    daemon('objects', writing('/var/mnt/data/objects'));
+    assert.doesNotMatch(await home.plan(['w1'], { keepsDataDisk: true }), /blocker/);
+    daemon('resolver', writing('/var/lib/resolver'));
+    assert.equal(await home.plan(['w1'], { keepsVm: true }), '');
+    assert.match(await home.plan(['w1'], { keepsDataDisk: true }), /^blocker w1 default:\/var\/lib\/resolver/);
+  });
+
+  it('does not block the repair of a node for the directory of a DaemonSet that was lost with its VM', async () => {
+    daemon('resolver', writing('/var/lib/resolver'));
+    home.world.set({ goneNodes: ['w1'] });
+    assert.match(await home.plan(), /^warning w1 default:\/var\/lib\/resolver .* was lost with the VM/m);
+    assert.doesNotMatch(await home.plan(), /last-copy:/);
+  });
+
+  it('lets a pod that writes its logs below /var/log move to another node', async () => {
+    home.world.pod('proxy', 'w1', { spec: writing('/var/log/proxy') });
+    assert.equal(await home.plan(['w1'], { keepsVm: true }), '');
+    assert.equal(await blocked(), 'w1');
   });
 
   it('reports nothing about agents of the node, storage systems and remote volumes', async () => {

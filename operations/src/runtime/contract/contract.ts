@@ -83,8 +83,6 @@ export interface Settings {
   drainTimeout: number;
   /** Attempts to drain a node before it is uncordoned and the run stops. */
   drainAttempts: number;
-  /** Evict pods with emptyDir volumes (their data is lost). */
-  deleteEmptyDirData: boolean;
   /** Evict pods that no controller will recreate. */
   evictUnmanagedPods: boolean;
   /** Volumes whose last copy may be deleted with a node's VM: names, patterns or storage classes. Absent: none. */

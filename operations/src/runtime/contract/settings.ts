@@ -9,7 +9,6 @@ export const DEFAULT_SETTINGS: Settings & { linstorReachTimeout: number } = {
   linstorReachTimeout: 120,
   drainTimeout: 300,
   drainAttempts: 3,
-  deleteEmptyDirData: true,
   evictUnmanagedPods: false,
   nodeReadyTimeout: 600,
   etcdTimeout: 600,

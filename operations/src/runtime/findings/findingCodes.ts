@@ -5,6 +5,7 @@
 
 /** A finding with one of these codes reports a loss of data. `loss.ts` makes it a blocker until the owner names what is lost. */
 export const LOSS_CODES = {
+  'empty-dir-data-lost': 'A pod that keeps data in an emptyDir would be evicted, or stop with its node.',
   'last-copy': "The last known copy of a volume would be lost with the node's VM, or was lost with it.",
   'linstor-last-copy-gone':
     'A node would get an empty disk, but no other node has a good copy of one of its LINSTOR resources.',
@@ -221,8 +222,6 @@ export const WARNING_CODES = {
     'A storage cannot be listed, so it is not known whether a data disk has outlived its host.',
   'data-disk-stranded': "A data disk has outlived its host, and the node's next VM does not get it.",
   'disk-may-not-fit': "The node's new disk may not fit on its storage.",
-  'empty-dir-data-lost': 'The drain deletes emptyDir volumes that seem to hold data.',
-  'empty-dir-files-lost': 'The drain deletes the files in emptyDir volumes.',
   'endpoint-down': 'Clients get no answer while a node is away, because `cluster.endpoint` is its address.',
   'etcd-depends-on-host': 'etcd would lose its majority if one host died.',
   'etcd-no-way-back':

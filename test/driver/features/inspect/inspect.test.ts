@@ -96,12 +96,13 @@ describe('prox-ops inspect', () => {
     const shown = await text();
     for (const part of [
       /BLOCKERS In place and in a replacement: .*✗ [^✗]*w2 [^✗]*PodDisruptionBudget default\/web/,
+      /✗ 1 workload would lose data: see DATA AT RISK/,
       /Only in a replacement: ✗ 2 volumes would be lost: see DATA AT RISK/,
-      /DATA AT RISK In place and in a replacement: ! StatefulSet default\/redis A drain deletes emptyDir/,
+      /DATA AT RISK In place and in a replacement: ✗ StatefulSet default\/redis A drain deletes emptyDir/,
       /in place keeps this data\): ✗ default\/photos, used by Deployment default\/immich Its [^.]* w1/,
       /Until w1 is back.*Deployment default\/immich \([^)]*claim photos[^)]*\)/,
       /Briefly.*from w3: StatefulSet default\/redis/,
-      /In place: blocked by 2 problems. Replacement: blocked by 4 problems/,
+      /In place: blocked by 3 problems. Replacement: blocked by 5 problems/,
     ])
       assert.match(shown, part);
     assert.doesNotMatch(shown, /WARNINGS/);

@@ -11,22 +11,14 @@ import { person } from '../../../runtime/findings/ways.js';
 
 const { warning } = findingsAbout('scheduling');
 
-/** Words in the name of an emptyDir, or in the path at which it is mounted. */
-const SCRATCH = /\b(tmp|temp|scratch|cache|run|shm|sockets?|logs?|certs?|tls|bin|plugins?)\b/;
-const DATA = /data\b|\b(db|database|storage|wal|uploads?)\b|\/var\/lib\//;
-
-/** What the drains cost, once for each workload, with lost data first. */
+/** What the drains cost, once for each workload. */
 export function podWarnings(drains: Drain[]): Finding[] {
   const evicted = drains.flatMap(({ evict }) => evict).filter((pod) => !isStorageDaemon(pod));
   const fittingNodes = new Map(drains.flatMap((drain) => [...drain.fits]));
   const workloadsWhere = (applies: (pod: Pod) => boolean): Pod[][] => [...byWorkload(evicted.filter(applies)).values()];
-  const withData = workloadsWhere((pod) => emptyDirsOf(pod).includes('data'));
-  const unclear = workloadsWhere((pod) => emptyDirsOf(pod).includes('unknown') && !emptyDirsOf(pod).includes('data'));
   const unmanaged = evicted.filter((pod) => !podController(pod));
   const drainOfDownPod = new Map(drains.flatMap((drain) => podsDownDuring(drain).map((pod) => [pod, drain] as const)));
   return mergeByObject([
-    ...withData.map(warnOfLostData),
-    ...(unclear.length > 0 ? [warnOfLostFiles(unclear)] : []),
     ...(unmanaged.length > 0 ? [warnOfUnmanagedPods(unmanaged)] : []),
     ...workloadsWhere((pod) => drainOfDownPod.has(pod)).map((pods) =>
       warnOfDowntime(pods, drainOfDownPod.get(pods[0]!)!),
@@ -71,24 +63,6 @@ function mergeWarnings({ effect, ...first }: Finding, second: Finding): Finding 
   };
 }
 
-/** What each emptyDir of the pod seems to hold. Kubernetes does not know, so names decide. */
-export function emptyDirsOf(pod: Pod): ('data' | 'scratch' | 'unknown')[] {
-  const { volumes = [], containers = [] } = pod.spec ?? {};
-  const mounts = containers.flatMap(({ volumeMounts = [] }) => volumeMounts);
-  const hasClaim = volumes.some(({ persistentVolumeClaim }) => persistentVolumeClaim);
-  return volumes.flatMap(({ name, emptyDir }) => {
-    if (!emptyDir) return [];
-    const paths = mounts.filter((mount) => mount.name === name).map(({ mountPath }) => mountPath);
-    // Charts put the name of the application first: the last word of `logs-db` says what it is.
-    const last = name.split('-').at(-1) ?? '';
-    if (DATA.test(last) && !name.includes('scratch')) return 'data';
-    const isScratch = SCRATCH.test(name) || (paths.length > 0 && paths.every((path) => SCRATCH.test(path)));
-    if (isScratch || emptyDir.medium === 'Memory') return 'scratch';
-    const hasState = podController(pod)?.kind === 'StatefulSet' || [name, ...paths].some((text) => DATA.test(text));
-    return hasState && !hasClaim ? 'data' : 'unknown';
-  });
-}
-
 /** Names the pods of one workload. */
 function nodeAndObjectOf(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
   const [node, ...others] = new Set(pods.flatMap(({ spec }) => spec?.nodeName ?? []));
@@ -102,26 +76,6 @@ function workloadName(pods: Pod[]): string {
 
 function warningAbout(pods: Pod[], code: FindingCode, text: Partial<FindingDetails> & { message: string }): Finding {
   return warning(code, { ...nodeAndObjectOf(pods), ...text });
-}
-
-function warnOfLostData(pods: Pod[]): Finding {
-  return warningAbout(pods, 'empty-dir-data-lost', {
-    topic: 'pod',
-    effect: 'data loss',
-    message: `The drain deletes the emptyDir volumes of ${workloadName(pods)}, and they seem to hold data.`,
-    next: person('If you need the data, copy it or give the workload a volume first.'),
-  });
-}
-
-/** The list is never cut: any of them may have data. */
-function warnOfLostFiles(groups: Pod[][]): Finding {
-  return warningAbout(groups.flat(), 'empty-dir-files-lost', {
-    topic: 'pod',
-    object: 'emptyDir volumes',
-    effect: 'data loss',
-    message: `The drain deletes the files in the emptyDir volumes of ${named(groups.map(workloadName), Infinity)}.`,
-    next: person('That is harmless if the files are temporary.'),
-  });
 }
 
 function warnOfUnmanagedPods(pods: Pod[]): Finding {

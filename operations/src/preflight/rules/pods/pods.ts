@@ -7,6 +7,7 @@ import type { Settings } from '../../../runtime/contract/contract.js';
 import { podController, workloadOf } from '../../../workloads/objects.js';
 import type { Controllers } from '../../../workloads/controllers.js';
 import { budgetFindings } from './budgets.js';
+import { emptyDirLosses } from '../storage/lostEmptyDirs.js';
 import { type Finding, findingsAbout, type FindingOrList } from '../../../runtime/findings/finding.js';
 import type { PreflightRequest } from '../../request.js';
 import { fitOf, withoutRoom } from '../../../scheduler/fit.js';
@@ -90,6 +91,7 @@ export function podFindings(
   const repaired = first && first !== own && !holds(first, 'Ready') ? first.metadata.name : undefined;
   return [
     refusedPods(node, pods, settings),
+    emptyDirLosses(own, pods, settings),
     // Kubernetes deletes the pods of a machine that is off, whatever their budgets allow.
     own && isUnreachable(own) ? [] : budgetFindings({ node, evict, unplaceable, repaired }, state, settings, now),
     unplaceable.flatMap((pod) => pendingController(drain, pod, linstorController)),
@@ -104,22 +106,14 @@ export function isRecreated(pod: Pod): boolean {
 
 function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
   return pods.flatMap((pod) => {
-    const verdict = judgePod(pod, settings);
-    if (verdict.kind !== 'refuse') return [];
-    const [cause, setting] =
-      podController(pod) || settings.evictUnmanagedPods
-        ? ['the data in its emptyDir volume would be lost', 'deleteEmptyDirData']
-        : ['no controller would recreate it', 'evictUnmanagedPods'];
-    const giveUp = podController(pod)
-      ? `kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}`
-      : deleteCommand(pod);
+    if (judgePod(pod, settings).kind !== 'refuse') return [];
     return blocker('pod-not-evictable', {
       topic: 'pod',
       node,
       object: `pod ${namespacedName(pod)}`,
-      message: `The drain of ${node} would stop at the pod ${namespacedName(pod)}, because ${cause}.`,
+      message: `The drain of ${node} would stop at the pod ${namespacedName(pod)}, because no controller would recreate it.`,
       next: person(
-        `To accept the loss of only this pod: ${giveUp}\nTo accept that for all pods, set rollout.${setting} to true.`,
+        `To accept the loss of only this pod: ${deleteCommand(pod)}\nTo accept that for all pods, set rollout.evictUnmanagedPods to true.`,
       ),
     });
   });

@@ -19,8 +19,8 @@ export function lossFindings(
   settings: Settings,
   isUnreachable: boolean,
 ): Finding[] {
-  const refused = lost.filter((copy) => !isLossAccepted(copy, settings));
   const isGone = settings.goneNodes?.includes(node) === true;
+  const refused = lost.filter((copy) => !isLossAccepted(copy, settings) && !(isGone && isDaemonDirectory(copy)));
   const accepted = new Map<string, [LastCopy, ...LastCopy[]]>();
   for (const copy of lost.filter((one) => !refused.includes(one))) {
     const reason =
@@ -55,10 +55,16 @@ export function lossFindings(
         object,
         message,
         next: person(sentence(reason)),
-        effect: 'data loss',
+        ...(copies.some(({ dispensable }) => dispensable === undefined) && { effect: 'data loss' }),
       });
     }),
   ];
+}
+
+/** It was lost with a system disk that is gone, and its DaemonSet starts on any new node with an empty directory. */
+function isDaemonDirectory(copy: LastCopy): boolean {
+  const isOfDaemons = copy.usedBy.every((workload) => workload.startsWith('DaemonSet '));
+  return copy.object.startsWith('hostPath ') && isOfDaemons && !mayBeOnDataDisk(copy);
 }
 
 const UNCONFIRMED =
@@ -85,7 +91,10 @@ function ofGoneCopy(copy: LastCopy, node: string): { message: string; next: WayO
 
 function reasonOf(copy: LastCopy, settings: Settings): string {
   const entry = acceptedBy(copy, settings);
-  const reason = entry === undefined ? (copy.dispensable ?? '') : `this is accepted by ${entry}`;
+  const reason =
+    entry === undefined
+      ? (copy.dispensable ?? 'its pod starts with an empty directory')
+      : `this is accepted by ${entry}`;
   // The volume of a safe driver is not lost, and its claim must stay.
   const isSafe = copy.driver !== undefined && settings.safeDrivers?.includes(copy.driver) === true;
   return copy.afterLoss === undefined || isSafe ? reason : `${reason}; ${copy.afterLoss}`;

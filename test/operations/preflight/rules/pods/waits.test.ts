@@ -206,8 +206,8 @@ describe('the plan of an untidy cluster', () => {
       },
     ],
     [
-      'names data in an emptyDir first, and scratch space not at all',
-      /^warning pod default\/metrics-0: .*\nwarning emptyDir volumes: 'empty-dir-files-lost': [^/]*default\/b\. ->.*$/,
+      'blocks for data in an emptyDir, and does not name scratch space',
+      /^blocker StatefulSet default\/metrics: 'empty-dir-data-lost'(?!.*default\/[ab]\b)/s,
       () => {
         deploy(world, 'Deployment', 'a', Array(6).fill('w1'), { volumes: [{ name: 'tmp', emptyDir: {} }] });
         deploy(world, 'Deployment', 'b', ['w1'], { volumes: [{ name: 'work', emptyDir: {} }] });
@@ -221,9 +221,9 @@ describe('the plan of an untidy cluster', () => {
       assert.match(await plan(), expected);
     });
 
-  it('has one warning for a workload that loses data and waits for its node', async () => {
+  it('names both the loss and the downtime of a workload that waits for its node', async () => {
     deploy(world, 'StatefulSet', 'a', ['w1'], { ...ON_W1, volumes: [{ name: 'db', emptyDir: {} }] });
-    assert.match(await plan(), /^warning .*empty-dir-data-lost.*down until w1.*$/);
+    assert.match(await plan(), /^blocker .*empty-dir-data-lost.*\nwarning .*down until w1/s);
   });
 
   it('leaves only the named budget to its operator', async () => {

@@ -13,7 +13,7 @@ import type { StackConfig } from '../schema';
 export function machineDigest(config: StackConfig, node: NodePlan): string {
   const { release, host, vmId, pool, taints, dataDisks, installer, variant } = node;
   // Stored digests lack this key, and another digest would start a rollout.
-  const proxmox = { ...config.proxmox, backupDataDisks: undefined };
+  const proxmox = { ...config.proxmox, backupDataDisks: undefined as never };
   const parts = [
     { release, host, vmId, pool, taints, dataDisks },
     installer ?? schematicText(config, variant),

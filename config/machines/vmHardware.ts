@@ -97,16 +97,15 @@ export function vmNeedsOf(config: StackConfig, node: NodePlan, volumes?: string[
   };
 }
 
-/** @param volume empty, as in a first preview: the VM gets a disk that is deleted with it. */
+/** @param volume empty, as in a first preview: the VM gets a disk that it owns. */
 export function dataDiskOf(
   { proxmox }: StackConfig,
   node: NodePlan,
   { slot, size, storage }: DataDiskPlan,
   volume = '',
 ): Disk {
-  // Without that key, a disk that its VM owns stays in the backups that it is in.
-  const backup = proxmox.backupDataDisks ?? (volume === '' ? undefined : false);
-  const disk = { ...(backup !== undefined && { backup }), ...optionsAt(slot, node), size };
+  const options = optionsAt(slot, node);
+  const disk = { ...options, backup: options.backup ?? proxmox.backupDataDisks, size };
   if (volume === '') return { ...disk, datastoreId: storage };
   const [datastoreId = '', pathInDatastore = ''] = volume.split(/:(.*)/);
   return { serial: serialOf(slot), ...disk, datastoreId, pathInDatastore };

@@ -11,6 +11,7 @@ export const NO_PROXMOX: StackConfig['proxmox'] = {
   bridge: '',
   storage: '',
   dataStorage: '',
+  backupDataDisks: true,
   imageStorage: '',
   templateIds: { a: 0, b: 0 },
   cpuType: 'host',

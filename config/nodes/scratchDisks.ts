@@ -2,8 +2,7 @@ import { slotAt } from '@prox-ops/operations/clients/diskSlots';
 import type { DataDiskPlan } from './placement';
 import type { VmArguments } from '../shapes/vm';
 
-/** Talos and the policies recognise a scratch disk by the start of its serial number. */
-export const SCRATCH = 'scratch';
+export { SCRATCH } from '@prox-ops/operations/clients/diskSlots';
 
 /** The disks of `vm.disks` that have a size. Proxmox creates them with each VM, and deletes them with it. */
 export function scratchDisksOf({ vm, storage }: { vm: VmArguments; storage: string }): DataDiskPlan[] {

@@ -49,8 +49,8 @@ export const proxmox = z
     storage: storage.describe('Storage of system disks and templates.'),
     dataStorage: storage.describe('Storage of data disks.'),
     backupDataDisks: flag
-      .optional()
-      .describe("Whether Proxmox's backups of a node's VM include its data disks. Absent: no. `init` sets it."),
+      .default(true)
+      .describe("Whether Proxmox's backups of a node's VM include its data disks."),
     imageStorage: storage
       .default('local')
       .describe('Storage of imported images, with the content type `import`. Not one that several hosts share.'),

@@ -1,4 +1,5 @@
 import { readMove } from '@prox-ops/operations/dataDisk/custody';
+import { diskFate } from '@prox-ops/operations/dataDisk/fate';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { dataDiskSlots } from '../../config/nodes/placement';
 import { planCluster } from '../../config/plan';
@@ -14,12 +15,13 @@ export async function withKindOfMove(
   { config, state }: { config: StackConfig; state: StackState },
   node: PlannedNode,
 ): Promise<PlannedNode> {
-  if (node.dataDisk?.custody !== 'held' || node.dataDisk.change !== 'move') return node;
+  const { custody = 'none', change: asked = 'drop' } = node.dataDisk ?? {};
+  if (asked === 'drop' || diskFate(custody, asked) !== 'leftBehind') return node;
   const planned = planCluster(config).nodes.find(({ name }) => name === node.name);
   if (!planned || planned.dataDisks.length === 0) return node;
   const { name, vmId, host, dataDisks } = planned;
   const disks = { cluster: config.cluster.name, owner: ownerIn(state), node: name, vmId, host };
   const { writer } = await proxmoxOf(stack, config);
   const change = await readMove(writer, { ...disks, slots: dataDiskSlots(dataDisks) });
-  return { ...node, dataDisk: { custody: 'held', change } };
+  return { ...node, dataDisk: { custody, change } };
 }

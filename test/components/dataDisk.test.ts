@@ -20,15 +20,15 @@ describe('the resource of a data disk', () => {
     const [, data] = (await awaitOutput(pulumi.output(disks))) as any[];
     assert.deepEqual(
       [data.datastoreId, data.pathInDatastore, data.serial, data.backup],
-      ['local-lvm', 'vm-1008004-disk-0', 'data', false],
+      ['local-lvm', 'vm-1008004-disk-0', 'data', true],
     );
   });
 
-  it("is in Proxmox's backups if the stack file says so", async () => {
+  it("is left out of Proxmox's backups if the stack file says so", async () => {
     const config = configuration();
-    config.proxmox.backupDataDisks = true;
+    config.proxmox.backupDataDisks = false;
     const node = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
     const { disks } = nodeVmArgs(config, node, pulumi.output('schematic'), [pulumi.output('lvm:vm-1008004-disk-0')]);
-    assert.equal((await awaitOutput(pulumi.output(disks)))?.[1]?.backup, true);
+    assert.equal((await awaitOutput(pulumi.output(disks)))?.[1]?.backup, false);
   });
 });

@@ -134,16 +134,10 @@ describe('a cluster of six nodes', () => {
       assert.match(again.output, /Nothing to destroy/);
     });
 
-    it('deletes the disk of the removed VM as an orphan, once no other Proxmox cluster uses its storage', async () => {
-      const orphans = (...more: string[]) => engine.exits(0, 'orphans', '--exclusive', 'vms-ceph', ...more);
-      assert.match((await engine.proxOps('orphans')).output, /vm-8005-disk-0.*--exclusive vms-ceph/);
-      assert.match(await orphans('--delete', '--yes'), /vm-8005-disk-0/);
-      assert.doesNotMatch(await orphans('--json'), /vm-8005-disk-0/);
-    });
-
-    it('keeps the disk of the foreign VM that had the id of a node', async () => {
-      const listed = await engine.exits(0, 'orphans', '--exclusive', 'vms-ceph');
-      assert.match(listed, /foreign +│ vms-ceph:vm-8006-disk-0/);
+    it('lists the disks that have the id of a node, and deletes none: one is that of a foreign VM', async () => {
+      await engine.exits(0, 'orphans', '--exclusive', 'vms-ceph', '--delete', '--yes');
+      const listed = await engine.exits(0, 'orphans');
+      for (const id of [8005, 8006]) assert.match(listed, new RegExp(`stale +│ vms-ceph:vm-${id}-disk-0`));
     });
 
     it('resumes a killed rebuild, and the old credentials work again', async () => {

@@ -9,8 +9,8 @@ import { OWNER } from './guests';
 export const OWN: OwnedByStack = {
   cluster: 'lab',
   owner: OWNER,
-  nodes: new Set(['w1', 'w2']),
-  planned: new Map([8001, 8002].map((vmId) => [vmId, 40])),
+  nodes: new Map([['w1', 8001], ['w2', 8002]]),
+  planned: new Set([8001, 8002]),
   inState: new Set(),
   nodesInState: new Set(),
   volumesInState: new Set(),

@@ -16,10 +16,10 @@ export interface KeptDisks {
 /** Undefined if no VM with a data disk is deleted. Never throws. */
 export async function keptDisks(
   config: StackConfig,
-  machines: Pick<VmOfState, 'vmId' | 'found' | 'losesData'>[],
+  machines: Pick<VmOfState, 'vmId' | 'found'>[],
   connect: () => Promise<Session>,
 ): Promise<KeptDisks | undefined> {
-  const deleted = machines.filter(({ found, losesData }) => found === 'ours' && !losesData).map(({ vmId }) => vmId);
+  const deleted = machines.filter(({ found }) => found === 'ours').map(({ vmId }) => vmId);
   const nodes = planCluster(config).nodes.filter(
     ({ vmId, dataDisks }) => dataDisks.length > 0 && deleted.includes(vmId),
   );

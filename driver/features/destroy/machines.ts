@@ -15,8 +15,8 @@ export interface VmOfState {
   /** The host in the state. */
   host: string;
   template: boolean;
-  /** It has a disk that it was not made with. That is deleted with it, because it owns the disk. */
-  losesData: boolean;
+  /** It has a disk that it was not made with. That goes to another VM before this one is deleted. */
+  ownsDisks: boolean;
   /**
    * ours: will be deleted. gone: no longer exists. foreign: another machine has its id. moved: ours, but on another
    * host. unknown: its host does not answer.
@@ -67,7 +67,7 @@ export function describeVmOfState(
   const found = FOUND[whose.is] ?? (live?.row.node === host ? 'ours' : 'moved');
   return {
     ...{ urn, vmId: vm.vmId, name: vm.name ?? '', host, template: vm.kind === 'template', found },
-    losesData: live !== undefined && furtherDisks(vm, live.config).length > 0,
+    ownsDisks: live !== undefined && furtherDisks(vm, live.config).length > 0,
     evidence: found === 'moved' ? `it has moved from ${host} to ${live?.row.node}` : whose.because,
     ...(found === 'ours' && whose.is !== 'tagged' && { isUntagged: true }),
     ...(whose.is === 'other authorities' && { hasOtherCas: true }),

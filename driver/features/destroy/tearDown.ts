@@ -1,5 +1,7 @@
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { refuseSnapshots } from '@prox-ops/operations/dataDisk/handOver';
+import { PreconditionFailed, withRemedy } from '@prox-ops/operations/runtime/errors';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -53,6 +55,12 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
   const resources = state.wholeStack();
   const machines = await checkVmsOfState(resources, await witnessesOf(stack, state), site);
   refuseForeign(machines);
+  for (const { name: node, vmId, host } of machines.filter(({ found, ownsDisks }) => found === 'ours' && ownsDisks))
+    await refuseSnapshots(proxmox.writer, { node, vmId, host }, 'which that VM owns').catch(
+      (error: unknown) => {
+        throw error instanceof PreconditionFailed ? new Blocked(withRemedy(error)) : error;
+      },
+    );
   const unreachableHosts = config.proxmox.hosts
     .map(({ name }) => name)
     .filter((name) => !site.hosts.some((host) => host.name === name && host.online));
@@ -131,7 +139,8 @@ export async function tearDown(stack: Stack, config: StackConfig, session: RunSe
   await destroy(stack, { ...what, onEvent, signal, message: 'prox-ops destroy' }, log.reconciled);
   for (const message of await danglingSettings(proxmox, vmIds))
     log.emit({ type: 'notice', subject: 'Proxmox', message });
-  return plan;
+  // A VM that owned its data disk has got a holder by now.
+  return { ...plan, dataVms: (await planTeardown(stack, config)).dataVms };
 }
 
 /** The engine refuses to delete what a resource that stays refers to. */

@@ -32,7 +32,6 @@ const ACTIONS: Record<VmOfState['found'], string> = {
 /** Describes a teardown before the user confirms it. */
 export function destroyPlanText(plan: DestroyPlan): string {
   const { machines } = plan;
-  const withData = machines.filter(({ found, losesData }) => found === 'ours' && losesData).map(({ name }) => name);
   const byId = machines.toSorted((one, other) => one.vmId - other.vmId);
   const rows = byId.map(({ found, vmId, name, host, template }) => {
     return [ACTIONS[found], vmId, template ? `${name} (template)` : name, host];
@@ -48,19 +47,13 @@ export function destroyPlanText(plan: DestroyPlan): string {
   return [
     `Destroy cluster ${plan.cluster}: ${counted(plan.deleted, 'resource')} of the stack.`,
     ...(machines.length > 0 ? [textTable(['', 'VM', 'name', 'host'], rows), ...evidence] : []),
-    'Deleted: the VMs above with the disks that belong to them; templates and images.',
-    ...(withData.length > 0
-      ? [
-          `ALSO DELETED: the data disks of ${named(withData, Infinity)}, which still belong to these VMs. ` +
-            'They would be kept only after the nodes were replaced with another release.',
-        ]
-      : []),
+    'Deleted: the VMs above with their system and scratch disks; templates and images.',
     ...usersLines('ALSO DELETED: your own resources that need the cluster', deleted),
     ...sources,
     plan.deletesSecrets
       ? 'ALSO DELETED: the Talos secrets. Every kubeconfig, talosconfig and etcd snapshot of this cluster becomes useless.'
       : 'Kept: the Talos secrets (in the state and as a copy), and the kubeconfig and talosconfig made from them.',
-    'Kept: data disks that belong to VMs named NODE-data, the stack and its history, etcd snapshots, and backups.',
+    'Kept: data disks, in VMs named NODE-data, the stack and its history, etcd snapshots, and backups.',
     ...usersLines('Kept: your own resources', kept),
     ...(plan.disks ? keptDisksText(plan.disks, plan.deletesSecrets) : []),
   ].join('\n');

@@ -33,7 +33,7 @@ export function goneMachines(
   for (const { name, where, verdict } of members)
     if ((verdict === 'orphan' || verdict === 'stale') && !addresses.get(name))
       addresses.set(name, isIP(where) ? where : '');
-  const present = new Set([...own.nodes, ...own.nodesInState, ...found.machines.map(({ name }) => name)]);
+  const present = new Set([...own.nodes.keys(), ...own.nodesInState, ...found.machines.map(({ name }) => name)]);
   return [...addresses].filter(([name]) => !present.has(name)).map(([name, address]) => ({ name, address }));
 }
 

@@ -27,7 +27,7 @@ function judgeDataDisks(found: Evidence, own: OwnedByStack): Leftover[] {
   return found.machines.flatMap((guest): Leftover | [] => {
     const { vmId, host, name, tags } = guest;
     const held = diskOfHolder(tags, own.cluster);
-    const unused = held && mayBeUnused(guest, found, own) && whyUnused(held, host, found, own);
+    const unused = held && mayBeUnused(guest, found, own) && whyUnused(held, guest, found, own);
     if (!unused) return [];
     const disk = found.images.find((image) => image.vmId === vmId);
     return {
@@ -49,7 +49,8 @@ function judgeOldDisks(found: Evidence, own: OwnedByStack): Leftover[] {
   return machines.flatMap((guest) => {
     const { vmId, host, name, tags } = guest;
     const node = mayBeUnused(guest, found, own) ? nodeOfSpareVm(tags) : undefined;
-    if (node === undefined || !(own.nodes.has(node) || own.nodesInState.has(node))) return [];
+    const isTagged = ownerByTag(tags, own.owner, vmId) === 'ours';
+    if (node === undefined || !(isTagged || own.nodes.has(node) || own.nodesInState.has(node))) return [];
     const disks = images.filter((image) => image.vmId === vmId);
     return disks.map(({ volid, size, created }): Leftover => {
       const evidence = `${node} no longer uses it; VM ${vmId} (${name}) owns it`;
@@ -92,8 +93,8 @@ function capitalized(text: string): string {
 /** Undefined if its node still uses the disk. */
 function whyUnused(
   disk: { node: string; slot: number },
-  host: string,
-  { machines }: Evidence,
+  { vmId: holderId, host }: Guest,
+  { machines, images }: Evidence,
   own: OwnedByStack,
 ): { why: string; nextUser: string } | undefined {
   const { node, slot } = disk;
@@ -105,12 +106,13 @@ function whyUnused(
       nextUser: `if its dataDisk lists the disk again, ${node}`,
     };
   // A disk on local storage cannot follow its node to another host.
-  const current = machines.find(({ name }) => name === node)?.host;
+  const current = machines.find(({ vmId }) => vmId === own.nodes.get(node))?.host ?? host;
+  const isLocal = images.some((image) => image.vmId === holderId && !image.shared);
   const hasOther = machines.some(
-    (other) =>
-      other.host === current && other.host !== host && isDeepStrictEqual(diskOfHolder(other.tags, own.cluster), disk),
+    (other) => other.host === current && isDeepStrictEqual(diskOfHolder(other.tags, own.cluster), disk),
   );
-  return hasOther ? { why: `has another one on ${current} now`, nextUser: `if it moves back, ${node}` } : undefined;
+  if (current === host || !(isLocal || hasOther)) return undefined;
+  return { why: `has another one on ${current} now`, nextUser: `if it moves back, ${node}` };
 }
 
 /**

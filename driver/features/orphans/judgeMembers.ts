@@ -48,7 +48,7 @@ function judgeSatellites(evidence: MemberEvidence): Leftover[] {
   const { cluster, own } = evidence;
   const { satellites = [], resources = [] } = cluster;
   return satellites
-    .filter(({ name }) => ![...own.nodes].some((node) => sameName(node, name)))
+    .filter(({ name }) => ![...own.nodes.keys()].some((node) => sameName(node, name)))
     .map((satellite) => {
       const node = cluster.nodes?.find(({ metadata }) => sameName(metadata.name, satellite.name));
       const machine = node

@@ -1,33 +1,29 @@
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { TEMPLATE_DISK } from '../../../config/plan';
 import { groupedBy } from '../../run/format';
 import type { Evidence, Image, StorageVolume } from './evidence';
 import type { Kind, Leftover } from './leftover';
 import type { OwnedByStack } from './own';
 
-const GIB = 2 ** 30;
-/** Bytes. A storage rounds a size up by less, and the volumes for cloud-init, EFI and a TPM are smaller. */
-const SMALL = 32 * 2 ** 20;
-
 /**
- * Disk images without an owner. A volume carries no ownership tag, and another VM may have had one of the stack's ids.
- * So an image belongs to this stack only if it also has a size that the stack gives to that VM.
+ * Disk images without an owner. None is deleted: Proxmox records only a VM id for a volume, and another VM may have had one of
+ * the stack's ids.
  */
 export function judgeImages(found: Evidence, own: OwnedByStack): Leftover[] {
   return once(found.images)
     .filter((image) => !hasOwner(image, found, own))
-    .map((image) => {
-      const { vmId } = image;
+    .map((image): Leftover => {
+      const { vmId, storage, host } = image;
       const proof = `no guest ${vmId} in the cluster or on any host; not in a guest's configuration, a job or the state; not a base image`;
-      return judged('disk image', image, found, own, { proof, foreign: whyForeign(image, own) });
+      const foreign = own.planned.has(vmId) ? undefined : `no guest ${vmId}; this stack does not use the id`;
+      const { target, ...leftover } = judged('disk image', image, found, own, { proof, foreign });
+      if (!target && leftover.verdict !== 'stale') return leftover;
+      return {
+        ...leftover,
+        verdict: 'stale',
+        evidence: `${proof}; but another VM${image.shared ? ' or Proxmox cluster' : ''} may have had the id ${vmId}`,
+        remedy: `if you know whose it was, and nobody needs its data, remove it in Proxmox (${host}, ${storage}, VM Disks)`,
+      };
     });
-}
-
-function whyForeign({ vmId, size }: Image, { planned }: OwnedByStack): string | undefined {
-  const disk = planned.get(vmId);
-  if (disk === undefined) return `no guest ${vmId}; this stack does not use the id`;
-  const fits = [0, TEMPLATE_DISK, disk].some((one) => Math.abs(size - one * GIB) <= SMALL);
-  return fits ? undefined : `no guest ${vmId}; this stack uses the id, but with a system disk of ${disk} GiB`;
 }
 
 function hasOwner({ volid, vmId }: Image, { guests, bases, attached, jobs }: Evidence, own: OwnedByStack): boolean {
@@ -56,7 +52,7 @@ function snippetOwner(volid: string, own: OwnedByStack): { why: string; vmId?: n
   const vmId = Number(/^vm-(\d+)-/.exec(name)?.[1]);
   if (own.planned.has(vmId)) return { why: `created for VM ${vmId} of this stack, which does not exist`, vmId };
   const names = (wanted: string) => new RegExp(`(^|[-_.])${escaped(wanted)}($|[-_.])`).test(name);
-  const node = [...own.nodes].find(names);
+  const node = [...own.nodes.keys()].find(names);
   if (node === undefined || !names(own.cluster)) return undefined;
   return { why: `its name contains ${node} and cluster ${own.cluster}` };
 }

@@ -1,6 +1,6 @@
 import { diskHolderName } from '@prox-ops/operations/clients/diskSlots';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { planCluster, stableUuid, TEMPLATE_DISK, templateName } from '../../../config/plan';
+import { planCluster, stableUuid, templateName } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { nodeOfResource, splitUrn } from '../../run/urn';
 import { DATA_DISK_TYPE, IMAGE_TYPE, readState, VM_TYPE } from '../../engine/state/state';
@@ -13,10 +13,10 @@ export interface OwnedByStack {
   cluster: string;
   /** See `ownerHash`. */
   owner?: string | undefined;
-  /** Names of the nodes in the stack file. */
-  nodes: Set<string>;
-  /** Ids of VMs and templates in the stack file, with the size of their system disk in GiB. */
-  planned: Map<number, number>;
+  /** Names of the nodes in the stack file, with the ids of their VMs. */
+  nodes: Map<string, number>;
+  /** Ids of VMs and templates in the stack file. */
+  planned: Set<number>;
   /** Ids of VMs in the state. The engine deletes these with their disks. */
   inState: Set<number>;
   /** Nodes in the state. They may no longer be in the stack file. */
@@ -51,11 +51,8 @@ export async function ownOf(stack: Stack, config: StackConfig, exclusive: readon
   return {
     cluster: config.cluster.name,
     owner: ownerIn(state),
-    nodes: new Set(nodes.map(({ name }) => name)),
-    planned: new Map([
-      ...nodes.map(({ vmId, hardware }) => [vmId, hardware.disk] as const),
-      ...templates.map(({ vmId }) => [vmId, TEMPLATE_DISK] as const),
-    ]),
+    nodes: new Map(nodes.map(({ name, vmId }) => [name, vmId])),
+    planned: new Set([...nodes, ...templates].map(({ vmId }) => vmId)),
     inState: new Set(ofType(VM_TYPE).map(({ vmId }) => Number(vmId))),
     nodesInState,
     volumesInState: new Set([...nodesInState].flatMap((name) => Object.values(state.dataVolumes(name)))),

@@ -6,19 +6,21 @@ import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { planCluster } from '../../../config/plan';
+import { listOf, mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import type { StackState } from '../../engine/state/state';
+import { DATA_DISK_TYPE, type StackState } from '../../engine/state/state';
+import { lastVm } from '../../engine/vms/appliedVm';
 import { firstOn } from '../drift/ways';
 import type { PlannedNode } from '../rollPlan';
 import { recordedNodes } from '../renamedNodes';
 import { howToRestoreDisk } from '@prox-ops/operations/storage/acceptance';
-import { isRecordedAsSafe, recordedCustody } from '@prox-ops/operations/dataDisk/custody';
-import { plannedFate, planKeepsDisk } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
+import { isRecordedAsSafe } from '@prox-ops/operations/dataDisk/custody';
+import { planKeepsDisk } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 
 const { warning } = findingsAbout('storage');
 
 /**
- * Says what happens to the data disk of a node that is removed, or that moves to another host. Volumes that would be
+ * Says what happens to the data disk of a node that is removed, gives it up, or moves to another host. Volumes that would be
  * lost by that have their own blockers.
  */
 export function leftDiskFindings(
@@ -26,9 +28,9 @@ export function leftDiskFindings(
   { config, state }: { config: StackConfig; state: StackState },
   storages: ProxmoxSite['storages'],
 ): Finding[] {
-  const owners = recordedNodes(state).filter((node) => recordedCustody(node) === 'held');
+  const owners = recordedNodes(state).filter(({ name }) => state.ofNode(name).some(({ type }) => type === DATA_DISK_TYPE));
   const planned = planCluster(config).nodes;
-  const kept = owners.flatMap(({ name, host }): Finding[] => {
+  return owners.flatMap(({ name, host }): Finding[] => {
     const left = (message: string, instead = ''): Finding[] => {
       const next = person(
         `${instead}When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`,
@@ -38,13 +40,19 @@ export function leftDiskFindings(
     const own = nodes.find((node) => node.name === name);
     if (own?.isVmGone && !storages.some((storage) => storage.host === host))
       return planKeepsDisk(own) || own.action === 'remove' ? [] : [emptyDisk(name, host)];
+    // Its VM has taken the disk that it owned with it.
+    if (own?.isVmGone && state.custodyOf(name) === 'ownedByVm') return [];
     const actions = nodes.filter((node) => node.name === name).map(({ action }) => action);
     if (actions.includes('remove'))
       return left(`The data disk of ${name} is not deleted with the node. It stays on ${host}, and no VM uses it.`);
     const next = actions.includes('replace') && planned.find((node) => node.name === name);
-    if (!next || next.host === host || next.dataDisks.length === 0) return [];
+    if (!next) return [];
+    if (next.dataDisks.length === 0)
+      return left(`The next VM of ${name} has no data disk. Its current one stays on ${host}, and no VM uses it.`);
+    if (next.host === host) return [];
     // A disk that was moved is not on the storage that the stack file names.
-    const used = Object.values(state.dataVolumes(name)).map(storageOfVolume);
+    const recorded = Object.values(state.dataVolumes(name)).map(storageOfVolume);
+    const used = recorded.length > 0 ? recorded : furtherStorages(state, name);
     // Proxmox does not list a disabled storage. That has its own blocker.
     const local = used.find((storage) => storages.some((one) => one.name === storage && !one.shared));
     if (!local) return [];
@@ -54,30 +62,12 @@ export function leftDiskFindings(
       takingAlong(),
     );
   });
-  return [...kept, ...deletedDiskFindings(nodes, { config, state })];
 }
 
-/** A data disk that its VM owns is deleted with that VM, unless the next VM is on the same host. */
-function deletedDiskFindings(
-  nodes: Pick<PlannedNode, 'name' | 'action' | 'isVmGone' | 'dataDisk'>[],
-  { config, state }: { config: StackConfig; state: StackState },
-): Finding[] {
-  return state.joinedNodes().flatMap(({ name }) => {
-    const change = nodes.find((node) => node.name === name && ['remove', 'replace'].includes(node.action));
-    const next = config.nodes[name]?.host;
-    if (!change || change.isVmGone || plannedFate(change) !== 'deleted') return [];
-    // The stack file drops the disk, or the handover has a blocker.
-    if (change.action === 'replace' && change.dataDisk?.change === 'drop') return [];
-    const successor = change.action === 'replace' ? ` Its next VM on ${next} does not get that data.` : '';
-    return warning('data-disk-deleted', {
-      node: name,
-      object: 'data disk',
-      message: `The data disk of ${name} is deleted with its VM, because that VM owns it.${successor}`,
-      next: person(
-        `To keep the disk, undo the edit of ${name} in the stack file, and first run: ${proxOps(`roll --replace ${name}`)}`,
-      ),
-    });
-  });
+/** The storages of the disks besides its system disk, as the node's VM had them at the last update. */
+export function furtherStorages(state: StackState, node: string): string[] {
+  const [, ...disks] = listOf(lastVm(state, node)['disks']);
+  return disks.map((disk) => String(mapping(disk)['datastoreId']));
 }
 
 /** A replacement on another host counts on no data disk, so a last copy blocks it even on shared storage. */

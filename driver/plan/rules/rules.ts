@@ -159,12 +159,12 @@ export const RULES: DriverRule[] = [
   { concerns: deletesVm, passedBy: [], find: deletedVmFindings },
   { concerns: (change) => deletesVm(change) && replacesVm(change), passedBy: ['rollback'], find: unacceptedFindings },
   {
-    concerns: replacesVm,
+    concerns: deletesVm,
     passedBy: [],
     find: async ({ stack, config, token, request }) => {
       if (!token) return [];
       const { writer } = await proxmoxOf(stack, config);
-      return dataDiskFindings(writer, config.cluster.name, request.changes, config.proxmox.backupDataDisks);
+      return dataDiskFindings(writer, config.cluster.name, request.changes);
     },
   },
   {

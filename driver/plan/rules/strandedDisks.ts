@@ -9,10 +9,11 @@ import { type NodePlan, planCluster } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import { lastVm } from '../../engine/vms/appliedVm';
 import { command, inSequence, onHost, person } from '@prox-ops/operations/runtime/findings/ways';
+import { furtherStorages } from './leftDisks';
 import type { PlannedNode } from '../rollPlan';
 import type { RolloutContext } from '../rolloutContext';
 
-const { warning } = findingsAbout('storage');
+const { blocker, warning } = findingsAbout('storage');
 
 const GIB = 2 ** 30;
 
@@ -38,7 +39,11 @@ export async function strandedDiskFindings(
     const vm = lastVm(state, name);
     const oldVmId = Number(vm['vmId'] ?? vmId);
     const { shared, unread } = await sharedVolumes(api, next.host);
-    if (unread === 'all' || unread.length > 0)
+    // Without a sign that the VM had a disk there, a storage that was lost with the host must not block the repair.
+    const ownedOn = Object.keys(state.dataVolumes(name)).length === 0 ? furtherStorages(state, name) : [];
+    const hidden = ownedOn.filter((storage) => unread !== 'all' && unread.includes(storage));
+    if (hidden.length > 0) findings.push(hiddenDisk(next, hidden));
+    else if (unread === 'all' || unread.length > 0)
       findings.push(unknownDisks(next, unread, `/root/${vmHost}/qemu-server/${oldVmId}.conf`));
     // The ids of the lost VMs are free now, but their successors need them.
     const needed = [...planned, ...templates].map((one) => one.vmId);
@@ -73,6 +78,16 @@ async function sharedVolumes(api: Api, host: string): Promise<SharedVolumes> {
     shared: lists.flatMap((list) => list ?? []),
     unread: asked.filter((_, index) => !lists[index]).map(({ storage }) => storage),
   };
+}
+
+function hiddenDisk({ name, host }: NodePlan, storages: string[]): Finding {
+  return blocker('data-disk-stranded', {
+    node: name,
+    object: storages.join(', '),
+    message: `${name} would start with an empty data disk, although its own may still exist on ${named(storages)}, which ${host} cannot list.`,
+    next: person(`Make that storage available on ${host}, and plan again.`),
+    lost: [`disk:${name}`],
+  });
 }
 
 function unknownDisks({ name, host }: NodePlan, unread: SharedVolumes['unread'], vmFile: string): Finding {
@@ -118,13 +133,14 @@ function stranded(node: NodePlan, { volume, size, owner, lostHost }: Stranded, s
     ),
     command('give it to the node', 'restore-disk', name, '--from', String(spareId), '--disk', key),
   );
-  return warning('data-disk-stranded', {
+  return blocker('data-disk-stranded', {
     node: name,
     object: volume,
-    message: `${volume} has outlived the host ${lostHost}, and may have the newest data of ${name}. Its next VM does not get that disk.`,
+    message: `${volume} has outlived the host ${lostHost}, and may have the newest data of ${name}. Its next VM would start with an empty disk instead.`,
     next: person(
       `This matters if it is ${key} in /root/${lostHost}/qemu-server/${owner}.conf, in the folder that you have moved.\n${keep.text}`,
     ),
-    ways: { keep, undo: { text: 'If you do not need its data, leave it there.' } },
+    ways: { keep, undo: { text: `If you do not need its data, add disk:${name} to rollout.expendableVolumes.` } },
+    lost: [`disk:${name}`],
   });
 }

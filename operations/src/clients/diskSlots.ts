@@ -45,6 +45,9 @@ export function serialOf(slot = 1): string {
 /** Matches what `serialOf` returns. */
 export const SERIAL = 'data(\\d*|-(?:virtio|sata)\\d+)';
 
+/** Talos and the policies recognise a scratch disk by the start of its serial number. */
+export const SCRATCH = 'scratch';
+
 /** The options of a disk that the stack file says nothing about. Proxmox has no `ssd` on VirtIO, and no `iothread` on SATA. */
 export function usualOptions(key: string): { iothread: boolean; discard: 'on'; ssd: boolean } {
   return { iothread: !key.startsWith('sata'), discard: 'on', ssd: !key.startsWith('virtio') };

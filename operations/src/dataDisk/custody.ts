@@ -4,8 +4,9 @@ import { isOwnershipTag, ownerByTag, type OwnerByTag } from '../clients/proxmox/
 import { tagsIn } from '../clients/proxmox/options.js';
 import { type GuestConfig, readConfig } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
+import { storageOfVolume } from '../clients/proxmox/volumes.js';
 import type { CustodyKind, DiskChange, DiskRecord } from '../runtime/contract/diskTerms.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { onError, PreconditionFailed } from '../runtime/errors.js';
 import {
   type Api,
   type DiskUser,
@@ -84,12 +85,21 @@ export function isRecordedAsSafe(node: DiskRecord): boolean {
 
 /** The kind of move to another host. Without an answer, no disk counts as shared. @param disks with the next host. */
 export async function readMove(api: Api, disks: DiskUser): Promise<DiskChange> {
-  for (const disk of eachDisk(disks)) {
-    const { is, holder } = await readCustody(api, disk, { config: NO_VM });
-    // A holder on the next host is left from an earlier stay, and has another disk.
-    if (is !== 'detached' || holder.node === disk.host) return 'move';
-  }
+  const config = await machines(api)
+    .then((rows) => rows.find(({ vmid }) => vmid === disks.vmId))
+    .then((vm) => (vm ? readConfig(api, vm) : NO_VM))
+    .catch(onError([ProxmoxError], () => NO_VM));
+  for (const disk of eachDisk(disks))
+    if (!(await isShared(api, await readCustody(api, disk, { config }), disk.host))) return 'move';
   return 'move on shared storage';
+}
+
+/** Whether a VM on the next host gets this disk. @param custody as seen from that host. */
+export async function isShared(api: Api, custody: Custody, nextHost: string): Promise<boolean> {
+  // A holder on the next host is left from an earlier stay, and has another disk.
+  if (custody.holder?.node === nextHost) return false;
+  if (custody.is !== 'ownedByVm') return custody.is === 'held' || custody.is === 'detached';
+  return (await sharedStorages(api)).has(storageOfVolume(custody.attached));
 }
 
 /** The nodes whose data disks all exist, so that their next VM gets them. Changes nothing. */

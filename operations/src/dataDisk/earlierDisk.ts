@@ -2,7 +2,7 @@ import { diskHolderName } from '../clients/diskSlots.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
 import { tagsIn } from '../clients/proxmox/options.js';
-import { type GuestConfig, guestPath, readConfig } from '../clients/proxmox/reads.js';
+import { type GuestConfig, type GuestPlace, guestPath, readConfig } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { isProvenMissing, readStorageEntries, storageOfVolume, volumeExists } from '../clients/proxmox/volumes.js';
 import { PreconditionFailed } from '../runtime/errors.js';
@@ -66,16 +66,21 @@ export async function earlierDisk(api: Api, user: DiskUser, holder: ProxmoxRow):
       remedy: { fix: 'give them to another VM in Proxmox (Disk Action, Reassign Owner)' },
     });
   if (volume === undefined) return undefined;
+  return { volume, is: await readPresence(api, { ...user, host: holder.node }, volume) };
+}
+
+/** @throws PreconditionFailed if Proxmox cannot show whether the volume exists. */
+export async function readPresence(api: Api, { node, host }: DiskUser, volume: string): Promise<EarlierDisk['is']> {
   const storage = storageOfVolume(volume);
-  if (!(await readStorageEntries(api)).some((one) => one.storage === storage)) return { volume, is: 'without storage' };
-  const exists = await provenToExist(api, holder.node, volume).catch((error: unknown) => {
+  if (!(await readStorageEntries(api)).some((one) => one.storage === storage)) return 'without storage';
+  const exists = await provenToExist(api, host, volume).catch((error: unknown) => {
     if (!(error instanceof ProxmoxError)) throw error;
     throw new PreconditionFailed({
-      message: `Proxmox cannot show whether ${volume}, the earlier data disk of ${user.node}, still exists: ${ended(error.message)}`,
-      remedy: { fix: `make the storage ${storage} available on ${holder.node}, or remove it (Datacenter, Storage)` },
+      message: `Proxmox cannot show whether ${volume}, a data disk of ${node}, still exists: ${ended(error.message)}`,
+      remedy: { fix: `make the storage ${storage} available on ${host}, or remove it (Datacenter, Storage)` },
     });
   });
-  return { volume, is: exists ? 'there' : 'gone' };
+  return exists ? 'there' : 'gone';
 }
 
 /** @throws ProxmoxError if neither that nor the opposite is certain. */
@@ -99,8 +104,7 @@ export async function vacateHolder(
   const path = guestPath(holder);
   if (earlier) await forgetEntries(api, user, earlier.volume);
   if (earlier?.is === 'there') {
-    const spare = await provideSpareVm(api, { ...user, host: holder.node });
-    await reassign(api, holder, 'unused0', spare, freeUnusedKey(await readConfig(api, spare)));
+    const spare = await giveToSpareVm(api, { ...user, host: holder.node }, holder, 'unused0');
     report(
       `${LEFT_TO_DO}VM ${spare.vmid} (${spareVm(user).name}) keeps the earlier copy of its data disk. ` +
         `When you no longer need that, this shows how to delete it: ${proxOps('orphans')}`,
@@ -130,6 +134,13 @@ async function forgetEntries(api: Api, user: DiskUser, volume: string): Promise<
   for (const key of Object.keys(config))
     if (key.startsWith('unused') && fileIn(config[key]) === volume)
       await api.call('PUT', `${guestPath(user)}/config?delete=${key}`);
+}
+
+/** @returns the VM that has the disk now. */
+export async function giveToSpareVm(api: Api, user: DiskUser, from: GuestPlace, key: string): Promise<ProxmoxRow> {
+  const spare = await provideSpareVm(api, user);
+  await reassign(api, from, key, spare, freeUnusedKey(await readConfig(api, spare)));
+  return spare;
 }
 
 async function provideSpareVm(api: Api, user: DiskUser): Promise<ProxmoxRow> {

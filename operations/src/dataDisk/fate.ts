@@ -13,17 +13,6 @@ const WITHOUT_DATA: Row = {
   drop: 'none',
 };
 
-/** A VM can give a disk only to a holder on its own host, and only a replacement on that host does so. */
-const OWNED_BY_VM: Row = {
-  'keep VM': 'stays',
-  'drain host': 'stays',
-  replace: 'follows',
-  return: 'deleted',
-  'move on shared storage': 'deleted',
-  move: 'deleted',
-  drop: 'deleted',
-};
-
 const HELD: Row = {
   'keep VM': 'stays',
   'drain host': 'stays',
@@ -34,6 +23,9 @@ const HELD: Row = {
   move: 'leftBehind',
   drop: 'leftBehind',
 };
+
+/** Proxmox can migrate such a VM with its local disks, so its earlier host may not reach them. */
+const OWNED_BY_VM: Row = { ...HELD, return: 'leftBehind' };
 
 const FATES: Record<CustodyKind, Row> = {
   none: WITHOUT_DATA,

@@ -197,7 +197,7 @@ export async function handOver(api: Api, user: DiskUser, report: Report = () => 
   return checked.map(([, { volume }]) => volume).join(', ');
 }
 
-type Report = (message: string) => void;
+export type Report = (message: string) => void;
 
 /**
  * How the holder would get a disk that the VM owns, whether or not the VM is replaced. Changes nothing.
@@ -210,13 +210,7 @@ export async function checkOwnedDisk(api: Api, user: DiskUser): Promise<HandOver
   return ownedByVm(api, user, await requireCustody(api, user));
 }
 
-/** Call while the VM is off. Gives the holder a disk that the VM owns. Safe to repeat. @throws PreconditionFailed. */
-export async function releaseOwnedDisk(api: Api, user: DiskUser, report: Report): Promise<void> {
-  const way = await checkOwnedDisk(api, user);
-  if (way) await moveToHolder(api, user, way, report);
-}
-
-/** The same for a VM that stays: it gets the disk again, under its new name. */
+/** Call while a VM that stays is off. Gives the holder a disk that the VM owns, and attaches it under its new name. */
 export async function protectDisk(api: Api, user: DiskUser & { slot: number }, report: Report): Promise<void> {
   const drive = (await readConfig(api, user))[keyOf(user)];
   // A killed run may have got as far as the holder.
@@ -230,7 +224,7 @@ export async function protectDisk(api: Api, user: DiskUser & { slot: number }, r
 }
 
 /** @returns the volume. */
-async function moveToHolder(
+export async function moveToHolder(
   api: Api,
   user: DiskUser,
   { holder: old, volume }: HandOver,
@@ -358,13 +352,6 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
   );
 }
 
-/** Whether Proxmox backs the disk up with the VM, which ends when the disk gets its holder. */
-export async function losesBackups(api: Api, user: DiskUser): Promise<boolean> {
-  const config = await readConfig(api, user);
-  const drives = eachDisk(user).map((disk) => config[keyOf(disk)]);
-  return drives.some((drive) => volumeOwnerId(fileIn(drive)) === user.vmId && !/,backup=0/.test(String(drive)));
-}
-
 /** Writes what is only in the VM's memory to its disks. */
 export async function shutDown(api: Api, user: DiskUser): Promise<void> {
   await api.task(user.host, 'POST', `${guestPath(user)}/status/shutdown?timeout=${SHUTDOWN}&forceStop=1`);
@@ -381,7 +368,7 @@ export class HasSnapshots extends PreconditionFailed {
 }
 
 /** Proxmox would leave the disk's part of the snapshot behind, where no VM could delete it any more. */
-export async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, volume: string): Promise<void> {
+export async function refuseSnapshots(api: Api, { node, vmId, host }: Omit<DiskUser, 'cluster'>, volume: string): Promise<void> {
   const names = await readSnapshotNames(api, { host, vmId });
   if (names.length === 0) return;
   const removals = names.map((name) => ['qm', 'delsnapshot', vmId, name]);

@@ -1,28 +1,72 @@
+import { diskHolderName, eachDisk, keyOf, SCRATCH, slotAt } from '../clients/diskSlots.js';
+import { optionParts } from '../clients/proxmox/options.js';
+import { readConfig } from '../clients/proxmox/reads.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { handOverProblem } from './handOver.js';
-import { attachedVolume, heldVolume, volumeOwnerId, type Api, type DiskUser } from './holder.js';
-import { diskHolderName } from '../clients/diskSlots.js';
 import { proxOps } from '../runtime/findings/remedy.js';
-import { requireCustody } from './custody.js';
+import { giveToSpareVm, readPresence } from './earlierDisk.js';
+import { checkOwnedDisk, handOverProblem, moveToHolder, refuseSnapshots, type Report, shutDown } from './handOver.js';
+import { type Api, attachedVolume, type DiskUser, fileIn, isCsiVolume, volumeOwnerId } from './holder.js';
+
+/* Proxmox deletes a disk with the VM that owns it. The state may be old or wrong, so these functions ask Proxmox. */
 
 /**
- * Call for a VM whose data disk the state does not keep. The state may be old or wrong, so this asks Proxmox who owns the
- * disk, and whether a holder waits for it. Changes nothing.
- * @param isWanted the node's next VM has a data disk on the same host.
- * @throws PreconditionFailed if Proxmox would delete a disk with the VM that should stay.
+ * Call if the node's next VM has a data disk on the same host, but the state does not give it this one. Changes nothing.
+ * @throws PreconditionFailed if the VM owns the disk: the node would start without its data.
  */
-export async function refuseOwnedDisk(api: Api, user: DiskUser, isWanted: boolean): Promise<void> {
-  const { node, vmId, host } = user;
-  const volume = await attachedVolume(api, { host, vmId }, user);
+export async function refuseOwnedDisk(api: Api, user: DiskUser): Promise<void> {
+  const { node, vmId } = user;
+  const volume = await attachedVolume(api, user, user);
   if (volumeOwnerId(volume) !== vmId) return;
-  const lost = `Proxmox would delete the data disk of ${node} (${volume}) with its VM, because VM ${vmId} owns it`;
-  const roll = `give the disk to ${diskHolderName(user)} first: ${proxOps(`roll --replace ${node}`)}`;
-  if (isWanted)
-    throw (await handOverProblem(api, user)) ?? new PreconditionFailed({ message: `${lost}.`, remedy: roll });
-  const { holder } = await requireCustody(api, user);
-  if (!holder || (await heldVolume(api, holder)) !== undefined) return;
-  throw new PreconditionFailed({
-    message: `${lost}, although VM ${holder.vmid} (${diskHolderName(user)}) was created to keep it.`,
-    remedy: { fix: `${roll}\nIf the node no longer needs this disk, delete the empty VM ${holder.vmid} in Proxmox.` },
+  const message = `The next VM of ${node} would not get its data disk (${volume}), because VM ${vmId} owns it.`;
+  const remedy = `give the disk to ${diskHolderName(user)} first: ${proxOps(`roll --replace ${node}`)}`;
+  throw (await handOverProblem(api, user)) ?? new PreconditionFailed({ message, remedy });
+}
+
+/** Changes nothing. @throws PreconditionFailed if `saveDataDisks` could not give a disk to its holder. */
+export async function checkSaving(api: Api, user: DiskUser): Promise<void> {
+  for (const disk of await readDataDisks(api, user))
+    if (await isAtRisk(api, disk, keyOf(disk))) await checkOwnedDisk(api, disk);
+}
+
+/**
+ * Call before a VM is deleted whose data disks no next VM takes over in the same step. Shuts the VM down, so that they get the
+ * last writes, and gives those that it owns to their holders. Safe to repeat.
+ * @throws PreconditionFailed: then the VM must stay.
+ */
+export async function saveDataDisks(api: Api, user: DiskUser, report: Report): Promise<void> {
+  const keys = (await readDataDisks(api, user)).map(keyOf);
+  await checkSaving(api, user);
+  await saveDisks(api, user, keys, report);
+}
+
+/** The same for any disks of the VM. One that cannot be a data disk goes to the VM for the node's old disks. */
+export async function saveDisks(api: Api, user: DiskUser, keys: string[], report: Report): Promise<void> {
+  if (keys.length > 0) await shutDown(api, user);
+  for (const key of keys) {
+    if (!(await isAtRisk(api, user, key))) continue;
+    const slot = slotAt(key);
+    if (slot === undefined) {
+      await refuseSnapshots(api, user, key);
+      await giveToSpareVm(api, user, user, key);
+      continue;
+    }
+    const disk = { ...user, slot };
+    const way = await checkOwnedDisk(api, disk);
+    if (way) report(`${diskHolderName(disk)} keeps its data disk as ${await moveToHolder(api, disk, way, report)}`);
+  }
+}
+
+/** A node without a data disk may have a scratch disk, or a volume of Proxmox CSI, in that slot. */
+export async function readDataDisks(api: Api, user: DiskUser): Promise<DiskUser[]> {
+  const config = await readConfig(api, user);
+  return eachDisk(user).filter((disk) => {
+    const drive = config[keyOf(disk)];
+    return drive !== undefined && !isCsiVolume(drive, user.vmId) && !optionParts(drive)['serial']?.startsWith(SCRATCH);
   });
+}
+
+/** Whether Proxmox would delete this disk with the VM. A disk that is lost already must not keep a dead node in the cluster. */
+async function isAtRisk(api: Api, user: DiskUser, key: string): Promise<boolean> {
+  const volume = fileIn((await readConfig(api, user))[key]) ?? '';
+  return volumeOwnerId(volume) === user.vmId && (await readPresence(api, user, volume)) === 'there';
 }

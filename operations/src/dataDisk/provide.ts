@@ -4,7 +4,7 @@ import { ownerByTag } from '../clients/proxmox/ownershipTag.js';
 import { tagsIn } from '../clients/proxmox/options.js';
 import { guestPath, readConfig, readSnapshotNames } from '../clients/proxmox/reads.js';
 import { storageOfVolume, volumeExists } from '../clients/proxmox/volumes.js';
-import { NO_VM, requireCustody } from './custody.js';
+import { isShared, NO_VM, requireCustody } from './custody.js';
 import {
   type Api,
   createHolder,
@@ -40,10 +40,19 @@ export async function provideDataDisk(
   const known = custody.holder;
   if (known) await refuseOtherUser(api, rows, order, known);
   if (known) refuseOtherCluster(order, known);
-  if (custody.is === 'ownedByVm') {
-    if (vm?.node !== order.host || !(await canMove(api, order, custody.attached, isReplaced))) return '';
-    const { vmid } = known ?? (await createHolder(api, order, 'none'));
-    return volumeAfterMove(custody.attached, vmid);
+  if (vm && custody.is === 'ownedByVm') {
+    const present = { ...order, host: vm.node };
+    const stays = vm.node === order.host;
+    const follows = stays || (await isShared(api, custody, order.host));
+    // After Move Storage, the disk of a holder is an outdated copy, which the next VM must not take for its data.
+    if (!follows && recorded !== '') return '';
+    if (!(await canMove(api, present, custody.attached, isReplaced || !stays))) return '';
+    // Proxmox gives a disk only to a VM on the same host.
+    const { holder } = await requireCustody(api, present, { rows });
+    const receiver =
+      holder && (follows || holder.node === vm.node) ? holder : await createHolder(api, present, 'none');
+    if (follows) return volumeAfterMove(custody.attached, receiver.vmid);
+    return detachAndProtect(api, known?.node === order.host ? known : await createHolder(api, order, 'new'), order);
   }
   if (custody.is === 'stranded') refuseDeletedHolder(rows, order, custody.attached);
   // The holder was created for a replacement, but someone has deleted the VM with its disk before the handover.

@@ -36,6 +36,8 @@ export interface NodeInProgress {
   keeps?: string[];
   /** Its data disk, as the machine reported it while it ran. `boot`: until it is shut down. */
   dataDisk?: SeenDisk & { boot?: string };
+  /** The generation of its VM that is shut down to leave its data disk behind. If that VM stays, it needs the disk again. */
+  leavesDisk?: string;
   /** Settings of storage systems that are changed until the node's copies are complete again. */
   held?: HeldSetting[];
   longhornDisks?: DeletedDisks;
@@ -123,6 +125,7 @@ const PARTS = [
   ['prox-ops.io/replicas-lost', 'replicasLost'],
   ['prox-ops.io/keeps', 'keeps'],
   ['prox-ops.io/data-disk', 'dataDisk'],
+  ['prox-ops.io/leaves-disk', 'leavesDisk'],
   ['prox-ops.io/held', 'held'],
   ['prox-ops.io/longhorn-disks', 'longhornDisks'],
   ['prox-ops.io/before', 'before'],

@@ -2,7 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { connect } from '../clients/session.js';
 import { TalosCli } from '../clients/talos.js';
-import type { Witnesses } from '../deletion/check.js';
+import type { Api } from '../dataDisk/holder.js';
+import { saveDisks } from '../dataDisk/ownedDisk.js';
+import { furtherDisks, type Witnesses } from '../deletion/check.js';
 import type { DoomedVm } from '../deletion/doomed.js';
 import { requireDeletable } from '../deletion/refusal.js';
 import { realClock } from '../runtime/time/clock.js';
@@ -12,6 +14,7 @@ import { type Processes, realProcesses } from '../runtime/processes/processes.js
 import { type Environment, runContext } from '../runtime/contract/runContext.js';
 import { isTornDown } from '../runtime/contract/teardown.js';
 import { permissionIn, requirePermission } from '../step/permitted.js';
+import { realReport } from '../step/step.js';
 import { findInCluster } from '../vm/inCluster.js';
 import { type Provider, storingAccessOnce, withoutTrace } from './providers.js';
 import { hasLeft } from './successors.js';
@@ -27,10 +30,10 @@ export interface GuardInputs {
 export interface GuardDeps {
   env: Environment;
   processes: Pick<Processes, 'endWithEngine' | 'engineDestroys'>;
-  witnesses: (access: ClusterAccess) => Witnesses;
+  witnesses: (access: ClusterAccess) => Witnesses & { api: Api };
 }
 
-function realWitnesses(access: ClusterAccess): Witnesses {
+function realWitnesses(access: ClusterAccess): Witnesses & { api: Api } {
   const { proxmoxEndpoint, proxmoxToken, talosconfig, controlPlanes, owner } = access;
   // Only a VM whose creation was interrupted needs the lease, and it has no guard.
   const cluster = { connect: () => connect(access, realClock, { patient: false }), controlPlanes, leaseNamespace: '' };
@@ -44,7 +47,7 @@ function realWitnesses(access: ClusterAccess): Witnesses {
 
 /**
  * The provider of VMs deletes whatever has the id. This resource depends on its VM, so the engine deletes it right before the
- * VM, and its delete is the deletion check. States store the path of this file and the name of this function.
+ * VM, and its delete is the deletion check, after which the VM owns no disk with data. States store the path of this file and the name of this function.
  */
 export function deletionGuardProvider(
   { env, processes, witnesses }: GuardDeps = { env: process.env, processes: realProcesses, witnesses: realWitnesses },
@@ -72,7 +75,14 @@ export function deletionGuardProvider(
       withoutTrace(async () => {
         const { vm, guarded, access } = inputs;
         if (guarded.node) requirePermission(guarded.node.name, 'delete', permissionIn(env, guarded.node.name));
-        await requireDeletable({ ...guarded, vmId: Number(vm) }, witnesses(access), consentTo(inputs));
+        const [doomed, asked] = [{ ...guarded, vmId: Number(vm) }, witnesses(access)];
+        const live = await requireDeletable(doomed, asked, consentTo(inputs));
+        if (!live || !guarded.node) return;
+        // The leave steps know only the data disks of the stack file, and a node that has not joined has no such steps.
+        const keys = furtherDisks(doomed, live.config).map(({ key }) => key);
+        const { clusterName: cluster, owner } = access;
+        const user = { cluster, owner, node: guarded.node.name, vmId: doomed.vmId, host: live.row.node };
+        await saveDisks(asked.api, user, keys, (message) => realReport(`[${user.node}] ${message}`));
       }),
   });
 }

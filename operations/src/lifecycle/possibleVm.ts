@@ -2,8 +2,8 @@ import type { ProxmoxSite, SiteStorage } from '../clients/proxmox/inventory.js';
 import { outwaitVmLock } from '../clients/proxmox/locks.js';
 import type { StorageRow } from '../clients/proxmox/reads.js';
 import { volumeExists } from '../clients/proxmox/volumes.js';
-import { eachDisk, keyOf } from '../clients/diskSlots.js';
-import { checkHandOver } from '../dataDisk/handOver.js';
+import { eachDisk, keyOf, slotAt } from '../clients/diskSlots.js';
+import { checkHandOver, checkOwnedDisk } from '../dataDisk/handOver.js';
 import { proxmoxCause } from '../diagnosis/causes.js';
 import { causeFindings } from '../diagnosis/gates.js';
 import type { VmNeeds } from '../runtime/contract/contract.js';
@@ -13,6 +13,7 @@ import { tryRead, valueOf } from '../runtime/read.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import type { Step } from '../step/step.js';
 import { stepKeepsDisk, userOf } from '../storageSteps/stepFate.js';
+import { plannedVm } from '../vm/plannedVm.js';
 import { refuseAbsentDevices } from '../preflight/rules/proxmox/hostDevices.js';
 import type { NodeChange } from '../preflight/request.js';
 import { requestFor } from '../preflight/rule.js';
@@ -114,6 +115,9 @@ async function refuseOtherVolumes(step: Step, host: string, named: Record<string
   for (const [key, volume] of Object.entries(named)) {
     if (kept.some((disk) => keyOf(disk) === key) || (await volumeExists(session.proxmox.writer, host, volume)))
       continue;
+    // On shared storage, the disk gets this name right before its VM is deleted.
+    const disk = { ...userOf(step), slot: slotAt(key) ?? 1 };
+    if ((await plannedVm(step)) && (await checkOwnedDisk(session.proxmox.writer, disk))?.volume === volume) continue;
     throw new PreconditionFailed({
       message: `${node.name} cannot get a new VM, because its data disk ${volume} does not exist on ${host}.`,
       remedy: `to see what has happened to it: ${proxOps('status')}`,

@@ -70,8 +70,8 @@ export const nextBatch: Batching<batches.Batch> = (snapshot, request, ...rest) =
   batches.nextBatch(snapshot, withDataDisksOfPlan(request), ...rest);
 export const admissionFindings: Admission = async (...args) =>
   (await admission.admissionFindings(...args)).map(published);
-export const dataDiskFindings: DataDisks = async (api, cluster, changes, backedUp) =>
-  (await dataDisks.dataDiskFindings(api, cluster, changes.map(withDataDiskOfPlan), backedUp)).map(published);
+export const dataDiskFindings: DataDisks = async (api, cluster, changes) =>
+  (await dataDisks.dataDiskFindings(api, cluster, changes.map(withDataDiskOfPlan))).map(published);
 
 export type {
   ReleasedNodeChange as NodeChange,

@@ -1,20 +1,18 @@
+import { readConfig } from '../clients/proxmox/reads.js';
 import { TalosError } from '../clients/talos.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import {
   checkHandOver,
-  checkOwnedDisk,
   handOver,
   protectDisk,
   refuseDetachedDisks,
   refuseUsedDisk,
-  releaseOwnedDisk,
-  shutDown,
   reattachAndStart,
   usesDataDisk,
 } from '../dataDisk/handOver.js';
 import { attachedVolume, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
-import { refuseOwnedDisk } from '../dataDisk/ownedDisk.js';
+import { checkSaving, readDataDisks, refuseOwnedDisk, saveDataDisks } from '../dataDisk/ownedDisk.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { notResponding, type PollResult, type WaitTimeout } from '../runtime/time/waiting.js';
 import { waitFor, type Step } from '../step/step.js';
@@ -99,12 +97,8 @@ export async function provideHolders(
 async function refuseLostDisks(step: Step): Promise<void> {
   const { writer } = step.session.proxmox;
   await refuseDetachedDisks(writer, userOf(step));
-  const held = heldDisks(step);
-  for (const disk of held) await checkOwnedDisk(writer, disk);
-  // `saveDataDisk` gives these to their holders, unless the next VM would then start without them.
-  const others = eachDisk(userOf(step)).filter(({ slot }) => !held.some((one) => one.slot === slot));
-  const isWanted = step.ctx.wantsDataDisk === true;
-  for (const disk of isWanted ? eachDisk(userOf(step)) : others) await refuseOwnedDisk(writer, disk, isWanted);
+  await checkSaving(writer, userOf(step, step.node));
+  if (step.ctx.wantsDataDisk) for (const disk of eachDisk(userOf(step))) await refuseOwnedDisk(writer, disk);
 }
 
 /** The data disks that had a holder when the node joined. */
@@ -137,37 +131,38 @@ export async function releaseDataDisk(step: Step): Promise<boolean> {
   const { writer } = step.session.proxmox;
   if (!stepKeepsDisk(step)) {
     await refuseLostDisks(step);
-    // The disk of a node that moves or leaves outlives its VM, too, and the provider would cut the power.
-    const outlives = heldDisks(step).length > 0 && (await usesDataDisk(writer, userOf(step, step.node)));
-    if (outlives) await fenced(step, () => saveDataDisk(step));
-    return outlives;
+    if ((await readDataDisks(writer, userOf(step, step.node))).length === 0) return false;
+    await recordProgress(step, { leavesDisk: await generationOf(step) });
+    await fenced(step, () => saveDataDisk(step));
+    return true;
   }
   const volume = await fenced(step, () => handOver(writer, userOf(step), step.report));
   step.report(`the VM is off; its data disk ${volume} is kept for the next VM`);
   return true;
 }
 
-/** Call before the VM is deleted in the destroy of a whole cluster, which keeps data disks, too. */
-export async function saveDataDisk(step: Step): Promise<void> {
-  if (heldDisks(step).length === 0) return;
-  const { writer } = step.session.proxmox;
-  for (const disk of heldDisks(step)) await checkOwnedDisk(writer, disk);
-  await shutDown(writer, userOf(step));
-  for (const disk of heldDisks(step)) await releaseOwnedDisk(writer, disk, step.report);
+/** Call before a VM is deleted whose data disks are not kept for a next VM. */
+export function saveDataDisk(step: Step): Promise<void> {
+  return saveDataDisks(step.session.proxmox.writer, userOf(step, step.node), step.report);
 }
 
 /**
  * Call when a node returns to service: a run may have been killed between `releaseDataDisk` and the deletion of the VM.
  * @returns whether the VM was off. It boots now.
  */
-export async function restoreDataDisk(step: Step, { dataDisk }: NodeInProgress): Promise<boolean> {
+export async function restoreDataDisk(step: Step, { dataDisk, leavesDisk }: NodeInProgress): Promise<boolean> {
   // In an update, only the lease shows that a VM which owns its data disk was about to hand it over.
   const wasHandingOver = dataDisk !== undefined && dataDisk.contents.length + dataDisk.paths.length > 0;
   const hasDisk = recordedCustody(step.node) !== 'none' || wasHandingOver;
-  if (!hasDisk || step.node.metal || (await wasNeverOff(step, dataDisk))) return false;
+  const wasLeavingDisk = !hasDisk && leavesDisk !== undefined && leavesDisk === (await generationOf(step));
+  if (!(hasDisk || wasLeavingDisk) || step.node.metal || (await wasNeverOff(step, dataDisk))) return false;
   // Another machine may have the id of a deleted VM: it must not get the disk.
   await plannedVm(step);
   return fenced(step, () => reattachAndStart(step.session.proxmox.writer, userOf(step, step.node)));
+}
+
+async function generationOf(step: Step): Promise<string> {
+  return String((await readConfig(step.session.proxmox.writer, step.node))['vmgenid']);
 }
 
 /** Then its machine has its disk, and Proxmox need not answer. */

@@ -31,8 +31,8 @@ function changeOfStep({ node, ctx }: Step): DiskChange {
 /** `stepFate` does not know which storages the hosts share. For a node that moves, this asks Proxmox. */
 export async function readStepFate(step: Step): Promise<DiskFate> {
   const [host, fate] = [step.ctx.successor?.host, stepFate(step)];
-  if (host === undefined || changeOfStep(step) !== 'move' || fate !== 'leftBehind') return fate;
-  return diskFate(recordedCustody(step.node), await readMove(step.session.proxmox.writer, { ...userOf(step), host }));
+  if (host === undefined || host === step.node.host || isKeptFate(fate)) return fate;
+  return (await readMove(step.session.proxmox.writer, { ...userOf(step), host })) === 'move' ? fate : 'reattached';
 }
 
 /** With the disks that the node's next VM gets, unless others are given. */

@@ -1,4 +1,4 @@
-import { type Check, fail, pass, skipped } from '../cluster/check.js';
+import { type Check, pass, skipped } from '../cluster/check.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { optionParts } from '../clients/proxmox/options.js';
 import type { Api } from '../dataDisk/holder.js';
@@ -18,7 +18,7 @@ interface BackupJob {
   vmid?: string | number;
 }
 
-/** Without proxmox.backupDataDisks it names the disks, but does not fail: their volumes may have other backups. */
+/** Names the disks that no job covers, but never fails: their volumes may have other backups. */
 export function diskBackupsCheck({
   nodes,
   backupDataDisks,
@@ -30,16 +30,12 @@ export function diskBackupsCheck({
     run: async ({ session }) => {
       const withDisks = nodes.filter(({ dataDisks = [] }) => dataDisks.length > 0);
       if (withDisks.length === 0) return skipped('no data disks');
+      if (backupDataDisks === false) return skipped('proxmox.backupDataDisks is false');
       const api = session.proxmox.writer;
       const [jobs, vms] = await Promise.all([api.call<BackupJob[]>('GET', '/cluster/backup'), machines(api)]);
       const gaps = (await Promise.all(withDisks.map((node) => uncovered(api, node, vms, jobs)))).flat().join('; ');
       if (gaps === '') return pass(`a job covers the data disks of ${counted(withDisks.length, 'node')}`);
-      if (backupDataDisks !== true) return skipped(`proxmox.backupDataDisks is not set. In no backup: ${gaps}`);
-      return fail(
-        "a backup job for each node's VM (Datacenter > Backup), or proxmox.backupDataDisks: false",
-        gaps,
-        `No Proxmox backup covers the data disks of ${gaps}. Add a job for these VMs (Datacenter > Backup), or set proxmox.backupDataDisks to false.`,
-      );
+      return skipped(`no backup has the data disks of ${gaps}. Add a job for these VMs (Datacenter > Backup)`);
     },
   };
 }

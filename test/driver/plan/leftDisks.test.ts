@@ -46,9 +46,9 @@ describe('the data disk of a node that leaves its host', () => {
         urn: `${NODE}$${VM_TYPE}::w1-vm`,
         parent: `${NODE}::w1`,
         type: VM_TYPE,
-        inputs: { disks: [{ interface: 'scsi1' }] },
+        inputs: { disks: [{ interface: 'scsi0' }, { interface: 'scsi1', datastoreId: 'local' }] },
       },
-      DISK,
+      keepsDataDisk ? DISK : { ...DISK, outputs: { volume: '' } },
     ];
     const state = new StackState({ version: 3, deployment: { resources } });
     const storages = [{ name, shared }] as ProxmoxSite['storages'];
@@ -77,9 +77,9 @@ describe('the data disk of a node that leaves its host', () => {
     assert.deepEqual(messages('replace', 'odin', { keepsDataDisk: false }), []);
   });
 
-  it('is said to be deleted if the VM owns it', () => {
+  it('stays, too, if the VM owns it', () => {
     const owned = { keepsDataDisk: false };
-    assert.match(messages('remove', 'odin', owned).join(), /w1 is deleted with its VM, because that VM owns it\.$/);
-    assert.match(messages('replace', 'thor', owned).join(), /w1 is deleted with its VM.* next VM on odin/);
+    assert.match(messages('remove', 'odin', owned).join(), /w1 is not deleted .* stays on odin/);
+    assert.match(messages('replace', 'thor', owned).join(), /empty data disk on odin, .* stays on thor/);
   });
 });

@@ -6,7 +6,7 @@ import { handOver, refuseUsedDisk, reattachAndStart, usesDataDisk } from '../../
 import { provideDataDisk } from '../../../operations/src/dataDisk/provide';
 import { withDataDisk } from '../../../operations/src/dataDisk/custody';
 import type { DataDiskOrder } from '../../../operations/src/dataDisk/holder';
-import { refuseOwnedDisk } from '../../../operations/src/dataDisk/ownedDisk';
+import { refuseOwnedDisk, saveDataDisks } from '../../../operations/src/dataDisk/ownedDisk';
 import { dataDiskFindings } from '../../../operations/src/preflight/rules/storage/dataDisks';
 import { PreconditionFailed } from '../../../operations/src/runtime/errors';
 import { Lab } from '../../lab/proxmox/harness';
@@ -167,14 +167,27 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       assert.equal((await config(HOLDER))['protection'], 1);
     });
 
-    it('is not deleted with the VM if the next VM wants it, or if a holder waits for it', async () => {
+    it('keeps its VM if the next one would start without it', async () => {
       create('Talos v1.11.3');
-      await refuseOwnedDisk(api, user, false);
-      await assert.rejects(refuseOwnedDisk(api, user, true), { message: /VM 8004 owns it\.$/, next: /roll --replace/ });
-      await provide();
-      await assert.rejects(refuseOwnedDisk(api, user, false), { next: /delete the empty VM 1008004/ });
+      await assert.rejects(refuseOwnedDisk(api, user), { message: /VM 8004 owns it\.$/, next: /roll --replace/ });
       lab.cluster.byHand.snapshot(8004, 'monday');
-      await assert.rejects(refuseOwnedDisk(api, user, true), { next: /qm delsnapshot 8004 monday/ });
+      await assert.rejects(refuseOwnedDisk(api, user), { next: /qm delsnapshot 8004 monday/ });
+    });
+
+    it('goes to a protected holder if no next VM wants it, where a rebuild finds it', async () => {
+      create('Talos v1.11.3');
+      const { content } = lab.cluster.hardware(8004)!.disks[1]!;
+      for (let run = 0; run < 2; run++) await saveDataDisks(api, user, () => undefined);
+      lab.cluster.byHand.remove(8004);
+      assert.deepEqual([await withDataDisk(api, [user]), await provide()], [[user.node], VOLUME]);
+      assert.equal(lab.cluster.site.volumes.get(VOLUME, 'odin').content, content);
+      assert.equal((await config(HOLDER))['protection'], 1);
+    });
+
+    it('is not confused with a scratch disk in its slot', async () => {
+      createVm({ scsi1: 'local-lvm:20,serial=scratch1' });
+      await saveDataDisks(api, user, () => undefined);
+      assert.equal(lab.cluster.site.vms.find(HOLDER), undefined);
     });
 
     it('takes the place of an earlier data disk of the node, which is kept because it may still have data', async () => {
@@ -350,7 +363,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     };
     createVm({ scsi1: 'local-lvm:20' });
     // The replacement creates its holder.
-    assert.match((await findings()).join('\n'), /^warning \| k8s-work-1 \| data-disk-backup-lost/);
+    assert.deepEqual(await findings(), []);
     lab.cluster.byHand.snapshot(8004, 'before-upgrade');
     assert.match(
       (await findings()).join('\n'),

@@ -116,7 +116,7 @@ describe("a data disk in Proxmox's backups", () => {
       assert.equal(data(VOLUME), 'earlier');
     });
 
-  it('is named by verify unless an enabled job covers it', async () => {
+  it('is named by verify, which does not fail, unless an enabled job covers it', async () => {
     const look = async (job: object, backupDataDisks = true) => {
       lab.cluster.site.memberships.backup = [job as never];
       const nodes = [{ name: 'w1', vmId: 8004, dataDisks: [{ slot: 1 }] }] as never;
@@ -125,8 +125,9 @@ describe("a data disk in Proxmox's backups", () => {
     };
     for (const job of [{ all: 1 }, { vmid: '100,8004', node: 'odin' }]) assert.match(await look(job), /^pass/);
     for (const gap of [{ enabled: 0 }, { exclude: '8004' }, { node: 'thor' }, { pool: 'other' }, { vmid: `${HOLDER}` }])
-      assert.match(await look({ all: 1, ...gap }), /^fail.*w1 \(no job for VM 8004\)/);
+      assert.match(await look({ all: 1, ...gap }), /^skipped.*w1 \(no job for VM 8004\)/);
     lab.cluster.byHand.edit(8004, { scsi1: `${VOLUME},backup=0` });
-    assert.match(await look({ all: 1 }, false), /^skipped.*w1 \(scsi1 has backup=0\)/);
+    assert.match(await look({ all: 1 }), /^skipped.*w1 \(scsi1 has backup=0\)/);
+    assert.match(await look({ all: 1 }, false), /^skipped.*backupDataDisks is false/);
   });
 });

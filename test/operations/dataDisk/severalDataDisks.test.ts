@@ -32,7 +32,7 @@ describe('several data disks of a node', () => {
   it('move to their holders and return to their slots, also if the run stops between two disks', async () => {
     create({ scsi1: 'local-lvm:20', scsi2: 'vms-ceph:20' });
     for (const { slot, content } of dataDisks()) content.state['photos'] = slot;
-    await assert.rejects(refuseOwnedDisk(api, { ...BOTH, slot: 2 }, true), /VM 8004 owns it/);
+    await assert.rejects(refuseOwnedDisk(api, { ...BOTH, slot: 2 }), /VM 8004 owns it/);
     const volumes = [await provide(1), await provide(2)];
     assert.deepEqual(volumes, ['local-lvm:vm-1008004-disk-0', 'vms-ceph:vm-2008004-disk-0']);
     const task: Api['task'] = (host, method, path) =>

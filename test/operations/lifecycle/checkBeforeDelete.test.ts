@@ -40,10 +40,12 @@ describe('gate', () => {
       assert.deepEqual(world.proxmox.writes, []);
     });
 
-    it('stops if Proxmox has a holder that waits for a disk which the state does not keep', async () => {
-      world.proxmox.answers.set('/qemu/9001/config', {});
-      world.proxmox.answers.set('/qemu/8011/config', { scsi1: 'local-lvm:vm-8011-disk-1,size=20G' });
-      await expectStepError(check(), /would delete the data disk of w1/, /VM 8011 owns it/, /roll --replace w1/);
+    it('stops if the VM owns a data disk that it cannot give to a holder', async () => {
+      const volume = 'local-lvm:vm-8011-disk-1';
+      world.proxmox.answers.set('/storage', [{ storage: 'local-lvm' }]);
+      world.proxmox.answers.set('/snapshot', [{ name: 'monday' }]);
+      world.proxmox.answers.set('/qemu/8011/config', { scsi1: `${volume},size=20G` });
+      await expectStepError(check(), /snapshot of the data disk of w1/, /qm delsnapshot 8011 monday/);
       assert.deepEqual(world.proxmox.writes, []);
     });
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Witnesses } from '@prox-ops/operations/deletion/check';
-import { deletionGuardProvider, type GuardInputs } from '@prox-ops/operations/lifecycle/deletionGuard';
+import { deletionGuardProvider, type GuardDeps, type GuardInputs } from '@prox-ops/operations/lifecycle/deletionGuard';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { findInCluster } from '@prox-ops/operations/vm/inCluster';
 import type { Goal, Provider } from '../engine/model';
@@ -11,7 +11,7 @@ import type { World } from '../world/world';
 
 const { GUARD_TYPE, guardOf } = product('build/driver/engine/state/state');
 
-export function witnessesOf(world: World, process: Process, { owner, controlPlanes }: ClusterAccess): Witnesses {
+export function witnessesOf(world: World, process: Process, { owner, controlPlanes }: ClusterAccess): ReturnType<GuardDeps['witnesses']> {
   const { session } = stepPortsOf(world, process);
   const cluster = { connect: () => Promise.resolve(session), controlPlanes, leaseNamespace: '' };
   return {

@@ -4,7 +4,7 @@
 export type CustodyKind =
   /** Neither the node's VM nor a holder has one. */
   | 'none'
-  /** The node's VM owns it, so Proxmox deletes it with that VM. Every adopted node starts like this. */
+  /** The node's VM owns it, so it must go to its holder before that VM is deleted. Every adopted node starts like this. */
   | 'ownedByVm'
   /** Only in the state: a replacement has recorded the name that the disk gets from its holder, and the node has not joined with it. */
   | 'promised'
@@ -48,8 +48,6 @@ export type DiskFate =
   | 'reattached'
   /** It outlives the VM, and no VM uses it afterwards. */
   | 'leftBehind'
-  /** Proxmox deletes it with the VM. */
-  | 'deleted'
   /** The next VM gets a disk that does not have the node's data. */
   | 'empty'
   /** The VM must not be deleted. */

@@ -5,6 +5,7 @@
 
 /** A finding with one of these codes reports a loss of data. `loss.ts` makes it a blocker until the owner names what is lost. */
 export const LOSS_CODES = {
+  'data-disk-stranded': "A data disk has outlived its host, and the node's next VM does not get it.",
   'empty-dir-data-lost': 'A pod that keeps data in an emptyDir would be evicted, or stop with its node.',
   'last-copy': "The last known copy of a volume would be lost with the node's VM, or was lost with it.",
   'linstor-last-copy-gone':
@@ -214,13 +215,10 @@ export const WARNING_CODES = {
   'configuration-unread': 'The machine configuration of a node could not be read, so manual changes in it may be lost.',
   'control-planes-share-host': 'The VM of a control plane was moved to the host of another one.',
   'copies-share-host': 'A volume would lose data with one host, because the nodes with its copies share that host.',
-  'data-disk-backup-lost': 'After the replacement, a Proxmox backup of the VM no longer includes its data disk.',
-  'data-disk-deleted': 'A data disk is deleted with its VM, because that VM owns it.',
   'data-disk-gone': 'A node gets an empty data disk, because its own was lost with its host.',
   'data-disk-left': 'A data disk stays behind when its node is removed, or moves to another host.',
   'data-disk-may-be-stranded':
     'A storage cannot be listed, so it is not known whether a data disk has outlived its host.',
-  'data-disk-stranded': "A data disk has outlived its host, and the node's next VM does not get it.",
   'disk-may-not-fit': "The node's new disk may not fit on its storage.",
   'endpoint-down': 'Clients get no answer while a node is away, because `cluster.endpoint` is its address.',
   'etcd-depends-on-host': 'etcd would lose its majority if one host died.',

@@ -25,7 +25,7 @@ describe('what a destroy does to kept data disks', () => {
     const { vmId, patches } = config.nodes['k8s-work-1']!;
     patches.push({ kind: 'UserVolumeConfig', encryption: { keys: [{ tpm: {} }] } });
     const silent = () => Promise.reject(new Error('down'));
-    const disks = await keptDisks(config, [{ vmId, found: 'ours', losesData: false }], silent);
+    const disks = await keptDisks(config, [{ vmId, found: 'ours' }], silent);
     assert.match(keptDisksText(disks!, true).join(), /Without the Talos secrets.*ROOK-CEPH.*TPM of k8s-work-1/);
     assert.equal(await keptDisks(config, [], silent), undefined);
   });

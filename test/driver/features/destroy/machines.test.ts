@@ -3,7 +3,6 @@ import { ownershipTag } from '@prox-ops/operations/clients/proxmox/ownershipTag'
 import { VM_TYPE } from '../../../../driver/engine/state/state';
 import { confirmedDeletionsInTeardown } from '../../../../driver/features/destroy/consent';
 import { checkVmsOfState } from '../../../../driver/features/destroy/machines';
-import { destroyPlanText } from '../../../../driver/features/destroy/view';
 import {
   FakeGuests,
   type MachineIs,
@@ -35,14 +34,9 @@ async function found(config: object, more: object = {}): Promise<string | undefi
 }
 
 describe('driver/features/destroy/machines', () => {
-  it('names the data disks that are deleted, because they still belong to the VMs of their nodes', async () => {
-    const text = async (scsi1: string): Promise<string> => {
-      const machines = await machinesWith({ scsi1 });
-      return destroyPlanText({ cluster: 'home', machines, deleted: 1, kept: [], sources: [], deletesSecrets: false });
-    };
-    const deleted = /ALSO DELETED: .*disks of w1/;
-    assert.match(await text('lvm:vm-101-disk-1'), deleted);
-    assert.doesNotMatch(await text('lvm:vm-1000101-disk-0'), deleted);
+  it('finds the VMs that still own a data disk', async () => {
+    const owns = async (scsi1: string) => (await machinesWith({ scsi1 }))[0]?.ownsDisks;
+    assert.deepEqual([await owns('lvm:vm-101-disk-1'), await owns('lvm:vm-1000101-disk-0')], [true, false]);
   });
 
   it('recognises a VM by its name, SMBIOS UUID and mark', async () => {

@@ -51,7 +51,7 @@ describe("a teardown of a stack with resources of the user's own program", () =>
 
   it('lists both kinds, and gives the evidence once', () => {
     const machines = [101, 102].map((vmId) => ({
-      ...{ urn: '', vmId, name: `w${vmId}`, host: 'thor', template: false, losesData: false },
+      ...{ urn: '', vmId, name: `w${vmId}`, host: 'thor', template: false, ownsDisks: false },
       ...{ found: 'ours' as const, evidence: 'it has the tag' },
     }));
     const ofUser = { deleted: [entry(vm, 'dns:index:Record', 'record')], kept: [entry(vm, VM_TYPE, 'nas')] };

@@ -13,10 +13,12 @@ const evidence = (more: Partial<Evidence> = {}): Evidence => nothingBut({ images
 const verdicts = (found: Evidence, own = OWN) => judgeLeftovers(found, own).map(({ verdict }) => verdict);
 
 describe('orphans: a disk image without an owner', () => {
-  it('is an orphan if the stack uses its id and no source has an owner', () => {
-    const [found] = judgeLeftovers(evidence(), OWN);
-    assert.equal(found?.verdict, 'orphan');
-    assert.match(found?.evidence ?? '', /no guest 8001/);
+  it('is listed but never deleted, because another VM may have had the id of a node', () => {
+    for (const shared of [true, false]) {
+      const [found] = judgeLeftovers(evidence({ images: [image(8001, { shared, size: 40 * 2 ** 30 })] }), OWN);
+      assert.deepEqual([found?.verdict, found?.target], ['stale', undefined]);
+      assert.match(found?.evidence ?? '', /no guest 8001.*may have had the id 8001/);
+    }
   });
 
   const owners: [string, Partial<Evidence>, OwnedByStack?][] = [
@@ -36,26 +38,13 @@ describe('orphans: a disk image without an owner', () => {
     assert.deepEqual(verdicts(evidence({ images: [image(105)] })), ['foreign']);
   });
 
-  it('is foreign if the stack gives the VM with its id no disk of that size', () => {
-    const ofSize = (gib: number) => verdicts(evidence({ images: [image(8001, { size: gib * 2 ** 30 })] }))[0];
-    assert.deepEqual([1, 32, 500].map(ofSize), ['foreign', 'foreign', 'foreign']);
-    // The system disk, also rounded up, a clone that was not grown, and a cloud-init drive.
-    assert.deepEqual([40, 40.004, 10, 0.004].map(ofSize), ['orphan', 'orphan', 'orphan', 'orphan']);
-  });
-
   it('is listed once on shared storage, but once per host on local storage', () => {
     const two = (shared: boolean) => ['thor', 'odin'].map((host) => image(8001, { host, shared }));
-    assert.deepEqual(verdicts(evidence({ images: two(true) })), ['orphan']);
-    assert.deepEqual(verdicts(evidence({ images: two(false) })), ['orphan', 'orphan']);
+    assert.deepEqual(verdicts(evidence({ images: two(true) })), ['stale']);
+    assert.deepEqual(verdicts(evidence({ images: two(false) })), ['stale', 'stale']);
   });
 
-  it('is not deleted from shared storage until the operator confirms that no other Proxmox cluster uses it', () => {
-    const [found] = judgeLeftovers(evidence(), { ...OWN, exclusive: new Set() });
-    assert.deepEqual([found?.verdict, found?.target], ['stale', undefined]);
-    assert.match(found?.remedy ?? '', /prox-ops orphans --delete --exclusive ceph$/);
-  });
-
-  it('is never an orphan while a source does not answer', () => {
+  it('gets no advice to remove it while a source does not answer', () => {
     const id = fc.integer({ min: 8000, max: 8004 });
     const sources = fc.record({
       images: fc.array(
@@ -68,7 +57,7 @@ describe('orphans: a disk image without an owner', () => {
     });
     fc.assert(
       fc.property(sources, (found) => {
-        assert.equal(verdicts(evidence(found)).includes('orphan'), false);
+        assert.equal(verdicts(evidence(found)).includes('stale'), false);
       }),
     );
   });
@@ -86,6 +75,13 @@ describe('orphans: a snippet', () => {
 
   it('is not listed if a guest or snapshot on any host uses it', () => {
     assert.deepEqual(judged('vm-8001-user.yaml', { attached: new Set(['local:snippets/vm-8001-user.yaml']) }), []);
+  });
+
+  it('is not deleted from shared storage until the operator confirms that no other Proxmox cluster uses it', () => {
+    const files = [{ ...snippet('vm-8001-user.yaml'), shared: true }];
+    const [found] = judgeLeftovers(nothingBut({ files }), OWN);
+    assert.deepEqual([found?.verdict, found?.target], ['stale', undefined]);
+    assert.match(found?.remedy ?? '', /prox-ops orphans --delete --exclusive local$/);
   });
 
   it('is not listed if its VM exists, even if that does not use it', () => {
@@ -244,7 +240,7 @@ describe('orphans: the data disk of a node that left', () => {
   });
 
   it('is not listed while its node is in the stack file', () => {
-    assert.deepEqual(found([...OWN.nodes][0] ?? ''), []);
+    assert.deepEqual(found('w1'), []);
   });
 
   it('is listed if its node has given it up, and does not make the other disk of that node look stale', () => {
@@ -258,7 +254,7 @@ describe('orphans: the data disk of a node that left', () => {
   });
 
   it('is listed if the node has moved to another host, and has a new one there', () => {
-    const node = [...OWN.nodes][0] ?? '';
+    const node = 'w1';
     const there = { ...holder(node), vmId: 1_008_002, host: 'odin' };
     const machines = [holder(node), there, guest(8001, { name: node, host: 'odin' })];
     const disks = judgeLeftovers(nothingBut({ machines, images: [held, image(1_008_002)] }), OWN);

@@ -52,7 +52,7 @@ async function fateInRun(
   history: ProxmoxHistory,
   replace: string[],
   meanwhile = (): void => undefined,
-): Promise<DiskFate> {
+): Promise<DiskFate | 'deleted'> {
   const { machines } = history.site.world;
   const before = machines.of(NODE)!;
   const [host, id] = [before.host, before.data!.id];
@@ -73,8 +73,8 @@ describe('the data disk of a node, in the plan and after the steps', function ()
   for (const [custody, storages, fates] of [
     ['held', LOCAL, { restart: 'stays', replace: 'follows', move: 'leftBehind', remove: 'leftBehind' }],
     ['held on shared storage', SHARED, { replace: 'follows', move: 'reattached', remove: 'leftBehind' }],
-    ['owned by its VM', OWNED, { restart: 'stays', replace: 'follows', move: 'deleted', remove: 'deleted' }],
-    ['owned by its VM on shared storage', { ...OWNED, ...SHARED }, { move: 'deleted' }],
+    ['owned by its VM', OWNED, { restart: 'stays', replace: 'follows', move: 'leftBehind', remove: 'leftBehind' }],
+    ['owned by its VM on shared storage', { ...OWNED, ...SHARED }, { move: 'reattached', remove: 'leftBehind' }],
   ] as const)
     for (const [change, fate] of Object.entries(fates))
       it(`${custody}, ${change}: ${fate}`, async () => {

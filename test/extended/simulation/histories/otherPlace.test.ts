@@ -15,6 +15,10 @@ describe('a worker with a data disk that gets another place', () => {
   const ops = async (...args: string[]) =>
     assert.equal((await site.run(args)).exitCode, 0, story.slice(-20).join('\n'));
   const codes = async (of: 'blockers' | 'warnings') => (await site.plan())![of].map(({ code }) => code);
+  const aboutStranded = async () => {
+    const { blockers, warnings } = (await site.plan())!;
+    return [...blockers, ...warnings].filter(({ code }) => code?.endsWith('stranded'));
+  };
   const assertWhole = async () =>
     assert.deepEqual([site.violations(), site.flaws(), (await site.status()).differences], [[], [], []]);
 
@@ -77,7 +81,7 @@ describe('a worker with a data disk that gets another place', () => {
     await qm('disk move 150 scsi1 ceph');
     await ops('roll');
     await loseHost('odin', 'c1', WITH_PHOTOS);
-    assert.equal((await codes('warnings')).includes('data-disk-stranded'), false);
+    assert.equal((await codes('blockers')).includes('data-disk-stranded'), false);
     await ops('roll');
     await assertWhole();
   });
@@ -95,7 +99,7 @@ describe('a worker with a data disk that gets another place', () => {
       await loseHost('odin', 'c1', WITH_PHOTOS);
       set(`${WITH_PHOTOS}.vmId`, vmId);
       set('w5', { role: 'worker', vmId: 100, host: 'frey', address: '127.251.0.15' });
-      const stranded = (await site.plan())!.warnings.filter(({ code }) => code === 'data-disk-stranded');
+      const stranded = (await site.plan())!.blockers.filter(({ code }) => code === 'data-disk-stranded');
       assert.equal(stranded.length, 1);
       const { first = [], command = [], host } = stranded[0]!.ways!.keep!;
       for (const words of first) assert.equal((await site.shell(words, host)).output, '');
@@ -105,15 +109,17 @@ describe('a worker with a data disk that gets another place', () => {
     });
 
   for (const vmId of [113, 150])
-    it(`names only the data disk of a lost VM that the state has forgotten, if the next one has the id ${vmId}`, async () => {
+    it(`blocks until the data disk of a lost VM is given up by name, if the next one has the id ${vmId}`, async () => {
       await qm('disk move 113 scsi1 ceph');
       const [volume] = String(site.proxmox.site.vms.find(113)!.config['scsi1']).split(',');
       await loseHost('loki', 'c3', 'w3');
       set('w3.vmId', vmId);
       const stranded = (all: { code?: string | undefined; object?: string }[]) =>
         all.flatMap(({ code, object }) => (code === 'data-disk-stranded' ? object : []));
-      assert.deepEqual(stranded((await site.plan())!.warnings), [volume]);
-      await ops('roll');
+      assert.deepEqual(stranded((await site.plan())!.blockers), [volume]);
+      const refused = await site.run(['roll']);
+      assert.deepEqual([refused.begun, refused.blockers?.map(({ code }) => code)], [[], ['data-disk-stranded']]);
+      await ops('roll', '--set', 'rollout.expendableVolumes=disk:w3');
       const ofRun = site['site'].events.filter((event) => event.type === 'preflight').at(-1)!;
       assert.deepEqual(stranded(ofRun.warnings), [volume]);
     });
@@ -140,7 +146,7 @@ describe('a worker with a data disk that gets another place', () => {
   it('says that it cannot look for the disk of a lost host on a storage that is away', async () => {
     await qm('disk move 111 scsi1 nas');
     await loseHost('odin', 'c1', WITH_PHOTOS);
-    const stranded = async () => (await codes('warnings')).filter((code) => code?.endsWith('stranded'));
+    const stranded = async () => (await aboutStranded()).map(({ code }) => code);
     const { volumes } = site.proxmox.site;
     const list = volumes.list.bind(volumes);
     // Proxmox still lists the storage itself, so its usage must not depend on its content.
@@ -159,15 +165,14 @@ describe('a worker with a data disk that gets another place', () => {
     site = await ProxmoxHistory.start({ system: 'local-lvm', data: 'local-lvm' }, story);
     await qm('disk move 111 scsi1 nas');
     await loseHost('odin', 'c1', WITH_PHOTOS);
-    const stranded = async () => (await site.plan())!.warnings.filter(({ code }) => code?.endsWith('stranded'));
     const hosts = site['hosts'];
     const send = hosts.send.bind(hosts);
     hosts.send = (token, method, target, body) =>
       target === '/nodes/frey/storage' ? Promise.reject(new Error('no answer')) : send(token, method, target, body);
-    const [unknown] = await stranded();
+    const [unknown] = await aboutStranded();
     assert.deepEqual([unknown?.code, unknown?.object], ['data-disk-may-be-stranded', 'frey']);
     hosts.send = send;
-    assert.equal((await stranded())[0]?.code, 'data-disk-stranded');
+    assert.equal((await aboutStranded())[0]?.code, 'data-disk-stranded');
   });
 
   for (const [change, undo] of [
@@ -179,11 +184,26 @@ describe('a worker with a data disk that gets another place', () => {
       await loseHost('odin', 'c1', WITH_PHOTOS);
       const strandedAfter = async (words: string) => {
         assert.equal((await site.shell(['pvesm', 'set', 'nas', ...words.split(' ')], 'frey')).output, '');
-        return (await codes('warnings')).filter((code) => code?.endsWith('stranded'));
+        return (await aboutStranded()).map(({ code }) => code);
       };
       assert.deepEqual(await strandedAfter(change), ['data-disk-may-be-stranded']);
       assert.deepEqual(await strandedAfter(undo), ['data-disk-stranded']);
     });
+
+  it('gets no empty disk while the storage is away on which its lost VM owned one', async () => {
+    site = await ProxmoxHistory.start({ system: 'local-lvm', data: 'nas', ownsDisks: true }, story);
+    await loseHost('loki', 'c3', 'w3');
+    await site.shell(['pvesm', 'set', 'nas', '--disable', '1'], 'frey');
+    assert.ok((await codes('blockers')).includes('data-disk-stranded'));
+  });
+
+  it('is repaired without a blocker if the disk that its VM owned was lost with the host', async () => {
+    site = await ProxmoxHistory.start({ system: 'local-lvm', data: 'local-lvm', ownsDisks: true }, story);
+    await loseHost('loki', 'c3', 'w3');
+    await site.shell(['pvesm', 'set', 'nas', '--disable', '1'], 'frey');
+    assert.deepEqual(await codes('blockers'), []);
+    assert.ok((await codes('warnings')).includes('data-disk-gone'));
+  });
 
   it('leaves a host whose template was migrated, and deletes that template where it is', async () => {
     const { vmid } = site.proxmox.site.vms.all().find(({ host, config }) => host === 'loki' && config['template'])!;

@@ -24,8 +24,10 @@ export interface PlannerChange {
   lacksSystemDisk?: true;
   /** An interrupted run has deleted its VM, and the state does not know that yet. */
   isVmDeleted?: true;
-  /** Devices and options that its VM has, that a new one would lack, and whose loss no one has asked for: `scsi2`, `usb0`. */
+  /** What would be lost with its VM, although no one has accepted that: `usb0`, `the Proxmox snapshot before-upgrade`. */
   wouldLose?: string[];
+  /** An interrupted run has begun to install another Talos on its machine. */
+  hasBegunInPlace?: true;
   /** Its peers in KubeSpan may send the traffic for a new VM to the old one. */
   hasKubeSpan?: true;
   /** Why a node that could both keep its VM and be replaced gets the one or the other. */

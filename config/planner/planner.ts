@@ -1,8 +1,10 @@
+import semver from 'semver';
 import { settingRefusals } from '@prox-ops/operations/methods/settings/permanent';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { noDiskFor, noNewVm } from '../nodes/images';
-import type { StackConfig } from '../schema';
+import { upgradeSteps } from '../releases/upgradePath';
+import type { Release, StackConfig } from '../schema';
 import { drawbackOfNewVm, keepsVm, OF_SETTINGS, settingsAction, type PlannerChange } from './change';
 import { methodOf, differencesNeeding, differencesOfKind, stepOf, type Difference } from './differences';
 import { exchangedInTurn, firstOfEachKind, sortChanges, ownNodeLast } from './order';
@@ -72,13 +74,17 @@ function decide(node: PlannerChange, config: StackConfig, options: PlanOptions):
   const noDisk = noDiskFor(config, name);
   if (noDisk) return [true, `in place, because ${noDisk.because}`];
   const [talos] = differencesOfKind(differences, 'talos').map(stepOf);
-  if (talos === 'patch') return [true, 'a patch release is installed in place'];
-  if (differencesNeeding(differences, 'upgrade').length === 0 && !differences.some(isMinorOfKubernetes)) return [true];
+  if (!differences.some(isMinorOfKubernetes)) {
+    if (talos === 'patch') return [true, 'a patch release is installed in place'];
+    if (differencesNeeding(differences, 'upgrade').length === 0) return [true];
+  }
+  if (talos === 'major') return [false, 'a major release needs a new VM'];
+  if (node.hasBegunInPlace) return [true, 'an earlier run has begun it in place'];
   const isOnly = Object.values(config.nodes).filter((other) => other.role === 'controlplane').length === 1;
-  if (role === 'controlplane' && isOnly && talos !== 'major')
+  if (role === 'controlplane' && isOnly)
     return [true, 'the only control plane keeps its VM, so that the API is down for less time'];
   const drawback = drawbackOfNewVm(node);
-  if (drawback && talos !== 'major') return [true, `in place, because a new VM ${drawback}`];
+  if (drawback) return [true, `in place, because a new VM ${drawback}`];
   return [false, 'a new VM, because only patch releases are installed in place'];
 }
 
@@ -89,7 +95,25 @@ function isMinorOfKubernetes(one: Difference): boolean {
 /** The differences for which no strategy can keep the VM. */
 export function needNewVm({ differences }: PlannerChange): Difference[] {
   const upgrades = differencesNeeding(differences, 'upgrade').length > 0;
-  return differences.filter((one) => methodOf(one) === 'replace' || (upgrades && isMinorOfKubernetes(one)));
+  const goesBack = (one: Difference): boolean => 'from' in one && isMinorOfKubernetes(one) && isOlder(one);
+  return differences.filter((one) => methodOf(one) === 'replace' || (upgrades && goesBack(one)));
+}
+
+function isOlder({ from, to }: { from: string; to: string }): boolean {
+  return semver.valid(from) !== null && semver.valid(to) !== null && semver.lt(to, from);
+}
+
+/** For a node that gets a new Talos and a minor release of Kubernetes at once: the release with only the first of them. */
+export function firstOfSeparateUpgrades(differences: Difference[]): Release | undefined {
+  const [[talos], [kubernetes]] = [
+    differencesOfKind(differences, 'talos'),
+    differencesOfKind(differences, 'kubernetes'),
+  ];
+  if (!talos || !kubernetes || stepOf(kubernetes) !== 'minor') return undefined;
+  const [first, ...later] =
+    upgradeSteps({ talos: talos.from, kubernetes: kubernetes.from }, { talos: talos.to, kubernetes: kubernetes.to }) ??
+    [];
+  return later.length === 1 ? first : undefined;
 }
 
 /** One change for its settings, one for Talos and one for Kubernetes, so that a failure has one cause and one way back. */
@@ -122,6 +146,13 @@ function obstacleOf(
   const isMajor = action === 'replace' && differencesOfKind(differences, 'talos').map(stepOf).includes('major');
   if (isMajor && !approveMajor)
     return `${name} would go from Talos ${from} to ${to}, a new major release. To approve that, add --approve-major`;
+  // In place, Talos comes first, so it must support the Kubernetes that runs.
+  const first = inPlace && !isMajor ? firstOfSeparateUpgrades(differences) : undefined;
+  if (first && first.talos !== to)
+    return (
+      `${name} keeps its disks, but Talos ${to} does not support the Kubernetes that it runs. Roll out Kubernetes first, ` +
+      `and then set Talos ${to} again: ${proxOps(`release ${first.talos} --kubernetes ${first.kubernetes}`)}`
+    );
   if (metal) return undefined;
   if (isMajor && inPlace)
     return `${name} cannot get a new major release in place. Replace the node: ${proxOps('roll --strategy replace')}`;
@@ -132,6 +163,5 @@ function obstacleOf(
 
 function toKeepVm(needs: Difference[]): string {
   if (needs.length === 0) return 'let it keep its VM: use neither --replace nor the strategy replace';
-  if (needs.some(({ kind }) => kind !== 'kubernetes')) return `revert what needs one: ${reasonsOf(needs)}`;
-  return 'roll out Talos first and Kubernetes afterwards, which keeps the VM';
+  return `revert what needs one: ${reasonsOf(needs)}`;
 }

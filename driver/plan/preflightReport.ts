@@ -1,4 +1,4 @@
-import { findProblems } from '@prox-ops/operations/preflight/findProblems';
+import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
 import type { NodeStorage } from '@prox-ops/operations/preflight/rules/storage/nodeStorage';
 import { requestFor, type RuleResult } from '@prox-ops/operations/preflight/rule';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
@@ -51,30 +51,8 @@ export async function preflightReport(
   plan: PreflightPlan,
   given: RolloutContext,
 ): Promise<PreflightReport> {
-  const context = { ...given, controlPlanes: membersOf(plan, given) };
-  const { config, state, snapshot, interruptedVms, causes, controlPlanes } = context;
-  const { clock, deps } = clusterPorts(stack);
-  const site = siteIn(context);
-  const halfReplaced = plan.command === 'rollback' ? state.halfReplacedNodes() : [];
-  const request = { ...preflightRequest(plan, config), halfReplaced };
-  const machines = await machineReport(
-    stack,
-    { ...plan, nodes: plan.nodes.filter(({ present }) => !present) },
-    context,
-  );
-  const input = { ...context, stack, plan, request, site, live: kubernetesIn(context), compared: machines.findings };
-  const { findings, replicas, storage } = findProblems(
-    { ...snapshot, causes },
-    request,
-    controlPlanes,
-    (holder) => deps.processes.gone(holder),
-    {
-      results: await askRules(input),
-      interruptedVmIds: interruptedVms.map(({ vm }) => vm.vmId),
-      withOldVm: state.halfReplacedNodes().filter((name) => state.ofNode(name).some(isJoin)),
-      withWayToOtherHost: (found) => withWayToOtherHost(found, request.changes, state, site),
-    },
-  );
+  const machines = await machineReport(stack, { ...plan, nodes: plan.nodes.filter(({ present }) => !present) }, given);
+  const { findings, replicas, storage } = await askPreflight(stack, plan, given, machines.findings);
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {
     return [name, expectedDuration(role, replicas[name], history, SUCCESS[action], watch)] as const;
@@ -86,13 +64,39 @@ export async function preflightReport(
     storage,
     differences: machines.differences,
     expected: Object.fromEntries(expected),
-    window: nextWindow(config.rollout.windows, clock.now()),
+    window: nextWindow(given.config.rollout.windows, clusterPorts(stack).clock.now()),
   };
 }
 
-async function askRules(input: Omit<RuleInput, 'nodes'>): Promise<RuleResult[]> {
+/**
+ * The findings of the rules that send no request, and of these rules of the driver.
+ * @param compared what the comparison of the machines has found.
+ */
+export async function askPreflight(
+  stack: Stack,
+  plan: PreflightPlan,
+  given: RolloutContext,
+  compared: Finding[],
+  rules: typeof RULES = RULES,
+): Promise<Preflight> {
+  const context = { ...given, controlPlanes: membersOf(plan, given) };
+  const { config, state, snapshot, interruptedVms, causes, controlPlanes } = context;
+  const { deps } = clusterPorts(stack);
+  const site = siteIn(context);
+  const halfReplaced = plan.command === 'rollback' ? state.halfReplacedNodes() : [];
+  const request = { ...preflightRequest(plan, config), halfReplaced };
+  const input = { ...context, stack, plan, request, site, live: kubernetesIn(context), compared };
+  return findProblems({ ...snapshot, causes }, request, controlPlanes, (holder) => deps.processes.gone(holder), {
+    results: await askRules(rules, input),
+    interruptedVmIds: interruptedVms.map(({ vm }) => vm.vmId),
+    withOldVm: state.halfReplacedNodes().filter((name) => state.ofNode(name).some(isJoin)),
+    withWayToOtherHost: (found) => withWayToOtherHost(found, request.changes, state, site),
+  });
+}
+
+async function askRules(rules: typeof RULES, input: Omit<RuleInput, 'nodes'>): Promise<RuleResult[]> {
   const results: RuleResult[] = [];
-  for (const rule of RULES) {
+  for (const rule of rules) {
     const request = requestFor(rule, input.request);
     if (!request) continue;
     const nodes = input.plan.nodes.filter((_, index) => request.changes.includes(input.request.changes[index]!));

@@ -7,7 +7,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { replacementOrder } from '../../config/plan';
 import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, differencesNeeding } from '../../config/planner/differences';
-import { planChanges, type PlanOptions } from '../../config/planner/planner';
+import { planChanges, type PlannerResult, type PlanOptions } from '../../config/planner/planner';
 import { isTouched, type ResourceChange } from '../engine/pulumi/changes';
 import { CONFIGURATION_TYPE, VM_TYPE, NODE_READY_TYPE, GUARD_TYPE } from '../engine/state/state';
 import { Blocked } from '../run/exit';
@@ -25,6 +25,7 @@ import { obstaclesOfHeld, withNewVmsForHeld, withoutHeldSettings } from './migra
 import { plannedNode, releaseInPreview, type PlannedNode, type RollPlan } from './rollPlan';
 import { goneNodes, withDeletedVms, withGoneVm } from './goneNodes';
 import { type RolloutContext, siteIn } from './rolloutContext';
+import { withAvoidableLosses } from './avoidableLosses';
 import { withDrawbacks } from './successors';
 import { gainsDisk, systemDiskGrowth } from './vmChange';
 import { valueAt } from '../../config/reading/values';
@@ -34,8 +35,7 @@ import { talosIn } from '../engine/access/clients';
 import { withKindOfMove } from './movedNodes';
 
 /** `machines`: see `compareMachines`. Without it, the state counts as right. */
-type Known = Pick<RolloutContext, 'config' | 'state'> &
-  Partial<Pick<RolloutContext, 'snapshot'>> & { machines?: Comparison | undefined };
+type Known = RolloutContext | (Pick<RolloutContext, 'config' | 'state'> & { machines?: Comparison | undefined });
 
 export type FullPlan = RollPlan & { pending: PlannedNode[] };
 
@@ -46,10 +46,10 @@ export async function readPlan(
   known: Known,
   options: PlanOptions,
 ): Promise<FullPlan> {
-  const site = known.snapshot && siteIn({ snapshot: known.snapshot });
+  const site = 'snapshot' in known ? siteIn(known) : undefined;
   const diskless = withoutSystemDisk(known.machines?.facts);
   const gone = goneNodes(known.state, site, diskless);
-  const pending = await Promise.all(
+  const differing = await Promise.all(
     (await pendingNodes(stack, previewed, known)).map(async (node): Promise<PlannedNode> => {
       if (!site) return node;
       if (!gone.includes(node.name)) return withKindOfMove(stack, known, node);
@@ -58,7 +58,11 @@ export async function readPlan(
       return withGoneVm(stack, known, site, node);
     }),
   );
-  const { nodes, refused, impossible } = planChanges(curesFirst(pending, known.machines), known.config, options);
+  const planOf = (some: PlannedNode[]): PlannerResult<PlannedNode> =>
+    planChanges(curesFirst(some, known.machines), known.config, options);
+  const previewedWith = (some: PlannedNode[]): RollPlan => ({ ...previewed, goneNodes: gone, nodes: planOf(some).nodes });
+  const pending = 'snapshot' in known ? await withAvoidableLosses(stack, differing, known, previewedWith) : differing;
+  const { nodes, refused, impossible } = planOf(pending);
   const obstacles = [...impossible, ...obstaclesOfHeld(known.config, nodes)];
   if (obstacles.length > 0) throw new Blocked(obstacles.join('\n'));
   // A refused node gets no change, but the plan still shows how it differs.

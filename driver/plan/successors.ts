@@ -1,4 +1,3 @@
-import { isDevice } from '@prox-ops/operations/vmOptions/optionTable';
 import type { VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { drawbacksIn } from '../../config/machines/drawbacks';
 import { type NodePlan, planCluster } from '../../config/plan';
@@ -30,13 +29,8 @@ export function withDrawbacks<T extends PlannerChange>(
   });
 }
 
-/** The preflight blocks a replacement for these, and for other manual changes, which one line in the stack file would keep. */
+/** The preflight blocks a replacement for these. */
 function lostOptions(sources: Sources, plan: NodePlan, options: VmOptions): string[] {
-  const { unmanaged = [] } = sources.config.nodes[plan.name] ?? {};
   const { vm } = compareMachine({ ...sources, encrypted: [] }, plan, { gets: 'vm', next: undefined }, { options });
-  const isWholeDevice = (setting: string): boolean => !setting.includes('.') && isDevice(setting);
-  return vm
-    .filter(({ vanishes, isIntended }) => vanishes && !isIntended)
-    .filter(({ setting, toKeep }) => toKeep === undefined || isWholeDevice(setting) || unmanaged.includes(setting))
-    .map(({ setting }) => setting);
+  return vm.filter(({ vanishes, isIntended }) => vanishes && !isIntended).map(({ setting }) => setting);
 }

@@ -63,7 +63,7 @@ const TEMPLATE = 'template-changed';
 export const ACTIONS = {
   reboot: harmless('VM', 'Start, Reboot, Reset, Console', 'The node returns automatically.'),
   backup: harmless('VM', 'Backup now', 'A rollout waits for the backup.'),
-  notes: harmless('VM', 'Notes, CD/DVD Drive, Cloud-Init', 'A new VM does not have the change.'),
+  notes: harmless('VM', 'Notes, CD/DVD Drive, Cloud-Init', 'A new VM gets only the notes.'),
   membership: harmless('VM', 'HA, Replication, Firewall, Permissions, pool', 'A new VM gets them, too.'),
   records: harmless('VM', 'VM State storage, and what Proxmox notes itself', 'It is not compared.', {
     settings: /^(vmstate(storage)?|running(machine|cpu|-nets-host-mtu)|snaptime)$/,
@@ -119,9 +119,9 @@ export const ACTIONS = {
   }),
   snapshot: blocking(
     'VM',
-    'Take Snapshot, with a data disk',
+    'Take Snapshot',
     'vm-has-snapshots',
-    'Remove it when you can.',
+    'Upgrades are in place until you remove it.',
     STUCK_DISK,
   ),
   'move-data-disk': open(

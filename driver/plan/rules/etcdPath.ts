@@ -5,7 +5,7 @@ import { type Finding, findingsAbout, type WayOut } from '@prox-ops/operations/r
 import { person, command, withText } from '@prox-ops/operations/runtime/findings/ways';
 import { etcdOf } from '../../../config/releases/etcd';
 import type { StackConfig } from '../../../config/schema';
-import { firstOfSeparateUpgrades } from './separateUpgrades';
+import { firstOfSeparateUpgrades } from '../../../config/planner/planner';
 import type { PlannedNode } from '../rollPlan';
 import { changesSettings } from '../../../config/planner/change';
 
@@ -52,6 +52,6 @@ function howToTry(last: string, nodes: EtcdChange[]): WayOut {
   // A kubelet must not be newer than the API servers, so the planner would refuse that node.
   const first = firstOfSeparateUpgrades(trial.differences ?? []);
   return first
-    ? command('upgrade Talos and Kubernetes separately, so that you can try Talos on one node', ...first)
+    ? command('upgrade Talos and Kubernetes separately, so that you can try Talos on one node', 'release', first.talos, '--kubernetes', first.kubernetes)
     : command(`try the release on ${trial.name} first`, 'roll', '--nodes', trial.name);
 }

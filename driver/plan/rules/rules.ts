@@ -17,6 +17,7 @@ import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes, proxmoxToken } from '../../engine/access/access';
 import { readState } from '../../engine/state/state';
 import { interruptedCreationFindings } from '../../engine/vms/interruptedCreations';
+import { vmContentFindings } from './vmContents';
 import { addressFindings, deletedVmFindings, templateDisks, uncheckedHosts, vmAccessFindings } from './vmNeeds';
 import { apiRestart } from './apiRestart';
 import { bootMediumFindings } from './bootMedium';
@@ -40,8 +41,7 @@ import { tokenFindings } from './token';
 import { unacceptedFindings } from './unaccepted';
 import { unknownReleases } from './unknownReleases';
 import { updatedVmFindings } from './updatedVms';
-import { separateUpgradeFindings } from './separateUpgrades';
-import { worseSuccessorFindings } from './worseSuccessors';
+import { kubeSpanFindings } from './kubeSpan';
 import { proxmoxOf } from '../../engine/access/clients';
 import { newerReleaseFinding } from '../../engine/repairs/staleState';
 
@@ -50,6 +50,8 @@ import { newerReleaseFinding } from '../../engine/repairs/staleState';
 interface DriverRule extends PreflightRule<(input: RuleInput) => Finding[] | Promise<Finding[]>> {
   /** These commands also ask it before their preview, when they know only the stack file and the state. */
   beforePreview?: { commands: BuildCommand[]; find: (stack: Stack, config: StackConfig) => Promise<Finding[]> };
+  /** It finds what the deletion of a VM loses, so the planner asks it, too, before it chooses a new VM. */
+  findsLosses?: true;
 }
 
 export type BuildCommand = 'up' | 'rebuild';
@@ -75,7 +77,7 @@ export const RULES: DriverRule[] = [
     passedBy: [],
     find: ({ plan, interruptedVms }) => deletionFindings(plan.deletions ?? [], interruptedVms),
   },
-  { concerns: 'every run', passedBy: [], find: ({ compared }) => compared },
+  { concerns: 'every run', passedBy: [], findsLosses: true, find: ({ compared }) => compared },
   {
     concerns: 'every run',
     commands: WHOLE_STACK,
@@ -122,7 +124,6 @@ export const RULES: DriverRule[] = [
       ...storedOnly(nodes),
       ...removedVolumes(nodes, live?.storage.systems ?? []),
       ...previousReleaseFindings(config, nodes),
-      ...separateUpgradeFindings(config, nodes),
       ...previousDiskFindings(config, nodes),
     ],
   },
@@ -157,10 +158,12 @@ export const RULES: DriverRule[] = [
     find: vmAccessFindings,
   },
   { concerns: deletesVm, passedBy: [], find: deletedVmFindings },
+  { concerns: deletesVm, passedBy: ['unfinished node'], findsLosses: true, find: vmContentFindings },
   { concerns: (change) => deletesVm(change) && replacesVm(change), passedBy: ['rollback'], find: unacceptedFindings },
   {
     concerns: deletesVm,
     passedBy: [],
+    findsLosses: true,
     find: async ({ stack, config, token, request }) => {
       if (!token) return [];
       const { writer } = await proxmoxOf(stack, config);
@@ -178,7 +181,7 @@ export const RULES: DriverRule[] = [
           ]
         : [],
   },
-  { concerns: replacesVm, passedBy: [], find: ({ config, nodes }) => worseSuccessorFindings(config, nodes) },
+  { concerns: replacesVm, passedBy: [], find: ({ config, nodes }) => kubeSpanFindings(config, nodes) },
   {
     concerns: ({ action }) => ['upgrade', 'reboot', 'restart'].includes(action),
     passedBy: [],
@@ -188,7 +191,7 @@ export const RULES: DriverRule[] = [
         return row && config ? bootMediumFindings({ node, vmId: row.vmid, host: row.node, config }) : [];
       }),
   },
-  { concerns: 'every run', commands: [...WHOLE_STACK, 'reboot', 'rollback'], passedBy: [], find: hostFindingsOfRun },
+  { concerns: 'every run', commands: [...WHOLE_STACK, 'reboot', 'rollback'], passedBy: [], findsLosses: true, find: hostFindingsOfRun },
   { concerns: 'every run', commands: ['host drain'], passedBy: [], find: hostFindingsOfDrain },
   { concerns: getsNewVm, passedBy: [], find: templateDisks },
   { concerns: 'every run', commands: [...WHOLE_STACK, 'rollback'], passedBy: [], find: addressFindings },

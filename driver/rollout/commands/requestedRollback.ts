@@ -9,6 +9,7 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import { liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { drawbackOfNewVm } from '../../../config/planner/change';
 import { proxmoxOf } from '../../engine/access/clients';
+import { withAvoidableLosses } from '../../plan/avoidableLosses';
 import { withDrawbacks } from '../../plan/successors';
 import { noDiskFor, noNewVm, ownImageOf } from '../../../config/nodes/images';
 import { planCluster } from '../../../config/plan';
@@ -167,7 +168,7 @@ async function methodFor(
     const [noDisk, needs] = [noDiskFor(way.config, name), needNewVm(node)];
     if (noDisk && needs.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
-    const prefersOwnVm = drawbackOfNewVm(back) !== undefined && needs.length === 0 && !node.kubernetes;
+    const prefersOwnVm = needs.length === 0 && !node.kubernetes && (await isNewVmWorse(stack, back, way.config));
     // A machine that is down cannot install anything.
     if (noDisk || (prefersOwnVm && (await runningUnlessDown(stack, name)))) return inPlace(options, node, way);
     const { prepare } = templatesOf(plan);
@@ -195,6 +196,19 @@ async function methodFor(
         `its boot menu, and run ${proxOps('abort')}`,
     );
   return methodFor(options, name, way, [name]);
+}
+
+/** @param config as it will be after the rollback. */
+async function isNewVmWorse(stack: NodeUpdateOptions['stack'], back: PlannedNode, config: StackConfig): Promise<boolean> {
+  if (drawbackOfNewVm(back) !== undefined) return true;
+  const context = await compareMachines(stack, await readRolloutContext(stack));
+  const planOf = (nodes: PlannedNode[]): PreflightPlan => ({
+    command: 'rollback',
+    prepare: [],
+    nodes: nodes.map((node) => (node.wouldLose ? { ...node, action: 'upgrade' } : node)),
+  });
+  const judged = await withAvoidableLosses(stack, [back], { ...context, config }, planOf);
+  return judged.some(({ wouldLose }) => wouldLose !== undefined);
 }
 
 /** If Proxmox does not answer, the preflight of the replacement says so. */

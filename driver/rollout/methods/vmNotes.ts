@@ -1,6 +1,6 @@
-import { guestPath } from '@prox-ops/operations/clients/proxmox/reads';
 import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
+import { ownersNotes, writeNotes } from '@prox-ops/operations/vm/notes';
 import { OWN_DESCRIPTION } from '@prox-ops/operations/vmOptions/vmOptions';
 import { bootConfiguration } from '../../../config/nodes/bootConfiguration';
 import { hasSecureBoot } from '../../../config/nodes/images';
@@ -45,10 +45,9 @@ async function notesOf({ stack }: NodeUpdateOptions, { vmId, uuid }: NodePlan): 
   const { description: notes = '' } = vm.config as { description?: string };
   const describe = async (line: string): Promise<void> => {
     const next = OWN_DESCRIPTION.test(notes) ? notes.replace(OWN_DESCRIPTION, () => line) : `${line}\n\n${notes}`;
-    const path = `${guestPath({ host: vm.host, vmId })}/config?description=${encodeURIComponent(next.trim())}`;
-    await proxmox.writer.call('PUT', path);
+    await writeNotes(proxmox.writer, { host: vm.host, vmId }, next);
   };
-  return { hasOthers: notes.replace(OWN_DESCRIPTION, '').trim() !== '', describe };
+  return { hasOthers: ownersNotes(notes) !== '', describe };
 }
 
 /** @throws CommandError if the VM is another one. */

@@ -51,6 +51,8 @@ export interface NodeInProgress {
   namePaths?: NamePath[];
   /** Pool, HA and replication settings of its VM in Proxmox, to restore on the next VM with the same id. */
   memberships?: Memberships;
+  /** The owner's notes on its VM, encrypted. See `saveNotes`. */
+  notes?: string;
   /** Of the only control plane: the boot in which its etcd was saved. Empty once the other nodes have caught up. */
   savedBoot?: string;
   /** The boot in which the installation of a Talos release was begun. The next boot may start that release. */
@@ -134,6 +136,7 @@ const PARTS = [
   ['prox-ops.io/manual', 'manual'],
   ['prox-ops.io/name-paths', 'namePaths'],
   ['prox-ops.io/memberships', 'memberships'],
+  ['prox-ops.io/notes', 'notes'],
   ['prox-ops.io/undo', 'undo'],
   ['prox-ops.io/install-boot', 'installBoot'],
   ['prox-ops.io/default-entry', 'defaultEntry'],

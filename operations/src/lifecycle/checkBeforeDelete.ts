@@ -9,6 +9,8 @@ import { stepKeepsDisk } from '../storageSteps/stepFate.js';
 import { checkKeys, noteShutdown, releaseDataDisk } from '../storageSteps/dataDisks.js';
 import { noteDeletedDisks, noteDisksOfGoneVm } from '../storageSteps/longhornDisks.js';
 import { endMemberships } from '../vm/memberships.js';
+import { saveNotes } from '../vm/notes.js';
+import { refuseLostContents } from '../preflight/rules/proxmox/vmContents.js';
 import { memberOf } from '../cluster/etcdView.js';
 import { leaveEtcd, tryReadEtcd } from '../etcd/etcd.js';
 import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
@@ -51,17 +53,20 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     // Its kubelet may have registered a deleted node again, which then got pods.
     const registered = node ? undefined : await readNode(step);
     if (registered) await assertDrained(step, registered);
+    await saveNotes(step);
     await recordManualMetadata(step);
     await noteShutdown(step);
     if (await hasRejoinedEtcd(step)) await leaveEtcd(step);
     isOnlyControlPlane = await saveForNextVm(step);
     if (await waitForVmLock(step)) return checkBeforeDelete(step);
+    await refuseLostContents(step);
     // Checks the lease, then shuts the VM down if it has a data disk.
     isShutDown = await releaseDataDisk(step);
     // The shutdown takes a while. A VM that is off gets no new data, so the other checks still hold.
     if (isShutDown) {
       await waitForVmLock(step);
       await refuseImpossibleVm(step);
+      await refuseLostContents(step);
     }
   }
   // The checks may have taken minutes, and the engine deletes the VM next: check the lease again. If the only control plane is

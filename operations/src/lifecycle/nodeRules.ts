@@ -9,6 +9,7 @@ import { replacesVm } from '../preflight/action.js';
 import { haManagerFindings } from '../preflight/rules/proxmox/haManager.js';
 import { cephBeforeHostDrain, refuseWeakCeph } from '../preflight/rules/storage/hostCeph.js';
 import { refuseLostDevices } from '../preflight/rules/proxmox/lostSettings.js';
+import { refuseLostContents } from '../preflight/rules/proxmox/vmContents.js';
 import type { PreflightRequest } from '../preflight/request.js';
 import type { PreflightRule } from '../preflight/rule.js';
 import { type Finding, refuseBlockers } from '../runtime/findings/finding.js';
@@ -17,6 +18,7 @@ import { checkDataDisk } from '../storageSteps/dataDisks.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
 import { refuseOtherMachine, refuseProtectedVm } from '../vm/plannedVm.js';
 import { checkCluster } from './checkCluster.js';
+import { refuseCopiesOnOneHost } from './oneHost.js';
 import { refuseImpossibleVm } from './possibleVm.js';
 
 /** What is known about a node that is about to be drained. */
@@ -53,6 +55,7 @@ export const NODE_RULES: NodeRule[] = [
   { beforeNode: ({ hasVm }) => hasVm, refuse: refuseOtherMachineAtAddress },
   { beforeNode: deletesVm, refuse: refuseProtectedVm },
   { beforeNode: deletesVm, refuse: checkDataDisk },
+  { beforeNode: deletesVm, refuse: refuseLostContents },
   {
     beforeNode: deletesVm,
     refuse: async (step) => {
@@ -95,6 +98,7 @@ export const NODE_RULES: NodeRule[] = [
     beforeNode: () => true,
     refuse: async (step, { lease, nodes, health }) => checkCluster(step, lease, await nodes(), health),
   },
+  { beforeNode: ({ ctx, lease }) => !ctx.keepsVm && lease.wasInService, refuse: refuseCopiesOnOneHost },
   // It finds nothing in a direct `pulumi up`, because only the driver passes on what a boot needs.
   { beforeNode: ({ lease }) => lease.wasInService, refuse: refuseUnbootable },
   {

@@ -8,6 +8,7 @@ import { fenced, requireLease, recordProgress } from '../lease/rolloutLease.js';
 import { messageOf, onError, PreconditionFailed } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
+import { restoreNotes } from './notes.js';
 import { plannedVm } from './plannedVm.js';
 
 /** Seconds. The HA manager reads its configuration every 10 s. */
@@ -87,7 +88,8 @@ export function withoutTarget(vmId: number): string {
 
 /** Call when the node is back in service, in this run or a later one. */
 export async function restoreMemberships(step: Step): Promise<void> {
-  const saved = (await requireLease(step)).progress.memberships;
+  const { memberships: saved, notes } = (await requireLease(step)).progress;
+  if (notes !== undefined) await restoreNotes(step, notes);
   if (!saved) return;
   const { memberships } = step.session.proxmox;
   const restore = (): Promise<string[]> => memberships.restore(step.node.vmId, saved);

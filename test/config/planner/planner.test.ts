@@ -104,9 +104,23 @@ describe('how a node gets its release', () => {
         );
     });
 
-    it('refuses an in-place change of Talos at the same time', () => {
-      const both = node({ ...same, to: 'v1.12.5' });
-      assert.throws(() => steps([both]), /cannot keep its VM.*: Kubernetes v1\.35\.0 -> v1\.36\.1/);
+    it('replaces the node if a patch release of Talos comes with it, or installs Talos first', () => {
+      const both = node({ ...same, from: 'v1.13.0', to: 'v1.13.1' });
+      assert.deepEqual(steps([both], 'auto'), [['w1', 'replace', undefined]]);
+      assert.deepEqual(steps([both]), [
+        ['w1', 'upgrade', undefined],
+        ['w1', 'kubernetes', 'kubelet'],
+      ]);
+    });
+
+    it('refuses in place a Talos that does not support the running Kubernetes, and names the release in between', () => {
+      const both = node({ to: 'v1.13.0', kubernetes: { from: 'v1.30.0', to: 'v1.31.0' } });
+      assert.throws(() => steps([both]), /Roll out Kubernetes first.* release v1\.12\.4 --kubernetes v1\.31\.0$/);
+    });
+
+    it('refuses in place another Talos together with an older Kubernetes', () => {
+      const both = node({ kubernetes: { from: 'v1.35.0', to: 'v1.34.1' } });
+      assert.throws(() => steps([both]), /cannot keep its VM.*: Kubernetes v1\.35\.0 -> v1\.34\.1/);
     });
   });
 
@@ -161,6 +175,7 @@ describe('how a node gets its release', () => {
       assert.equal(actionOf({ to: 'v1.13.0' }), 'upgrade');
       assert.equal(actionOf({ to: 'v1.12.4', differences: [{ kind: 'schematic' }] }), 'upgrade');
       assert.equal(actionOf({ to: 'v1.12.4', kubernetes }), 'kubernetes');
+      assert.equal(actionOf({ to: 'v1.13.0', kubernetes }), 'upgrade');
     });
 
     it('is replaced if another change needs it, or on request', () => {

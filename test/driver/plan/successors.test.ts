@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { drawbacksIn } from '../../../config/machines/drawbacks';
 import type { StackConfig } from '../../../config/schema';
-import { worseSuccessorFindings } from '../../../driver/plan/rules/worseSuccessors';
+import { kubeSpanFindings } from '../../../driver/plan/rules/kubeSpan';
 import { BIOS, differing } from '../../support/planner';
 import { production } from '../../support/stack-files';
 
@@ -37,7 +37,7 @@ describe('a node whose new VM would be worse', () => {
   });
 
   const findings = (change: Parameters<typeof differing>[0]) =>
-    worseSuccessorFindings(config, [differing({ name, from: 'v1.12.4', to: 'v1.13.0', ...change })]);
+    kubeSpanFindings(config, [differing({ name, from: 'v1.12.4', to: 'v1.13.0', ...change })]);
 
   it('gets a way to keep its VM if only the strategy replaces it', () => {
     const found = findings({ hasKubeSpan: true, wouldLose: ['usb0'] });
@@ -46,14 +46,8 @@ describe('a node whose new VM would be worse', () => {
       found.map(({ code, next }) => [code, next?.command]),
       [
         ['kubespan-stale-entry', keep],
-        ['loss-avoidable', keep],
       ],
     );
-  });
-
-  it('is advised to upgrade Talos and Kubernetes separately if only both together replace it', () => {
-    const [found] = findings({ wouldLose: ['scsi2'], kubernetes: { from: 'v1.34.1', to: 'v1.35.0' } });
-    assert.equal(found?.next?.command?.[1], 'release');
   });
 
   it('is advised to wait for KubeSpan if it needs a new VM', () => {

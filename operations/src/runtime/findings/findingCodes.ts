@@ -10,8 +10,11 @@ export const LOSS_CODES = {
   'last-copy': "The last known copy of a volume would be lost with the node's VM, or was lost with it.",
   'linstor-last-copy-gone':
     'A node would get an empty disk, but no other node has a good copy of one of its LINSTOR resources.',
+  'vm-disk-lost': "A disk that the stack file does not have would be deleted with the node's VM.",
+  'vm-snapshot-lost': "A Proxmox snapshot would be deleted with the node's VM.",
   'volume-in-use': 'The stack file removes a Talos volume that has the data of pods.',
   'volume-key-lost': "The node's next VM could not open an encrypted volume on its data disk.",
+  'volume-on-one-host': 'After this run, all copies of a volume are on one host, although they are on several now.',
 };
 
 /** A finding with one of these codes can be a blocker or a warning. */
@@ -242,7 +245,6 @@ export const WARNING_CODES = {
   'linstor-auto-diskful': 'LINSTOR copies the volumes of a node that is away for too long to the nodes that use them.',
   'linstor-only-replica': 'The only replica of a LINSTOR resource is copied to another node before the VM is deleted.',
   'linstor-snapshot-moves': 'A LINSTOR snapshot loses its copy on the node, and stays on another one.',
-  'loss-avoidable': 'A new VM would lose something, and the same change is possible with the present VM.',
   'manual-metadata-lost': 'Labels, taints or annotations that were set manually on a Node will be lost, or may.',
   'manual-taint-needs-run':
     'If the run is interrupted, pods can start on the new VM before it has its manual taints again.',
@@ -278,7 +280,6 @@ export const WARNING_CODES = {
   'template-in-backup': 'A Proxmox backup has locked a template, so the node gets its new VM later.',
   'template-may-not-fit': 'A new template may not fit on its storage.',
   'unmanaged-pod-lost': 'A pod has no controller, so it will not come back after the drain.',
-  'upgrades-together': 'The only control plane gets a new VM, because Talos and Kubernetes change together.',
   'vm-id-changes': "A node's new VM gets another id, so a backup job that names the old one no longer covers it.",
   'vm-in-backup': 'A Proxmox backup has locked a VM, so its node is drained later.',
   'vm-unproven': "The run deletes a VM that nothing proves to be the cluster's own, or to be empty.",

@@ -22,6 +22,7 @@ describe('the hosts of a simulated cluster', () => {
   const set = (key: string, value: unknown) => void (site.text = edited(site.text, [{ key, value }]));
   const warnings = async (code: string) =>
     (await site.plan())!.warnings.filter((one) => one.code === code).map(({ message }) => message);
+  const lost = async () => (await site.plan())!.blockers.flatMap((one) => one.lost ?? one.message);
   const verify = () => site.read('verify', ({ stack }) => verificationOf(withCertificates(stack), undefined));
   const verified = async (code: string) =>
     (await verify()).warnings!.filter((one) => one.code === code).map(({ message }) => message);
@@ -38,21 +39,33 @@ describe('the hosts of a simulated cluster', () => {
   }
 
   describe('a plan', () => {
-    it('names the volumes that it would leave on one host, and the run still ends', async () => {
+    it('is blocked by the volumes that it would leave on one host, until the stack file names them', async () => {
       await start(SPREAD);
       for (const node of ['w2', 'w3']) set(`nodes.${node}.host`, 'odin');
-      assert.deepEqual((await site.plan())!.blockers, []);
-      assert.deepEqual(await warnings('volume-on-fewer-hosts'), [
+      assert.deepEqual(await lost(), ['oneHost:default/db', 'oneHost:default/photos']);
+      set('rollout.expendableVolumes', ['oneHost:default/*']);
+      assert.deepEqual(await warnings('volume-on-one-host'), [
         'After this run, default/db and default/photos would lose data if odin died, because no other host will have a copy.',
       ]);
       await roll();
       assert.match((await verified('copies-share-host')).join(), /db and default\/photos .* odin died/);
     });
 
+    it('only warns if the other copy was on a node that is dead', async () => {
+      await start(SPREAD);
+      await site.byHand('w3', { what: 'stop' });
+      await site.inProxmox(() => site.site.world.clock.delay(600_000));
+      set('nodes.w3.host', 'thor');
+      site.site.world.api.remove('/api/v1/persistentvolumes/photos');
+      set('nodes.w1.host', 'thor');
+      const { blockers } = (await site.plan())!;
+      assert.deepEqual(blockers.flatMap((one) => one.lost ?? []), ['oneHost:default/db']);
+    });
+
     it('says nothing of volumes whose disks are on a shared storage', async () => {
       await start({ system: 'ceph', data: 'ceph' });
       for (const node of ['w2', 'w3']) set(`nodes.${node}.host`, 'odin');
-      assert.deepEqual(await warnings('volume-on-fewer-hosts'), []);
+      assert.deepEqual([await warnings('volume-on-fewer-hosts'), await lost()], [[], []]);
       await roll();
       assert.deepEqual((await verify()).warnings, []);
     });
@@ -61,7 +74,7 @@ describe('the hosts of a simulated cluster', () => {
       await start(SPREAD);
       set('nodes.w3', undefined);
       set('nodes.w5', { role: 'worker', vmId: 115, host: 'loki', address: '127.251.0.15' });
-      assert.deepEqual(await warnings('volume-on-fewer-hosts'), []);
+      assert.deepEqual([await warnings('volume-on-fewer-hosts'), await lost()], [[], []]);
       await roll();
     });
 
@@ -113,6 +126,7 @@ describe('the hosts of a simulated cluster', () => {
   it('names the volumes of a drained host that have no copy elsewhere', async () => {
     await start(SPREAD);
     for (const node of ['w2', 'w3']) set(`nodes.${node}.host`, 'odin');
+    set('rollout.expendableVolumes', ['oneHost:default/*']);
     await roll();
     const { findings } = await site.read('host drain', ({ stack }) => readHostPlan(stack, 'odin'));
     const { object } = findings.find(({ code }) => code === 'copies-share-host') ?? {};
@@ -123,7 +137,7 @@ describe('the hosts of a simulated cluster', () => {
     it('keeps the replicas of each volume on different hosts', async () => {
       await start(SHARING_HOSTS);
       set('nodes.w2', undefined);
-      assert.deepEqual(await warnings('volume-on-fewer-hosts'), []);
+      assert.deepEqual([await warnings('volume-on-fewer-hosts'), await lost()], [[], []]);
       await roll();
       assert.deepEqual(['pvc-db', 'pvc-photos'].map(holders), [
         ['w1', 'w4'],
@@ -147,10 +161,11 @@ describe('the hosts of a simulated cluster', () => {
       assert.ok(world.clock.now() - since < 10 * 60_000, story.slice(-40).join('\n'));
     });
 
-    it('of the last worker of a host is announced', async () => {
+    it('of the last worker of a host needs the names of the volumes', async () => {
       await start(SHARING_HOSTS);
       for (const node of ['w2', 'w4']) set(`nodes.${node}`, undefined);
-      assert.match((await warnings('volume-on-fewer-hosts')).join(), /db and default\/photos .* odin died/);
+      assert.deepEqual(await lost(), ['oneHost:default/db', 'oneHost:default/photos']);
+      set('rollout.expendableVolumes', await lost());
       await roll();
     });
 

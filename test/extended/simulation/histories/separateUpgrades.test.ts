@@ -14,28 +14,27 @@ describe('minor releases of Talos and Kubernetes in one edit', () => {
   }
 
   const setBoth = () => ops('release', 'v1.13.1', '--kubernetes', 'v1.35.0');
-  const warning = async () => (await site.plan())!.warnings.find(({ code }) => code === 'upgrades-together');
-  const replacesControlPlane = async () =>
-    (await site.plan())!.nodes.some(({ name, action }) => name === 'c3' && action === 'replace');
+  const actionsOf = async (node: string) =>
+    (await site.plan())!.nodes.filter(({ name }) => name === node).map(({ action }) => action);
 
-  it('get a warning with one control plane, whose advice keeps its VM', async () => {
+  it('are two upgrades in place for the only control plane, so that etcd is not restored from a snapshot', async () => {
     site.text = edited(
       site.text,
       ['c1', 'c2'].map((node) => ({ key: `nodes.${node}`, value: undefined })),
     );
     await ops('roll');
     await setBoth();
-    assert.equal(await replacesControlPlane(), true);
-    const [, ...advised] = (await warning())?.next?.command ?? assert.fail('no advice');
-    await ops(...advised);
-    assert.deepEqual([await replacesControlPlane(), await warning()], [false, undefined]);
+    assert.deepEqual(await actionsOf('c3'), ['upgrade', 'kubernetes', 'kubernetes']);
+    assert.deepEqual(await actionsOf('w1'), ['replace']);
+    const { generation } = site.site.world.machines.of('c3')!;
     await ops('roll');
-    await setBoth();
-    assert.deepEqual([await replacesControlPlane(), (await site.plan())!.blockers], [false, []]);
+    const { talos, kubernetes } = (await site.nodes())['c3']!;
+    assert.deepEqual([talos, kubernetes, site.site.world.machines.of('c3')?.generation], ['v1.13.1', 'v1.35.0', generation]);
+    assert.deepEqual((await site.plan())!.nodes, []);
   });
 
-  it('get none with three control planes, which are replaced anyway', async () => {
+  it('give each of three control planes a new VM', async () => {
     await setBoth();
-    assert.equal(await warning(), undefined);
+    assert.deepEqual(await actionsOf('c3'), ['replace']);
   });
 });

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { edited } from '../../../simulation/histories/edits';
+import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
+import { product } from '../../../simulation/product';
+
+const { previewAsRoll } = product('build/driver/rollout/commands/previewAsRoll');
+const { readPlan } = product('build/driver/plan/readPlan');
 
 describe('a minor release of Talos, if a new VM would be worse', () => {
   let site: ProxmoxHistory;
@@ -48,5 +53,117 @@ describe('a minor release of Talos, if a new VM would be worse', () => {
     site.text = edited(site.text, [{ key: 'rollout.strategy', value: 'replace' }]);
     const warned = (await site.plan())?.warnings.filter(({ code }) => code === 'kubespan-stale-entry');
     assert.equal(warned?.length, 6);
+  });
+});
+
+describe('what would be lost with a VM', () => {
+  let day: BadDay;
+
+  beforeEach(async () => void (day = await BadDay.start()));
+
+  const MINOR = 'release v1.13.1 --kubernetes v1.34.1';
+  const vm = (vmId: number) => day.site.proxmox.site.vms.find(vmId);
+  const machine = (name: string) => day.site.site.world.machines.of(name) ?? assert.fail();
+  const snapshot = (vmId: number) => day.site.shell(['qm', 'snapshot', String(vmId), 'before-upgrade']);
+  const upgraded = async () =>
+    (await day.site.plan())?.nodes.filter(({ action }) => action === 'upgrade').map(({ name }) => name);
+
+  const reasonOf = (node: string) =>
+    day.site.read('plan', async ({ stack }) => {
+      const { previewed, cluster } = await previewAsRoll(stack);
+      const { nodes } = await readPlan(stack, previewed, cluster, {});
+      return nodes.find(({ name }) => name === node)?.choice ?? '';
+    });
+
+  async function succeeds(line: string): Promise<void> {
+    const { exitCode, printed } = await day.run(line);
+    assert.equal(exitCode, 0, printed);
+  }
+
+  async function blockedBy(line: string): Promise<unknown> {
+    const { exitCode, blockers, printed } = await day.run(line);
+    assert.equal(exitCode, 2, printed);
+    return blockers?.map(({ code, lost }) => [code, lost]);
+  }
+
+  it('keeps the VMs with a snapshot through an upgrade and a rollback, and the plan says why', async () => {
+    for (const vmId of [102, 112]) await snapshot(vmId);
+    await day.run(MINOR);
+    assert.deepEqual(await upgraded(), ['c2', 'w2']);
+    assert.match(await reasonOf('c2'), /in place, because a new VM would lose the Proxmox snapshot before-upgrade$/);
+    await succeeds('roll');
+    await succeeds('rollback w2');
+    assert.deepEqual([machine('c2').release.talos, machine('w2').release.talos], ['v1.13.1', 'v1.12.4']);
+    assert.deepEqual([vm(102)?.snapshots?.length, vm(112)?.snapshots?.length, day.site.violations()], [1, 1, []]);
+  });
+
+  it('keeps those VMs if Kubernetes gets a minor release, too', async () => {
+    for (const vmId of [102, 112]) await snapshot(vmId);
+    await day.run('release v1.13.1 --kubernetes v1.35.0');
+    await succeeds('roll');
+    assert.deepEqual([vm(102)?.snapshots?.length, vm(112)?.snapshots?.length, day.site.violations()], [1, 1, []]);
+    assert.deepEqual((await day.site.plan())?.nodes, []);
+  });
+
+  it('keeps a VM with an unused disk, and one with a disk that the stack file does not have', async () => {
+    for (const vmId of ['101', '103']) await day.site.shell(['qm', 'set', vmId, '--scsi5', 'local-lvm:1']);
+    await day.site.shell(['qm', 'set', '101', '--delete', 'scsi5']);
+    await day.run(MINOR);
+    assert.deepEqual([await upgraded(), (await day.site.plan())?.blockers], [['c1', 'c3'], []]);
+  });
+
+  it('keeps the VMs whose new disks would put all copies of a volume on one host', async () => {
+    day = await BadDay.start({ isLarge: true });
+    day.edit({ 'rollout.alwaysEvacuate': true });
+    console.log(day.site.text);
+  });
+
+  it('keeps a VM whose snapshots cannot be read', async () => {
+    await day.run(MINOR);
+    day.site.site.world.trouble = ({ request }) =>
+      request.includes('/102/snapshot') ? { answer: 'refused' } : {};
+    assert.deepEqual(await upgraded(), ['c2']);
+  });
+
+  it('finishes an interrupted upgrade in place, although the snapshot was removed meanwhile', async () => {
+    await snapshot(102);
+    await day.run(MINOR);
+    const { site } = day.site;
+    const { generation } = machine('c2');
+    site.world.trouble = ({ process }) => {
+      if (machine('c2').release.talos === 'v1.13.1') site.kill(process, 'both');
+      return {};
+    };
+    assert.equal((await day.run('roll --nodes c2')).exitCode, 'killed');
+    site.world.trouble = () => ({});
+    await day.site.shell(['qm', 'delsnapshot', '102', 'before-upgrade']);
+    await succeeds('roll --nodes c2');
+    assert.equal(machine('c2').generation, generation);
+  });
+
+  it('blocks a requested replacement until the stack file names the snapshot', async () => {
+    await snapshot(102);
+    assert.deepEqual(await blockedBy('roll --replace c2'), [['vm-snapshot-lost', ['vmSnapshot:c2/before-upgrade']]]);
+    day.edit({ 'rollout.expendableVolumes': ['vmSnapshot:c2/*'] });
+    await succeeds('roll --replace c2');
+    assert.equal(vm(102)?.snapshots?.length ?? 0, 0);
+  });
+
+  it('blocks the removal of a node with a snapshot, or with a disk that the stack file does not have', async () => {
+    await snapshot(102);
+    await day.site.shell(['qm', 'set', '103', '--scsi5', 'local-lvm:1']);
+    day.edit({ 'nodes.c2': undefined, 'nodes.c3': undefined });
+    assert.deepEqual(await blockedBy('roll'), [
+      ['vm-snapshot-lost', ['vmSnapshot:c2/before-upgrade']],
+      ['vm-disk-lost', ['disk:c3/scsi5']],
+    ]);
+  });
+
+  it('stops the last check at a snapshot that was taken during the drain', async () => {
+    const { generation } = machine('c2');
+    day.outages.before(/^drain c2\|PATCH/, () => { console.log('HOOK'); void day.site.proxmox.console.run(['qm', 'snapshot', '102', 'late']).then((x) => console.log('DONE', x), (e) => console.log(e)); });
+    const { exitCode, printed } = await day.run('roll --replace c2');
+    assert.match(printed, /snapshot late would be deleted with the VM of c2/);
+    assert.deepEqual([exitCode, machine('c2').generation, vm(102)?.snapshots?.length], [3, generation, 1]);
   });
 });

@@ -1,6 +1,8 @@
+import { holds } from '../../../clients/kubernetesObjects.js';
 import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { SPREAD_COPIES } from '../../../runtime/findings/runbooks.js';
 import { person } from '../../../runtime/findings/ways.js';
+import { valueOf } from '../../../runtime/read.js';
 import { counted, named } from '../../../runtime/words.js';
 import type { Quorum, StorageSystem, VolumeCopies } from '../../../storage/backend.js';
 import type { KeptPlaces } from '../../../storage/dataDisk.js';
@@ -17,7 +19,7 @@ import { keptOn, systemsOf } from './nodeStorage.js';
 import type { NodeChange } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
 
-const { warning } = findingsAbout('storage');
+const { blocker, warning } = findingsAbout('storage');
 
 /** The volumes and the majorities that the run would leave on fewer hosts. @param changes all of them, in their order. */
 export function fewerHostsFindings(changes: NodeChange[], snapshot: ClusterSnapshot, hosts: HostsOfRun): Finding[] {
@@ -43,7 +45,16 @@ function volumeFindings(
       domains.length === 1 && nodesWithCopies(volume).some((node) => failureDomain(at, node) === domains[0]);
     return { domains: domains.sort(), isOnOneHost };
   };
-  const worse = new Map<string, { volumes: VolumeCopies[]; domains: string[]; mayDiffer: boolean }>();
+  // The copy on a dead node is lost already, and must not block the repair of that node.
+  const ready = valueOf(snapshot.kubernetes)?.nodes.filter((node) => holds(node, 'Ready')) ?? [];
+  const isAlive = (node: string): boolean =>
+    ready.some(({ metadata }) => metadata.name === node) &&
+    !changes.some(({ name, isVmGone }) => name === node && isVmGone);
+  const isSpread = (volume: VolumeCopies): boolean => {
+    const alive = { ...volume, copies: volume.copies.filter(({ node }) => isAlive(node)) };
+    return spreadOf(alive, hosts.before).domains.length > 1;
+  };
+  const worse = new Map<string, { volumes: VolumeCopies[]; domains: string[]; mayDiffer: boolean; isLoss: boolean }>();
   for (const [index, volume] of (system.volumes?.() ?? []).entries()) {
     const next = forecast.volumes[index]!;
     const [before, after] = [spreadOf(volume, hosts.before), spreadOf(next, hosts.after)];
@@ -51,10 +62,12 @@ function volumeFindings(
     // A volume that loses its last copy has its own finding.
     if (next.copies.length === 0 || !(isFewer || (after.isOnOneHost && !before.isOnOneHost))) continue;
     const mayDiffer = !system.evacuation && volume.rebuiltOn !== undefined && next.copies !== volume.copies;
-    const key = [mayDiffer, ...after.domains].join();
-    worse.set(key, { volumes: [...(worse.get(key)?.volumes ?? []), volume], domains: after.domains, mayDiffer });
+    const isLoss = after.isOnOneHost && isSpread(volume);
+    const key = [mayDiffer, isLoss, ...after.domains].join();
+    const volumes = [...(worse.get(key)?.volumes ?? []), volume];
+    worse.set(key, { volumes, domains: after.domains, mayDiffer, isLoss });
   }
-  return [...worse.values()].map(({ volumes, domains, mayDiffer }) => {
+  return [...worse.values()].map(({ volumes, domains, mayDiffer, isLoss }) => {
     const { object, names } = aboutVolumes(volumes);
     const why = mayDiffer
       ? `${system.name} may put the new copies next to the others`
@@ -64,11 +77,14 @@ function volumeFindings(
     const advice = mayDiffer
       ? `To avoid that, let ${system.name} know the hosts through proxmox.region, and keep a node for it on each of them`
       : 'To avoid that, keep a node with room for the data on another host. To spread the copies afterwards';
-    return warning('volume-on-fewer-hosts', {
+    const details = {
       object,
       message: `After this run, ${names} ${mayDiffer ? 'could' : 'would'} lose data if ${named(domains)} died, because ${why}.`,
       next: person(`${advice}: ${SPREAD_COPIES}`),
-    });
+    };
+    return isLoss
+      ? blocker('volume-on-one-host', { ...details, lost: volumes.map(({ name }) => `oneHost:${name}`) })
+      : warning('volume-on-fewer-hosts', details);
   });
 }
 

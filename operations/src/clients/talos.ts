@@ -1,5 +1,6 @@
+import { statSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
-import { messageOf } from '../runtime/errors.js';
+import { messageOf, orUndefined } from '../runtime/errors.js';
 import { startProgram } from '../runtime/processes/startProgram.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { withSecretFile } from './secretFile.js';
@@ -44,6 +45,8 @@ const SLOW = 60_000;
 /** A connection that has stopped responding is replaced after this time. */
 const WATCH = 60_000;
 const SNAPSHOT = 10 * 60_000;
+/** For the download of a snapshot that keeps growing. */
+const LONGEST_DOWNLOAD = 24 * 3_600_000;
 /** Enough to download an image over a slow connection and unpack it on a slow disk. */
 const INSTALL = 15 * 60_000;
 /** Time between SIGTERM and SIGKILL. */
@@ -205,8 +208,24 @@ export class TalosCli {
     );
   }
 
+  /** Waits as long as the download makes progress, because a large etcd behind a slow connection can take hours. */
   async etcdSnapshot(address: string, file: string): Promise<void> {
-    await this.read(address, ['etcd', 'snapshot', file], SNAPSHOT);
+    const stalled = new AbortController();
+    let received = 0;
+    const watch = setInterval(() => {
+      // talosctl renames this file once it is complete.
+      const size = orUndefined(() => statSync(`${file}.part`).size) ?? 0;
+      if (size === received) stalled.abort();
+      received = size;
+    }, SNAPSHOT);
+    try {
+      await this.read(address, ['etcd', 'snapshot', file], LONGEST_DOWNLOAD, stalled.signal);
+    } catch (error) {
+      if (!stalled.signal.aborted) throw error;
+      throw new TalosError('unreachable', `talosctl etcd snapshot (${address}): no data for ${SNAPSHOT / 1000} s`);
+    } finally {
+      clearInterval(watch);
+    }
   }
 
   async etcdForfeitLeadership(address: string): Promise<void> {

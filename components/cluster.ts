@@ -1,4 +1,5 @@
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { teardownLeftBehind } from '@prox-ops/operations/runtime/contract/teardown';
 import * as pulumi from '@pulumi/pulumi';
 import { named } from '@prox-ops/operations/runtime/words';
@@ -32,8 +33,11 @@ export interface ClusterFacts {
   nodes: ClusterNode[];
 }
 
-/** Pulumi's options for a component. A cluster has no parent, because `prox-ops` finds its resources by their URNs. */
-export type ClusterOptions = Omit<pulumi.ComponentResourceOptions, 'parent'>;
+/**
+ * The one option of Pulumi that a cluster takes. Others would reach its VMs and lifecycle steps: `protect` stops every upgrade,
+ * and `retainOnDelete` skips the drain, which is the deletion of a step.
+ */
+export type ClusterOptions = Pick<pulumi.ComponentResourceOptions, 'dependsOn'>;
 
 /**
  * The Talos cluster that the stack file describes. A stack has one. The program must export `kubeconfig` and
@@ -131,6 +135,18 @@ function checkArguments(
   const keys = Object.keys(args);
   if (keys.length > 0) refuse(`It takes no settings from the program. Put ${named(keys)} into the stack file.`);
   if (opts.parent) refuse('It cannot have a parent. Create the cluster at the top of the program.');
+  const others = Object.entries(opts).flatMap(([key, value]) => (key === 'dependsOn' || isUnset(value) ? [] : key));
+  if (others.length > 0)
+    refuse(
+      `Remove ${named(others)} from its options. It takes only dependsOn, because other options can stop an upgrade or skip a drain. ` +
+        'The Talos secrets are protected already, data disks outlive their VMs, and a plain `pulumi destroy` is refused. ' +
+        `If an earlier update has stored such an option in the state, this clears it afterwards: ${proxOps('up')}`,
+    );
+}
+
+/** `pulumi.mergeOptions` and wrappers fill in such values. */
+function isUnset(value: unknown): boolean {
+  return !value || (Array.isArray(value) && value.length === 0);
 }
 
 function factsOf({ cluster, releases }: StackConfig, { endpoint, nodes }: ClusterPlan): ClusterFacts {

@@ -36,6 +36,7 @@ import {
   refuseUnconfirmedUpdate,
   type UpdateListeners,
 } from '../state/usersResources';
+import { foreignOptionsIn, refuseForeignOptions } from './stackOptions';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
 export type Permissions = Record<string, NodePermission>;
@@ -72,7 +73,15 @@ export class UpdateError extends CommandError {
 
 /** Runs a preview. Takes no lock and changes nothing. */
 export async function preview(stack: Stack, options: UpdateOptions = {}): Promise<void> {
-  const previewing = (): Promise<void> => run(stack, options, (given) => stack.preview(given));
+  const foreignOptions = new Set<string>();
+  const onEvent = (event: EngineEvent): void => {
+    for (const option of foreignOptionsIn(event)) foreignOptions.add(option);
+    options.onEvent?.(event);
+  };
+  const previewing = (): Promise<void> =>
+    run(stack, { ...options, onEvent }, (given) => stack.preview(given)).finally(() =>
+      refuseForeignOptions(foreignOptions),
+    );
   // Some services allow none during an update.
   await doing('Previewing the changes with Pulumi', previewing).catch(refuseSimultaneousRun);
 }

@@ -93,6 +93,28 @@ describe('the library', function () {
     assert.throws(() => new Cluster('home', {}, { parent } as never), /cannot have a parent/);
   });
 
+  it('refuses every option that could reach its guards, and says what is protected already', () => {
+    const other = new pulumi.ComponentResource('my:index:Site', 'site');
+    const lists = {
+      ignoreChanges: ['*'],
+      replaceOnChanges: ['*'],
+      transforms: [() => undefined],
+      transformations: [() => undefined],
+    };
+    const options = { protect: true, retainOnDelete: true, deletedWith: other, hooks: { beforeDelete: [] }, ...lists };
+    for (const [key, value] of Object.entries(options))
+      assert.throws(
+        () => new Cluster('home', {}, { [key]: value }),
+        new RegExp(`Remove ${key} .*protected already.*prox-ops up$`),
+      );
+  });
+
+  it('takes dependsOn, and options that are not set', async () => {
+    const dependsOn = new pulumi.ComponentResource('my:index:Site', 'site');
+    const options = { dependsOn, protect: false, retainOnDelete: undefined, transforms: [] };
+    assert.match(await valueOf(new Cluster('home', {}, options).urn), /Cluster::home$/);
+  });
+
   it('does not fall back to the cluster in ~/.kube/config before etcd is restored', async () => {
     Object.assign(process.env, runEnvironment({ beforeKubernetes: true }));
     await valueOf(new Cluster().kubernetesOptions.provider!.urn);

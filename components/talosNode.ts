@@ -36,6 +36,7 @@ import type { DataDiskPlan } from '../config/nodes/placement';
 import { ownMachineGuard, ownMachineWait } from './lifecycle/bootWait';
 import { WHILE_OFF } from '../config/planner/vmProperties';
 import { DeletionGuard } from './lifecycle/deletionGuard';
+import { oldDiskGuards } from './lifecycle/oldDiskGuard';
 import type { OwnerGuards } from './lifecycle/ownerGuards';
 
 export interface TalosNodeArgs extends MachineConfigurationArgs {
@@ -142,7 +143,8 @@ export class TalosNode extends pulumi.ComponentResource {
     const description = stays ? '' : nodeDescription(config, node, nextSchematic(this.args));
     const order = { cluster: config.cluster.name, node: name, vmId, host, storage, size, ...(slot > 1 && { slot }) };
     const { owner } = this.args.secrets;
-    return new DataDisk({ ...order, owner, description }, this.proxmoxAccess(), { parent: this });
+    const hooks = { beforeCreate: oldDiskGuards(order, this.args.access) };
+    return new DataDisk({ ...order, owner, description }, this.proxmoxAccess(), { parent: this, hooks });
   }
 
   private createDataDiskSize({ slot, size }: DataDiskPlan): void {

@@ -95,7 +95,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   start: [['start', 'start all nodes']],
   snapshot: [['snapshot etcd.db', 'save a snapshot to a file']],
   destroy: [['destroy', 'delete the cluster after you have typed its name']],
-  rebuild: [['rebuild --snapshot etcd.db', 'restore etcd as well']],
+  rebuild: [['rebuild --snapshot etcd.db', 'restore etcd from another snapshot']],
   orphans: [
     ['orphans', 'list leftovers'],
     ['orphans --delete', 'delete them'],

@@ -82,6 +82,7 @@ function build(program: Command): void {
     .action(lazyAction(async () => (await import('./commands/init.js')).initCommand));
   withConfirmOptions(withPolicies(withAuditOptions(program.command('up'))))
     .description('build the cluster, or apply changes that drain no node')
+    .option('--empty', 'start with an empty etcd, although an earlier cluster has left a snapshot or data disks')
     .action(lazyAction(async () => (await import('./commands/up.js')).upCommand));
   neverAsks(withCommonOptions(program.command('release [talos]')))
     .description(
@@ -280,10 +281,11 @@ function wholeCluster(program: Command): void {
     .action(lazyAction(async () => (await import('./commands/snapshot.js')).snapshotCommand));
   withConfirmOptions(withAuditOptions(program.command('destroy')))
     .description('delete the whole cluster, but keep its Talos secrets and your own VMs')
-    .option('--secrets-copy <file>', 'where to save a copy of the Talos secrets (default: .prox-ops/secrets)')
+    .option('--secrets-copy <file>', 'also save a copy of the Talos secrets, in plain text without --recipient')
     .option('--recipient <age>', 'encrypt that copy for an age recipient (age1...); can be repeated', collectRepeated)
     .option('--lose-secrets <cluster>', 'delete the Talos secrets too; needs TALOS_DESTROY_SECRETS=1')
     .option('--lose-ceph', 'continue although Rook-Ceph loses its monitors, and with them its data')
+    .option('--lose-etcd', 'continue although no etcd snapshot can be saved')
     .option(
       '--lose-vm <names>',
       'delete these VMs although their machines have other CAs than the state',
@@ -293,7 +295,10 @@ function wholeCluster(program: Command): void {
   withConfirmOptions(withPolicies(withAuditOptions(program.command('rebuild'))))
     .description('build a destroyed cluster again, so that its old credentials stay valid')
     .option('--secrets-copy <file>', 'first check that the state has the Talos secrets of this copy')
-    .option('--snapshot <file>', 'restore etcd from this snapshot')
+    .option('--snapshot <file>', 'restore etcd from this snapshot (default: the one of destroy or restore)')
+    .addOption(
+      new Option('--empty', 'start with an empty etcd, although a snapshot or data disks exist').conflicts('snapshot'),
+    )
     .option('--identity <file>', 'age identity, for an encrypted copy')
     .action(lazyAction(async () => (await import('./commands/rebuild.js')).rebuildCommand));
   withConfirmOptions(withAuditOptions(program.command('orphans')))

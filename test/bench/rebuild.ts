@@ -95,9 +95,8 @@ describe('destroying and rebuilding the production cluster of 15 nodes', () => {
   it('rebuilds a healthy cluster with an empty etcd, and the old credentials work', async () => {
     await destroyCluster('empty');
     const armed = armedAgain(engine);
-    const rebuilt = await engine.proxOps('rebuild', '--yes', '--json');
+    const rebuilt = await engine.proxOps('rebuild', '--yes', '--empty', '--json');
     assert.equal(rebuilt.code, 0, rebuilt.output);
-    assert.match(rebuilt.output, /The data disks of .*k8s-work-1.* still exist.*rebuild --snapshot FILE/);
     for (const { stage, ms } of stagesOf(rebuilt)) note('empty', stage, ms);
     await armed;
     await assertCredentialsWork(engine, old, NODES);

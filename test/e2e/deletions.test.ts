@@ -149,8 +149,8 @@ describe('what prox-ops deletes', function () {
     const owner = assertAllMarked();
     await site.cluster.succeeds('secrets', 'export', 'secrets-copy.yaml');
     await refused(new RegExp(`destroy --lose-vm ${CONTROL_PLANE}`), 'destroy', '--yes');
-    await site.cluster.succeeds('destroy', '--yes', '--lose-vm', CONTROL_PLANE);
-    await site.cluster.succeeds('rebuild', '--yes', '--secrets-copy', 'secrets-copy.yaml');
+    await site.cluster.succeeds('destroy', '--yes', '--lose-vm', CONTROL_PLANE, '--lose-etcd');
+    await site.cluster.succeeds('rebuild', '--yes', '--empty', '--secrets-copy', 'secrets-copy.yaml');
     assert.equal(assertAllMarked(), owner);
   });
 
@@ -160,7 +160,7 @@ describe('what prox-ops deletes', function () {
     engine.environment.TALOS_DESTROY_SECRETS = '1';
     await site.cluster.succeeds('destroy', '--yes', '--lose-secrets', 'lab');
     delete engine.environment.TALOS_DESTROY_SECRETS;
-    await site.cluster.succeeds('up', '--yes');
+    await site.cluster.succeeds('up', '--yes', '--empty');
     assert.notEqual(assertAllMarked(), owner);
 
     rmSync(state, { recursive: true });

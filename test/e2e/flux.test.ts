@@ -160,7 +160,7 @@ describe("Flux's source and kustomize controllers", function () {
     const destroyed = await engine.proxOps('destroy', '--yes');
     assert.equal(destroyed.code, 0, destroyed.output);
     const armed = armedAgain(engine);
-    const driver = engine.begin('rebuild', '--yes', '--json');
+    const driver = engine.begin('rebuild', '--yes', '--empty', '--json');
     const finished = engine.finished(driver);
     await Promise.all([armed, untilEvent(driver, { type: 'flux' })]);
     await installFlux();

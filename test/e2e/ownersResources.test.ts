@@ -77,9 +77,11 @@ describe("a stack with the owner's own VMs and other resources", () => {
     assert.deepEqual([code, operations()], [2, []]);
   });
 
-  it('names a replacement, and makes it without a terminal', async () => {
+  it('replaces a resource that may hold data only after a confirmation', async () => {
     saveFiles();
-    assert.match(await engine.exits(0, 'up'), /notes \(dynamic resource\) will be replaced/);
+    assert.match(await engine.exits(1, 'up'), /notes \(dynamic resource\) will be replaced[^]*Pass --yes/);
+    assert.deepEqual(operations(), []);
+    assert.match(await engine.exits(0, 'up', '--yes'), /notes \(dynamic resource\) will be replaced/);
     assert.deepEqual(operations(), ['create notes-2', 'delete notes-1']);
   });
 
@@ -148,8 +150,10 @@ describe("a stack with the owner's own VMs and other resources", () => {
     assert.deepEqual(ownVms(), built);
     assert.match(await engine.exits(0, 'destroy', '--yes'), /Nothing to destroy/);
     writeFileSync(path('files.json'), '{}');
-    const snapshot = /snapshot saved and verified: (\S+)/.exec(output)![1]!;
-    assert.match(await engine.exits(0, 'rebuild', '--snapshot', snapshot, '--yes'), /notes .* will be deleted/);
+    assert.match(await engine.exits(2, 'up', '--yes'), /would start empty[^]*prox-ops rebuild/);
+    const rebuilt = await engine.exits(0, 'rebuild', '--yes');
+    assert.match(rebuilt, /notes .* will be deleted/);
+    assert.match(rebuilt, /snapshot: restored/);
     assert.deepEqual(operations(), [...ofNodes.map((name) => `create ${name}`), 'delete notes-2']);
     await assertNoChange(engine);
   });

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { OWN_PATHS } from '../../config/run/ownFolder';
 import { bundleText, readBundle } from '../../driver/features/secrets/bundle';
-import { clusterVms, killAfter } from '../support/engine-cluster';
+import { clusterVms, killAfter, setKey, withEdits } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
 import { useCluster } from '../support/lab-suite';
 import {
@@ -84,6 +85,16 @@ describe('a cluster of six nodes', () => {
       rmSync(copy);
     });
 
+    it('deletes nothing while etcd answers and its snapshot cannot be saved', async () => {
+      const file = join(engine.project, 'no-folder');
+      writeFileSync(file, '');
+      await withEdits(engine, async () => {
+        setKey(engine, 'rollout.snapshotDirectory', join(file, 'snapshots'));
+        await assertRefused(engine.proxOps('destroy', '--yes'), /Nothing was deleted[^]*destroy --lose-etcd/);
+      });
+      rmSync(file);
+    });
+
     it('deletes the Talos secrets only with both the variable and the name of the cluster', async () => {
       const variable = { TALOS_DESTROY_SECRETS: '1' };
       await assertRefused(engine.proxOpsWith(variable, 'destroy', '--yes'), /--lose-secrets prox-ops/);
@@ -110,22 +121,19 @@ describe('a cluster of six nodes', () => {
       faults.set('kubernetes-api-down');
       faults.set('linstor-unreachable');
       for (const name of NODES.slice(0, 3)) faults.set('talos-unreachable', name);
-      await killAfter(engine, 'vm.deleted', 'destroy', '--yes');
+      assert.match(await engine.exits(2, 'destroy', '--yes'), /destroy --lose-etcd/);
+      await killAfter(engine, 'vm.deleted', 'destroy', '--yes', '--lose-etcd');
       assert.notEqual(machines().length, 0);
-      const { code, output } = await engine.proxOps('destroy', '--yes', '--reason', 'rehearsal');
+      const { code, output } = await engine.proxOps('destroy', '--yes', '--lose-etcd', '--reason', 'rehearsal');
       assert.equal(code, 0, output);
       assert.match(output, /Kubernetes: skipped/);
       assert.match(output, /LINSTOR: skipped/);
-      assert.match(output, /snapshot.*k8s-ctrl-1/);
       assert.deepEqual(machines(), []);
       faults.clear();
-      const copies = readdirSync(join(engine.project, '.prox-ops', 'secrets'));
-      assert.equal(copies.length, 1);
-      const copy = join(engine.project, '.prox-ops', 'secrets', copies[0] ?? '');
-      assert.equal(statSync(copy).mode & 0o777, 0o600);
+      assert.equal(existsSync(join(engine.project, OWN_PATHS.secrets)), false, 'no copy of the secrets is left');
+      const copy = join(engine.project, 'kept.yaml');
+      await engine.exits(0, 'secrets', 'export', copy);
       assertNoSecretIn(output, copy);
-      const checked = await engine.proxOps('secrets', 'check', copy);
-      assert.equal(checked.code, 0, checked.output);
     });
 
     it('has nothing left to destroy', async () => {
@@ -140,8 +148,14 @@ describe('a cluster of six nodes', () => {
       for (const id of [8005, 8006]) assert.match(listed, new RegExp(`stale +│ vms-ceph:vm-${id}-disk-0`));
     });
 
+    it('does not give the data disks to an empty cluster unasked', async () => {
+      for (const command of ['rebuild', 'up'])
+        assert.match(await engine.exits(2, command, '--yes'), new RegExp(`earlier cluster[^]*${command} --empty`));
+      assert.deepEqual(machines(), []);
+    });
+
     it('resumes a killed rebuild, and the old credentials work again', async () => {
-      await killAfter(engine, 'vm.started', 'rebuild', '--yes');
+      await killAfter(engine, 'vm.started', 'rebuild', '--yes', '--empty');
       const record = join(engine.project, '.prox-ops', 'rebuild', 'lab.json');
       assert.equal(statSync(record).mode & 0o777, 0o600);
       const stdout = await buildCluster(engine, 'rebuild', '--yes', '--json');
@@ -168,7 +182,7 @@ describe('a cluster of six nodes', () => {
       const first = await engine.proxOps('destroy', '--yes');
       assert.equal(first.code, 4, first.output);
       assert.match(first.output, /k8s-work-1-vm.*thor/);
-      assert.match(first.output, /snapshot saved and verified: /);
+      assert.match(first.output, /snapshot was saved and verified: /);
       assert.deepEqual(
         machines().filter((name) => NODES.includes(name)),
         ['k8s-work-1'],
@@ -176,12 +190,12 @@ describe('a cluster of six nodes', () => {
       faults.clear();
       const second = await engine.proxOps('destroy', '--yes');
       assert.equal(second.code, 0, second.output);
+      assert.match(second.output, /will use the earlier snapshot/);
       assert.deepEqual(machines(), []);
     });
 
     it('gets only its secrets back from a whole copy, and protects them', async () => {
-      const [name = ''] = readdirSync(join(engine.project, '.prox-ops', 'secrets'));
-      const copy = join(engine.project, '.prox-ops', 'secrets', name);
+      const copy = join(engine.project, 'kept.yaml');
       const lost = await engine.proxOpsWith(
         { TALOS_DESTROY_SECRETS: '1' },
         'destroy',

@@ -2,14 +2,14 @@ import { resolve } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted, ended, named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { planCluster } from '../../../config/plan';
 import { say, warn } from '../../../tools/print';
 import { clusterAccess, proxmoxToken, connectWithoutRetries } from '../../engine/access/access';
 import { confirmed } from '../ask';
 import { splitUrn } from '../../run/urn';
+import { type EtcdSafeguard, safeguardEtcd } from '../../features/destroy/etcd';
 import { checkExisting, deleteSecrets, keepCopy, shouldDeleteSecrets } from '../../features/destroy/forget';
 import { keptDisks } from '../../features/destroy/keptDisks';
-import { lastSnapshot, type SourceReport, surveyLosses } from '../../features/destroy/survey';
+import { type SourceReport, surveyLosses } from '../../features/destroy/survey';
 import { refuseUndeletable } from '../../features/destroy/proxmoxSettings';
 import { deletedVms, planTeardown, runNodes, shownMachines, tearDown } from '../../features/destroy/tearDown';
 import { destroyPlanText } from '../../features/destroy/view';
@@ -40,6 +40,8 @@ export interface DestroyCommandOptions extends RunOptions {
   loseSecrets?: string;
   /** Confirms that Ceph loses its monitors. */
   loseCeph?: boolean;
+  /** Confirms that etcd is deleted although no snapshot can be saved. */
+  loseEtcd?: boolean;
   /** Names or ids of the VMs that are deleted although their machines have other CAs. */
   loseVm?: string[];
 }
@@ -50,6 +52,11 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   const { name } = config.cluster;
   const deletesSecrets = shouldDeleteSecrets(process.env, name, options.loseSecrets);
   const held = await heldSecrets(stack);
+  const record = new RecordFile(project.directory, stack.name);
+  const caFingerprint = held && fingerprint(held.bundle);
+  const recorded = record.peek();
+  const earlier = recorded?.authority === caFingerprint ? recorded : undefined;
+  const show = options.json === true ? warn : say;
   if (options.secretsCopy !== undefined && options.recipient === undefined && !deletesSecrets)
     await checkExisting(held, resolve(options.secretsCopy));
   await refuseRunningMachines(stack);
@@ -70,13 +77,13 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     keptDisks(config, machines, async () => connectWithoutRetries(stack, await clusterAccess(stack, config))),
   ]);
   const plan = { cluster: name, machines, deleted: scope.deleted.length, kept: scope.kept, sources, deletesSecrets };
-  (options.json === true ? warn : say)(destroyPlanText({ ...plan, disks, ofUser: teardown.ofUser }));
+  show(destroyPlanText({ ...plan, disks, ofUser: teardown.ofUser }));
   if (
     scope.deleted.length + machines.length === 0 &&
     scope.kept.every(({ why }) => why === 'the Talos secrets') &&
     !deletesSecrets
   ) {
-    new RecordFile(project.directory, stack.name).reset();
+    record.reset(caFingerprint, earlier?.snapshot);
     if (options.json !== true) say(['Nothing to destroy.', ...dataVmLines(teardown.dataVms)].join('\n'));
     return ExitCode.ok;
   }
@@ -84,6 +91,11 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     throw new Blocked(
       'The data in Ceph would be lost, although its disks are kept. Back up its volumes, then pass --lose-ceph.',
     );
+  const folder = resolve(project.directory, config.rollout.snapshotDirectory);
+  // Without the Talos secrets, a snapshot is useless.
+  const acceptsLoss = options.loseEtcd === true || deletesSecrets;
+  const etcd = await safeguardEtcd(stack, config, { machines, folder, earlier, acceptsLoss });
+  if (options.yes !== true) show(etcd.lines.join('\n'));
   if (!(await confirmed(`Destroy the cluster ${name}?`, name, options.yes))) return ExitCode.interrupted;
   noteConfirmedDeletions(stack, confirmedDeletions);
   noteConfirmedLosses(
@@ -91,7 +103,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     teardown.ofUser.deleted.map(({ urn }) => ({ urn, action: 'delete' })),
   );
   return inSession({ project, stack, command: 'destroy', options }, (session) =>
-    destroyCluster({ project, stack, config, session, held, deletesSecrets, options }),
+    destroyCluster({ project, stack, config, session, held, deletesSecrets, etcd, record, options }),
   );
 }
 
@@ -99,33 +111,30 @@ interface Run extends OpenedStack {
   session: RunSession;
   held: HeldSecrets | undefined;
   deletesSecrets: boolean;
+  etcd: EtcdSafeguard;
+  record: RecordFile;
   options: DestroyCommandOptions;
 }
 
 async function destroyCluster(run: Run): Promise<{ done: string }> {
-  const { project, stack, config, session, held, deletesSecrets, options } = run;
+  const { project, stack, config, session, held, deletesSecrets, etcd, record, options } = run;
   const { log, runId, holder } = session;
   const { name } = config.cluster;
   await waitForStackLock(stack, log.reconciled, session.signal);
   // Before the first VM is deleted: a failed copy of the secrets stops the command here.
   if (held && !deletesSecrets) {
     const { secretsCopy, recipient: recipients = [] } = options;
-    const file = secretsCopy === undefined ? {} : { file: resolve(secretsCopy) };
-    const copy = await keepCopy(held, { project: project.directory, cluster: name, runId, recipients, ...file });
-    log.notice(
-      'secrets',
-      `The Talos secrets (Talos CA ${fingerprint(held.bundle)}) were copied to ${copy} and verified.`,
-    );
+    const file = secretsCopy === undefined ? undefined : resolve(secretsCopy);
+    const copy = await keepCopy(held, { project: project.directory, cluster: name, runId, recipients, file });
+    if (copy !== undefined)
+      log.notice(
+        'secrets',
+        `The Talos secrets (Talos CA ${fingerprint(held.bundle)}) were copied to ${copy} and verified.`,
+      );
   }
-  const folder = resolve(project.directory, config.rollout.snapshotDirectory);
-  const snapshot = await clusterAccess(stack, config)
-    .then((access) => lastSnapshot(stack, access, planCluster(config).controlPlanes, folder))
-    .catch((error: unknown) => unanswered('etcd', error));
-  // The live view shows no line of progress for long, and `rebuild` needs this path.
-  if (snapshot.answered) log.notice(snapshot.source, snapshot.found);
-  else log.notice(snapshot.source, `No final etcd snapshot could be saved: ${snapshot.found}`);
+  log.notice('etcd', etcd.lines.join('\n'));
+  record.reset(held && fingerprint(held.bundle), etcd.snapshot);
   log.emit({ type: 'run.started', runId, command: 'destroy', stack: stack.name, holder, nodes: runNodes(config) });
-  new RecordFile(project.directory, stack.name).reset();
   const { scope, unreachableHosts, dataVms } = await tearDown(stack, config, session);
   const left = scope.kept.filter(({ why }) => why !== 'the Talos secrets');
   for (const { urn, why } of left) log.notice(splitUrn(urn).name, `It was not deleted: ${ended(why)}`);
@@ -133,7 +142,11 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   if (deletesSecrets && hasProxmox(config)) await removeOwnershipTags(stack);
   if (deletesSecrets) await deleteSecrets(stack, log.reconciled);
   else if (held) await checkSecretsKept(stack, held);
-  const next = held && !deletesSecrets ? nextText({ next: AFTER_DESTROY }) : `To build a new one: ${proxOps('up')}`;
+  if (deletesSecrets) record.remove();
+  const again = etcd.snapshot
+    ? `To build it again from its snapshot: ${proxOps('rebuild')}`
+    : nextText({ next: AFTER_DESTROY });
+  const next = held && !deletesSecrets ? again : `To build a new one: ${proxOps('up')}`;
   return { done: [`The cluster ${name} is destroyed. ${next}`, ...dataVmLines(dataVms)].join('\n') };
 }
 
@@ -150,7 +163,7 @@ async function checkSecretsKept(stack: Stack, held: HeldSecrets): Promise<void> 
   const after = await heldSecrets(stack);
   if (!after)
     throw new CommandError(
-      `The state has lost the Talos secrets during the teardown. To restore them from their copy: ${proxOps('secrets import FILE')}`,
+      `The state has lost the Talos secrets during the teardown. To restore them from a copy: ${proxOps('secrets import FILE')}`,
     );
   mustBeSame("the stack's state", after.bundle, held.bundle);
 }

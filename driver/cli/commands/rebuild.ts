@@ -1,5 +1,5 @@
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { counted, named } from '@prox-ops/operations/runtime/words';
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -7,7 +7,8 @@ import { say, warn } from '../../../tools/print';
 import { confirmed } from '../ask';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPacks';
 import { Blocked, type CommandError, ExitCode } from '../../run/exit';
-import { keptDataDisks, missingNodes, rebuild } from '../../features/rebuild/rebuild';
+import { refuseOldDataDisks } from '../../features/rebuild/emptyEtcd';
+import { missingNodes, rebuild } from '../../features/rebuild/rebuild';
 import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
 import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
@@ -36,6 +37,8 @@ export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
   identity?: string;
   /** File of an etcd snapshot. */
   snapshot?: string;
+  /** Start with an empty etcd, although a snapshot or data disks of the earlier cluster exist. */
+  empty?: boolean;
 }
 
 /** `prox-ops rebuild`: rebuilds a destroyed cluster with the same secrets, so that old credentials stay valid. */
@@ -48,9 +51,9 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
   const state = await readState(stack);
   const unfinished = record.read(fingerprint(held.bundle));
   const former = await formerCas(project).read();
-  const snapshot = await snapshotFor(options.snapshot, { config, held, state, unfinished, former });
+  const snapshot = await snapshotFor(options, { config, held, state, unfinished, former });
   const missing = missingNodes(state, planCluster(config));
-  if (missing.length === 0 && unfinished === undefined) {
+  if (missing.length === 0 && unfinished?.begun !== true) {
     if (options.json !== true) say(`Nothing to rebuild: every node exists. To check the cluster: ${proxOps('health')}`);
     return ExitCode.ok;
   }
@@ -62,9 +65,8 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     `${fingerprint(held.bundle)}), and ${state.isBootstrapped() ? 'keep etcd' : etcd}?`;
   if (snapshot === undefined && !state.isBootstrapped()) {
     for (const warning of requireAddOnFiles(config, project.directory)) warn(warning);
-    const names = missing.map((node) => node.name);
-    const warning = unknownVolumes(await keptDataDisks(stack, config, names), config.rollout.snapshotDirectory);
-    (options.json === true ? warn : say)(warning);
+    // A rebuild that has begun without a snapshot has passed this check.
+    if (options.empty !== true && unfinished?.begun !== true) await refuseOldDataDisks(stack, config, state, 'rebuild');
   }
   const programDigest = planPorts(stack).programDigest(stack);
   // After a correction of the stack file, a node that an interrupted rebuild has begun may get another VM.
@@ -102,15 +104,6 @@ async function usersLossesOfRebuild(stack: Stack): Promise<UsersLoss[]> {
   return usersLosses(changes.all());
 }
 
-/** With an empty etcd, LINSTOR and Longhorn start empty, too. */
-function unknownVolumes(nodes: string[], snapshots: string): string {
-  if (nodes.length === 0) return '';
-  return (
-    `The data disks of ${named(nodes)} still exist, but a cluster with an empty etcd does not know the volumes on them. ` +
-    `The teardown has saved a snapshot in ${snapshots}. To get the volumes back: ${proxOps('rebuild --snapshot FILE')}\n`
-  );
-}
-
 interface RebuildState {
   config: StackConfig;
   held: HeldSecrets;
@@ -120,23 +113,33 @@ interface RebuildState {
 }
 
 /**
- * Checks the requested snapshot. An unfinished rebuild must continue with the snapshot that it started with: otherwise
- * its nodes would have different etcd data. `restore` leaves such a rebuild, with the snapshot of its archive.
+ * Checks the requested snapshot, or else the one that `destroy` or `restore` has noted. A rebuild that has begun must continue
+ * with its snapshot: otherwise its nodes would have different etcd data.
  * @throws CommandError before anything is changed.
  */
 async function snapshotFor(
-  requested: string | undefined,
+  { snapshot: requested, empty = false }: RebuildCommandOptions,
   { config, held, state, unfinished, former }: RebuildState,
 ): Promise<ChosenSnapshot | undefined> {
-  const previous = unfinished?.snapshot;
-  const file = requested ?? previous?.file;
+  const noted = unfinished?.snapshot;
+  const previous = unfinished?.begun === true ? noted : undefined;
+  const startOver = `To start over: ${proxOps('destroy')}`;
+  if (previous && empty)
+    throw refused(`The unfinished rebuild must continue with its snapshot ${previous.file}`, startOver);
+  // A `destroy` that was interrupted early has left etcd in place.
+  const file = requested ?? (previous ?? (empty || state.isBootstrapped() ? undefined : noted))?.file;
   if (file === undefined) return undefined;
-  const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle: held.bundle, config, former });
+  const cluster = { name: config.cluster.name, bundle: held.bundle, config, former };
+  const chosen = await chooseSnapshot(file, cluster).catch((error: unknown) => {
+    if (error instanceof Blocked && requested === undefined && !previous)
+      error.message += `\nTo use another snapshot, pass --snapshot FILE. To start without one: ${proxOps('rebuild --empty')}`;
+    throw error;
+  });
   if (previous !== undefined && previous.sha256 !== chosen.contents.sha256)
     throw refused(
       `The unfinished rebuild must continue with its snapshot ${previous.file} (SHA-256 ${previous.sha256}), ` +
         `but this file has the SHA-256 ${chosen.contents.sha256}`,
-      `To start over: ${proxOps('destroy')}`,
+      startOver,
     );
   if (previous === undefined && state.isBootstrapped())
     throw refused(

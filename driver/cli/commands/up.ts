@@ -20,6 +20,7 @@ import { requireAddOnFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
 import { refuseBeforePreview } from '../../rollout/guards/blockers';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
+import { refuseOldDataDisks } from '../../features/rebuild/emptyEtcd';
 import { RecordFile } from '../../features/rebuild/record';
 import { importEncryptedSecrets } from '../../features/secrets/importing';
 import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
@@ -29,7 +30,7 @@ import { NOTHING_SEEN, type SeenInUpdate, updateAll } from '../updateAll';
 import { whyNotDone } from '../../rollout/guards/inEffect';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { RunSession } from '../../run/session';
-import { readState } from '../../engine/state/state';
+import { readState, type StackState } from '../../engine/state/state';
 import { readSituation, type Situation, situationText } from '../situation/read';
 import { projectFrom, type RunOptions } from './options';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -44,12 +45,15 @@ import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
 import { promptAboutLosses } from '../../features/firstBuild/losses';
 import { confirmedDeletionsIn } from '../../plan/deletions';
 import { noteConfirmedDeletions } from '../../stack/settings';
-import { usersLosses, type UsersLoss } from '../../engine/state/usersResources';
+import { mayLoseData, usersLosses, type UsersLoss } from '../../engine/state/usersResources';
 import { permitUsersLosses } from '../../rollout/common/usersLosses';
 import { usersLossActions, usersLossLines } from '../../show/usersResources';
 import { clusterPorts } from '../../engine/access/ports';
 
-export type UpCommandOptions = RunOptions & PolicyOptions;
+export interface UpCommandOptions extends RunOptions, PolicyOptions {
+  /** Start with an empty etcd, although a snapshot or data disks of an earlier cluster exist. */
+  empty?: boolean;
+}
 
 /** What the stages of `up` share. */
 interface UpRun {
@@ -61,6 +65,8 @@ interface UpRun {
   files: PlannedFiles;
   /** The cluster was not built when this run began. */
   isNew: boolean;
+  /** The state when this run began. */
+  found: StackState;
 }
 
 /** `prox-ops up`: builds the cluster, or applies changes that drain no node. At a terminal, it offers `roll` for all others. */
@@ -92,8 +98,10 @@ async function checkProject(
 ): Promise<UpRun> {
   const files = await PlannedFiles.read(project);
   const policyPacks = packsFor(options, session.log);
-  refuseEmptyEtcd(new RecordFile(project.directory, stack.name).pendingSnapshot());
-  const isNew = !(await readState(stack)).isBuilt();
+  const found = await readState(stack);
+  const isNew = !found.isBuilt();
+  const pending = new RecordFile(project.directory, stack.name).pendingSnapshot();
+  if (pending && (pending.begun || (isNew && options.empty !== true))) refuseEmptyEtcd(pending);
   const [token, config] = await Promise.all([proxmoxToken(stack), stackConfig(stack)]);
   for (const warning of isNew ? requireAddOnFiles(config, project.directory) : [])
     session.log.notice('add-ons', warning);
@@ -101,7 +109,7 @@ async function checkProject(
   if (isNew && hasProxmox(config)) await refuseOldProxmox(clusterPorts(stack).proxmox(config.proxmox.endpoint, token));
   const { planDigest, programDigest } = planPorts(stack);
   const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
-  return { options, project, session, run, config, files, isNew };
+  return { options, project, session, run, config, files, isNew, found };
 }
 
 /** Cleans up after a killed run, and adds to the state what the plan needs. */
@@ -136,9 +144,11 @@ async function continueWithRoll(options: UpCommandOptions, previewed: RollOption
 }
 
 /** Applies the policies to the plan, asks about everything that it would lose, and permits only that. */
-async function confirmPlan({ options, session, run, config }: UpRun, planned: PlannedBuild): Promise<void> {
-  const { plan } = planned;
+async function confirmPlan({ options, session, run, config, found }: UpRun, planned: PlannedBuild): Promise<void> {
+  const { plan, first } = planned;
   requireCluster(plan);
+  if (first && first.etcd !== 'runs' && options.empty !== true)
+    await refuseOldDataDisks(run.stack, config, found, 'up');
   await enforceChangePolicies(run, plan);
   await showValues(session, plan, !options.json);
   await confirmLosses(session, await promptAboutLosses(run.stack, config, planned), options.yes);
@@ -163,6 +173,9 @@ async function applyPlan({ run, config, files }: UpRun, planned: PlannedBuild): 
 async function recordResult({ project, run, config, files, isNew }: UpRun, seen: SeenInUpdate): Promise<void> {
   const { stack, log, signal } = run;
   await noteFullUpdate(run);
+  // The cluster runs, so the snapshot of an earlier or abandoned teardown is out of date.
+  const record = new RecordFile(project.directory, stack.name);
+  if (record.pendingSnapshot()) record.remove();
   await files.record({ isComplete: true });
   // The holders of an earlier cluster have their proof now.
   if (isNew) await addOwnershipTags(stack, { report: log.reconciled, signal });
@@ -209,9 +222,9 @@ async function confirmLosses({ aside, log }: RunSession, question: string | unde
   if (!(await aside(() => agrees(question, 'yes', yes)))) throw notConfirmed();
 }
 
-/** Without a terminal, a replacement needs no `--yes`: each edit of a ConfigMap is one. */
+/** Without a terminal, only a loss of data needs `--yes`: each edit of a ConfigMap is a replacement. */
 async function confirmUsersLosses({ aside }: RunSession, losses: UsersLoss[], yes?: boolean): Promise<void> {
-  if (!losses.some(({ action }) => action === 'delete' || canAsk())) return;
+  if (!losses.some((loss) => mayLoseData(loss) || canAsk())) return;
   const actions = usersLossActions(losses).join(', and ');
   const question = [...usersLossLines(losses), `Apply the changes, and ${actions}?`].join('\n');
   if (!(await aside(() => agrees(question, 'yes', yes)))) throw notConfirmed();
@@ -262,11 +275,12 @@ const withoutExports = (): string =>
   'prox-ops cannot reach the cluster, because the Pulumi program does not export its credentials. ' +
   `Add \`export const { kubeconfig, talosconfig } = cluster;\` to it, then run ${proxOps('up')}`;
 
-/** After an interrupted `rebuild --snapshot`, an update would bootstrap an empty etcd instead. */
-function refuseEmptyEtcd(snapshot: string | undefined): void {
-  if (snapshot === undefined) return;
+/** After `destroy`, `restore` or an interrupted `rebuild`, an update would bootstrap an empty etcd instead of their snapshot. */
+function refuseEmptyEtcd({ file, begun }: { file: string; begun: boolean }): never {
   throw new Blocked(
-    `An unfinished rebuild must restore etcd from ${snapshot}. To finish it: ` +
-      proxOps(`rebuild --snapshot ${shellWord(snapshot)}`),
+    begun
+      ? `An unfinished rebuild must restore etcd from ${file}. To finish it: ${proxOps(`rebuild --snapshot ${shellWord(file)}`)}`
+      : `The cluster would start empty, although its objects are saved in ${file}.\n` +
+          `To get them back: ${proxOps('rebuild')}\nTo start without them: ${proxOps('up --empty')}`,
   );
 }

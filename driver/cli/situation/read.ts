@@ -108,7 +108,9 @@ function withoutCluster(stack: ReadableStack, { cluster, nodes }: StackConfig, s
   const subject = `the cluster ${cluster.name}`;
   const hasSecrets = state.resources().some(({ type }) => type === SECRETS_TYPE);
   const hasVms = Object.entries(nodes).some(([name, { metal }]) => !metal && state.hasVm(name));
-  if (hasSecrets && existsSync(new RecordFile(stack.workspace.workDir, stack.name).path))
+  const record = new RecordFile(stack.workspace.workDir, stack.name);
+  // Before a rebuild has begun, all VMs are left over from the teardown.
+  if (hasSecrets && existsSync(record.path) && !(hasVms && record.peek()?.begun === false))
     return { kind: 'destroyed', cause: `${subject} is not rebuilt yet`, next: ['To rebuild it', 'rebuild'] };
   // A teardown leaves the credentials in the outputs. A first build has none before the bootstrap.
   if (hasSecrets && state.hasCredentials() && !state.isBootstrapped())

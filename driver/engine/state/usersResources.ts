@@ -28,6 +28,15 @@ export function usersLosses(changes: readonly ResourceChange[] = []): UsersLoss[
   });
 }
 
+/** Kubernetes objects that the program describes completely, so that a new one has all that the old one had. */
+const WITHOUT_DATA =
+  /^kubernetes:(core|apps|batch|\w[\w.]*\.k8s\.io)\/\w+:(ConfigMap|Secret|Service|Ingress|Deployment|DaemonSet|Job|CronJob|(Cluster)?Role(Binding)?)(Patch)?$/;
+
+/** A replacement deletes the resource, too. It is harmless only for a type that is known to hold no data. */
+export function mayLoseData({ urn, action }: UsersLoss): boolean {
+  return action === 'delete' || !WITHOUT_DATA.test(splitUrn(urn).type);
+}
+
 /** Whether deleting this entry deletes something of the user that exists outside the state. */
 export function isUsersObject(entry: StateEntry): boolean {
   const { custom, external, retainOnDelete } = entry;

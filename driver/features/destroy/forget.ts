@@ -56,8 +56,8 @@ interface CopyOptions {
   project: string;
   cluster: string;
   runId: string;
-  /** Default: a file in .prox-ops/secrets/. */
-  file?: string;
+  /** Default: a file in the folder for copies of the secrets. */
+  file: string | undefined;
   recipients: string[];
 }
 
@@ -67,20 +67,16 @@ export async function checkExisting(held: HeldSecrets | undefined, file: string)
 }
 
 /**
- * Saves a copy of the Talos secrets outside of the state, or verifies the plain-text copy of an interrupted run.
- * @returns its path. @throws CommandError if there is no verified copy: then nothing may be destroyed.
+ * Saves the copy of the Talos secrets that the user has asked for, or verifies the plain-text copy of an interrupted run.
+ * @returns its path, or undefined without such a request. @throws CommandError if there is no verified copy: then nothing may be destroyed.
  */
-export async function keepCopy(held: HeldSecrets, options: CopyOptions): Promise<string> {
-  const { cluster, recipients } = options;
+export async function keepCopy({ bundle }: HeldSecrets, options: CopyOptions): Promise<string | undefined> {
+  const { project, cluster, runId, recipients } = options;
   const encrypted = recipients.length > 0;
-  const file = options.file ?? defaultFile(held, options, encrypted);
-  if (!encrypted && existsSync(file)) await checkExisting(held, file);
-  else await writeCopy(held.bundle, cluster, { file, recipients });
+  if (!encrypted && options.file === undefined) return undefined;
+  // Each run saves another encrypted copy, because an existing one cannot be verified without its age identity.
+  const file = options.file ?? join(project, OWN_PATHS.secrets, `${cluster}-${fingerprint(bundle)}-${runId}.yaml.age`);
+  if (!encrypted && existsSync(file)) mustBeSame(file, await readCopy(file, []), bundle);
+  else await writeCopy(bundle, cluster, { file, recipients });
   return file;
-}
-
-/** Each run saves another encrypted copy, because an existing one cannot be verified without its age identity. */
-function defaultFile({ bundle }: HeldSecrets, { project, cluster, runId }: CopyOptions, encrypted: boolean): string {
-  const name = `${cluster}-${fingerprint(bundle)}`;
-  return join(project, OWN_PATHS.secrets, encrypted ? `${name}-${runId}.yaml.age` : `${name}.yaml`);
 }

@@ -40,13 +40,10 @@ function needsTpm({ kind, encryption }: Record<string, unknown>): boolean {
 export function keptDisksText({ ceph, sealed }: KeptDisks, deletesSecrets: boolean): string[] {
   const monitors = 'No etcd snapshot has their database. Without it the OSDs are useless, and encrypted ones are lost.';
   const etcd = 'Only etcd knows which volumes are on the data disks, and has the keys of encrypted ones';
-  const snapshot = ceph
-    ? 'the snapshot that this command saves'
-    : 'an earlier snapshot or backup, if none can be saved now';
   return [
     deletesSecrets
       ? `DATA DISKS: ${etcd}. Without the Talos secrets, no rebuild gets them back.`
-      : `${etcd}. To use them again, rebuild from ${snapshot}.`,
+      : `${etcd}. To use them again, rebuild from an etcd snapshot.`,
     ...(ceph?.map((name) => `ALSO DELETED: the monitors of Ceph cluster ${name}. ${monitors}`) ?? [
       `IF THE CLUSTER RUNS ROOK-CEPH: its monitors are deleted with the system disks. ${monitors}`,
     ]),

@@ -1,8 +1,6 @@
 import type { Session } from '@prox-ops/operations/clients/session';
-import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { counted } from '@prox-ops/operations/runtime/words';
-import type { NodePlan } from '../../../config/plan';
 import { messageOf } from '../../run/exit';
 import { answerWithin } from '../../run/answerWithin';
 import { connectWithoutRetries } from '../../engine/access/access';
@@ -24,37 +22,7 @@ export async function surveyLosses(stack: ReadableStack, access: ClusterAccess):
   const session = (): Promise<Session> => connectWithoutRetries(stack, access);
   const reports = [ask('Kubernetes', async () => podsText(await session()))];
   if (access.linstor) reports.push(ask('LINSTOR', async () => volumesText(await session())));
-  const [etcd, ...others] = await Promise.all([ask('etcd', async () => askEtcd(await session(), access)), ...reports]);
-  return etcd.answered ? others : [...others, { ...etcd, found: `no last snapshot can be saved: ${etcd.found}` }];
-}
-
-async function askEtcd({ talos }: Session, { controlPlanes }: ClusterAccess): Promise<string> {
-  await Promise.any(controlPlanes.map((address) => talos.etcdStatus(address))).catch(() => {
-    throw new Error('no control plane answers for it');
-  });
-  return 'it answers';
-}
-
-/** Saves a final etcd snapshot from the first control plane that answers. Never throws. */
-export async function lastSnapshot(
-  stack: ReadableStack,
-  access: ClusterAccess,
-  controlPlanes: NodePlan[],
-  directory: string,
-): Promise<SourceReport> {
-  const errors: string[] = [];
-  const { talos } = await connectWithoutRetries(stack, access);
-  for (const { name, address } of controlPlanes) {
-    const names = { cluster: access.clusterName, node: name, at: Date.now() };
-    const saved = await ask('etcd', async () => {
-      // Fails early if the machine accepts connections but does not answer. The snapshot has a much longer timeout.
-      await talos.version(address);
-      return `snapshot saved and verified: ${await keepSnapshot(talos, address, directory, names)}`;
-    });
-    if (saved.answered) return saved;
-    errors.push(`${name}: ${saved.found}`);
-  }
-  return { source: 'etcd', answered: false, found: errors.join('; ') };
+  return Promise.all(reports);
 }
 
 async function ask(source: string, look: () => Promise<string>): Promise<SourceReport> {

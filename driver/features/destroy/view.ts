@@ -52,7 +52,7 @@ export function destroyPlanText(plan: DestroyPlan): string {
     ...sources,
     plan.deletesSecrets
       ? 'ALSO DELETED: the Talos secrets. Every kubeconfig, talosconfig and etcd snapshot of this cluster becomes useless.'
-      : 'Kept: the Talos secrets (in the state and as a copy), and the kubeconfig and talosconfig made from them.',
+      : 'Kept: the Talos secrets (in the state), and the kubeconfig and talosconfig made from them.',
     'Kept: data disks, in VMs named NODE-data, the stack and its history, etcd snapshots, and backups.',
     ...usersLines('Kept: your own resources', kept),
     ...(plan.disks ? keptDisksText(plan.disks, plan.deletesSecrets) : []),

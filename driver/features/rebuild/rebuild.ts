@@ -23,6 +23,7 @@ import { type IdentityCheck, identityChecks, type OldAccess } from './identity';
 import type { RebuildRecord, RecordFile } from './record';
 import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { recordBootstrap } from '../../engine/repairs/repairs';
+import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
 import { recoverCluster } from './recovery';
 import { type ChosenSnapshot, describeSnapshot } from './snapshot';
 import { awaitWorkloads, reportStorage } from './workloads';
@@ -120,10 +121,10 @@ async function saveRecord(options: RebuildOptions, state: StackState, nodes: Run
   const { stack, config, held, record, snapshot } = options;
   const caFingerprint = fingerprint(held.bundle);
   const known = record.read(caFingerprint);
-  const { kubeconfig, talosconfig } = known ?? oldAccess(state);
+  const { kubeconfig, talosconfig } = known?.talosconfig === undefined ? oldAccess(state) : known;
   // etcd may already run from an interrupted rebuild, before the state has its bootstrap.
   const resumes = known?.begun === true;
-  if (!resumes) await refuseOldMembers(options, state, talosconfig);
+  if (!resumes) await refuseOldMembers(options, state, talosconfig ?? credentialsIn(state).talosconfig);
   const made = known?.made ?? [];
   const added = nodes.map(({ name }) => name).filter((name) => !made.includes(name));
   const saved: RebuildRecord = {
@@ -142,7 +143,7 @@ async function saveRecord(options: RebuildOptions, state: StackState, nodes: Run
 }
 
 /** Those of the nodes whose data disks exist. Ask before their VMs are created: a new disk looks the same. */
-export async function keptDataDisks(stack: Stack, config: StackConfig, nodes: string[]): Promise<string[]> {
+async function keptDataDisks(stack: Stack, config: StackConfig, nodes: string[]): Promise<string[]> {
   const { writer: api } = await proxmoxOf(stack, config);
   const users = planCluster(config)
     .nodes.filter(({ name, hardware }) => nodes.includes(name) && hardware.dataDisk !== undefined)

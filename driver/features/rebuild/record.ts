@@ -31,6 +31,8 @@ const shape = z.strictObject({
  */
 export type RebuildRecord = z.infer<typeof shape>;
 
+export type NotedSnapshot = NonNullable<RebuildRecord['snapshot']>;
+
 /** The file with the record of an unfinished rebuild. Only its owner can read it. Removed after the rebuild. */
 export class RecordFile {
   readonly path: string;
@@ -40,11 +42,17 @@ export class RecordFile {
   }
 
   /**
-   * The snapshot of an unfinished rebuild. Until that rebuild is finished, nothing else may bootstrap etcd.
-   * @returns its path. @throws CommandError if the record cannot be read.
+   * The snapshot that the next rebuild uses, and whether that rebuild has begun.
+   * @throws CommandError if the record cannot be read.
    */
-  pendingSnapshot(): string | undefined {
-    return this.load()?.snapshot?.file;
+  pendingSnapshot(): { file: string; begun: boolean } | undefined {
+    const record = this.load();
+    return record?.snapshot && { file: record.snapshot.file, begun: record.begun };
+  }
+
+  /** The record for a caller that a damaged one must not stop. */
+  peek(): Pick<RebuildRecord, 'authority' | 'begun' | 'snapshot'> | undefined {
+    return orUndefined(() => this.load());
   }
 
   /**
@@ -66,12 +74,10 @@ export class RecordFile {
     replaceFile(this.path, JSON.stringify(record), { hasSecrets: true });
   }
 
-  /** Resets the record at the start of a teardown, but keeps the credentials for the next rebuild. */
-  reset(): void {
-    const record = this.tryLoad();
-    if (!record) return this.remove();
-    delete record.snapshot;
-    this.write({ ...record, begun: false, made: [], kept: [] });
+  /** Call it before a teardown deletes anything. Only the snapshot for the next rebuild stays, and no credentials. */
+  reset(caFingerprint: string | undefined, snapshot: NotedSnapshot | undefined): void {
+    if (caFingerprint === undefined || snapshot === undefined) return this.remove();
+    this.write({ v: 1, authority: caFingerprint, begun: false, since: Date.now(), made: [], kept: [], snapshot });
   }
 
   remove(): void {
@@ -79,16 +85,12 @@ export class RecordFile {
   }
 
   private load(): RebuildRecord | undefined {
-    const record = this.tryLoad();
+    const record = orUndefined(() => shape.parse(JSON.parse(readFileSync(this.path, 'utf8'))));
     if (record || !existsSync(this.path)) return record;
     throw new CommandError(
       `${this.path}: the record of the unfinished rebuild is damaged. To continue without it, delete the file. Then the ` +
         'old credentials are not tested, and you have to pass --snapshot again.',
     );
-  }
-
-  private tryLoad(): RebuildRecord | undefined {
-    return orUndefined(() => shape.parse(JSON.parse(readFileSync(this.path, 'utf8'))));
   }
 }
 

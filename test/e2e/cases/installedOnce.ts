@@ -113,9 +113,9 @@ export function testInstalledOnce(engine: EngineLab): void {
 
     it('stop an empty rebuild before its first VM while their charts cannot be loaded', async () => {
       await engine.exits(0, 'destroy', '--yes');
-      assert.match(await engine.exits(1, 'rebuild', '--yes'), /cilium.chart.*no old/);
+      assert.match(await engine.exits(1, 'rebuild', '--yes', '--empty'), /cilium.chart.*no old/);
       renameSync(chart('away'), chart('old'));
-      const { code, output } = await engine.proxOpsWith(REGISTRIES_DOWN, 'rebuild', '--yes');
+      const { code, output } = await engine.proxOpsWith(REGISTRIES_DOWN, 'rebuild', '--yes', '--empty');
       assert.equal(code, 1, output);
       assert.match(output, /The Helm chart oci:\S+flux-operator cannot be loaded/);
       assert.deepEqual(

@@ -117,6 +117,6 @@ describe('backups of one control plane and one worker on real Talos', function (
   it('names the data disk that no backup job covers, and what it needs after a destroy', async () => {
     assert.match((await lab.command('run', ...onLaptop, 'verify', '--json')).stdout, /lab-work-1 \(no job for VM/);
     // Without --yes, it only shows its plan.
-    assert.match((await lab.command('run', ...onLaptop, 'destroy')).stdout, /rebuild from the snapshot that this/);
+    assert.match((await lab.command('run', ...onLaptop, 'destroy')).stdout, /snapshot was saved and verified/);
   });
 });

@@ -6,6 +6,7 @@ import { ChangeSet } from '../../../../driver/engine/pulumi/changes';
 import { VM_TYPE } from '../../../../driver/engine/state/state';
 import {
   dividedListener,
+  mayLoseData,
   noteConfirmedLosses,
   refuseUnconfirmedDestroy,
   refuseUnconfirmedUpdate,
@@ -40,6 +41,32 @@ describe("a plan with resources of the user's own program", () => {
     const update = stepOf('update', nas);
     update.resourcePreEvent!.metadata.diffs = ['memory'];
     assert.deepEqual([plan().nodes, plan().prepare, vmEffects(planOf(update).remaining)], [[], [], []]);
+  });
+
+  it('counts a replacement as a loss of data, unless the type is known to hold none', () => {
+    const loses = (type: string, action: 'delete' | 'replace' = 'replace') =>
+      mayLoseData({ urn: entry(undefined, type, 'photos').urn, action });
+    const inKubernetes = [
+      'core/v1:PersistentVolumeClaim',
+      'core/v1:Namespace',
+      'helm.sh/v3:Release',
+      'example.com/v1:Job',
+    ];
+    for (const type of [
+      bucket.type,
+      VM_TYPE,
+      'pulumi-nodejs:dynamic:Resource',
+      ...inKubernetes.map((kind) => `kubernetes:${kind}`),
+    ])
+      assert.equal(loses(type), true, type);
+    for (const kind of [
+      'core/v1:ConfigMap',
+      'core/v1:Secret',
+      'batch/v1:Job',
+      'rbac.authorization.k8s.io/v1:RoleBinding',
+    ])
+      assert.equal(loses(`kubernetes:${kind}`), false, kind);
+    assert.equal(loses('kubernetes:core/v1:ConfigMap', 'delete'), true);
   });
 
   it('names those that are only updated, too', () => {

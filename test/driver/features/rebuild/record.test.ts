@@ -40,14 +40,19 @@ describe('the record of an unfinished rebuild', () => {
     assert.equal(file.read('other'), undefined);
   });
 
-  it('keeps only the credentials when it is reset', () => {
-    file.reset();
+  it('keeps only the snapshot of a teardown, and no credentials', () => {
     file.write(record);
-    assert.equal(file.pendingSnapshot(), '/backup/etcd.db');
-    file.reset();
-    assert.equal(file.pendingSnapshot(), undefined);
-    const { begun, made, kept, kubeconfig } = file.read('abc') ?? {};
-    assert.deepEqual([begun, made, kept, kubeconfig], [false, [], [], 'clusters: []']);
+    assert.deepEqual(file.pendingSnapshot(), { file: '/backup/etcd.db', begun: true });
+    file.reset('abc', { file: '/backup/last.db', sha256: '123' });
+    assert.deepEqual(file.pendingSnapshot(), { file: '/backup/last.db', begun: false });
+    const { made, kept, kubeconfig } = file.read('abc') ?? {};
+    assert.deepEqual([made, kept, kubeconfig], [[], [], undefined]);
+  });
+
+  it('is removed by a teardown without a snapshot', () => {
+    file.write(record);
+    file.reset('abc', undefined);
+    assert.equal(existsSync(file.path), false);
   });
 
   it('stops the command if it is damaged, and names the file', () => {
@@ -56,6 +61,7 @@ describe('the record of an unfinished rebuild', () => {
       writeFileSync(file.path, text);
       assert.throws(() => file.read('abc'), /prod\.json: .* damaged/);
       assert.throws(() => file.pendingSnapshot(), /delete the file/);
+      assert.equal(file.peek(), undefined);
     }
   });
 });

@@ -17,7 +17,7 @@ RUN mkdir /opt/prox-ops && cp -R --parents --target-directory=/opt/prox-ops \
   build operations/dist sdks/talos/bin \
   LICENSE Pulumi.yaml cilium.yaml package.json package-lock.json versions.yaml \
   config/schemas/stack.schema.json config/schemas/versions.schema.json \
-  driver/bin/prox-ops-project driver/bin/prox-ops.js \
+  driver/bin/prox-ops-project driver/bin/prox-ops.js driver/bin/shell/pulumi \
   driver/package.json operations/package.json sdks/talos/package.json \
   policies/PulumiPolicy.yaml policies/config.json policies/package.json \
   tools/talosctl/go.mod tools/talosctl/go.sum

@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+import { root } from '../../../tools/locations';
 import { installPlugins } from '../../engine/pulumi/programs';
 import { openStack } from '../../engine/project/project';
 import { SHELL_STACK } from '../../engine/access/savedAccess';
@@ -19,5 +21,7 @@ export async function envCommand(options: CommonOptions): Promise<void> {
     [SHELL_STACK]: project.stackFile,
     ...(await shellTalosctl(before)),
   });
+  // Its `pulumi` gives the real one a private temporary folder, so it must come first, also after an earlier `env`.
+  changes.path.unshift(join(root(), 'driver', 'bin', 'shell'));
   process.stdout.write(`${options.json === true ? JSON.stringify(changes, null, 2) : exportLines(changes)}\n`);
 }

@@ -174,6 +174,8 @@ const WRITE_DIRECTLY = [
   // The writer, and those that fill its drafts.
   'operations/src/runtime/files/{draft,replaceFile}.ts',
   'driver/{stack/keepLayout,features/backup/store,features/secrets/copy}.ts',
+  // It copies a folder under another name, and then renames it.
+  'driver/features/init/moveState.ts',
   // Temporary files and pipes.
   'operations/src/{clients/secretFile,clients/secretPipes,runtime/processes/runFolder,runtime/processes/stopNote}.ts',
   'driver/{engine/locks/probe,engine/project/project,engine/state/stateFile,features/adopt/scratch}.ts',

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { OWN_PATHS } from './ownFolder';
+import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 
 /** What `prox-ops init` saves for a stack, so that you do not have to set variables. */
 export interface SavedAccess {
@@ -11,14 +11,22 @@ export interface SavedAccess {
   passphrase: string;
   /** File with the API token of Proxmox. */
   token: string;
+  /** File with the path of the project that has last changed the stack. */
+  lastProject: string;
+}
+
+/** It has a folder for each stack with saved access. */
+export function stacksFolder(directory: string): string {
+  return join(privateFolder(directory), 'stacks');
 }
 
 export function savedAccess(directory: string, stackName: string): SavedAccess {
-  const folder = join(directory, OWN_PATHS.stacks, stackName);
+  const folder = join(stacksFolder(directory), stackName);
   return {
     state: join(folder, 'state'),
     backend: join(folder, 'backend.json'),
     passphrase: join(folder, 'passphrase'),
     token: join(folder, 'proxmox-token'),
+    lastProject: join(folder, 'project'),
   };
 }

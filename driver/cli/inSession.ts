@@ -35,6 +35,7 @@ import { REACTIONS } from './situation/table';
 import type { UnattendedRun } from '../features/automation/unattended';
 import { rememberMembers } from '../engine/access/proxmoxMembers';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
+import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { doubtText, type InterruptedCreation } from '../engine/vms/interruptedCreations';
 import { refuseCauses } from '../rollout/guards/causes';
 
@@ -150,7 +151,7 @@ async function keepRunOutOfGit({ project: { directory }, stack }: Invocation): P
   if (passphrase) keepOutOfGit(resolve(directory, passphrase));
   // The command itself reports an invalid stack file.
   const config = await stackConfig(stack).catch(() => undefined);
-  if (config) keepSnapshotsOutOfGit(resolve(directory, config.rollout.snapshotDirectory));
+  if (config) keepSnapshotsOutOfGit(snapshotFolder(directory, config.rollout.snapshotDirectory));
 }
 
 function handleInterrupts(log: RunLog, view: View, json: boolean): Interrupts {

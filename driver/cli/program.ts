@@ -76,7 +76,8 @@ function build(program: Command): void {
         .default('flux'),
     )
     .option('--image-factory <url>', 'image factory, if it is not the public one')
-    .option('--use-login', 'keep the state on the backend of pulumi login (default: a folder in the project)')
+    .option('--use-login', 'keep the state on the backend of pulumi login (default: the private folder)')
+    .option('--move-state', 'only move the state, credentials and snapshots from .prox-ops/ to the private folder')
     .option('--project-only', 'write only Pulumi.yaml, index.ts and .gitignore, for a stack file that you have')
     .option('-y, --yes', 'accept every proposal without asking')
     .action(lazyAction(async () => (await import('./commands/init.js')).initCommand));

@@ -1,3 +1,4 @@
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureTools, printProgress } from '../../tools/index.js';
 import { warn } from '../../tools/print.js';
@@ -62,6 +63,8 @@ export async function upReal(target: Target, options: UpOptions, output: Output)
 export async function initReal(target: Target, args: string[], { out }: Output): Promise<number> {
   const [{ talos, kubernetes }] = RELEASES;
   const answers = ['--talos', talos, '--kubernetes', kubernetes, '--image-factory', NETWORK.imageFactoryUrl];
+  // With this folder, the project keeps its private files itself, and they end with the lab.
+  mkdirSync(join(target.directory.project, '.prox-ops', 'stacks'), { recursive: true, mode: 0o700 });
   const exitCode = await runReal(target, proxOps('init', '--yes', ...answers, ...args, '--stack', LAB_STACK));
   if (exitCode !== EXIT.done) return exitCode;
   const file = join(target.directory.project, `Pulumi.${LAB_STACK}.yaml`);

@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parseDocument } from 'yaml';
+import { savedAccess } from '../../config/run/savedAccess';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { editStack } from '../support/engine-cluster';
@@ -122,10 +123,10 @@ export class EarlierCluster {
   }
 
   pulumi(...args: string[]): Promise<Finished> {
-    const folder = join(this.engine.project, SAVED);
+    const { state, passphrase } = savedAccess(this.engine.project, 'lab');
     const saved = {
-      PULUMI_BACKEND_URL: `file://${folder}/state`,
-      PULUMI_CONFIG_PASSPHRASE_FILE: `${folder}/passphrase`,
+      PULUMI_BACKEND_URL: `file://${state}`,
+      PULUMI_CONFIG_PASSPHRASE_FILE: passphrase,
     };
     return this.engine.pulumi(args, this.format === 1 ? {} : saved);
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { parse } from 'yaml';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
@@ -219,7 +220,7 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
     });
 
     it('trusts the certificate by its fingerprint, and saves the access', async () => {
-      assert.match(await adoptAndUpdate(...(await access())), /the credentials in \.prox-ops\/stacks\/lab/);
+      assert.match(await adoptAndUpdate(...(await access())), /The credentials,[^]*prox-ops\/projects\//);
     });
 
     it('changes what the plan names', async () => {
@@ -232,7 +233,7 @@ describe('adopting and rolling a cluster that was made without prox-ops', () => 
 
     it('adopts it again after the state and its passphrase are lost', async () => {
       const [text, before] = [readFileSync(lab.engine.stackFile, 'utf8'), stack()];
-      rmSync(join(lab.engine.project, '.prox-ops'), { recursive: true });
+      rmSync(privateFolder(lab.engine.project), { recursive: true });
       lab.unset = [...UNSET, 'PROXMOX_VE_ENDPOINT'];
       assert.match(await adoptAndUpdate('--overwrite'), /no longer needs[^]*\b9010\b/);
       assert.equal(readFileSync(`${lab.engine.stackFile}.before-adopt`, 'utf8'), text);

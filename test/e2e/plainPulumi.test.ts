@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
+import { savedAccess } from '../../config/run/savedAccess';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { SHORT_WATCH } from '../../lab/inventory/project';
@@ -15,7 +16,7 @@ const BASE = 219;
 const PROX_OPS = join(REPOSITORY, 'driver/bin/prox-ops.js');
 /** The lab's tools and their settings. A user's shell has no state, token or certificate. */
 const KEPT =
-  /^(HOME|PATH|GOGC|GOMEMLIMIT|PROX_OPS_(TOOLS_\w+|CACHE|PLUGIN_POLL_MS)|PULUMI_(HOME|SKIP_\w+|DISABLE_\w+))$/;
+  /^(HOME|XDG_STATE_HOME|PATH|GOGC|GOMEMLIMIT|PROX_OPS_(TOOLS_\w+|CACHE|PLUGIN_POLL_MS)|PULUMI_(HOME|SKIP_\w+|DISABLE_\w+))$/;
 
 describe('plain pulumi in a project that `init` made', () => {
   let engine: EngineLab;
@@ -64,16 +65,27 @@ describe('plain pulumi in a project that `init` made', () => {
     for (const [key, value] of Object.entries(values)) text.setIn(at(key), value);
     writeFileSync(file, text.toString());
 
-    const output = await shell(`eval "$(${PROX_OPS} env)"; env; pulumi up --yes --skip-preview; ${PROX_OPS} status`);
+    const temporary = join(dirname(folder), 'tmp');
+    mkdirSync(temporary);
+
+    const output = await shell(
+      `export TMPDIR=${temporary}; eval "$(${PROX_OPS} env)"; env; pulumi up --yes --skip-preview | cat; ls $TMPDIR >left; ${PROX_OPS} status`,
+    );
 
     assert.deepEqual(Object.keys(generations(engine)), ['home-ctrl-1']);
     assert.match(output, /^PULUMI_STACK=home$/m);
-    const passphrase = readFileSync(join(folder, '.prox-ops/stacks/home/passphrase'), 'utf8').trim();
+    assert.doesNotMatch(readFileSync(join(folder, 'left'), 'utf8'), /kubeconfig|prox-ops-secret/);
+    const passphrase = readFileSync(savedAccess(folder, 'home').passphrase, 'utf8').trim();
     for (const secret of [token.split('=')[1]!, passphrase]) assert.ok(!output.includes(secret));
 
     await shell(`${PROX_OPS} health && ${PROX_OPS} kubeconfig home.yaml`);
     const subnets = await shell('kubectl --kubeconfig home.yaml get nodes -o jsonpath={..podCIDRs}');
     assert.match(subnets, /"10\.42\.\d+\.0\/24","fd00:42:/);
+  });
+
+  it('still manages the cluster after git clean', async () => {
+    await shell('git init -q && git add -A && git clean -xdfq -e /node_modules');
+    assert.match(await shell(`${PROX_OPS} status`), /home-ctrl-1/);
   });
 
   it("runs the README's three commands while a release is pending", async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { folderBelow, readProjectId } from '@prox-ops/operations/runtime/files/privateFolder';
 import { homeInventory } from '../../lab/inventory/home';
 import { encryptedVolume } from '../support/encryption';
 import { generations, setKey, talosVersions } from '../support/engine-cluster';
@@ -32,9 +33,13 @@ describe('what a new user reads at a terminal of 80 columns', () => {
   let folder: string;
   let transcript: Transcript;
 
+  /** The transcripts show the folder above the project as ~. */
+  const stateHome = (): string => join(dirname(folder), '.local', 'state');
+
   function run(command: string, replies: Reply[] = []): ReturnType<typeof atTerminal> {
     const env: NodeJS.ProcessEnv = { ...engine.lab.processEnvironment(), KUBECONFIG: join(folder, 'home.kubeconfig') };
     for (const name of [...STATE, ...PROXMOX]) delete env[name];
+    env.XDG_STATE_HOME = stateHome();
     // npm would draw its own spinner.
     return atTerminal(command, { cwd: folder, env: { ...env, npm_config_progress: 'false' } }, replies);
   }
@@ -149,7 +154,8 @@ describe('what a new user reads at a terminal of 80 columns', () => {
     engine.lab.parts.proxmox.byHand.stop(1002);
     await type(`kubectl wait node/${WORKER} --for=condition=Ready=Unknown --timeout=3m`);
     await type('npx prox-ops status');
-    writeFileSync(join(folder, '.prox-ops/stacks/home/state/.pulumi/stacks/prox-ops/home.json'), '{"version":');
+    const saved = folderBelow(stateHome(), readProjectId(folder)!.id);
+    writeFileSync(join(saved, 'stacks/home/state/.pulumi/stacks/prox-ops/home.json'), '{"version":');
     await type('npx prox-ops up', 2);
   });
 });

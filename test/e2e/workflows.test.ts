@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { parse } from 'yaml';
+import { savedAccess } from '../../config/run/savedAccess';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { withValue } from '../../driver/stack/yamlEdit';
 import { productionInventory } from '../../lab/inventory/production';
@@ -135,7 +136,7 @@ describe('the workflows of `ci init`, in a project that `init` made', () => {
       'echo http://127.0.0.1:1/only-for-the-lab >../webhook; npx prox-ops secrets set webhook ../webhook; rm ../webhook',
     );
     await shell(move.join('\n'), { ...keys, ...trust, PULUMI_STACK: 'home', BUCKET_URL: bucket.backendUrl('states') });
-    assert.equal(existsSync(join(project, '.prox-ops/stacks/home/state')), false);
+    assert.equal(existsSync(savedAccess(project, 'home').state), false);
     assert.match(await shell('npx prox-ops ci init'), /\.github\/state-ca\.pem/);
     writeFileSync(join(clone, '.github/state-ca.pem'), readFileSync(authority));
     const printed = await shell('npx prox-ops ci init');

@@ -25,7 +25,7 @@ import { GitSource } from './gitSource';
 
 const BASE = 191;
 const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
-const PROJECT = ['.gitignore', 'Pulumi.yaml', 'index.ts', 'package-lock.json', 'package.json'];
+const PROJECT = ['.gitignore', 'Pulumi.yaml', 'index.ts', 'package-lock.json', 'package.json', 'prox-ops-id.json'];
 
 function updateCommands(): string[] {
   const blocks = readPage('updating.md').match(/(?<=```sh\n)[^`]+/g)!;
@@ -146,6 +146,7 @@ describe('the life of a cluster with the installed package', () => {
     const before = await boots();
     for (const line of updateCommands().filter((one) => one.startsWith('npx '))) await run('sh', '-c', line);
     assert.deepEqual(await boots(), before);
+    assert.equal(existsSync(join(folder, '.prox-ops/stacks')), false, 'the state has left the project');
   });
 
   it('has every package that its commands and components import', async () => {

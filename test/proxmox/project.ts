@@ -29,7 +29,8 @@ export class Project {
   /** Makes the folder, with the program of this checkout, and lets the command write its stack file. */
   async create(command: 'init' | 'adopt', ...args: string[]): Promise<void> {
     const { endpoint, token, fingerprint, imageFactory } = this.settings;
-    mkdirSync(this.directory, { mode: 0o700 });
+    // With this subfolder, the state stays in the project, which is all that a failed run needs to keep.
+    mkdirSync(join(this.directory, '.prox-ops', 'stacks'), { recursive: true, mode: 0o700 });
     const program = parseDocument(readFileSync(join(REPOSITORY, 'Pulumi.yaml'), 'utf8'));
     program.set('main', REPOSITORY);
     writeFileSync(join(this.directory, 'Pulumi.yaml'), program.toString());

@@ -18,8 +18,11 @@ import { enginePrograms } from '../../engine/pulumi/programs';
 import { enclosingProject, type Project, projectIn } from '../../engine/project/project';
 import { provideTalosctl } from '../../engine/access/talosctl';
 import { savedAccess, useSavedAccess } from '../../engine/access/savedAccess';
+import { claimStack } from '../../engine/project/copies';
 import { askAccess } from '../../features/init/access';
+import type { Dialog } from '../../features/init/dialog';
 import { keychainStep } from '../../features/init/keychain';
+import { choosePlace, privateFolderText } from '../../features/init/privateFolder';
 import { saveAccess } from '../../features/init/save';
 import { projectDirectory, scaffold } from '../../features/init/scaffold';
 import { Blocked, CommandError } from '../../run/exit';
@@ -51,6 +54,7 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   const isNamed = Boolean(process.env.PULUMI_BACKEND_URL) || (options.stack ?? '').includes('/');
   const hasBackend = isNew ? isNamed : namedBackend(directory) !== undefined;
   if (!dryRun && hasBackend) requireBackend(directory);
+  if (!dryRun) claimStack(project);
   if (options.overwrite !== true && hasHolds(project)) return finishEarlierAdoption(project, options);
   const overwrite = dryRun || options.overwrite === true || (await refuseExistingStack(project));
   const draft = editedDraft(project);
@@ -59,6 +63,8 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   const proxmox = options.metal === true ? undefined : await proxmoxAccess(project, options);
   const { endpoint: proxmoxEndpoint = '', token: proxmoxToken = '', certificate } = proxmox ?? {};
   const imageFactory = options.imageFactory ?? earlier(project, 'talos', 'imageFactory');
+  const savesAccess = !dryRun && !bringsAccess(proxmoxToken, hasBackend);
+  const place = savesAccess ? await choosePlace(directory, dialogFor(options)) : undefined;
   await enginePrograms();
   const access = { ...talos, proxmoxEndpoint, proxmoxToken, certificate, secrets, imageFactory, linstorUrl };
   const adoption = await adopt({
@@ -81,9 +87,14 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
     throw step ? new Blocked(step) : error;
   });
   if (secrets !== undefined) keepOutOfGit(secrets);
-  const prepare = (): string[] => [...scaffold(directory), ...withAccess(project, proxmoxToken, hasBackend)];
+  const prepare = (): string[] => {
+    const files = scaffold(directory);
+    if (savesAccess) saveAndUseAccess(project, proxmoxToken, hasBackend, place);
+    return files;
+  };
   const written = dryRun ? [] : await writeAdoption(project, adoption, { overwrite, prepare });
   if (!dryRun) removeDraft(project);
+  if (savesAccess) warn(privateFolderText(directory));
   const { nodes, creates } = adoption;
   const result = { nodes, templates: [], creates, differences: allDifferences(adoption) };
   sayResult({ json }, result, adoptionText(project, adoption, written));
@@ -113,16 +124,18 @@ function offerDraft(project: Project, draft: Mapping | undefined, { dryRun, json
   return `A draft of the stack file was written. ${howTo}`;
 }
 
-/** Saves the access as `init` does, unless the user's own settings provide it. @returns what was written. */
-function withAccess(project: Project, token: string, hasBackend: boolean): string[] {
+/** Whether the user's own settings provide the access. Otherwise it is saved, as by `init`. */
+function bringsAccess(token: string, hasBackend: boolean): boolean {
   const { env } = process;
   const hasPassphrase = (env.PULUMI_CONFIG_PASSPHRASE ?? env.PULUMI_CONFIG_PASSPHRASE_FILE) !== undefined;
   const isComplete = hasPassphrase && (token === '' || env.PROXMOX_VE_API_TOKEN === token);
-  if (hasBackend && (isComplete || (hasPassphrase && !env.PULUMI_BACKEND_URL))) return [];
+  return hasBackend && (isComplete || (hasPassphrase && !env.PULUMI_BACKEND_URL));
+}
+
+function saveAndUseAccess(project: Project, token: string, hasBackend: boolean, place: string | undefined): void {
   const isLocal = !hasBackend || existsSync(savedAccess(project.directory, project.stackName).state);
-  saveAccess(project, token, isLocal ? undefined : requireBackend(project.directory).url);
+  saveAccess(project, token, isLocal ? undefined : requireBackend(project.directory).url, place);
   useSavedAccess(project.directory, project.stackName);
-  return [`the credentials in .prox-ops/stacks/${project.stackName}`];
 }
 
 /** A value of the stack file that is replaced. */
@@ -131,7 +144,7 @@ function earlier({ stackFile }: Project, section: string, key: string): string |
 }
 
 function proxmoxAccess(project: Project, options: AdoptCommandOptions): ReturnType<typeof askAccess> {
-  const { tokenFile, fingerprint, yes, json } = options;
+  const { tokenFile, fingerprint } = options;
   const given = options.proxmox || process.env.PROXMOX_VE_ENDPOINT || earlier(project, 'proxmox', 'endpoint');
   // As for the Terraform provider, a URL without a port is that of a proxy.
   const proxmox = given?.replace(/^(https:\/\/[\w.-]+)\/?$/, '$1:443');
@@ -143,12 +156,12 @@ function proxmoxAccess(project: Project, options: AdoptCommandOptions): ReturnTy
     ...(fingerprint && { fingerprint }),
     ca,
   };
+  return askAccess(answers, dialogFor(options));
+}
+
+function dialogFor({ yes, json }: AdoptCommandOptions): Dialog {
   const interactive = process.stdin.isTTY && !yes && !json;
-  return askAccess(answers, {
-    ask: interactive ? answerTo : () => Promise.resolve(undefined),
-    report: warn,
-    interactive,
-  });
+  return { ask: interactive ? answerTo : () => Promise.resolve(undefined), report: warn, interactive };
 }
 
 function talosAccess(options: AdoptCommandOptions): { talosconfig: string; controlPlane: string } {

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted, ended, named } from '@prox-ops/operations/runtime/words';
+import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { say, warn } from '../../../tools/print';
 import { clusterAccess, proxmoxToken, connectWithoutRetries } from '../../engine/access/access';
@@ -91,7 +92,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     throw new Blocked(
       'The data in Ceph would be lost, although its disks are kept. Back up its volumes, then pass --lose-ceph.',
     );
-  const folder = resolve(project.directory, config.rollout.snapshotDirectory);
+  const folder = snapshotFolder(project.directory, config.rollout.snapshotDirectory);
   // Without the Talos secrets, a snapshot is useless.
   const acceptsLoss = options.loseEtcd === true || deletesSecrets;
   const etcd = await safeguardEtcd(stack, config, { machines, folder, earlier, acceptsLoss });

@@ -2,11 +2,15 @@ import { relative } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { say } from '../../../tools/print';
 import { shownBackend } from '../../engine/project/backend';
-import { openStack, projectIn } from '../../engine/project/project';
+import { claimStack } from '../../engine/project/copies';
+import { findDirectory, openStack, projectIn } from '../../engine/project/project';
+import type { Dialog } from '../../features/init/dialog';
 import { programStep } from '../../features/init/existingProgram';
 import { type Answers, proposeStackFile } from '../../features/init/init';
 import { keychainStep } from '../../features/init/keychain';
-import { backendFor, hasSettings, saveStack } from '../../features/init/save';
+import { moveState } from '../../features/init/moveState';
+import { choosePlace, privateFolderText } from '../../features/init/privateFolder';
+import { backendFor, hasSettings, refuseUsedState, saveStack } from '../../features/init/save';
 import { addCiliumValues, projectDirectory, scaffold } from '../../features/init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
@@ -20,6 +24,7 @@ export interface InitCommandOptions extends Omit<Answers, 'token'> {
   tokenFile?: string;
   repositoryToken?: string;
   projectOnly?: boolean;
+  moveState?: boolean;
   useLogin?: boolean;
   yes?: boolean;
 }
@@ -32,10 +37,13 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
     tokenFile,
     repositoryToken,
     projectOnly = false,
+    moveState: movesState = false,
     useLogin = false,
     yes = false,
     ...answers
   } = options;
+  const dialog = { ask: yes ? proposed : answerTo, report: say, interactive: !yes && process.stdin.isTTY };
+  if (movesState) return moveStateOut(findDirectory(cwd ?? process.cwd()), dialog);
   const directory = projectDirectory(cwd ?? process.cwd());
   if (projectOnly) return onlyProject(directory);
   const project = projectIn(directory, stack ?? (process.env.PULUMI_STACK || 'home'));
@@ -47,28 +55,32 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
       `${stackFile} already exists.\nTo build its cluster: ${inProject(`up --stack ${stackName}`)}\n` +
         `To describe another cluster: ${inProject('init --stack NAME')}\nTo add a missing Pulumi.yaml: ${inProject('init --project-only')}`,
     );
+  claimStack(project);
+  await refuseUsedState(project);
+  const place = await choosePlace(directory, dialog);
   const backend = backendFor(project, useLogin || (stack ?? process.env.PULUMI_STACK ?? '').includes('/'));
   const proxmox = answers.proxmox ?? process.env.PROXMOX_VE_ENDPOINT;
   const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
   const key = repositoryToken === undefined ? undefined : secretFrom(repositoryToken, '--repository-token');
   const given = { ...answers, ...(proxmox && { proxmox }), ...(token && { token }) };
-  const proposal = await proposeStackFile(project, given, {
-    ask: yes ? proposed : answerTo,
-    report: say,
-    interactive: !yes && process.stdin.isTTY,
-  });
+  const proposal = await proposeStackFile(project, given, dialog);
   const written = [...scaffold(directory), ...(proposal.config.cilium ? addCiliumValues(directory) : [])];
-  saveStack(project, proposal.text, proposal.token, backend);
+  saveStack(project, proposal.text, proposal.token, backend, place);
   say(`\n${stackSummaryText(proposal.config)}`);
-  say(
-    `Wrote ${[relative(process.cwd(), stackFile), ...written].join(', ')}, and the credentials in ${relative(process.cwd(), directory) || '.'}/.prox-ops/stacks/${stackName}.`,
-  );
+  say(`Wrote ${[relative(process.cwd(), stackFile), ...written].join(', ')}.`);
+  say(privateFolderText(directory));
   if (backend !== undefined) say(`The state will be in ${shownBackend(backend)}.`);
   if (key !== undefined) await setSecret(await openStack(projectIn(directory, stackName), true), GITOPS_KEY, key);
   for (const step of [keychainStep(project, proposal.config.proxmox.certificate), programStep(directory)])
     if (step !== undefined) say(step);
   say(`Before you run Pulumi directly: eval "$(${inProject(`env --stack ${stackName}`)})"`);
   say(`Nothing was changed in Proxmox yet. Look at the file, then build the cluster: ${proxOps('up')}`);
+  return ExitCode.ok;
+}
+
+async function moveStateOut(directory: string, dialog: Dialog): Promise<ExitCode> {
+  await moveState(directory, dialog);
+  say(privateFolderText(directory));
   return ExitCode.ok;
 }
 

@@ -1,8 +1,10 @@
 import { extname } from 'node:path';
+import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { CommandError } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
+import { claimStack } from '../../engine/project/copies';
 import { findProject, openStack, type Project } from '../../engine/project/project';
 
 /** Options of every command. */
@@ -23,8 +25,13 @@ export interface RunOptions extends CommonOptions {
   yes?: boolean;
 }
 
+/** These make the cluster match the stack file, or prepare a shell for that. */
+const APPLIES_STACK_FILE = /^(up|roll|upgrade|reboot|rollback|rebuild|destroy|orphans|env|ci roll)$/;
+
 export function projectFrom(options: CommonOptions): Project {
-  return findProject(options.cwd ?? process.cwd(), options.stack);
+  const project = findProject(options.cwd ?? process.cwd(), options.stack);
+  if (APPLIES_STACK_FILE.test(runContext().command?.name ?? '')) claimStack(project);
+  return project;
 }
 
 export interface OpenedStack {

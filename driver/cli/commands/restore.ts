@@ -7,7 +7,9 @@ import { decrypt, type DecryptionKey, needsPassphrase } from '../../features/bac
 import { ageText, lastBackup } from '../../features/backup/lastBackup';
 import { restore, type RestoreResult } from '../../features/backup/restore';
 import { findArchive, placeAt } from '../../features/backup/store';
+import { choosePlace } from '../../features/init/privateFolder';
 import { projectDirectory } from '../../features/init/scaffold';
+import { forgetShellStack } from '../../engine/access/savedAccess';
 import { shortStackName } from '../../engine/project/stackName';
 import { Blocked, ExitCode } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
@@ -42,9 +44,13 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
     return ExitCode.ok;
   }
   const directory = projectDirectory(options.cwd ?? process.cwd());
+  // After `prox-ops env`, the variables name the state that is lost.
+  forgetShellStack(process.env);
   const project = { directory, stackName, stackFile: join(directory, `Pulumi.${stackName}.yaml`) };
   if (isAbsolute(address)) keepOutOfGit(address);
-  const restored = await restore(project, archive, report, wanted);
+  const interactive = process.stdin.isTTY && options.json !== true;
+  const place = await choosePlace(directory, { ask: answerTo, report, interactive });
+  const restored = await restore(project, archive, report, wanted, place);
   const last = lastBackup(project);
   if (!(await last.read())) await last.write({ address, created });
   finish(

@@ -1,5 +1,6 @@
 import { saveSnapshot, type SavedSnapshot } from '@prox-ops/operations/etcd/saveSnapshot';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { planCluster } from '../../../config/plan';
@@ -17,8 +18,7 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
   const { controlPlanes } = planCluster(config);
   const stamp = new Date().toISOString().replaceAll(/[:.]/g, '-');
   const defaultPath = resolve(
-    project.directory,
-    config.rollout.snapshotDirectory,
+    snapshotFolder(project.directory, config.rollout.snapshotDirectory),
     `etcd-${config.cluster.name}-${stamp}.db`,
   );
   const path = file === undefined ? defaultPath : resolve(file);

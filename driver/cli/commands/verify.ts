@@ -1,8 +1,8 @@
-import { resolve } from 'node:path';
 import { takeClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import { published } from '@prox-ops/operations/runtime/findings/finding';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { clusterChecks, runVerification } from '@prox-ops/operations/verify/verify';
+import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access/access';
 import { readState } from '../../engine/state/state';
@@ -37,7 +37,7 @@ export async function verificationOf(
   const { deps, clock, talos } = clusterPorts(stack);
   const access = await clusterAccess(stack, config);
   const session = await deps.connect(access, clock);
-  const directory = resolve(stack.workspace.workDir, config.rollout.snapshotDirectory);
+  const directory = snapshotFolder(stack.workspace.workDir, config.rollout.snapshotDirectory);
   const expected = { ...expectedCluster(config, access, directory), lastBackup };
   const comparing = diagnoseCluster(stack, 'all');
   // The checks that need the comparison report why it has failed.

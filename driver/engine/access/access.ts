@@ -21,6 +21,7 @@ import { clusterPorts } from './ports';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { stackConfig } from '../../stack/stackFile';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 
 /** The Proxmox API token: from the stack's secrets, or from the variable that the provider reads. A cluster without VMs needs none. */
 export async function proxmoxToken(stack: ReadableStack): Promise<string> {
@@ -50,7 +51,7 @@ export async function talosAccess(stack: ReadableStack): Promise<string> {
 
 /** The settings of the lifecycle steps. The engine runs them in the program's directory, which may not be the stack's. */
 export function settingsOfSteps(stack: ReadableStack, config: StackConfig): Settings {
-  const snapshotDirectory = resolve(stack.workspace.workDir, config.rollout.snapshotDirectory);
+  const snapshotDirectory = snapshotFolder(stack.workspace.workDir, config.rollout.snapshotDirectory);
   const hasCommand = config.rollout.checks.some(({ command }) => command !== undefined);
   const { goneNodes = [] } = runContext(stack.workspace.envVars);
   return {

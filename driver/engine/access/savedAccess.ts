@@ -5,7 +5,7 @@ import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { mapping, valueAt } from '../../../config/reading/values';
-import { savedAccess } from '../../../config/run/savedAccess';
+import { savedAccess, stacksFolder } from '../../../config/run/savedAccess';
 import { pastedToken } from '../../../config/values/secretKeys';
 import { yamlValue } from '../../../config/reading/yaml';
 import { CommandError } from '../../run/exit';
@@ -22,7 +22,7 @@ export const SHELL_STACK = 'PROX_OPS_ENV';
 
 /** Stacks with saved access. */
 export function savedStacks(directory: string): string[] {
-  const folder = join(directory, OWN_PATHS.stacks);
+  const folder = stacksFolder(directory);
   return existsSync(folder) ? readdirSync(folder).sort() : [];
 }
 
@@ -69,14 +69,18 @@ function useSavedBackend(file: string, directory: string, environment: NodeJS.Pr
 }
 
 /** What `prox-ops env` has set is not the user's choice: a command for another stack must not get that state. */
-function forgetShellStack(environment: NodeJS.ProcessEnv): void {
+export function forgetShellStack(environment: NodeJS.ProcessEnv): void {
   const file = environment[SHELL_STACK];
   if (!file) return;
-  const { state, backend, passphrase } = savedAccess(dirname(file), basename(file, '.yaml').replace(/^Pulumi\./, ''));
-  if (!existsSync(passphrase)) return;
-  const url = existsSync(backend) && !existsSync(state) ? savedBackend(backend).url : pathToFileURL(state).href;
-  if (environment.PULUMI_BACKEND_URL === url) delete environment.PULUMI_BACKEND_URL;
-  if (environment.PULUMI_CONFIG_PASSPHRASE_FILE === passphrase) delete environment.PULUMI_CONFIG_PASSPHRASE_FILE;
+  const name = basename(file, '.yaml').replace(/^Pulumi\./, '');
+  const { backend } = savedAccess(dirname(file), name);
+  // The project or its private folder may have moved since.
+  const isSaved = (path = ''): boolean =>
+    /\/(?:\.prox-ops|prox-ops\/projects\/[^/]+)\/stacks\/([^/]+)\/(?:state|passphrase)$/.exec(path)?.[1] === name;
+  for (const variable of ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE'])
+    if (isSaved(environment[variable])) delete environment[variable];
+  if (existsSync(backend) && environment.PULUMI_BACKEND_URL === savedBackend(backend).url)
+    delete environment.PULUMI_BACKEND_URL;
 }
 
 /** Where Go looks for certificates if SSL_CERT_DIR is not set. */

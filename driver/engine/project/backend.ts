@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { parse } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { Blocked } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
+import { missingFolder, missingFolderError, missingStates } from './missingFolder';
 import { CLOUD, pulumiLogin } from './pulumiLogin';
 
 /** Where Pulumi keeps the state. */
@@ -37,9 +39,13 @@ export function namedBackend(directory: string, environment = process.env): Back
   return environment.PULUMI_ACCESS_TOKEN ? { url: CLOUD, source: 'PULUMI_ACCESS_TOKEN' } : undefined;
 }
 
-/** The same. @throws Blocked without one, or if Pulumi has no such backend. */
+/** The same. @throws Blocked without one, if it is a private folder that is missing, or if Pulumi has no such backend. */
 export function requireBackend(directory: string, environment = process.env): Backend {
   const backend = namedBackend(directory, environment);
+  const missing = backend
+    ? missingStates(directory).find(({ state }) => backend.url === pathToFileURL(state).href)?.state
+    : missingFolder(directory);
+  if (missing !== undefined) throw missingFolderError(missing);
   if (!backend && pulumiLogin(directory, environment))
     throw new Blocked(
       "The backend of the state is not known, because Pulumi's login is encrypted and pulumi whoami does not give its address. " +

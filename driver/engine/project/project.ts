@@ -1,26 +1,34 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { existsSync } from 'node:fs';
 import { copyFile } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { enclosingProject, ID_FILE, readProjectId } from '@prox-ops/operations/runtime/files/privateFolder';
 import { withSecretFile } from '@prox-ops/operations/clients/secretFile';
+import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import type { ConfigMap, LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../../run/exit';
 import { keepingLayout } from '../../stack/keepLayout';
 import { stackFilesIn } from '../../stack/stackText';
-import { requireBackend } from './backend';
+import { projectBackend, requireBackend } from './backend';
+import { missingFolder, missingFolderError, missingStates } from './missingFolder';
 import { stateWithoutCli, type ReadableStack } from '../state/directRead';
 import { unlessMissing } from '../locks/files';
 import { refuseRenamedStack } from './renamedStack';
-import { savedStacks, trustStackCertificate, useSavedAccess } from '../access/savedAccess';
+import { savedAccess, savedStacks, trustStackCertificate, useSavedAccess } from '../access/savedAccess';
 import { shortStackName, useOrganization } from './stackName';
-import { unreadableState } from '../state/unreadableState';
+import { NoState, unreadableState } from '../state/unreadableState';
 import { forgetKeptFile, keptFile } from '../../../config/reading/keptFiles';
+
+export { enclosingProject };
 
 /** A project and one of its stacks. */
 export interface Project {
   directory: string;
   stackName: string;
   stackFile: string;
+  /** A part of the private folder that this machine lacks. The stack may exist on another backend, but is not created there. */
+  missingFolder?: string;
 }
 
 /** Searches upward for the project. @throws CommandError when there is no project, no stack name or no stack file. */
@@ -39,12 +47,23 @@ export function locateProject(from: string, stackName: string | undefined, envir
       `No stack file: stack '${project.stackName}' needs ${project.stackFile}, which does not exist. ` +
         'To create one: npx prox-ops init',
     );
-  return project;
+  return withMissingFolder(project, environment);
+}
+
+/** Commands that need no state work without the private folder. The others must not find an empty state elsewhere. */
+function withMissingFolder(project: Project, environment: NodeJS.ProcessEnv): Project {
+  const { directory, stackName } = project;
+  const state = missingStates(directory).find((one) => one.stackName === stackName)?.state;
+  const isChosen = Boolean(environment.PULUMI_BACKEND_URL) || projectBackend(directory) !== undefined;
+  if (!isChosen && readProjectId(directory)?.states.includes(stackName))
+    environment.PULUMI_BACKEND_URL = pathToFileURL(state ?? savedAccess(directory, stackName).state).href;
+  const folder = state ?? (isChosen ? undefined : missingFolder(directory));
+  return folder === undefined ? project : { ...project, missingFolder: folder };
 }
 
 /** Like `findProject`, for a directory that may have neither a Pulumi.yaml nor the stack file yet. */
 export function projectIn(directory: string, stackName: string | undefined, environment = process.env): Project {
-  const saved = savedStacks(directory);
+  const saved = knownStacks(directory);
   const name = [stackName, environment.PULUMI_STACK, saved.length === 1 ? saved[0] : undefined].find(Boolean);
   if (name === undefined)
     throw new CommandError(
@@ -58,13 +77,22 @@ export function projectIn(directory: string, stackName: string | undefined, envi
   return { directory, stackName: short, stackFile: join(directory, `Pulumi.${short}.yaml`) };
 }
 
+/** The private folder may be missing, or also have the stacks of a copy of the project. */
+function knownStacks(directory: string): string[] {
+  const saved = savedStacks(directory);
+  const known = saved.length > 0 ? saved : (readProjectId(directory)?.states ?? []);
+  const withFile = known.filter((name) => existsSync(join(directory, `Pulumi.${name}.yaml`)));
+  return withFile.length > 0 ? withFile : known;
+}
+
 /** Git has the stack file, but neither the state nor the access to it. */
 function withoutAccess(directory: string): string {
   const files = stackFilesIn(directory);
   if (files.length === 0) return 'For a new cluster: npx prox-ops init';
   return (
     `This folder has ${named(files)}, but no saved access to a cluster.\n` +
-    'In a fresh clone, get it from a backup: npx prox-ops restore ARCHIVE\nFor a new cluster: npx prox-ops init'
+    `If ${ID_FILE} was deleted, bring it back: ${packagePath('docs/state.md#the-private-folder')}\n` +
+    'On another machine, get the access from a backup: npx prox-ops restore ARCHIVE\nFor a new cluster: npx prox-ops init'
   );
 }
 
@@ -76,12 +104,6 @@ export function findDirectory(start: string): string {
   throw new CommandError(
     `No project: there is no Pulumi.yaml in ${from} or above it. Set the directory with --cwd. To make one: npx prox-ops init`,
   );
-}
-
-/** The nearest directory with a Pulumi.yaml, from an absolute path upward. */
-export function enclosingProject(directory: string): string | undefined {
-  if (existsSync(join(directory, 'Pulumi.yaml'))) return directory;
-  return dirname(directory) === directory ? undefined : enclosingProject(dirname(directory));
 }
 
 /**
@@ -98,11 +120,12 @@ export async function openStack(project: Project, create = false): Promise<Stack
   // `pulumi stack select` would also change the stack that the user's own `pulumi` commands act on.
   workspace.selectStack = async (name) => void (isNew && (await askPulumi(workspace, ['stack', 'tag', 'ls'], name)));
   try {
-    return await (isNew
+    return await (isNew && project.missingFolder === undefined
       ? keepingLayout(project.stackFile, () => Stack.createOrSelect(project.stackName, workspace))
       : Stack.select(project.stackName, workspace));
   } catch (error) {
-    throw unreadableState(project.stackName, error, ExitCode.blocked);
+    const explained = unreadableState(project.stackName, error, ExitCode.blocked);
+    throw explained instanceof NoState && project.missingFolder ? missingFolderError(project.missingFolder) : explained;
   } finally {
     // Pulumi has added the salt of its secrets.
     if (isNew) forgetKeptFile(project.stackFile);

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
-import { OWN_PATHS } from '../../../config/run/ownFolder';
+import { stacksFolder } from '../../../config/run/savedAccess';
 import { CommandError } from '../../run/exit';
 import { stackFilesIn } from '../../stack/stackText';
 import { projectName } from './backend';
@@ -26,12 +26,12 @@ export function refuseRenamedStack(directory: string, stackName: string, environ
   if (renamed)
     throw new CommandError(
       `The stack ${renamed.old} was renamed to ${renamed.name}, but its state and its passphrase are still in ` +
-        `${join(OWN_PATHS.stacks, renamed.old)}. Do not delete that folder. To rename it: ${moves(directory, renamed)}`,
+        `${join(stacksFolder(directory), renamed.old)}. Do not delete that folder. To rename it: ${moves(directory, renamed)}`,
     );
   if (!isOld) return;
   throw new CommandError(
     [
-      `The stack ${stackName} has no stack file, although ${join(OWN_PATHS.stacks, stackName)} has the access to its state. ` +
+      `The stack ${stackName} has no stack file, although ${join(stacksFolder(directory), stackName)} has the access to its state. ` +
         `Do not delete that folder. Get Pulumi.${stackName}.yaml back from Git or from a backup.`,
       ...pairs.map((pair) => `If you have renamed the stack to ${pair.name}: ${moves(directory, pair)}`),
     ].join('\n'),
@@ -49,8 +49,8 @@ function hasState(directory: string, saved: string, stack: string): boolean {
 /** The notes next to the state have the stack's name, too. One of them is the pause of its rollouts. */
 function moves(directory: string, { old, name }: { old: string; name: string }): string {
   const [from = '', to = ''] = [old, name].map((stack) => inState(directory, old, 'prox-ops', stack));
-  const folders = [old, name].map((stack) => join(directory, OWN_PATHS.stacks, stack));
+  const folders = [old, name].map((stack) => join(stacksFolder(directory), stack));
   return [...(existsSync(from) && !existsSync(to) ? [[from, to]] : []), folders]
-    .map((paths) => ['mv', ...paths.map((path) => shellWord(relative('.', path)))].join(' '))
+    .map((paths) => ['mv', ...paths.map((path) => shellWord(path))].join(' '))
     .join(' && ');
 }

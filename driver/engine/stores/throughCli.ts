@@ -1,7 +1,8 @@
 import { mkdir } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
+import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { CommandError, ExitCode } from '../../run/exit';
@@ -15,7 +16,6 @@ import { withSecretsProvider } from '../project/secretsProvider';
 import { exportWithCli } from '../state/unreadableState';
 import { underEditLease } from './editLease';
 import { type StateEdit, type StateEditOptions, ofWholeState, type StateStore } from './store';
-import { OWN_FOLDER } from '../../../config/run/ownFolder';
 
 /** Another run holds the lock for a moment when it only asks for it. */
 const IMPORT_ATTEMPTS = 3;
@@ -43,7 +43,7 @@ async function replace(
   const { name, workspace } = stack;
   const place = { directory: workspace.workDir, environment: workspace.envVars };
   const marked = withTime(await withSecretsProvider(stack, next), new Date());
-  const copy = join(workspace.workDir, OWN_FOLDER, `state-before-edit-${name}.json`);
+  const copy = join(privateFolder(workspace.workDir), `state-before-edit-${name}.json`);
   const encrypted = await callPulumi(place, ['stack', 'export', '--stack', name]);
   // A service may accept an import while an update runs. The other backends refuse it.
   const ignoresLocks = isService(requireBackend(place.directory, { ...process.env, ...place.environment }).url);
@@ -64,9 +64,7 @@ async function replace(
     }
   }
   if (!isSameWrite(await exportWithCli(stack), marked))
-    throw held(
-      `Another run has written the state at the same time as this one. The state before both is in ${relative(process.cwd(), copy)}.`,
-    );
+    throw held(`Another run has written the state at the same time as this one. The state before both is in ${copy}.`);
 }
 
 /** An import keeps the time of the manifest, and every update sets its own. */

@@ -17,6 +17,7 @@ import { savedAccess } from '../../engine/access/savedAccess';
 import { withSecretsProvider } from '../../engine/project/secretsProvider';
 import { exportState } from '../../engine/state/stateChange';
 import { CommandError } from '../../run/exit';
+import { privateFolderUndo } from '../init/privateFolder';
 import type { Adoption } from './adopt';
 import { encrypter } from './encrypt';
 import { withKeptSettings } from './keptSettings';
@@ -86,7 +87,8 @@ export async function writeAdoption(
   const ofProject = [OWN_FOLDER, '.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml', ...ofPatches].map((name) =>
     join(directory, name),
   );
-  return orUndone([stackFile, copy, token, passphrase, backend, dirname(token), ...ofProject], async () => {
+  const paths = [stackFile, copy, token, passphrase, backend, dirname(token), ...ofProject];
+  return orUndone(paths, privateFolderUndo(directory), async () => {
     const written = [basename(stackFile), ...patchFiles.keys(), `the state of stack ${stackName}`, ...prepare()];
     writePatchFiles(directory, patchFiles);
     if (describesCluster(stackFile)) {
@@ -114,12 +116,13 @@ export async function writeAdoption(
 }
 
 /** If `write` throws, restores the files, and removes the files and folders that do not exist yet. */
-async function orUndone<T>(paths: string[], write: () => Promise<T>): Promise<T> {
+async function orUndone<T>(paths: string[], undo: () => void, write: () => Promise<T>): Promise<T> {
   const missing = paths.filter((path) => !existsSync(path));
   const files = paths.filter((path) => existsSync(path) && statSync(path).isFile());
   try {
     return await restoringFiles(files, write);
   } catch (error) {
+    undo();
     for (const path of missing) rmSync(path, { recursive: true, force: true });
     throw error;
   }

@@ -11,8 +11,11 @@ import { patchFilesOf } from '../../stack/stackFile';
 import type { ProjectFile } from './archive';
 import { keptFile } from '../../../config/reading/keptFiles';
 
-/** An archive in an included folder would double the size of each next one. */
-const NEVER = /^(node_modules|\.git|\.prox-ops|.*\.tar\.gz\.age(\.partial)?)$/;
+/**
+ * An archive in an included folder would double the size of each next one. With the project's id, an empty folder would get
+ * the old private folder, whose state may be the damaged one.
+ */
+const NEVER = /^(node_modules|\.git|\.prox-ops|prox-ops-id\.json|.*\.tar\.gz\.age(\.partial)?)$/;
 
 /** For a file or folder that the user has not asked for. A text in the program may happen to be the name of the photos' folder. */
 const LARGEST = { bytes: 16 * 1024 * 1024, files: 2000 };

@@ -7,6 +7,7 @@ import { planCluster } from '../../../config/plan';
 import { savedEtcd, settingsOfSteps } from '../../engine/access/access';
 import type { Deployment } from '../../engine/state/deployment';
 import { provideTalosctl } from '../../engine/access/talosctl';
+import { claimStack } from '../../engine/project/copies';
 import { openStack, type Project } from '../../engine/project/project';
 import { restoreState, withMachines, withoutCluster, withToken } from '../../engine/repairs/restored';
 import { staleFindings } from '../../engine/repairs/staleState';
@@ -14,6 +15,7 @@ import { savedAccess, trustStackCertificate, useSavedAccess } from '../../engine
 import { StackState } from '../../engine/state/state';
 import { clusterPart } from '../../engine/state/usersEntries';
 import { keychainStep } from '../init/keychain';
+import { privateFolderText } from '../init/privateFolder';
 import { RecordFile } from '../rebuild/record';
 import { messageOf, CommandError, ExitCode } from '../../run/exit';
 import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
@@ -59,13 +61,15 @@ export async function restore(
   archive: Archive,
   report: Report,
   name = project.stackName,
+  place?: string,
 ): Promise<RestoreResult> {
   secrets.addToken(archive.access.proxmoxToken);
   secrets.addDocument(archive.secrets);
   await checkFolder(project, archive);
+  claimStack(project);
   const machines = await askMachines(archive);
   const answers = machines !== 'silent';
-  const stack = await openProject(project, archive, machines === 'rotated', report, name);
+  const stack = await openProject(project, archive, machines === 'rotated', report, name, place);
   const config = await stackConfig(stack);
   const keychain = keychainStep(project, config.proxmox.certificate);
   if (keychain !== undefined) report(keychain);
@@ -158,8 +162,9 @@ async function openProject(
   isRefused: boolean,
   report: Report,
   name: string,
+  place: string | undefined,
 ): Promise<Stack> {
-  const { notes, undo } = writeProject(project, archive, process.env.PROXMOX_VE_API_TOKEN || undefined, name);
+  const { notes, undo } = writeProject(project, archive, process.env.PROXMOX_VE_API_TOKEN || undefined, name, place);
   try {
     useSavedAccess(project.directory, project.stackName);
     useOrganization(name, project.directory);
@@ -179,7 +184,8 @@ async function openProject(
       isSameCluster &&
       (caFingerprint !== archive.manifest.authority ||
         held.bundle.certs.k8s.crt !== ownCaCertificates(saved).Kubernetes);
-    for (const note of notes) report(note);
+    claimStack(project);
+    for (const note of [...notes, privateFolderText(project.directory)]) report(note);
     const warning = 'Warning: the archive is from before a rotation of the CAs.';
     if (isRotated) report(`${warning} The newer ones in the state are kept.`);
     else if (isRefused) report(`${warning} Next: ${proxOps('secrets accept --talosconfig FILE')}`);

@@ -7,6 +7,7 @@ import { passphraseIn } from '../../engine/project/passphrase';
 import type { Project } from '../../engine/project/project';
 import { backendText, savedAccess, useSavedAccess } from '../../engine/access/savedAccess';
 import { useOrganization } from '../../engine/project/stackName';
+import { hasKeysInProject, makePrivateFolder, privateFolderUndo } from '../init/privateFolder';
 import { scaffold } from '../init/scaffold';
 import { Blocked } from '../../run/exit';
 import { type Archive, entryName, isOutside, type ProjectFile } from './archive';
@@ -56,6 +57,7 @@ export async function checkFolder(project: Project, archive: Archive, environmen
 
 /**
  * Writes the files and the access that the folder lacks. Never replaces one that the user has written.
+ * @param place from `choosePlace`.
  * @returns what the user should know, and a function that removes what was written.
  */
 export function writeProject(
@@ -63,7 +65,9 @@ export function writeProject(
   { files, access, manifest }: Archive,
   token = access.proxmoxToken,
   name = stackName,
+  place?: string,
 ): { notes: string[]; undo: () => void } {
+  const undoPrivateFolder = privateFolderUndo(directory);
   const created: string[] = [];
   const replaced = new Map<string, string>();
   const outside: string[] = [];
@@ -103,9 +107,11 @@ export function writeProject(
   const scaffolded = ['.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) => join(directory, name));
   created.push(...scaffolded.filter((path) => !existsSync(path)));
   scaffold(directory);
-  const saved = savedAccess(directory, stackName);
   const isChosen = projectBackend(directory) !== undefined || Boolean(process.env.PULUMI_BACKEND_URL);
-  if (!isChosen && manifest.backend.startsWith('file:')) folder(saved.state);
+  const isLocal = !isChosen && manifest.backend.startsWith('file:');
+  if (!hasKeysInProject(directory)) makePrivateFolder(directory, isLocal ? [stackName] : [], place);
+  const saved = savedAccess(directory, stackName);
+  if (isLocal) folder(saved.state);
   else if (!existsSync(saved.state) && !existsSync(saved.backend)) {
     // With the organization, which a later command may not name.
     useOrganization(name, directory);
@@ -114,6 +120,7 @@ export function writeProject(
   if (!existsSync(saved.token)) write(saved.token, `${token}\n`);
   if (!existsSync(saved.passphrase)) write(saved.passphrase, `${access.passphrase ?? ''}\n`);
   const undo = (): void => {
+    undoPrivateFolder();
     for (const path of created) rmSync(path, { recursive: true, force: true });
     for (const [path, text] of replaced) replaceFile(path, text);
   };

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { destroy } from '../../engine/pulumi/engine';
 import { unprotectSecrets } from '../../engine/repairs/repairs';
@@ -11,7 +12,6 @@ import { detachFromDeleted, selectResources } from './tearDown';
 import { fingerprint } from '../secrets/bundle';
 import { mustBeSame, readCopy, writeCopy } from '../secrets/copy';
 import type { HeldSecrets } from '../secrets/held';
-import { OWN_PATHS } from '../../../config/run/ownFolder';
 
 /** Deleting the Talos secrets needs this variable and the name of the cluster. */
 export const DESTROY_SECRETS = 'TALOS_DESTROY_SECRETS';
@@ -75,7 +75,7 @@ export async function keepCopy({ bundle }: HeldSecrets, options: CopyOptions): P
   const encrypted = recipients.length > 0;
   if (!encrypted && options.file === undefined) return undefined;
   // Each run saves another encrypted copy, because an existing one cannot be verified without its age identity.
-  const file = options.file ?? join(project, OWN_PATHS.secrets, `${cluster}-${fingerprint(bundle)}-${runId}.yaml.age`);
+  const file = options.file ?? join(privateFolder(project), 'secrets', `${cluster}-${fingerprint(bundle)}-${runId}.yaml.age`);
   if (!encrypted && existsSync(file)) mustBeSame(file, await readCopy(file, []), bundle);
   else await writeCopy(bundle, cluster, { file, recipients });
   return file;

@@ -1,8 +1,9 @@
 import { readFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { z } from 'zod';
 import type { StackConfig } from '../../../config/schema';
 import { filesAt, unlessMissing } from '../../engine/locks/files';
@@ -105,7 +106,7 @@ function snapshots({ directory }: Project, { rollout }: StackConfig): GrowingFol
     const found = /-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)-(\d{3}Z)\.db$/.exec(name);
     return found ? { name, at: Date.parse(`${found[1]}:${found[2]}:${found[3]}.${found[4]}`) } : undefined;
   };
-  const files = filesAt({ kind: 'file', directory: resolve(directory, rollout.snapshotDirectory) });
+  const files = filesAt({ kind: 'file', directory: snapshotFolder(directory, rollout.snapshotDirectory) });
   return { files, path: '', groupOf, keep: KEPT_SNAPSHOTS };
 }
 

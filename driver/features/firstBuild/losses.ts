@@ -1,9 +1,9 @@
-import { resolve } from 'node:path';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 import { ended, named } from '@prox-ops/operations/runtime/words';
+import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { doubtText } from '../../engine/vms/interruptedCreations';
@@ -33,7 +33,7 @@ export async function promptAboutLosses(
 
 async function saveEtcd(stack: Stack, config: StackConfig, members: string[], addresses: string[]): Promise<string> {
   const { talos } = await firstBuildClients(stack, config);
-  const folder = resolve(stack.workspace.workDir, config.rollout.snapshotDirectory);
+  const folder = snapshotFolder(stack.workspace.workDir, config.rollout.snapshotDirectory);
   const save = async (address: string): Promise<string> => {
     // The snapshot would wait for minutes on a machine whose etcd has not started.
     await talos.etcdStatus(address);

@@ -26,7 +26,7 @@ const cluster = new Cluster();
 export const { kubeconfig, talosconfig, facts: clusterFacts } = cluster;
 `;
 
-/** .prox-ops/ has the state, its passphrase, the token and etcd snapshots. The others are the manual's names for credentials. */
+/** After the two folders come the manual's names for credentials. */
 const IGNORED = ['node_modules/', '.prox-ops/', '/*token', '/*secrets.yaml', '/kubeconfig*', '/talosconfig*'];
 
 /**

@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
-import { OWN_PATHS } from '../../../config/run/ownFolder';
 
 const shape = z.strictObject({
   v: z.literal(1),
@@ -38,7 +38,7 @@ export class RecordFile {
   readonly path: string;
 
   constructor(project: string, stack: string) {
-    this.path = join(project, OWN_PATHS.rebuild, `${stack}.json`);
+    this.path = join(privateFolder(project), 'rebuild', `${stack}.json`);
   }
 
   /**

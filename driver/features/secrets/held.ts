@@ -6,6 +6,7 @@ import { bundleOf, bundleText, type SecretsBundle } from './bundle';
 import { exportState } from '../../engine/state/stateChange';
 import { clusterPart } from '../../engine/state/usersEntries';
 import { decryptedConfig } from '../../engine/access/stackSecrets';
+import { savedAccess } from '../../../config/run/savedAccess';
 
 /** The Talos secrets in the stack's state. */
 export interface HeldSecrets {
@@ -50,7 +51,7 @@ export async function heldSecrets(stack: ReadableStack): Promise<HeldSecrets | u
     kubeconfigCertificate: outputsOf(KUBECONFIG_TYPE).kubernetesClientConfiguration?.clientCertificate,
     // The state has a new modification time for the provider when its endpoint or token changes.
     tokenSince: dateOf(provider?.modified ?? provider?.created),
-    tokenFile: isTokenInStack ? undefined : `.prox-ops/stacks/${stack.name}/proxmox-token`,
+    tokenFile: isTokenInStack ? undefined : savedAccess(stack.workspace.workDir, stack.name).token,
   };
 }
 

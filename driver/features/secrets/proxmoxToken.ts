@@ -1,5 +1,6 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { savedAccess } from '../../../config/run/savedAccess';
 import { PROXMOX_TOKEN } from '../../../config/values/secretKeys';
 import { Blocked, type CommandError } from '../../run/exit';
 import { decryptedConfig } from '../../engine/access/stackSecrets';
@@ -28,7 +29,7 @@ export async function checkToken(stack: Stack, endpoint: string, to: string): Pr
   if (from === undefined)
     throw refused(
       `This command cannot replace the token, because it is not among the stack's secrets (${TOKEN_KEY}). ` +
-        `Put the new one into PROXMOX_VE_API_TOKEN or .prox-ops/stacks/${stack.name}/proxmox-token, wherever ` +
+        `Put the new one into PROXMOX_VE_API_TOKEN or ${savedAccess(stack.workspace.workDir, stack.name).token}, wherever ` +
         `the old one is, and run ${proxOps('up')} to use it`,
     );
   secrets.addToken(from);

@@ -22,7 +22,7 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
   ),
   'token refused': withoutProxmox('refuses the credentials', () =>
     person(
-      'Put a valid API token where the old one is: in the file proxmox-token below .prox-ops/stacks/, in ' +
+      'Put a valid API token where the old one is: in the file stacks/STACK/proxmox-token of the private folder, in ' +
         'PROXMOX_VE_API_TOKEN, or in the secret prox-ops:proxmoxToken.',
     ),
   ),

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { enclosingProject, snapshotFolder } from '../runtime/files/privateFolder.js';
 import { replaceFileWith } from '../runtime/files/replaceFile.js';
 import type { Talos } from '../clients/talos.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
@@ -24,7 +25,9 @@ export async function takeEtcdSnapshot(step: Step, address: string): Promise<str
   const { settings, inputs, node, ctx, session } = step;
   const names = { cluster: inputs.access.clusterName, node: node.name, at: ctx.clock.now() };
   const keep = step.deps.keepSnapshot ?? keepSnapshot;
-  return keep(session.talos, address, settings.snapshotDirectory, names);
+  // In a direct `pulumi up`, no driver has made the path absolute.
+  const folder = snapshotFolder(enclosingProject(process.cwd()) ?? '.', settings.snapshotDirectory);
+  return keep(session.talos, address, folder, names);
 }
 
 /** The same without a lifecycle step. @param names parts of the file name; `at` in milliseconds since the epoch. */

@@ -59,7 +59,7 @@ describe('a file with secrets', function () {
       secretFrom(put('token.txt'), '--token-file');
       saveAccess(project, 'a token');
     });
-    assert.deepEqual(committed(), []);
+    assert.deepEqual(committed(), ['prox-ops-id.json']);
     assert.match(text, /^Added \S*ups\.yaml to \S*\.gitignore/m);
   });
 

@@ -40,9 +40,9 @@ describe('backups of one control plane and one worker on real Talos', function (
     symlinkSync(REPOSITORY, join(modules, 'prox-ops'));
   }
 
-  /** Kills a restore as soon as it has written this path. */
+  /** Kills a restore as soon as it has written a path that matches this pattern. */
   async function killRestoreAt(path: string): Promise<void> {
-    const script = '"$@" & for _ in $(seq 1200); do [ -e "$0" ] && break; sleep 0.05; done; kill -KILL $!';
+    const script = '"$@" & for _ in $(seq 1200); do [ -e $0 ] && break; sleep 0.05; done; kill -KILL $!';
     await lab.succeeds(
       'run',
       'sh',
@@ -79,7 +79,7 @@ describe('backups of one control plane and one worker on real Talos', function (
     const before = await lab.machines();
     loseLaptop();
     await killRestoreAt('Pulumi.lab.yaml');
-    await killRestoreAt('.prox-ops/snapshots');
+    await killRestoreAt(join(process.env.XDG_STATE_HOME!, 'prox-ops/projects/*/snapshots'));
 
     assert.match(await restore('old.age'), /lab-ctrl-1 has changed after the backup/);
     assert.match(await restore('old.age'), /has a state of this cluster, which is kept/);

@@ -9,11 +9,12 @@ import { emptyProject } from '../backup/sample';
 
 describe('adopt: writing the result', () => {
   const project = emptyProject();
+  const home = emptyProject();
   restoredEnvironment();
 
   it('leaves every file as it was if the stack cannot be opened', async () => {
     const { directory } = project;
-    process.env = { PULUMI_HOME: directory };
+    process.env = { PULUMI_HOME: directory, XDG_STATE_HOME: home.directory };
     const files = { '.gitignore': 'mine\n', 'Pulumi.home.yaml': 'encryptionsalt: lost\nconfig: { a: b }\n' };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
     const adoption = {
@@ -29,5 +30,6 @@ describe('adopt: writing the result', () => {
     await assert.rejects(writeAdoption(project, adoption, { overwrite: true, prepare }), /No backend is set/);
     const found = readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]);
     assert.deepEqual(Object.fromEntries(found), files);
+    assert.deepEqual(readdirSync(join(home.directory, 'prox-ops/projects')), []);
   });
 });

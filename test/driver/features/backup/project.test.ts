@@ -7,6 +7,7 @@ import { followReleases } from '../../../../driver/features/backup/releases';
 import { restore } from '../../../../driver/features/backup/restore';
 import { forgetRollback, previewRollbacks, withRollbacks } from '../../../../driver/features/backup/rollbacks';
 import { checkFolder, writeProject } from '../../../../driver/features/backup/writeProject';
+import { savedAccess } from '../../../../driver/engine/access/savedAccess';
 import { NODE_READY_TYPE } from '../../../../driver/engine/state/state';
 import { readStackFile, setNodeSlot, setRelease, stackConfig } from '../../../../driver/stack/stackFile';
 import { describeCluster, emptyProject, OLD, SAMPLE } from './sample';
@@ -31,15 +32,17 @@ describe('the project of a backup', () => {
     assert.deepEqual(paths.sort(), ['Pulumi.home.yaml', 'Pulumi.yaml', ...saved]);
   });
 
-  it('is written only inside of its folder, and can be removed again', () => {
+  it('is written only inside of its folder and its private folder, and can be removed again', () => {
     const { notes, undo } = writeProject(project, SAMPLE);
     assert.match(notes.join(), /^\.\.\/apps\/cilium.yaml is outside/);
     assert.equal(existsSync(at('../apps/cilium.yaml')), false);
     assert.equal(statSync(at('checks/größe.sh')).mode & 0o777, 0o700);
-    assert.equal(readFileSync(at('.prox-ops/stacks/home/passphrase'), 'utf8'), 'of the state\n');
+    const { passphrase } = savedAccess(project.directory, 'home');
+    assert.ok(!passphrase.startsWith(project.directory));
+    assert.equal(readFileSync(passphrase, 'utf8'), 'of the state\n');
     assert.ok(existsSync(at('index.ts')));
     undo();
-    assert.deepEqual(readdirSync(project.directory), []);
+    assert.deepEqual([readdirSync(project.directory), existsSync(passphrase)], [[], false]);
   });
 
   it('keeps a newer stack file', () => {

@@ -15,10 +15,15 @@ export interface ExitCodeFlag {
 
 /** @throws CommandError if the answer is not known. */
 export function exitCodeOfStatus(
-  { drifts, unread, state, causes = [] }: StackStatus,
+  { drifts, unread, state, causes = [], held = [] }: StackStatus,
   situation: Situation | undefined,
 ): ExitCode {
-  if (drifts.length > 0 || causes.some(({ isDown }) => isDown) || situation !== undefined || hasNodeOut(state.lease))
+  if (
+    drifts.length + held.length > 0 ||
+    causes.some(({ isDown }) => isDown) ||
+    situation !== undefined ||
+    hasNodeOut(state.lease)
+  )
     return ExitCode.pending;
   if (unread.length > 0) throw notKnown(unreadText(unread));
   return ExitCode.ok;
@@ -42,7 +47,17 @@ export async function exitCodeOfPlan(
 ): Promise<ExitCode> {
   const { nodes, prepare, remaining, removed = [], components = [], takenBack = [], manualChanges = [] } = plan;
   const changed = manualChanges.filter((one) => !isUnanswered(one));
-  const found = [nodes, prepare, remaining, removed, components, takenBack, changed, machines?.drifts ?? []];
+  const found = [
+    nodes,
+    prepare,
+    remaining,
+    removed,
+    components,
+    takenBack,
+    changed,
+    plan.held ?? [],
+    machines?.drifts ?? [],
+  ];
   if (found.some(({ length }) => length > 0) || hasNodeOut(lease)) return ExitCode.pending;
   if (!machines) throw notKnown('The Kubernetes API did not answer.');
   if (machines.unread.length > 0) throw notKnown(unreadText(machines.unread));

@@ -13,6 +13,8 @@ const failedRelease = z.object({
   /** UTC. */
   at: z.string(),
   run: z.string(),
+  /** The node had been rolled back from it before. */
+  isRepeated: z.boolean().exactOptional(),
 });
 export type FailedRelease = z.infer<typeof failedRelease>;
 
@@ -52,14 +54,22 @@ export function isWanted(failed: FailedRelease, config: Slots, name: string): bo
 
 /**
  * The stack file keeps only the node that was rolled back on its release. A timer would try the bad one on each other node.
+ * One that runs `release` and `roll --yes` looks like a person, so every run is refused after the second rollback of a node.
  * @returns why these nodes must not be changed; undefined if they may.
  */
-export function refuseFailedReleases(failed: FailedRelease[], nodes: PlannedNode[], config: Slots): string | undefined {
-  const met = failed.filter((release) => nodes.some(({ name }) => isWanted(release, config, name)));
+export function refuseFailedReleases(
+  failed: FailedRelease[],
+  nodes: PlannedNode[],
+  config: Slots,
+  isUnattended: boolean,
+): string | undefined {
+  const met = failed.filter(
+    (release) => (isUnattended || release.isRepeated) && nodes.some(({ name }) => isWanted(release, config, name)),
+  );
   if (met.length === 0) return undefined;
   const clear = met.map(({ node }) => proxOps(`rollback ${node} --clear`)).join(' && ');
-  return [
-    ...met.map(rolledBackText),
-    `An unattended run does not try that release again. Next: set another release, or to try it again: ${clear}`,
-  ].join('\n');
+  const refusal = isUnattended
+    ? 'An unattended run does not try that release again.'
+    : 'That release has failed twice on the same node, so no run tries it again.';
+  return [...met.map(rolledBackText), `${refusal} Next: set another release, or to try it again: ${clear}`].join('\n');
 }

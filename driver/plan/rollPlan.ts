@@ -108,6 +108,8 @@ export interface RollPlan {
   remaining: ResourceChange[];
   /** Nodes whose VM no longer exists, also those that this run leaves out. */
   goneNodes?: string[];
+  /** See `heldNodes`. */
+  held?: string[];
   /** Changes that no method can make. */
   refused?: Finding[];
   /** Changes that were made outside of prox-ops, and that the run does not undo. */

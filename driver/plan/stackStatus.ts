@@ -7,6 +7,7 @@ import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { faults } from '@prox-ops/operations/storage/linstor/rules';
 import { planCluster, type NodePlan } from '../../config/plan';
+import { heldNodes } from '../../config/releases/held';
 import { connectCluster } from '../engine/access/access';
 import type { ReadableStack } from '../engine/state/directRead';
 import { groupedBy } from '../run/format';
@@ -28,6 +29,8 @@ export interface StackStatus
   installed: Schematics;
   /** Nodes that the stack file keeps on the slot that is not active. */
   kept?: string[];
+  /** Those of them whose release is older than the active one. */
+  held?: string[];
   /** A node was rolled back from the release that others still wait for. */
   failedReleases?: Finding[];
   /** Nodes whose VM no longer exists. Kubernetes shows such a node as Ready for up to a minute. */
@@ -71,7 +74,17 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus & W
       facts.nodes.some(({ member }) => member.name === name && member.vm && lacksVm(site, member.vm)),
     )
     .map(({ name }) => name);
-  return { nodes, state, installed, ...compared, kept, failedReleases, withoutVm, linstorTrouble };
+  return {
+    nodes,
+    state,
+    installed,
+    ...compared,
+    kept,
+    held: heldNodes(config),
+    failedReleases,
+    withoutVm,
+    linstorTrouble,
+  };
 }
 
 /** The nodes that run another release or image than the stack file has, with the differences in words. */

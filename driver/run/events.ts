@@ -181,8 +181,10 @@ export const runEvent = z.discriminatedUnion('type', [
   }),
   event('run.finished', 'the command has ended', {
     outcome: z
-      .enum(['done', 'nothing to do', 'paused', 'stopped', 'failed'])
-      .describe('paused: no time is left for the next node; the exit code is 0, and the next run continues'),
+      .enum(['done', 'nothing to do', 'incomplete', 'paused', 'stopped', 'failed'])
+      .describe(
+        'incomplete: a node is held on an older release. paused: no time is left for the next node; the exit code is 0, and the next run continues',
+      ),
     ms,
     exitCode: z.number().int(),
     message,

@@ -72,6 +72,8 @@ export interface Plan {
   /** The old and new values, without secrets. */
   differences?:
     { node: string; of: string; setting: string; live?: string | undefined; next?: string | undefined }[] | undefined;
+  /** Nodes that the stack file holds on a release that is older than the active one. */
+  held?: string[];
   /** Nodes whose interrupted change of settings is reverted first. */
   takenBack?: string[];
   /** Updates of kube-proxy, flannel and CoreDNS. */
@@ -107,7 +109,7 @@ export interface OutageCause {
 export interface StatusNode {
   name: string;
   wanted: { talos: string; kubernetes: string };
-  /** It differs from the stack file. */
+  /** It differs from the stack file, or is held on a release that is older than the active one. */
   stale: boolean;
   differs: string[];
   /** These four are absent while Kubernetes does not list the node. */
@@ -184,7 +186,8 @@ export interface Health {
   lacksApi?: true;
   /** These two are only in the report of one node. */
   node?: string;
-  logs?: { source: string; lines: string[]; trouble?: string }[];
+  /** The log of an application has no lines, but the `command` that shows it. */
+  logs?: { source: string; lines: string[]; trouble?: string; command?: string }[];
 }
 
 /** The release that the stack file now asks for. */

@@ -37,6 +37,7 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     prepare: plan.prepare.map(brief),
     inPlace: plan.remaining.map(brief),
     ownResources: usersLossesJson(plan),
+    ...(plan.held?.length && { held: plan.held }),
     ...(plan.takenBack?.length && { takenBack: plan.takenBack }),
     ...(plan.components?.length && { components: plan.components }),
     effects: vmEffects(plan.remaining),

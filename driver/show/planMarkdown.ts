@@ -1,5 +1,6 @@
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
+import { heldLines } from '../plan/heldNodes';
 import type { PlannedNode, RollPlan } from '../plan/rollPlan';
 import type { PreflightReport } from '../plan/preflightReport';
 import { duration, fromTo } from '../run/format';
@@ -27,6 +28,7 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
   const parts = [
     `### Plan: ${markdownText(stack)}\n\n${headline(plan, report)}\n`,
     ...(report.window ? [`${markdownText(report.window.text)}\n`] : []),
+    ...heldLines(plan.held).map((line) => `⚠️ ${markdownText(line)}\n`),
     ...(blockers.length > 0 ? [`#### Blockers\n\n${findingsTable(blockers)}`] : []),
     ...usersLossLines(usersLosses(plan.remaining)).map((line) => `⚠️ ${markdownText(line)}\n`),
     ...(plan.nodes.length > 0 ? [nodesTable(plan.nodes, report)] : []),
@@ -48,10 +50,10 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
 }
 
 function headline(plan: RollPlan, report: PreflightReport): string {
-  const { nodes: planned, prepare, remaining, components = [], manualChanges = [] } = plan;
+  const { nodes: planned, prepare, remaining, components = [], manualChanges = [], held = [] } = plan;
   const { blockers, expected } = report;
   if (planned.length + prepare.length + remaining.length + components.length + blockers.length === 0)
-    return `${manualChanges.length > 0 ? '⚠️' : '✅'} ${nothingText(plan)}`;
+    return `${manualChanges.length + held.length > 0 ? '⚠️' : '✅'} ${nothingText(plan)}`;
   const times = namesOf(planned).map((name) => expected[name]?.ms);
   const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;
   const methods = namesByVerb(planned).map(([verb, names]) => `${verb} ${counted(names.length, 'node')}`);

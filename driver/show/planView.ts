@@ -4,6 +4,7 @@ import { wrapped } from '../../tools/print';
 import { nodesLeftOut, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../../config/planner/change';
+import { heldLines } from '../plan/heldNodes';
 import { isUnanswered } from '../plan/unanswered';
 import { vmEffects } from '../plan/vmEffects';
 import { bytesText, duration, fromTo, groupedBy } from '../run/format';
@@ -31,6 +32,7 @@ export function planText(
   const lines = nothing ? [nothingText(plan)] : changeLines(plan, report, parallel);
   return [
     ...lines,
+    ...heldLines(plan.held),
     ...differenceLines((report ?? plan).differences),
     ...(report ? verdictLines(report, nothing) : []),
   ].join('\n');
@@ -42,10 +44,11 @@ export function valuesText({ nodes, differences }: RollPlan): string {
   return [...reasonLines(running), ...differenceLines(differences)].join('\n');
 }
 
-export function nothingText({ manualChanges = [] }: RollPlan): string {
+export function nothingText({ manualChanges = [], held = [] }: RollPlan): string {
   const changed = manualChanges.filter((one) => !isUnanswered(one));
   const nodes = [...new Set((changed.length > 0 ? changed : manualChanges).flatMap(({ node }) => node ?? []))];
-  if (nodes.length === 0) return 'Nothing to do: all nodes match the stack file.';
+  if (nodes.length === 0)
+    return held.length > 0 ? 'A rollout would change nothing.' : 'Nothing to do: all nodes match the stack file.';
   const differs = nodes.length === 1 ? 'differs from' : 'differ from';
   return `A rollout would change nothing, but ${named(nodes)} ${changed.length > 0 ? differs : 'could not be compared with'} the stack file.`;
 }

@@ -10,6 +10,7 @@ import { counted, named } from '@prox-ops/operations/runtime/words';
 import { root } from '../../tools/locations';
 import { secretAdvice } from '../../config/advice/secrets';
 import { newestContract } from '../../config/releases/contract';
+import { heldNodes } from '../../config/releases/held';
 import { isSameRelease, oppositeOf } from '../../config/releases/slots';
 import { withOverrides, withSlots } from '../../config/run/overrides';
 import { ConfigError } from '../../config/problem';
@@ -177,7 +178,10 @@ export function releaseEdits(
   const slot = isNeeded && !active?.images ? config.releases.active : inactive;
   const images = own ? own.images : imagesFor(config, inactive, release.talos);
   if (has(config.releases.active, wanted) && isDeepStrictEqual(images, active?.images))
-    return { slot: config.releases.active, edits: [] };
+    return {
+      slot: config.releases.active,
+      edits: heldNodes(config).map((name) => [['nodes', name, 'release'], undefined]),
+    };
   const edits: StackFileEdit[] = [...slotEdits(slot, wanted[0]), [['releases', 'active'], slot]];
   if (!isDeepStrictEqual(images, config.releases[slot]?.images)) edits.push([['releases', slot, 'images'], images]);
   // An invalid version is reported with all other problems before the file is written.

@@ -248,7 +248,10 @@ export class SimulatedSite implements Site {
   }
 
   /** Runs `prox-ops roll --yes`. */
-  roll(host = 'laptop', flags: Pick<RollOptions, 'replace' | 'nodes' | 'whyNotNode' | 'plansAgain'> = {}): Run {
+  roll(
+    host = 'laptop',
+    flags: Pick<RollOptions, 'replace' | 'nodes' | 'maxNodes' | 'whyNotNode' | 'plansAgain' | 'failedReleases'> = {},
+  ): Run {
     const { nodes, parallel } = this.request;
     const confirm = (): Promise<boolean> => Promise.resolve(true);
     return this.run(host, 'roll', async (options) => {

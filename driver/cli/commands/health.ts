@@ -121,7 +121,8 @@ export function healthReportText(report: Report): string {
   return [checksText(report), ...(report.logs ?? []).map(logText)].join('\n\n');
 }
 
-function logText({ source, lines, trouble }: LogEnd): string {
+function logText({ source, lines, trouble, command }: LogEnd): string {
+  if (command !== undefined) return `The container ${source} fails. To see its log: ${command}`;
   if (trouble !== undefined) return `The log of ${source} cannot be read: ${trouble}`;
   if (lines.length === 0) return `The log of ${source} is empty.`;
   return [`Last lines of ${source}:`, ...lines.map((line) => `  ${printable(line)}`)].join('\n');

@@ -1,8 +1,10 @@
 import { extname } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { named } from '@prox-ops/operations/runtime/words';
+import { heldNodes } from '../../../config/releases/held';
 import { sayResult } from '../../../tools/print';
 import { planBatches } from '../../plan/batches';
+import { heldLines } from '../../plan/heldNodes';
 import { addSummary } from '../../features/automation/ci/job';
 import { CommandError, ExitCode } from '../../run/exit';
 import { leaseIn } from '../../rollout/common/lease';
@@ -49,6 +51,7 @@ export async function planCommand(
   await refuseWrongNodes(stack, options);
   const { previewed, cluster } = await previewAsRoll(stack, options.replace);
   const plan = await readPlan(stack, previewed, cluster, { ...options, unfinished: unfinishedOfBatch(cluster) });
+  plan.held = heldNodes(cluster.config);
   refuseCurrent(plan, options.nodes);
   plan.components = await plannedComponents(stack, { ...plan, nodes: plan.pending }, cluster);
   plan.takenBack = interruptedSettings({ stack }, leaseIn(cluster));
@@ -66,11 +69,12 @@ export async function planCommand(
   return exitCodeOfPlan(plan, known, () => hasOutdatedComponents(stack));
 }
 
-function refuseCurrent({ pending }: FullPlan, names: string[] = []): void {
+function refuseCurrent({ pending, held }: FullPlan, names: string[] = []): void {
   const others = pending.map(({ name }) => name);
   const current = names.filter((name) => !others.includes(name));
   if (current.length === 0) return;
   const changing = others.length > 0 ? `A rollout would change ${named(others, Infinity)}.` : 'No node would change.';
   const verb = current.length === 1 ? 'matches' : 'match';
-  throw new CommandError(`There is nothing to plan for ${named(current)}, which ${verb} the stack file. ${changing}`);
+  const nothing = `There is nothing to plan for ${named(current)}, which ${verb} the stack file. ${changing}`;
+  throw new CommandError([nothing, ...heldLines(held)].join('\n'));
 }

@@ -9,6 +9,8 @@ import { sayResult } from '../../../tools/print';
 import { type Project, readableStack } from '../../engine/project/project';
 import { NoState } from '../../engine/state/unreadableState';
 import { NODE_READY_TYPE, readState, type StackState } from '../../engine/state/state';
+import { forgetRollback } from '../../features/backup/rollbacks';
+import { isTemporaryRun } from '../../features/backup/runMemory';
 import { Blocked, CommandError } from '../../run/exit';
 import { callingScript } from '../../run/script';
 import type { ActiveRelease } from '../../run/results';
@@ -49,6 +51,9 @@ export async function releaseCommand(talos: string | undefined, options: Release
   const slot = await setRelease(project.stackFile, release, undefined, running);
   const { releases, nodes } = await readStackFile(project.stackFile);
   const freed = Object.keys(nodes).filter((name) => nodes[name]?.release !== before.nodes[name]?.release);
+  // A CI job keeps its rollbacks next to the state. If that fails, the next roll names the node that stays.
+  if (isTemporaryRun() || isSameRelease(before.releases[before.releases.active], releases[releases.active]))
+    await forgetRollback(project, ...Object.keys(nodes)).catch(() => undefined);
   // `running` is also empty if the state was not read. Then the nodes are taken to run the release that was active.
   const skipped = skippedMinors(
     running.length > 0 ? running : [before.releases[before.releases.active]!],

@@ -113,7 +113,11 @@ async function rollNow({ project, given, command, previewed, unattended }: Reque
     if (!isTemporary && log.events.some(({ type }) => type === 'rollback.started'))
       await files.recordRollbacks(await stackConfig(stack));
     // Such a run asks for no confirmation, but it has shown that the cluster matches its files.
-    const isCurrent = log.events.some((event) => event.type === 'run.finished' && event.outcome === 'nothing to do');
+    const isCurrent =
+      !log.events.some(({ type }) => type === 'run.started') &&
+      log.events.some(
+        (event) => event.type === 'run.finished' && ['nothing to do', 'incomplete'].includes(event.outcome),
+      );
     if (isCurrent && !unattended && !planned.nodes && !planned.role) await files.record({ isComplete: true });
     return exitCode;
   });

@@ -74,10 +74,19 @@ async function withoutAnswer(stack: ReadableStack): Promise<StackStatus> {
   return { nodes, state: { nodes: [] }, installed: {}, drifts: [], unread: [] };
 }
 
-function statusJson({ nodes: planned, state, installed, drifts, unread, linstorTrouble }: StackStatus): object {
+function statusJson({
+  nodes: planned,
+  state,
+  installed,
+  drifts,
+  unread,
+  linstorTrouble,
+  held = [],
+}: StackStatus): object {
   const nodes = planned.map((node) => {
     const schematic = installed[node.name];
     const differs = drifts.filter((one) => one.node === node.name).map(({ text }) => text);
+    if (held.includes(node.name)) differs.push('held on a release that is older than the active one');
     return {
       wanted: node.release,
       ...currentNode(node, state),
@@ -148,12 +157,12 @@ function hidesNodes({ kind, isDown }: Cause): boolean {
 
 /** The edits that wait for a rollout, or that nothing differs. */
 function staleLines(status: StackStatus, situation: Situation | undefined): string[] {
-  const { drifts, unread, state, causes = [] } = status;
+  const { drifts, unread, state, causes = [], held = [] } = status;
   const unknown = unread.length > 0 ? [whyUnread(status)] : [];
   const edits = editLines(drifts).map((line) => `  ${line}`);
   if (edits.length > 0) return [...unknown, 'These nodes differ from the stack file:', ...edits];
   const isUnfinished = Boolean(state.lease?.inProgress.length) && situation?.kind !== 'host drained';
-  return isUnfinished || drifts.length + unread.length > 0 || causes.some(hidesNodes)
+  return isUnfinished || drifts.length + unread.length + held.length > 0 || causes.some(hidesNodes)
     ? unknown
     : ['All nodes are up to date.'];
 }

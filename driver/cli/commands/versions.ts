@@ -18,6 +18,8 @@ import { warningLines } from '../../show/findings';
 import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access/access';
 import { ExitCode } from '../../run/exit';
+import { heldNodes } from '../../../config/releases/held';
+import { heldLines } from '../../plan/heldNodes';
 import { hasOwnPins, knownPins } from '../../stack/pins';
 import { openStack } from '../../engine/project/project';
 import { readStackFile, stackConfig } from '../../stack/stackFile';
@@ -39,7 +41,8 @@ export async function versionsCommand(
     stack && factoryList(config.talos.imageFactory, 'versions'),
   ]);
   const compared = compareVersions(pins, config, planCluster(config).nodes, installed, hasOwnPins(project.directory));
-  const versions = { ...compared, rows: compared.rows.map((row) => forCluster(row, config, releases)) };
+  const differences = [...compared.differences, ...heldLines(heldNodes(config))];
+  const versions = { ...compared, differences, rows: compared.rows.map((row) => forCluster(row, config, releases)) };
   const drifts = status?.drifts.filter(({ of }) => of === 'release' || of === 'image') ?? [];
   const used = Object.values(config.nodes).flatMap(({ variant }) => variantExtensions(config, variant));
   sayResult(options, versions, versionsText(versions, used, drifts));

@@ -96,9 +96,9 @@ export async function withRollbacks<T>(
   }
 }
 
-export async function forgetRollback(project: Project, node: string): Promise<void> {
+export async function forgetRollback(project: Project, ...nodes: string[]): Promise<void> {
   const noted = await noteOf(project).read();
-  if (noted?.slots[node] === undefined) return;
-  delete noted.slots[node];
+  if (!noted || nodes.every((node) => noted.slots[node] === undefined)) return;
+  for (const node of nodes) delete noted.slots[node];
   await noteOf(project).write(noted);
 }

@@ -40,7 +40,8 @@ export function withMemory<T>(
       if (event.type === 'rollback.started') {
         const { node, at, run: id } = event;
         const release = releaseInStackFile(config, node);
-        if (release) replace(node, [{ node, ...release, at, run: id }]);
+        const earlier = failed.find((one) => one.node === node && isWanted(one, config, node));
+        if (release) replace(node, [{ node, ...release, at, run: id, ...(earlier && { isRepeated: true }) }]);
         save('rollback', savePins);
       }
       if (event.type !== 'node.finished') return;
@@ -61,7 +62,7 @@ export function withMemory<T>(
   return withRollbacks(project, log.progress, run, isTemporary);
 }
 
-/** Lets unattended runs try the releases again from which this node was rolled back. */
+/** Lets all runs try the releases again from which this node was rolled back. */
 export async function forgetFailures(project: Project, node: string): Promise<void> {
   await forgetRollback(project, node);
   const failed = (await failedReleasesNote(project).read()) ?? [];

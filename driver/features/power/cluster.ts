@@ -1,6 +1,7 @@
 import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { ClusterPower } from '@prox-ops/operations/methods/power/clusterPower';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
 import { settingsOfSteps } from '../../engine/access/access';
@@ -29,22 +30,29 @@ export interface PowerRun extends Pick<RunSession, 'log' | 'runId' | 'holder'> {
   built?: NodeTarget[] | undefined;
 }
 
-/** Stops workers, then control planes. @param seconds until Proxmox cuts the power of those that still run. */
+/**
+ * Stops workers, then control planes. A node that would not boot again keeps running, because the power may return in time.
+ * @param seconds until Proxmox cuts the power of those that still run.
+ */
 export async function shutDownCluster(run: PowerRun, seconds: number): Promise<ExitCode> {
   const { method, unit, machines } = await unitOf(run, 'shutdown', seconds);
   const { talosconfig } = run.access;
   const [findings, { causes = [], facts } = {}] = await Promise.all([
     talosconfig === '' ? [] : method.nextBoots(clusterPorts(run.stack).talos(talosconfig)),
     diagnosisWithin(run, Math.min(DIAGNOSIS, seconds / 20)),
+    talosconfig !== '' && method.recordWorkloads(),
   ]);
   warnOfCauses(run.log, causes.filter(outlastsStart));
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
-  if (blockers.length > 0) throw new Blocked(refusalText(blockers));
+  const unbootable = blockers.flatMap(({ node }) => node ?? []);
+  const nodes = unit.nodes.filter(({ name }) => !unbootable.includes(name));
+  if (nodes.length === 0) throw new Blocked(refusalText(blockers));
   const notice = (message: string): void => run.log.emit({ type: 'notice', subject: run.access.clusterName, message });
   const manualStart = manualStartNotice(machines);
   if (manualStart !== undefined) notice(manualStart);
-  await changeAsUnit(run, unit, (one) => takeOutOfService([method], one));
-  refuseRunningVms(facts?.unknownVms ?? []);
+  await changeAsUnit(run, { ...unit, nodes }, (one) => takeOutOfService([method.without(unbootable)], one));
+  const left = [...unbootableLines(blockers), ...unknownVmLines(facts?.unknownVms ?? [])];
+  if (left.length > 0) throw new CommandError(left.join('\n'), ExitCode.outOfService);
   const first =
     manualStart === undefined ? 'To start them' : `To start them, switch on ${withoutVm(machines)}, and run`;
   notice(`All nodes are off. ${first}: ${proxOps('start')}`);
@@ -64,15 +72,20 @@ export function manualStartNotice(machines: Machines): string | undefined {
   return `After the shutdown, someone must switch on ${withoutVm(machines)} by hand, because prox-ops can only start VMs.`;
 }
 
+function unbootableLines(blockers: Finding[]): string[] {
+  if (blockers.length === 0) return [];
+  return [
+    ...blockerLines(`The shutdown of ${named(blockers.flatMap(({ node }) => node ?? []))}`, blockers),
+    `The other nodes are off. A repair needs them, so first run ${proxOps('start')}`,
+  ];
+}
+
 /** They are not stopped, because `start` would not know them either. */
-function refuseRunningVms(unknown: UnknownVm[]): void {
-  if (unknown.length === 0) return;
+function unknownVmLines(unknown: UnknownVm[]): string[] {
+  if (unknown.length === 0) return [];
   const ways = unknown.map(({ name, host, vmId }) => onHost(`stop ${name}`, host, ['qm', 'shutdown', vmId]).text);
   const names = named(unknown.map(({ name }) => name));
-  throw new CommandError(
-    [`The shutdown has left out ${names}, which the state does not have. The other nodes are off.`, ...ways].join('\n'),
-    ExitCode.outOfService,
-  );
+  return [`The shutdown has left out ${names}, which the state does not have. The other nodes are off.`, ...ways];
 }
 
 /** Starts control planes, then workers, and waits until the cluster is healthy. */
@@ -89,7 +102,8 @@ export async function startCluster(run: PowerRun): Promise<ExitCode> {
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   // A power cut may have ended a rollout while Flux was suspended.
   if (run.built) await cleanUpAfterCrash(run, await stackConfig(run.stack, { runsSops: false }));
-  run.log.emit({ type: 'notice', subject: clusterName, message: 'All nodes run, and the cluster is healthy.' });
+  const state = method.unreadyText === undefined ? 'and the cluster is healthy' : `but ${method.unreadyText}`;
+  run.log.emit({ type: 'notice', subject: clusterName, message: `All nodes run, ${state}.` });
   return ExitCode.ok;
 }
 

@@ -79,7 +79,7 @@ export async function updateComponents(options: Options): Promise<string | undef
       await updateComponent(component, { ...waiting, kubernetes, objects: objectsOf(access.kubeconfig) });
     } catch (error) {
       const next = (error instanceof PreconditionFailed && error.next) || proxOps('roll');
-      return `All nodes are up to date, but ${component.name} is not. ${ended(messageOf(error))}\nNext: ${next}`;
+      return `No node is left to change, but ${component.name} could not be updated. ${ended(messageOf(error))}\nNext: ${next}`;
     }
   }
   return undefined;

@@ -2,6 +2,7 @@ import { blocks } from '@prox-ops/operations/diagnosis/gates';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { parseKustomizations } from '../../../config/values/kustomizations';
 import { planCluster } from '../../../config/plan';
+import { heldNodes } from '../../../config/releases/held';
 import { connectKubernetes } from '../../engine/access/access';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import type { InterruptedCreation } from '../../engine/vms/interruptedCreations';
@@ -9,7 +10,7 @@ import { clusterPorts } from '../../engine/access/ports';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { refuseStaleState } from '../../engine/repairs/staleState';
 import { readState } from '../../engine/state/state';
-import { planRoll, type RollPlan } from '../../plan/rollPlan';
+import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { preflightRequest } from '../../plan/preflightRequest';
@@ -36,11 +37,13 @@ import {
 } from '../methods/nodesInProgress';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { withPreview } from '../common/prepare';
+import { Continuation } from './continuation';
+import { unlessIncomplete } from './incomplete';
 import { rollOut } from './rollOut';
 import { plannedComponents } from '../cluster/talosManifests';
 import { contextOf, EMPTY_REPORT, type RollOptions } from '../common/update';
 import { configureBlocked, configureFirst, urgentConfigurations } from '../cluster/urgentConfigurations';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { combinePermissions, needsOnlyConfirmed, permissionsOf, toRestore } from '../../plan/permissions';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
@@ -52,8 +55,12 @@ import { lossesBeyond, usersLosses } from '../../engine/state/usersResources';
 import { permitUsersLosses } from '../common/usersLosses';
 import { blockWithoutLease, warnOfCauses } from '../guards/causes';
 
-/** `began`: the time limit counts from there, also if the run plans again. */
-type Request = RollOptions & { began: number };
+interface Request extends RollOptions {
+  /** The time limit counts from there, also if the run plans again. */
+  began: number;
+  /** It only finishes nodes for a wider run, which is the one to continue. */
+  isPart?: true;
+}
 
 /** What a run knows for one plan. A stage that changes the cluster is the last one to use it. */
 interface Planning {
@@ -138,6 +145,16 @@ async function planAndRun(request: Request): Promise<Result> {
     const result = await stage(planning);
     if (result) return result;
   }
+  const { options, plan, context } = planning;
+  const continuation = new Continuation(
+    options.isPart ? { stack: options.stack } : options,
+    plan.nodes,
+    context.config,
+  );
+  return runPlan(planning, continuation).finally(() => continuation.end());
+}
+
+async function runPlan(planning: Planning, continuation: Continuation): Promise<Result> {
   const { options, context, digest, plan, urgent, inProgress } = planning;
   const { nodes } = plan;
   const { config, snapshot } = context;
@@ -152,7 +169,13 @@ async function planAndRun(request: Request): Promise<Result> {
   // Every run first returns what earlier runs have left out of service.
   const permissions = combinePermissions(permissionsOf(plan), toRestore(inProgress));
   const run = { ...options, ...flux, ...clones, planDigest: digest, permissions };
-  return rollOut(run, config, { plan, nodes, deadline: deadlineOf(planning), downNodes: downForLastUpdate(planning) });
+  return rollOut(run, config, {
+    plan,
+    nodes,
+    continuation,
+    deadline: deadlineOf(planning),
+    downNodes: downForLastUpdate(planning),
+  });
 }
 
 /** The preflight lets a node get its new VM although another one is down, and cannot take its part of the last update. */
@@ -197,6 +220,7 @@ async function chooseMethods(planning: Planning): Ending {
     ...options,
     unfinished: unfinishedOfBatch(context),
   });
+  planning.plan.held = heldNodes(context.config);
   return (await finishLateJoins(options, context.state, planning.plan.deletions ?? []))
     ? planAndRun(options)
     : undefined;
@@ -233,7 +257,7 @@ async function endIfDone({ options, context, plan, interruptedVms }: Planning): 
   if (!('unbuilt' in context.snapshot) && !kubernetesIn(context))
     return stopped(ExitCode.blocked, blockWithoutLease(options.log, context.causes, plan.manualChanges));
   warnOfCauses(options.log, context.causes, plan.manualChanges);
-  const result: Result = { outcome: 'nothing to do', exitCode: ExitCode.ok };
+  const result = unlessIncomplete({ outcome: 'nothing to do', exitCode: ExitCode.ok }, options, context.config, []);
   await cleanUpAfterCrash(options, context.config, result);
   return result;
 }
@@ -243,7 +267,7 @@ async function preflight(planning: Planning): Ending {
   const { unattended = false, failedReleases = [] } = options;
   const { blocked: found, report } = await findBlockers(options, plan, context);
   const waiting = plan.nodes.filter(({ name }) => !inProgress.includes(name));
-  const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, context.config) ?? found;
+  const blocked = refuseFailedReleases(failedReleases, waiting, context.config, unattended) ?? found;
   planning.report = report;
   plan.differences = report.differences ?? [];
   // A node that was interrupted in the drain for its settings must still get them with checks and a way back.
@@ -281,13 +305,18 @@ async function finishOnly({ options, context, plan }: Planning, blocked: string,
     if (kubernetesIn(context)) await cleanUpAfterCrash(options, context.config);
     // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
     if (others === '' || lease?.host !== undefined) return stopped(ExitCode.blocked, blocked);
-    const advice = `An earlier run left ${others} out of service, which may be the reason. Next: ${proxOps('abort')} && ${proxOps('roll')}`;
+    const advice = `An earlier run left ${others} out of service, which may be the reason. Next: ${proxOps('abort')} && ${forSameNodes('roll')}`;
     return stopped(ExitCode.blocked, `${blocked}\n${advice}`);
   }
   const names = unfinished.join(', ');
   options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
-  const message = `This run has only finished ${names}, because other nodes were blocked. Next: ${proxOps('roll')}`;
-  const finished = await planAndRun({ ...options, nodes: unfinished });
+  const isFirst = ({ name }: PlannedNode): boolean => unfinished.includes(name);
+  const continuation = new Continuation(options, plan.nodes, context.config);
+  continuation.note(plan.nodes, plan.nodes.filter(isFirst));
+  const finished = await planAndRun({ ...options, nodes: unfinished, isPart: true });
+  continuation.note(plan.nodes.filter((node) => !isFirst(node)));
+  const message = `This run has only finished ${names}, because other nodes were blocked. Next: ${continuation.command()}`;
+  continuation.end();
   const withProblems = (text = ''): Result =>
     stopped(
       ExitCode.blocked,
@@ -295,7 +324,7 @@ async function finishOnly({ options, context, plan }: Planning, blocked: string,
         ? text
         : `${text}\nThe plan for all nodes had this result, possibly because of ${names}:\n${problems}`,
     );
-  if (finished.outcome !== 'done')
+  if (!['done', 'incomplete'].includes(finished.outcome))
     return finished.exitCode === ExitCode.blocked ? withProblems(finished.message) : finished;
   // No one reads that advice in time. A new plan shows whether the others are still blocked.
   return (options.plansAgain ?? options.unattended) === true ? planAndRun(options) : withProblems(message);

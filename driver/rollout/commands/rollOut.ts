@@ -1,6 +1,8 @@
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { readUnreadyText } from '@prox-ops/operations/workloads/unready';
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { parseKustomizations } from '../../../config/values/kustomizations';
 import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes } from '../../engine/access/access';
@@ -30,38 +32,44 @@ import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { noteGoneNodes } from '../../stack/settings';
 import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
+import type { Continuation } from './continuation';
+import { unlessIncomplete } from './incomplete';
 
 interface Confirmed {
   plan: FullPlan;
   /** The changes of this run, in their order. */
   nodes: PlannedNode[];
   deadline: Deadline;
+  continuation: Continuation;
   /** Nodes that this run does not repair, and that could not take their part of the last update. That update is left out. */
   downNodes?: string[];
 }
 
 interface Rollout extends Confirmed {
   options: RollOptions;
+  kubernetes: Kubernetes;
   status: RolloutStatus;
   skipUpdate: SkipUpdate;
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
-const STAGES = [prepare, resumeNodes, changeBatches, finishRecorded, applyRemainingChanges, checkEffect];
+const STAGES = [prepare, resumeNodes, changeBatches, finishRecorded, applyRemainingChanges, checkEffect, nameUnready];
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
 export async function rollOut(options: RollOptions, config: StackConfig, confirmed: Confirmed): Promise<Result> {
   const skipUpdate = await prepareSkip(options, confirmed.plan.changes);
-  const status = new RolloutStatus(await connectKubernetes(options.stack, config), options);
+  const kubernetes = await connectKubernetes(options.stack, config);
+  const status = new RolloutStatus(kubernetes, options);
   await status.flux.suspend(parseKustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
   await status.rolling(`${counted(confirmed.nodes.length, 'node')} to go`);
   noteGoneNodes(options.stack, confirmed.plan.goneNodes ?? []);
   const run: RollOptions = { ...options, beforeUpdate: () => status.flux.suspendAgain(), awaitingUpdate: new Map() };
-  const rollout = { ...confirmed, options: run, status, skipUpdate };
+  const rollout = { ...confirmed, options: run, kubernetes, status, skipUpdate };
   let result: Result | undefined;
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
-    return (result ??= done(confirmed));
+    confirmed.continuation.end();
+    return (result ??= unlessIncomplete(done(confirmed), options, config, confirmed.nodes));
   } catch (error) {
     if (!(error instanceof Blocked)) throw error;
     return (result = stoppedBy(error, options.log));
@@ -85,7 +93,7 @@ function done({ plan: { pending }, nodes, downNodes = [] }: Confirmed): Result {
 }
 
 /** Creates the new release's templates and images on every host, before the first node is drained. */
-async function prepare({ options, plan, nodes }: Rollout): Promise<Result | undefined> {
+async function prepare({ options, plan, nodes, continuation }: Rollout): Promise<Result | undefined> {
   try {
     await prepareFor(options, { prepare: plan.prepare, nodes }, 'roll');
     await pullKubernetesImages(options, nodes);
@@ -95,7 +103,7 @@ async function prepare({ options, plan, nodes }: Rollout): Promise<Result | unde
     const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
     return stopped(
       ExitCode.blocked,
-      `${what}${error.message}\nThe run has stopped before the next node. Fix the cause, then run ${forSameNodes('roll')}`,
+      `${what}${error.message}\nThe run has stopped before the next node. Fix the cause, then run ${continuation.command()}`,
     );
   }
 }
@@ -109,23 +117,33 @@ async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
   }
 }
 
-async function changeBatches({ options, plan, nodes, status, deadline }: Rollout): Promise<Result | undefined> {
+async function changeBatches(rollout: Rollout): Promise<Result | undefined> {
+  const { options, plan, nodes, status, deadline, continuation } = rollout;
+  continuation.note(nodes);
   const allowed = new Set<PlannedNode>();
   for (let left = nodes; left.length > 0;) {
     const { nodes: next, alone } = await planNextBatch(options, left);
     const pause = await options.whyPaused?.();
     const batch = await inTime(options, next, pause === undefined ? deadline.fitting(next) : []);
-    if (batch.length === 0 && pause !== undefined) return paused(next.map(({ name }) => name).join(', '), pause);
+    if (batch.length === 0 && pause !== undefined)
+      return paused(next.map(({ name }) => name).join(', '), pause, rollout);
     if (batch.length === 0) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
     const [first] = batch as [PlannedNode];
     if (options.signal.aborted)
-      return stopped(ExitCode.interrupted, `The run stopped before ${first.name}. To continue: ${proxOps('roll')}`);
+      return stopped(
+        ExitCode.interrupted,
+        `The run stopped before ${first.name}. To continue: ${continuation.command()}`,
+      );
     if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
     const index = nodes.length - left.length;
     const unasked = batch.find((node) => !allowed.has(node));
     if (unasked && options.whyNotNode && !(await isOutOfService(options, plan, batch))) {
       const why = await options.whyNotNode(unasked, { index: index + batch.indexOf(unasked), of: nodes.length });
-      if (why !== undefined) return declined(unasked.name, why);
+      if (why !== undefined)
+        return stopped(
+          ExitCode.interrupted,
+          `The run stopped before ${unasked.name}, because ${why}. To continue: ${continuation.command()}`,
+        );
       allowed.add(unasked);
       // The answer may have taken long, so the batch, the pause and the time that is left are read again.
       continue;
@@ -136,19 +154,21 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
     const names = batch.map(({ name }) => name).join(', ');
     await status.rolling(`${names}, ${index + 1} of ${nodes.length}`);
     await status.flux.suspendAgain();
+    continuation.note(left, batch);
     const ending = await deadline.measure(batch, () =>
       changeBatch(options, batch, [index, nodes.length], options.parallel),
     );
+    if (ending === 'changed') left = left.filter((node) => !batch.includes(node));
+    if (ending !== 'unfinished') continuation.note(left);
     const exitCode = exitCodeOf(ending, options.signal);
     if (exitCode !== ExitCode.ok && batch.some(changesSettings))
       return stopped(exitCode, afterSettings(exitCode, names, index, 'roll'));
     if (exitCode === ExitCode.interrupted)
-      return stopped(exitCode, `The run stopped without changing ${names}. To continue: ${proxOps('roll')}`);
+      return stopped(exitCode, `The run stopped without changing ${names}. To continue: ${continuation.command()}`);
     if (exitCode === ExitCode.outOfService)
-      return stopped(exitCode, `The change of ${names} is not finished. ${await nextAfterFailure(options, batch)}`);
+      return stopped(exitCode, `The change of ${names} is not finished. ${await nextAfterFailure(rollout, batch)}`);
     if (ending === 'rolled back') return stopped(exitCode, await afterRollback(options, batch));
     if (exitCode !== ExitCode.ok) return stopped(exitCode);
-    left = left.filter((node) => !batch.includes(node));
     const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
     noteGoneNodes(options.stack, plan.goneNodes?.filter((name) => !isBack(name)) ?? []);
   }
@@ -181,7 +201,7 @@ async function applyRemainingChanges(rollout: Rollout): Promise<Result | undefin
   if (!hasAllNodes(rollout)) return undefined;
   const pause = await options.whyPaused?.();
   if ((pause !== undefined || deadline.isOver()) && (plan.remaining.length > 0 || (await hasOutdatedComponents(stack))))
-    return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
+    return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause, rollout);
   const message = 'prox-ops roll: apply remaining changes';
   if (needsWholeUpdate(rollout)) {
     refuseOtherProgram(options, 'its last changes', 'roll');
@@ -197,15 +217,19 @@ async function checkEffect({ options, plan, nodes }: Rollout): Promise<Result | 
   return why === undefined ? undefined : stopped(ExitCode.error, why);
 }
 
-function paused(before: string, why: string): Result {
-  return { outcome: 'paused', exitCode: ExitCode.ok, message: `The run stopped before ${before}, because ${why}` };
+/** The health checks have passed, so this run has not taken them away. */
+async function nameUnready({ options: { log }, nodes, kubernetes }: Rollout): Promise<undefined> {
+  const text = nodes.length > 0 ? await readUnreadyText(kubernetes).catch(() => undefined) : undefined;
+  if (text !== undefined) log.notice('workloads', `${text}.`);
 }
 
-function declined(before: string, why: string): Result {
-  return stopped(
-    ExitCode.interrupted,
-    `The run stopped before ${before}, because ${why}. The next roll continues there.`,
-  );
+function paused(before: string, why: string, { options, continuation }: Rollout): Result {
+  const next = options.unattended === true ? '' : `\nTo continue afterwards: ${continuation.command()}`;
+  return {
+    outcome: 'paused',
+    exitCode: ExitCode.ok,
+    message: `The run stopped before ${before}, because ${why}${next}`,
+  };
 }
 
 /** Whether the change of this batch brings a node back: an earlier run has left it unfinished, or its VM is gone. */
@@ -238,8 +262,8 @@ async function handOver(name: string, status: RolloutStatus): Promise<Result> {
 }
 
 /** The diagnosis may fail for the same reason as the run. */
-async function nextAfterFailure({ stack }: RollOptions, batch: PlannedNode[]): Promise<string> {
+async function nextAfterFailure({ options: { stack }, continuation }: Rollout, batch: PlannedNode[]): Promise<string> {
   const isUpgrade = batch.some(({ action }) => action === 'upgrade');
   const causes = isUpgrade ? await causesOfUpgrade(stack).catch(() => []) : [];
-  return causes.length > 0 ? causeLines(causes).join('\n') : `Fix the cause, then run ${proxOps('roll')}`;
+  return causes.length > 0 ? causeLines(causes).join('\n') : `Fix the cause, then run ${continuation.command()}`;
 }

@@ -1,5 +1,5 @@
 import { named } from '@prox-ops/operations/runtime/words';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { forSameNodes } from '@prox-ops/operations/runtime/findings/remedy';
 import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from '../../../config/releases/windows';
 import type { PlannedNode } from '../../plan/rollPlan';
 import type { PreflightReport } from '../../plan/preflightReport';
@@ -81,7 +81,7 @@ export class Deadline {
     if (needs && !hasProgressed) {
       const final = (found: string, remedy: string): OutOfTime => ({
         isFinal: true,
-        message: `${needs}, but ${found}, so its change has not begun. Next: ${remedy}, or run it yourself: ${proxOps('roll')}`,
+        message: `${needs}, but ${found}, so its change has not begun. Next: ${remedy}, or run it yourself: ${forSameNodes('roll')}`,
       });
       if (isLimit || needed > timeLimit * 1000)
         return final(
@@ -101,7 +101,7 @@ export class Deadline {
     const later = next ?? openings[0];
     const when =
       isLimit || !later
-        ? `To continue, run ${proxOps('roll')}`
+        ? `To continue, run ${forSameNodes('roll')}`
         : `The rollout continues in the window of ${openingText(later)}.`;
     return { isFinal: false, message: `${why}. That leaves ${names} for later. ${when}` };
   }

@@ -11,10 +11,6 @@ const LIMITS = { lines: 200, timeout: 8_000 };
 const MOST_QUOTES = 3;
 const LONGEST_QUOTE = 400;
 
-/** A pod may log credentials that prox-ops does not know. */
-const NAMED_SECRET =
-  /((?:passw(?:or)?d|passphrase|secret|token|(?:api|auth|access|private)[-_]?key)\\?["']?\s*[:=]\s*\\?["']?)[^\s"',]+/gi;
-
 /** A rollback reboots or deletes the machine, and its logs are only in memory. Never throws: the rollback must follow. */
 export async function keepEvidence({ stack, log }: NodeUpdateOptions, name: string): Promise<void> {
   const keep = async (): Promise<void> => {
@@ -23,7 +19,9 @@ export async function keepEvidence({ stack, log }: NodeUpdateOptions, name: stri
     // The failure may have taken the Kubernetes API down, so its requests are not repeated.
     const session = await deps.connect({ ...access, down: true }, clock);
     const found = await failingLogs({ session, access, settings, clock }, name, node.address, LIMITS);
-    const logs = found.map(withoutSecrets);
+    for (const { source, command } of found.filter((end) => end.command !== undefined).slice(0, MOST_QUOTES))
+      log.progress(`the container ${source} fails. While its pod exists, this shows its log: ${command}`, name);
+    const logs = found.filter((end) => end.command === undefined).map(withoutSecrets);
     if (logs.every(({ lines }) => lines.length === 0)) return;
     for (const quote of quotes(logs)) log.progress(quote, name);
     log.progress(`the ends of its failing logs are saved in ${log.attach(name, logs.map(textOf).join('\n'))}`, name);
@@ -33,7 +31,7 @@ export async function keepEvidence({ stack, log }: NodeUpdateOptions, name: stri
 
 /** All lines at once, because a key has several. */
 function withoutSecrets(end: LogEnd): LogEnd {
-  const text = secrets.clean(end.lines.join('\n')).replaceAll(NAMED_SECRET, '$1[secret]');
+  const text = secrets.clean(end.lines.join('\n'));
   return { ...end, lines: text === '' ? [] : text.split('\n').map(printable) };
 }
 

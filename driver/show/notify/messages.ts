@@ -129,6 +129,7 @@ function newVersions({ from, to, kubernetes }: Versions): string {
 function endMood({ outcome, exitCode }: RunFinishedEvent, nodes: NodeReport[]): Message['mood'] {
   // If each window ends like this, the rollout never begins.
   if (outcome === 'paused') return nodes.some((node) => isSuccess(node.outcome)) ? 'news' : 'warning';
+  if (outcome === 'incomplete') return 'warning';
   if (exitCode === ExitCode.ok) return 'good';
   if (exitCode === ExitCode.handedOver) return 'news';
   return exitCode === ExitCode.outOfService || outcome === 'failed' ? 'bad' : 'warning';

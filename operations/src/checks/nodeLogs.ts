@@ -1,9 +1,10 @@
-import { holds, type Node, type Pod } from '../clients/kubernetesObjects.js';
+import { type ContainerStatus, holds, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
 import type { CheckContext } from '../cluster/check.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import { messageOf } from '../runtime/errors.js';
 import { OVER } from '../runtime/time/waiting.js';
+import { isStatic } from '../workloads/objects.js';
 import { containersOf } from '../workloads/podState.js';
 import { podProblems } from './pods.js';
 
@@ -13,6 +14,8 @@ export interface LogEnd {
   lines: string[];
   /** Why it could not be read. */
   trouble?: string;
+  /** Shows the log of an application. Such a log may contain passwords, so it is never read. */
+  command?: string;
 }
 
 interface Limits {
@@ -21,8 +24,7 @@ interface Limits {
   timeout: number;
 }
 
-/** Each one starts a talosctl process. */
-const MOST_LOGS = 8;
+const TALOS_POD = /^kube-(apiserver|controller-manager|scheduler)-/;
 
 /** The log of Talos' own controllers. Only its failures are of interest. */
 const CONTROLLERS = 'controller-runtime';
@@ -35,7 +37,10 @@ const ERROR = /^[EF]\d{4} |\b(error|fatal|panic|failed)\b/i;
 /** What every client logs while the real cause keeps its server down. */
 const SYMPTOM = /connection refused|no route to host|i\/o timeout|deadline exceeded|context canceled/;
 
-/** The last lines of what fails on one node. They come from Talos, so they need no working kubelet. */
+/**
+ * What fails on one node: the last lines of Talos' services and static pods, which need no working kubelet, and the names of
+ * all other containers.
+ */
 export async function failingLogs(
   ctx: CheckContext,
   name: string,
@@ -51,9 +56,9 @@ export async function failingLogs(
     return Promise.race([answer, late]).finally(() => timer.abort(OVER));
   };
   const allServices = ctx.access.controlPlanes.includes(address) ? ['kubelet', 'etcd', apiServerOf(name)] : ['kubelet'];
-  const failing = await Promise.all([
+  const [ofTalos, failing] = await Promise.all([
     inTime(services(ctx, name, address), allServices),
-    inTime(containers(ctx, name), []),
+    inTime(failingContainers(ctx, name), []),
   ]);
   const read = async (source: string): Promise<LogEnd> => {
     try {
@@ -64,9 +69,13 @@ export async function failingLogs(
     }
   };
   const trouble = `Talos did not answer within ${timeout / 1000} s`;
-  const sources = [CONTROLLERS, ...[...new Set(failing.flat())].slice(0, MOST_LOGS)];
+  const staticPods = failing.filter(({ command }) => command === undefined).map(({ source }) => source);
+  const sources = [CONTROLLERS, ...new Set([...ofTalos, ...staticPods])];
   const logs = await Promise.all(sources.map((source) => inTime(read(source), { source, lines: [], trouble })));
-  return logs.filter(({ source, lines }) => source !== CONTROLLERS || lines.length > 0);
+  return [
+    ...logs.filter(({ source, lines }) => source !== CONTROLLERS || lines.length > 0),
+    ...failing.filter(({ command }) => command !== undefined),
+  ];
 }
 
 /** The line that most likely names the cause. */
@@ -100,13 +109,22 @@ async function services({ session, access }: CheckContext, name: string, address
 }
 
 /** A container that has never started has no log. */
-async function containers({ session, clock }: CheckContext, name: string): Promise<string[]> {
+async function failingContainers({ session, clock }: CheckContext, name: string): Promise<LogEnd[]> {
   const query = { fieldSelector: `spec.nodeName=${name}` };
   const pods = (await session.kubernetes.list<Pod>('/api/v1/pods', query).catch(() => undefined)) ?? [];
   const isFailing = (pod: Pod): boolean => isLiving(pod) && podProblems(pod, clock.now()).length > 0;
   return pods.filter(isFailing).flatMap((pod) =>
     containersOf(pod)
       .filter(({ ready, state, lastState }) => !ready && (state?.waiting === undefined || lastState?.terminated))
-      .map((container) => `${pod.metadata.namespace}/${pod.metadata.name}:${container.name}`),
+      .map((container) => unreadLog(pod, container)),
   );
+}
+
+/** A static pod that a patch has added is an application, too. */
+function unreadLog(pod: Pod, container: ContainerStatus): LogEnd {
+  const { namespace, name } = pod.metadata;
+  const log = { source: `${namespace}/${name}:${container.name}`, lines: [] };
+  if (isStatic(pod) && namespace === 'kube-system' && TALOS_POD.test(name)) return log;
+  const previous = container.lastState?.terminated ? ' --previous' : '';
+  return { ...log, command: `kubectl logs -n ${namespace} ${name} -c ${container.name}${previous}` };
 }

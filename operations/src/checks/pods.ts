@@ -4,6 +4,7 @@ import { podController, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podState.js';
 import { whyUnscheduled } from '../workloads/replicas.js';
+import { unreadyText, withoutReadyPod } from '../workloads/unready.js';
 import { isChecked, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { isProbe } from './probe/manifest.js';
 import { awaitsNewerApi } from '../cluster/staticPods.js';
@@ -42,18 +43,22 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check 
           pod: referenceTo(pod),
         })),
       );
-      return verdict(problems, 'all pods running', podsText(pods));
+      return verdict(problems, 'all pods running', podsText(pods, ctx.only === undefined ? withoutReadyPod(all) : []));
     },
   };
 }
 
 /** A new pod may only be waiting for its volume, so it fails no check yet. But it does not run either. */
-function podsText(pods: Pod[]): string {
+function podsText(pods: Pod[], unready: string[]): string {
   const waiting = pods
     .filter((pod) => isLiving(pod) && !isProbe(pod) && whyUnscheduled(pod) !== undefined)
     .map(namespacedName);
   const all = counted(pods.length, 'pod');
-  return waiting.length === 0 ? all : `${all}, but no node has been found yet for ${named(waiting)}`;
+  const notes = [
+    ...(waiting.length > 0 ? [`no node has been found yet for ${named(waiting)}`] : []),
+    ...(unready.length > 0 ? [unreadyText(unready)] : []),
+  ];
+  return notes.length === 0 ? all : `${all}, but ${notes.join(', and ')}`;
 }
 
 /**

@@ -23,7 +23,7 @@ function withUsableNodes(check: Check, records: readonly ServedByNode[]): Check 
   return { ...check, run };
 }
 
-function workloadsCheck(records: readonly ServedByNode[]): Check {
+export function workloadsCheck(records: readonly ServedByNode[]): Check {
   return {
     id: 'workloads',
     describe: 'the workloads, devices, networks and CSI drivers that the node served are back',

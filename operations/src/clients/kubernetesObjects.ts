@@ -12,7 +12,7 @@ export interface Metadata {
   finalizers?: string[];
   labels?: Record<string, string>;
   annotations?: Record<string, string>;
-  ownerReferences?: { kind: string; name: string; controller?: boolean }[];
+  ownerReferences?: { apiVersion?: string; kind: string; name: string; controller?: boolean }[];
   managedFields?: { manager?: string; subresource?: string; fieldsV1?: FieldSet }[];
 }
 

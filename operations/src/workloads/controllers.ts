@@ -3,7 +3,10 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { type Database, DATABASES } from './cloudNativePg.js';
 
-export type Controller = KubeObject<{ replicas?: number; template?: V1PodTemplateSpec; podManagementPolicy?: string }>;
+export type Controller = KubeObject<
+  { replicas?: number; template?: V1PodTemplateSpec; podManagementPolicy?: string },
+  { availableReplicas?: number }
+>;
 
 /** The objects that set how many pods a workload should have, by the name of the workload. */
 export interface Controllers {

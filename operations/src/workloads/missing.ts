@@ -6,6 +6,7 @@ import { subjectOf, subjectOn } from './accepted.js';
 import { wantedInstances } from './cloudNativePg.js';
 import { readControllers, type Controllers } from './controllers.js';
 import { lackedNetworks } from './networks.js';
+import { readWantedPods } from './operators.js';
 import { hasJustCrashed, whyPodIsNotReady } from './podState.js';
 import { byWorkload } from './replicas.js';
 import { claimableOn, readSlices, type ResourceSlice } from './resourceSlices.js';
@@ -19,6 +20,8 @@ export interface ServingObjects {
   csiNodes: CsiNode[];
   volumes: Volume[];
   controllers: Controllers;
+  /** See `readWantedPods`. Absent: not read. */
+  wantedByOperators?: Map<string, number>;
   /** Absent: not needed, or not known. */
   slices?: ResourceSlice[] | undefined;
 }
@@ -34,7 +37,12 @@ export async function readServing(kubernetes: Kubernetes, records: readonly Serv
     kubernetes.list<Volume>('/api/v1/persistentvolumes'),
     readControllers(kubernetes, workloads),
   ]);
-  return { nodes, pods, csiNodes, volumes, controllers, slices: await slicesFor(kubernetes, records) };
+  const owners = Object.fromEntries(records.flatMap((served) => Object.entries(served.owners ?? {})));
+  const [wantedByOperators, slices] = await Promise.all([
+    readWantedPods(kubernetes, owners),
+    slicesFor(kubernetes, records),
+  ]);
+  return { nodes, pods, csiNodes, volumes, controllers, wantedByOperators, slices };
 }
 
 /** Asks only if one of the nodes offered devices through resource claims. */
@@ -57,7 +65,7 @@ export function missingOf(records: readonly ServedByNode[], cluster: ServingObje
       ...(node ? missingClaimable(served, cluster) : []),
       ...(node ? served.daemons : []).flatMap((name) => missingDaemon(name, served.node, daemons.get(name) ?? [], now)),
       ...Object.entries(served.workloads).flatMap(([name, before]) =>
-        missingPods(name, before, living.get(name) ?? [], cluster.controllers, now),
+        missingPods(name, before, living.get(name) ?? [], cluster, now),
       ),
       ...(served.networked ?? []).flatMap((name) => missingNetworks(name, served, living.get(name) ?? [])),
     ];
@@ -69,30 +77,31 @@ function missingPods(
   name: string,
   before: number,
   pods: Pod[],
-  controllers: Controllers,
+  cluster: ServingObjects,
   now: number,
 ): MissingWorkload[] {
-  const { wanted, ready } = countPods(name, pods, controllers, now);
+  const { wanted, ready } = countPods(name, pods, cluster, now);
   const expected = Math.min(before, wanted);
   if (ready >= expected) return [];
   const late = pods.find((pod) => !isBack(pod, now));
   const why = late ? whyLate(late) : 'its controller has not replaced the others';
-  const text = `${name} has ${ready} of ${expected} pods Ready (${why})`;
+  const count = expected === 1 && pods.length > 1 ? 'no Ready pod' : `${ready} of ${expected} pods Ready`;
+  const text = `${name} has ${count} (${why})`;
   return [{ key: name, subject: subjectOf(name), text, ...(late && { pod: referenceTo(late) }) }];
 }
 
-/** For a deleted workload, and for one of another operator, the pods that exist are the pods that are wanted. */
+/** For a deleted workload, the pods that exist are the pods that are wanted. */
 function countPods(
   name: string,
   pods: Pod[],
-  { sets, databases }: Controllers,
+  { controllers: { sets, databases }, wantedByOperators }: ServingObjects,
   now: number,
 ): { wanted: number; ready: number } {
   const ready = pods.filter((pod) => isBack(pod, now)).length;
   const set = sets.get(name);
   if (set) return { wanted: set.spec?.replicas ?? 1, ready };
   const database = databases.get(name);
-  if (!database) return { wanted: pods.length, ready };
+  if (!database) return { wanted: wantedByOperators?.get(name) ?? pods.length, ready };
   // The operator's count is out of date while its own pod moves: it holds only if each instance has a Ready pod.
   const { readyInstances = 0, instanceNames = [] } = database.status ?? {};
   const isComplete = ready >= Math.max(instanceNames.length, pods.length);

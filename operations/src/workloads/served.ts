@@ -6,6 +6,7 @@ import { amounts, requestsOf } from '../scheduler/requests.js';
 import { podController, workloadOf } from './objects.js';
 import { isAcceptedMissing, subjectOf, subjectOn } from './accepted.js';
 import { lackedNetworks, requestedNetworks } from './networks.js';
+import { type Owners, ownersOf } from './operators.js';
 import { keepsCrashing } from './podState.js';
 import { byWorkload, isReplica } from './replicas.js';
 
@@ -16,6 +17,8 @@ export interface ServedByNode {
   from: string;
   /** Workloads with a Ready pod on it, with their Ready pods in the whole cluster. */
   workloads: Record<string, number>;
+  /** Those of `workloads` whose pods belong to an operator directly. Absent: none. */
+  owners?: Owners;
   /** DaemonSets with a Ready pod on it. */
   daemons: string[];
   /** Its allocatable extended resources. `used`: a pod asked for it. */
@@ -56,6 +59,7 @@ export function servedBy(
   const isHere = ({ spec }: Pod): boolean => spec?.nodeName === name;
   const working = pods.filter((pod) => isWorking(pod, now));
   const workloads = [...byWorkload(working.filter(isReplica))].filter(([, own]) => own.some(isHere));
+  const owners = ownersOf(workloads.flatMap(([, own]) => own));
   const devices = Object.entries(devicesOf(node));
   const networked = [...byWorkload(working.filter((pod) => requestedNetworks(pod).length > 0))]
     .filter(([, own]) => own.some(isHere) && own.every((pod) => lackedNetworks(pod).length === 0))
@@ -66,6 +70,7 @@ export function servedBy(
     daemons: working.filter((pod) => isHere(pod) && podController(pod)?.kind === 'DaemonSet').map(workloadOf),
     devices: Object.fromEntries(devices.map(([device, count]) => [device, { count, used: isUsed(device, pods) }])),
     drivers: csiNodes.filter(({ metadata }) => metadata.name === name).flatMap(driversOf),
+    ...(Object.keys(owners).length > 0 && { owners }),
     ...(networked.length > 0 && { networked }),
   };
 }

@@ -27,6 +27,22 @@ describe('the advice of a rollout', () => {
     assert.equal(proxOps('roll --replace w1', inPlace), 'npx prox-ops roll --approve-major --replace w1');
   });
 
+  it('continues only the nodes that are left, once the rollout has begun', () => {
+    const begun = { ...command, nodeFlags: ['--replace w2'], resumeFlags: ['--nodes w2'] };
+    assert.equal(remedyText({}, begun), `run npx prox-ops roll ${consent} --nodes w2 --stack prod`);
+    assert.equal(remedyText({ next: 'retry' }, begun), `run npx prox-ops roll ${consent} --replace w2 --stack prod`);
+  });
+
+  it('gives no node a new VM after an upgrade in place has stopped', () => {
+    assert.equal(proxOps('roll', runningCommandOf('upgrade', {})), 'npx prox-ops roll --strategy in-place');
+  });
+
+  it('keeps the policy packs of a rollout, which plan does not take', () => {
+    const withPack = runningCommandOf('roll', { policyPack: ['./mine'], parallel: 2 });
+    assert.equal(proxOps('roll', withPack), 'npx prox-ops roll --parallel 2 --policy-pack ./mine');
+    assert.equal(proxOps('plan', withPack), 'npx prox-ops plan --parallel 2');
+  });
+
   it('quotes values for a shell', () => {
     const quoted = runningCommandOf('plan', { set: ['rollout.expendableVolumes=a/* b'] });
     assert.equal(proxOps('roll', quoted), "npx prox-ops roll --set 'rollout.expendableVolumes=a/* b'");

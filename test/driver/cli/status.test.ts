@@ -55,7 +55,9 @@ describe('what status says below its table', () => {
   });
 
   it('says that a node which was rolled back does not follow the active release', () => {
-    assert.match(lines({ kept: ['w1'] }).join('\n'), /^.*up to date.*\n.*prox-ops rollback w1 --clear$/m);
+    const text = lines({ kept: ['w1'], held: ['w1'] }).join('\n');
+    assert.match(text, /prox-ops rollback w1 --clear$/m);
+    assert.doesNotMatch(text, /up to date/);
   });
 
   it('names only the command of the situation if there is one', () => {

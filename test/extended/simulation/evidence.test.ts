@@ -33,13 +33,32 @@ describe('the logs of a node that is rolled back', () => {
     it(`are saved without secrets (${method})`, async () => {
       const site = await Scenario.start({ nodes: ['w1'], method, keepsDisks: true }, bad('kubelet'));
       const key = ['-----BEGIN EC PRIVATE KEY-----', 'MHcCAQEE', '-----END EC PRIVATE KEY-----'];
-      const error = 'E0104 run.go:72] "command failed" err="bad flag" password=hunter2 abcdef.0123456789abcdef';
+      const error = 'E0104 run.go:72] "command failed" err="bad flag" abcdef.0123456789abcdef';
       answerLogs(site, async (source) => (source === 'kubelet' ? [...key, error, 'I0104 exiting'] : []));
       await site.expect(3, method === 'upgrade' ? site.roll() : site.change());
       assert.match(site.story, /the last error in the log of kubelet is: .*bad flag/);
       assert.match(site.attached.get('w1') ?? '', /bad flag.*\nI0104 exiting/);
-      assert.doesNotMatch(site.story + site.attached.get('w1'), /hunter2|MHcCAQEE|0123456789abcdef/);
+      assert.doesNotMatch(site.story + site.attached.get('w1'), /MHcCAQEE|0123456789abcdef/);
     });
+
+  it('are not read for an application, which is only named', async () => {
+    const site = await Scenario.start({ nodes: ['w1'], method: 'upgrade', keepsDisks: true }, bad('kubelet'));
+    const { api, machines } = site.world;
+    const [path, { onBoot }] = ['/api/v1/namespaces/default/pods/queue', machines];
+    const containerStatuses = [
+      { name: 'main', state: { waiting: { reason: 'CrashLoopBackOff' } }, lastState: { terminated: { exitCode: 1 } } },
+    ];
+    const metadata = { ownerReferences: [{ kind: 'DaemonSet', name: 'queue', controller: true }] };
+    machines.onBoot = (vm) => {
+      onBoot(vm);
+      if (api.at(path)) api.remove(path);
+      else api.put(path, { metadata, spec: { nodeName: 'w1' }, status: { phase: 'Running', containerStatuses } });
+    };
+    answerLogs(site, async (source) => [source.includes('queue') ? 'ERROR redis://:hunter2@cache' : 'ERROR bad flag']);
+    await site.expect(3, site.roll());
+    assert.match(site.story, /kubectl logs -n default queue -c main --previous/);
+    assert.doesNotMatch(site.story + JSON.stringify(site.events) + site.attached.get('w1'), /hunter2/);
+  });
 
   it('are left on a machine that gets its previous settings without a reboot', async () => {
     const site = await Scenario.start({ nodes: ['w1'], method: 'apply', keepsDisks: true }, bad('kubelet'));

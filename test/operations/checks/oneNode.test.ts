@@ -42,12 +42,32 @@ describe('the health of one node', () => {
     assert.match(await summary('w2'), /Kubernetes has no node w2/);
   });
 
-  it('shows the last ten lines of each failing container there', async () => {
+  it('names each failing container of an application there, and does not read its log', async () => {
     world.pod('shop', 'w1', { status: crashing });
     world.pod('other', 'w2', { status: crashing });
+    world.machine('w1').logs = { 'default/shop:app': ['no connection to redis://:hunter2@cache'] };
+    const command = 'kubectl logs -n default shop -c app --previous';
+    assert.deepEqual(await logs('w1'), [{ source: 'default/shop:app', lines: [], command }]);
+  });
+
+  it("shows the last ten lines of a static pod only if it is one of Talos' own", async () => {
     const lines = Array.from({ length: 12 }, (_, index) => `line ${index}`);
-    world.machine('w1').logs = { 'default/shop:app': [...lines, ''] };
-    assert.deepEqual(await logs('w1'), [{ source: 'default/shop:app', lines: lines.slice(2) }]);
+    const metadata = { namespace: 'kube-system', annotations: { 'kubernetes.io/config.mirror': 'a' } };
+    const [own, added] = ['kube-system/kube-scheduler-c1:app', 'kube-system/tunnel-c1:app'];
+    for (const name of ['kube-scheduler-c1', 'tunnel-c1'])
+      world.kubernetes.put(`/api/v1/namespaces/kube-system/pods/${name}`, {
+        metadata: { ...metadata, name },
+        spec: { nodeName: 'c1' },
+        status: crashing,
+      });
+    world.machine('c1').logs = { [own]: [...lines, ''], [added]: lines };
+    assert.deepEqual(
+      (await logs('c1')).map((log) => [log.source, log.lines]),
+      [
+        [own, lines.slice(2)],
+        [added, []],
+      ],
+    );
   });
 
   it('shows the log of the kubelet, etcd or the API server if that fails', async () => {

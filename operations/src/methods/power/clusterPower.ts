@@ -1,4 +1,5 @@
-import { awaitHealthy, healthText, passedText } from '../../checks/runner.js';
+import { awaitHealthy, CHECKS, healthText, passedText } from '../../checks/runner.js';
+import { workloadsCheck } from '../../checks/workloads.js';
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { TalosError } from '../../clients/talos.js';
 import { writeTo } from '../../clients/talosWrites.js';
@@ -18,8 +19,11 @@ import { until, type PollResult } from '../../runtime/time/waiting.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
 import { stepsFor, stepsOf } from '../../runtime/contract/table.js';
 import { named, ended } from '../../runtime/words.js';
-import { proxOps } from '../../runtime/findings/remedy.js';
+import { howToAccept, proxOps } from '../../runtime/findings/remedy.js';
 import { ownMachine } from '../../node/ownMachine.js';
+import { withoutAccepted } from '../../workloads/served.js';
+import { readUnreadyText } from '../../workloads/unready.js';
+import { readShutdownRecord, removeShutdownRecord, writeShutdownRecord } from './shutdownRecord.js';
 
 /** The part of the time that workers get. A control plane may need a minute to stop. */
 const WORKERS_SHARE = 1 / 2;
@@ -27,6 +31,8 @@ const WORKERS_SHARE = 1 / 2;
 const ASKED_AGAIN_WITHIN = 3_000;
 /** The part of the time in which the machines must say whether they can boot again. */
 const CHECK_SHARE = 1 / 10;
+/** Milliseconds in which Kubernetes must say which workloads run, if that part of the time is longer. */
+const RECORDED_WITHIN = 10_000;
 
 export interface ClusterPowerOptions extends Pick<Power, 'talos' | 'proxmox'> {
   nodes: NodeTarget[];
@@ -45,6 +51,8 @@ export interface ClusterPowerOptions extends Pick<Power, 'talos' | 'proxmox'> {
  */
 export class ClusterPower implements ChangeMethod {
   readonly name = 'cluster';
+  /** After a start: names the workloads without a Ready pod that the shutdown has not taken away. */
+  unreadyText: string | undefined;
 
   constructor(private readonly options: ClusterPowerOptions) {}
 
@@ -64,6 +72,27 @@ export class ClusterPower implements ChangeMethod {
     );
     share.abort();
     return findings.flat();
+  }
+
+  /** Records the workloads that the start must bring back. The shutdown continues without Kubernetes. */
+  async recordWorkloads(): Promise<void> {
+    const { clock, deadline, inputs, report, stepOptions } = this.options;
+    const { connect } = { ...realDeps, ...stepOptions(this.name).deps };
+    const over = new AbortController();
+    const record = async (): Promise<undefined> => {
+      const session = await connect({ ...inputs.access, down: true }, clock);
+      await writeShutdownRecord({ ...inputs, session, clock }, over.signal);
+    };
+    const time = Math.min(RECORDED_WITHIN, Math.max(0, deadline - clock.elapsed()) * CHECK_SHARE);
+    const late = clock.delay(time, over.signal).then(() => 'Kubernetes did not answer in time');
+    const trouble = await Promise.race([record(), late]).catch(messageOf);
+    over.abort();
+    if (trouble !== undefined) report(`the next start will not know which workloads run now: ${trouble}`);
+  }
+
+  /** The same for all other nodes. */
+  without(names: readonly string[]): ClusterPower {
+    return new ClusterPower({ ...this.options, nodes: this.options.nodes.filter(({ name }) => !names.includes(name)) });
   }
 
   /** For a rollout unit, the change is the shutdown, and joining or restoring is the start. */
@@ -192,11 +221,21 @@ export class ClusterPower implements ChangeMethod {
   private async expectHealthy({ session, settings, inputs, ctx }: Step): Promise<void> {
     const { report } = this.options;
     const context = { session, settings, access: inputs.access, clock: ctx.clock };
-    const health = await awaitHealthy(context, { signal: ctx.signal, report });
-    if (health.ok) return report(passedText(health));
+    const record = await readShutdownRecord(session.kubernetes);
+    const checks = [...CHECKS, ...(record ? [workloadsCheck([withoutAccepted(record.served, settings)])] : [])];
+    const health = await awaitHealthy(context, { signal: ctx.signal, report, checks, baseline: record?.baseline });
+    if (health.ok) {
+      if (record) await removeShutdownRecord(session.kubernetes, record);
+      this.unreadyText = await readUnreadyText(session.kubernetes);
+      return report(passedText(health));
+    }
+    const { result } = health.checks.find(({ id }) => id === 'workloads') ?? {};
+    const missing = result?.outcome === 'fail' ? (result.problems ?? []).flatMap(({ subject }) => subject ?? []) : [];
+    const accept =
+      missing.length > 0 ? `\nTo start without these workloads: ${howToAccept(missing, { name: 'start' })}` : '';
     throw new PreconditionFailed({
       message: `All nodes run, but the cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout). ${healthText(health)}`,
-      remedy: `fix the problem, then check with ${proxOps('health')}`,
+      remedy: `fix the problem, then run ${proxOps('start')}${accept}`,
     });
   }
 }

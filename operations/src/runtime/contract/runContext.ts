@@ -121,8 +121,13 @@ export interface RunningCommand {
   stackFlags?: string[];
   /** What the user has allowed this rollout, like `--set`. The one that continues it needs the same. */
   consentFlags?: string[];
-  /** The nodes that the user has chosen, like `--replace`. */
+  /** The nodes that the user has chosen, like `--replace`, without those that the run has finished. */
   nodeFlags?: string[];
+  /**
+   * Only in a rollout of chosen nodes that has begun: the nodes of each `roll` that continues it, in order. Unlike `nodeFlags`,
+   * they ask for no second new VM for a node that is half replaced.
+   */
+  resumeFlags?: string[];
 }
 
 /** What a node keeps in an update, although the stack file has something else. */

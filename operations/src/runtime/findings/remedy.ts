@@ -39,16 +39,27 @@ export function runningCommand(env?: Environment): RunningCommand {
   return runContext(env).command ?? {};
 }
 
-/** A command for the same stack, which can be pasted. A rollout keeps what the user has allowed this one. */
-export function proxOps(words: string, { stackFlags = [], consentFlags = [] } = runningCommand()): string {
+/** The flags of a rollout that `plan` does not have. */
+const ONLY_OF_ROLL = /^--(suspend-flux|skip-|policy-pack)/;
+
+/**
+ * A command for the same stack, which can be pasted. A rollout keeps what the user has allowed this one. Once a rollout has
+ * begun, a `roll` that names no nodes is its continuation.
+ */
+export function proxOps(words: string, command = runningCommand()): string {
+  const { stackFlags = [], consentFlags = [], resumeFlags } = command;
   const [name = '', ...rest] = words.split(' ');
-  // --replace chooses its own strategy.
-  const isDecided = (flag: string): boolean => flag.startsWith('--strategy') && /--(strategy|replace)/.test(words);
-  const kept = ['roll', 'plan'].includes(name) ? consentFlags.filter((flag) => !isDecided(flag)) : [];
+  if (name === 'roll' && resumeFlags && !/--(nodes|replace)/.test(words))
+    return resumeFlags.map((flags) => proxOps([name, flags, ...rest].join(' '), command)).join(' && ');
+  const isRefused = (flag: string): boolean =>
+    (flag.startsWith('--strategy') && words.includes('--strategy')) ||
+    (/^--(strategy|parallel)/.test(flag) && words.includes('--replace')) ||
+    (name === 'plan' && ONLY_OF_ROLL.test(flag));
+  const kept = ['roll', 'plan'].includes(name) ? consentFlags.filter((flag) => !isRefused(flag)) : [];
   return ['npx prox-ops', name, ...kept, ...rest, ...stackFlags].join(' ');
 }
 
-/** The same for the nodes that the user has chosen. Only before one of them was changed: it might be replaced again. */
+/** The same for the chosen nodes that are left. Only while none of them is half changed: it might be replaced again. */
 export function forSameNodes(words: string, command = runningCommand()): string {
   const [name = '', ...rest] = words.split(' ');
   return proxOps([name, ...(command.nodeFlags ?? []), ...rest].join(' '), command);
@@ -73,10 +84,13 @@ export function howToAccept(subjects: readonly string[], command = runningComman
 export function remedyText(remedy: Remedy, command = runningCommand(), node = 'NODE'): string {
   if (typeof remedy === 'string') return remedy;
   const { fix, next = 'resume', which, or, note, accept: [purpose, subjects = []] = [] } = remedy;
-  const retry = 'run the same command again';
+  const same = 'run the same command again';
   const run = (words: string): string => `run ${proxOps(words, command)}`;
-  const resume = resumes(command) ? retry : run('roll');
-  const restart = offers(command, 'abort') ? `${run(`abort ${node}`)}\nThen ${resume}` : resume;
+  const resume = resumes(command) && !command.resumeFlags ? same : run('roll');
+  // The same command would replace the finished nodes again, or count its --max-nodes anew.
+  const rest = command.resumeFlags && `run ${forSameNodes('roll', command)}`;
+  const retry = rest ?? same;
+  const restart = offers(command, 'abort') ? `${run(`abort ${node}`)}\nThen ${rest ?? resume}` : resume;
   const others = {
     abort: `To return the node to service unchanged instead, ${run('abort')}`,
     'roll back': `To give the node its previous release instead, ${run(`rollback ${node}`)}`,
@@ -87,7 +101,8 @@ export function remedyText(remedy: Remedy, command = runningCommand(), node = 'N
     which && `That command ${which}.`,
     or && offers(command, or) && others[or],
     note && `${note}.`,
-    subjects.length > 0 && `To ${purpose}: ${howToAccept(subjects, { ...command, nodeFlags: [] })}`,
+    subjects.length > 0 &&
+      `To ${purpose}: ${howToAccept(subjects, rest && next === 'retry' ? command : { ...command, nodeFlags: [] })}`,
   ];
   return lines.filter(Boolean).join('\n');
 }

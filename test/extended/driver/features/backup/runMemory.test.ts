@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import { forgetFailures, withMemory } from '../../../../../driver/features/backup/runMemory';
 import { folderInStateBucket } from '../../../../../driver/features/backup/store';
 import { readHistory } from '../../../../../driver/plan/history';
-import type { FailedRelease } from '../../../../../driver/plan/failedReleases';
+import { type FailedRelease, failedReleasesNote } from '../../../../../driver/plan/failedReleases';
 import { RunLog } from '../../../../../driver/run/runLog';
 import { readStackFile, setNodeSlot, setRelease } from '../../../../../driver/stack/stackFile';
 import { describeCluster, emptyProject, OLD } from '../../../../driver/features/backup/sample';
@@ -51,6 +51,16 @@ describe('what a run leaves for a run on another machine', () => {
     await forgetFailures(project, node);
     const cleared = await job();
     assert.deepEqual([cleared.failed, cleared.pin], [[], undefined]);
+  });
+
+  it('notes the second rollback of a node from the same release', async () => {
+    const noted = async () => (await failedReleasesNote(project).read())?.map(({ isRepeated }) => isRepeated);
+    await forgetFailures(project, node);
+    await job(startRollback, false);
+    assert.deepEqual(await noted(), [undefined]);
+    await job(startRollback, false);
+    assert.deepEqual(await noted(), [true]);
+    await forgetFailures(project, node);
   });
 
   it('has both before the rollback ends, because its run may be killed', async () => {

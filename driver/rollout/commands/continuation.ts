@@ -1,0 +1,67 @@
+import { runContext, runEnvironment, type RunningCommand } from '@prox-ops/operations/runtime/contract/runContext';
+import { proxOps, runningCommand } from '@prox-ops/operations/runtime/findings/remedy';
+import type { StackConfig } from '../../../config/schema';
+import { clusterPorts } from '../../engine/access/ports';
+import type { PlannedNode } from '../../plan/rollPlan';
+import type { RollOptions } from '../common/update';
+
+type Selection = Pick<RollOptions, 'stack' | 'nodes' | 'replace' | 'role' | 'maxNodes'>;
+
+/**
+ * The command that continues a confirmed rollout: its own selection, without the nodes that it has finished. It is kept in
+ * the running command, from which the driver and its engines word all their advice.
+ */
+export class Continuation {
+  private readonly env: Record<string, string | undefined>;
+  private readonly given: RunningCommand;
+
+  constructor(
+    private readonly selection: Selection,
+    private readonly planned: PlannedNode[],
+    private readonly config: Pick<StackConfig, 'nodes'>,
+  ) {
+    this.env = clusterPorts(selection.stack).deps.env;
+    this.given = runningCommand(this.env);
+    this.note(planned);
+  }
+
+  /** @param left the changes that are not finished. @param begun those of them whose nodes may be half changed. */
+  note(left: PlannedNode[], begun: PlannedNode[] = []): void {
+    const { nodes, replace = [], role, maxNodes } = this.selection;
+    if (nodes === undefined && role === undefined && maxNodes === undefined) return;
+    // With no node left, the last update is, and a removed node can no longer be named.
+    const finished = (nodes ?? namesOf(this.planned)).filter((name) => name in this.config.nodes);
+    const names = left.length > 0 ? namesOf(left) : finished;
+    if (names.length === 0) return this.end();
+    const forced = namesOf(left).filter((name) => replace.includes(name));
+    const waiting = forced.filter((name) => !namesOf(begun).includes(name));
+    const others = names.filter((name) => !waiting.includes(name));
+    this.set({
+      ...this.given,
+      nodeFlags: forced.length === names.length ? flag('--replace', names) : flag('--nodes', names),
+      resumeFlags: [...flag('--nodes', others), ...flag('--replace', waiting)],
+    });
+  }
+
+  /** Continues this rollout. */
+  command(): string {
+    return proxOps('roll', runningCommand(this.env));
+  }
+
+  /** From now on, advice is no longer about this rollout. */
+  end(): void {
+    if (runningCommand(this.env).resumeFlags) this.set(this.given);
+  }
+
+  private set(command: RunningCommand): void {
+    Object.assign(this.env, runEnvironment({ ...runContext(this.env), command }));
+  }
+}
+
+function namesOf(nodes: PlannedNode[]): string[] {
+  return [...new Set(nodes.map(({ name }) => name))];
+}
+
+function flag(name: string, nodes: string[]): string[] {
+  return nodes.length === 0 ? [] : [[name, ...nodes].join(' ')];
+}

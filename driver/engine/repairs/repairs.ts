@@ -45,6 +45,21 @@ export function recordLeft(stack: Stack, node: string, options: StateEditOptions
   });
 }
 
+/**
+ * Records that the driver has returned a node to service on its old VM, so that the next update runs its leave steps again.
+ * @param hasOldVm asks the state that is edited: another run may have deleted the VM meanwhile.
+ */
+export function recordReturned(
+  stack: Stack,
+  node: string,
+  hasOldVm: (state: StackState) => boolean,
+  options: StateEditOptions,
+): Promise<void> {
+  return changeResources(stack, options, (state) => {
+    if (hasOldVm(state)) state.markPresent(node);
+  });
+}
+
 /** Makes a VM that was upgraded in place a clone of its new release's template. Otherwise an update would replace it. */
 export function recordUpgrade(
   stack: Stack,

@@ -243,6 +243,12 @@ export class StackState {
       if (resource.urn === urn || resource.urn === guardOf(urn)) resource.pendingReplacement = true;
   }
 
+  /** Reverts `markDeleted` for all resources of a node. */
+  markPresent(node: string): void {
+    for (const resource of this.entries())
+      if (nodeOfResource(resource.urn, resource.parent) === node) delete resource.pendingReplacement;
+  }
+
   /** Proxmox hosts of its VMs, templates and images. */
   hosts(): string[] {
     return [...new Set(this.resources().flatMap((resource) => hostOf(resource) ?? []))];

@@ -1,9 +1,17 @@
+import type { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
 import { cordonIfRegistered } from '@prox-ops/operations/node/cordon';
 import { replacesVm } from '@prox-ops/operations/preflight/action';
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
-import { driverSteps, entryOf, type LifecycleStep, stepsFor } from '@prox-ops/operations/runtime/contract/table';
+import {
+  driverSteps,
+  entryOf,
+  LIFECYCLE,
+  type LifecycleStep,
+  stepsFor,
+} from '@prox-ops/operations/runtime/contract/table';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { vmNeedsOf } from '../../../config/machines/vmHardware';
@@ -11,10 +19,10 @@ import { clonedNodes } from '../../engine/vms/platforms';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { readState } from '../../engine/state/state';
 import { ranBefore, type PlannedNode } from '../../plan/rollPlan';
-import { messageOf } from '../../run/exit';
+import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { type StackFileEdit, filePorts, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
-import { progressIn, readProgress } from '../node/progress';
+import { type NodeProgress, progressIn, readProgress } from '../node/progress';
 import { nodeInputs } from '../node/runningNode';
 import { provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
 import { applyUpdate, policyPacksFor, unstoppable, type NodeUpdateOptions } from '../common/update';
@@ -32,6 +40,10 @@ export class Replacement extends Restorable {
   private isUpdated = false;
   /** False if this run only continues what an earlier one has begun. */
   private hasBegun = false;
+  /** Read before the update, which may fail because the state is out of reach. Undefined without the old VM. */
+  private before: { progress: NodeProgress; steps: NodeSteps } | undefined;
+  /** The node is in service again, but the state does not show that. */
+  private isUnrecorded = false;
 
   /** @param withoutApi its VM is that of the only control plane, whose API server has never started. */
   constructor(
@@ -104,7 +116,38 @@ export class Replacement extends Restorable {
     if (this.driverSteps.length > 0) await (await this.steps()).finish(this.driverSteps);
   }
 
-  override async inspect(): Promise<ChangeProgress> {
+  override async restore(): Promise<void> {
+    const { options, name, before, tracker } = this;
+    const progress = await readProgress(options.stack, name).catch(() => undefined);
+    const begun = LIFECYCLE.filter(({ leaving }) => tracker.begun.includes(leaving)).map(({ step }) => step);
+    await (progress || !before ? super.restore() : this.undoLeave(before.steps, begun)).catch((error: unknown) => {
+      if (!this.isUnrecorded || !this.hasBegun) throw error;
+      options.log.notice(
+        name,
+        `${name} is in service again on its old VM. The state could not record that, so the rollout lease stays held. ` +
+          `Once the state can be written, run ${proxOps('abort')}`,
+      );
+    });
+  }
+
+  protected override recordReturn(): Promise<void> {
+    return super.recordReturn().catch((error: unknown) => {
+      this.isUnrecorded = true;
+      throw error;
+    });
+  }
+
+  /** Without the state, the engine's events show whether the old VM is untouched. */
+  override inspect(): Promise<ChangeProgress> {
+    return this.inspectState().catch(async (error: unknown) => {
+      const { before, tracker } = this;
+      const isHeld = error instanceof CommandError && error.exitCode === ExitCode.held;
+      if (!before || isHeld || this.hasNoOldVm() || tracker.begun.includes('delete VM')) throw error;
+      return { ...(await this.withOldVm(before.progress)), failed: tracker.failed };
+    });
+  }
+
+  private async inspectState(): Promise<ChangeProgress> {
     const { stack, log } = this.options;
     const { name, tracker, hasBegun } = this;
     const { failed, done } = tracker;
@@ -146,6 +189,10 @@ export class Replacement extends Restorable {
     const nodes = members.map(({ node }) => node);
     const names = nodes.map(({ name }) => name);
     const state = await readState(options.stack);
+    for (const member of members) {
+      const progress = progressIn(state, member.name);
+      member.before = progress.unchanged && { progress, steps: await member.stepsFromState(state, progress.unchanged) };
+    }
     // Not a second time.
     const forced = members.flatMap((one) =>
       state.hasVm(one.name) && !one.hasNoOldVm() ? (one.node.forced ?? []) : [],

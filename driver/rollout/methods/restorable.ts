@@ -9,10 +9,11 @@ import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { StepError } from '@prox-ops/operations/runtime/errors';
-import type { Step, StepInputs } from '@prox-ops/operations/step/step';
+import { type Step, type StepInputs, withControlPlanes } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { lifecycleType, STEP } from '@prox-ops/operations/runtime/contract/table';
+import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
+import { type LifecycleStep, lifecycleType, STEP, stepsFor } from '@prox-ops/operations/runtime/contract/table';
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 import { planCluster, readDescription } from '../../../config/plan';
 import { slotWith } from '../../../config/releases/slots';
@@ -20,7 +21,7 @@ import type { StackConfig } from '../../../config/schema';
 import { ChangeSet } from '../../engine/pulumi/changes';
 import { preview, type UpdateOptions } from '../../engine/pulumi/engine';
 import { currentSchematicId } from '../../engine/state/schematics';
-import { CONFIGURATION_TYPE, DATA_DISK_TYPE, readState } from '../../engine/state/state';
+import { CONFIGURATION_TYPE, DATA_DISK_TYPE, readState, type StackState } from '../../engine/state/state';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { readVmDisks } from '@prox-ops/operations/diagnosis/vmDisks';
 import type { PlannedNode } from '../../plan/rollPlan';
@@ -30,12 +31,13 @@ import { stackConfig } from '../../stack/stackFile';
 import { readLease, tryReadLease } from '../common/lease';
 import { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
-import { readProgress, type NodeProgress } from '../node/progress';
+import { progressIn, readProgress, type NodeProgress } from '../node/progress';
 import { inputsFromState, nodeInputs, runningNode } from '../node/runningNode';
 import { applyUpdate, contextOf, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { noWayBack, talosRollback } from './wayBack';
 import { revertNodeSettings } from './settings';
 import { proxmoxOf } from '../../engine/access/clients';
+import { recordReturned } from '../../engine/repairs/repairs';
 import { promisedDisksOf } from '../../engine/repairs/ownedDisks';
 
 type Described = { talos: string; kubernetes?: string | undefined; schematic?: string | undefined };
@@ -55,10 +57,10 @@ export class Restorable implements ChangeMethod {
     return Promise.reject(new Blocked(`Its replacement is not in the plan. To see why, run ${proxOps('plan')}`));
   }
 
-  /** The engine recreates the steps that it has deleted. The driver undoes the others. */
+  /** Needs neither an update nor a state that can be written, unless the node has a new VM. */
   async restore(): Promise<void> {
     const { options, name } = this;
-    const { stack, log } = options;
+    const { stack } = options;
     const removed = await removedNode(stack, name);
     if (removed) return this.restoreRemoved(removed);
     const progress = await readProgress(stack, name);
@@ -72,18 +74,10 @@ export class Restorable implements ChangeMethod {
       await this.reinstall();
       if (!progress.isHalfReplaced) return;
     }
-    if (progress.isHalfReplaced) {
-      const restoring = await this.restoring(progress, new PhaseTracker(name, log));
-      await this.startOldVm(progress);
-      // Neither a policy nor Ctrl-C may keep the node out of service.
-      await applyUpdate(options, {
-        ...restoring,
-        message: `prox-ops abort: ${name}`,
-        signal: undefined,
-        policyPacks: [],
-      });
-    }
-    if (!progress.isHalfReplaced || options.batch) await (await this.steps()).undoDrain();
+    if (!progress.isHalfReplaced) return (await this.steps()).undoDrain();
+    if (!progress.unchanged) return this.joinNewVm(progress);
+    const steps = await this.stepsFromState(progress.state, progress.unchanged);
+    await this.undoLeave(steps, progress.leftSteps);
   }
 
   /** For a node whose change keeps its VM. @throws StepError. */
@@ -98,8 +92,9 @@ export class Restorable implements ChangeMethod {
     return isThere ? this.withOldVm(progress) : { machine: 'changed' };
   }
 
-  /** Whether `restore` would change the machine configuration, because the stack file was corrected meanwhile. */
+  /** Whether `restore` would change the machine configuration of a new VM, because the stack file was corrected meanwhile. */
   async hasOldConfiguration(progress: NodeProgress): Promise<boolean> {
+    if (progress.unchanged) return false;
     const changes = new ChangeSet();
     try {
       const restoring = await this.restoring(progress, changes);
@@ -142,6 +137,52 @@ export class Restorable implements ChangeMethod {
     return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
   }
 
+  /** For the VM that the state has. The stack file may describe the next one. */
+  protected async stepsFromState(state: StackState, node: NodeTarget): Promise<NodeSteps> {
+    const { options, name, tracker } = this;
+    const inputs = withControlPlanes(await inputsFromState(options.stack, state, node), state.members());
+    return new NodeSteps(inputs, stepOptions(options, name, tracker));
+  }
+
+  /**
+   * Returns the old VM to service, and then records that. The lease is released only afterwards: it stops a direct
+   * `pulumi up`, which would skip the steps that the state has as done.
+   * @param left the steps that the engine is known to have run. It may have failed to record the next one.
+   */
+  protected async undoLeave(steps: NodeSteps, left: LifecycleStep[]): Promise<void> {
+    // The last check shuts down a VM with a data disk. Any other may be off because its owner wants that.
+    const hasDataDisk = recordedCustody(steps.inputs.node) !== 'none';
+    const mayBeOff = left.includes(hasDataDisk ? STEP.LinstorEvacuation : STEP.NodeReady);
+    const boots = mayBeOff && (await steps.withoutLease('roll back', startStoppedVm));
+    const due = [...stepsFor('lease', 'drain'), ...(boots ? stepsFor('machine') : left)];
+    let recording: Promise<void> | undefined;
+    const record = (): Promise<void> => (recording ??= this.recordReturn());
+    await steps.join(due, steps.inputs, { whenPassed: record });
+    // Without the node in the lease, no step has called it.
+    await record();
+  }
+
+  protected recordReturn(): Promise<void> {
+    const { options, name } = this;
+    const hasOldVm = (state: StackState): boolean => progressIn(state, name).unchanged !== undefined;
+    return recordReturned(options.stack, name, hasOldVm, { report: options.log.reconciled });
+  }
+
+  /** Only the engine can configure a VM that has never been in service, and create its steps. */
+  private async joinNewVm(progress: NodeProgress): Promise<void> {
+    const { options, name } = this;
+    const restoring = await this.restoring(progress, new PhaseTracker(name, options.log));
+    await this.startOldVm(progress);
+    // Neither a policy nor Ctrl-C may keep the node out of service.
+    await applyUpdate(options, {
+      ...restoring,
+      message: `prox-ops abort: ${name}`,
+      signal: undefined,
+      policyPacks: [],
+    });
+    if (options.batch) await (await this.steps()).undoDrain();
+  }
+
   /** Without its entry in the stack file, no installer is known for it. */
   private async restoreRemoved(inputs: StepInputs): Promise<void> {
     const { options, name, tracker } = this;
@@ -178,10 +219,8 @@ export class Restorable implements ChangeMethod {
     await this.startVm('join', state, identity);
   }
 
-  private async startVm(step: 'roll back' | 'join', state: NodeProgress['state'], node: NodeTarget): Promise<void> {
-    const { options, name, tracker } = this;
-    const steps = new NodeSteps(await inputsFromState(options.stack, state, node), stepOptions(options, name, tracker));
-    await steps.withoutLease(step, startStoppedVm);
+  private async startVm(step: 'roll back' | 'join', state: StackState, node: NodeTarget): Promise<void> {
+    await (await this.stepsFromState(state, node)).withoutLease(step, startStoppedVm);
   }
 
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */

@@ -3,7 +3,14 @@ import { LIFECYCLE, lifecycleType, type LifecycleStep } from '@prox-ops/operatio
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { vmAddress } from '../../engine/vms/doomed';
-import { HEALTH_GATE_TYPE, IDENTITY_TYPE, NODE_READY_TYPE, readState, VM_TYPE } from '../../engine/state/state';
+import {
+  DATA_DISK_TYPE,
+  HEALTH_GATE_TYPE,
+  IDENTITY_TYPE,
+  NODE_READY_TYPE,
+  readState,
+  VM_TYPE,
+} from '../../engine/state/state';
 import type { StackState, StateResource } from '../../engine/state/state';
 
 /** How far the replacement of a node has come, from one reading of the state. Read it again after an update of the node. */
@@ -29,6 +36,8 @@ export interface NodeProgress {
   hasUnjoinedVm: boolean;
   /** It is past its last check, but still has the VM with which it last joined. */
   hasOldVm: boolean;
+  /** The node as it last passed the health checks, if it still has that VM. No update is needed to return it to service. */
+  unchanged: NodeTarget | undefined;
   /** The creation of its VM has succeeded, with its start. */
   wasStarted: boolean;
   /** Only its replacement can let that VM join: it is not where the node last joined, or still lacks its own system disk. */
@@ -53,6 +62,10 @@ export function progressIn(state: StackState, name: string): NodeProgress {
     ...{ name, state, resources, vm, ready, hasVm, isPastLastCheck, hasUnjoinedVm },
     identity: identity?.inputs.node as NodeTarget | undefined,
     hasOldVm: hasVm && vm !== undefined && isPastLastCheck && !hasUnjoinedVm,
+    unchanged:
+      hasVm && gate && createdAt(vm) <= createdAt(gate) && !hasUnjoinedVm && !deleted.includes(DATA_DISK_TYPE)
+        ? (ready?.inputs.node as NodeTarget | undefined)
+        : undefined,
     isHalfReplaced: deleted.length > 0,
     leftSteps: LIFECYCLE.map(({ step }) => step).filter((step) => deleted.includes(lifecycleType(step))),
     isLeaving: hasVm && (gate === undefined || gate.pendingReplacement === true),

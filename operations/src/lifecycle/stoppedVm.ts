@@ -10,16 +10,17 @@ import { plannedVm } from '../vm/plannedVm.js';
 import { recordedCustody } from '../dataDisk/custody.js';
 
 /**
- * Starts a VM that was stopped for its deletion and still exists. The update that restores the node configures the machine
- * before any step runs, so no step can do that. Needs no lease, because the API may be off with this VM. Safe to repeat.
+ * Starts a VM that was stopped for its deletion and still exists. Needs no lease, because the API may be off with this VM.
+ * Safe to repeat. @returns whether it was off.
  */
-export async function startStoppedVm(step: Step): Promise<void> {
+export async function startStoppedVm(step: Step): Promise<boolean> {
   const { node, session, report } = step;
-  if (!(await isStopped(step))) return;
+  if (!(await isStopped(step))) return false;
   // A VM that owned its data disk may have handed it over already.
-  if (recordedCustody(node) === 'none') return start(step);
+  if (recordedCustody(node) === 'none') return start(step).then(() => true);
   await reattachAndStart(session.proxmox.writer, userOf(step, node));
   report('VM started');
+  return true;
 }
 
 /**

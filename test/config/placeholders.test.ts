@@ -44,6 +44,7 @@ describe('a placeholder in a patch', () => {
     });
 
   const keys = [{ name: 'other', secret: 'ref+sops://a#/b' }];
+  const cert = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
   const env = [{ name: 'AWS_SECRET_ACCESS_KEY', value: '${KEY}' }];
   const SECRETS: Record<string, unknown> = {
     'RegistryAuthConfig.password': document('RegistryAuthConfig', { name: 'a.example', password: '${PASSWORD}' }),
@@ -52,6 +53,11 @@ describe('a placeholder in a patch', () => {
     'env.AWS_SECRET_ACCESS_KEY': { machine: { kubelet: { credentialProviderConfig: { providers: [{ env }] } } } },
     'secretbox.keys.secret': document('KubeEtcdEncryptionConfig', {
       config: { resources: [{ resources: ['secrets'], providers: [{ secretbox: { keys } }] }] },
+    }),
+    'KubeAPIServerCAConfig.issuingCA.key': document('KubeAPIServerCAConfig', { issuingCA: { cert, key: '${KEY}' } }),
+    'EtcdCAConfig.issuingCA.key': document('EtcdCAConfig', { issuingCA: { cert, key: 'op://lab/etcd/key' } }),
+    'KubeServiceAccountConfig.issuer.privateKey': document('KubeServiceAccountConfig', {
+      issuer: { privateKey: '{{ .key }}' },
     }),
     'static.passphrase': stringify(diskKey('TEXT')).replace('TEXT', '{{ passphrase }}'),
   };

@@ -69,9 +69,11 @@ export function isUsualTaint(value: unknown): boolean {
   return value === 'NoSchedule' || value === ':NoSchedule';
 }
 
-/** The main document has PEM in base64. A value that is still encrypted cannot be converted. */
+/** The main document has PEM in base64. A value that is still encrypted cannot be converted, and a placeholder must stay legible. */
 function encoded(pem: unknown[], settings: (base64: string[]) => ValuesByPath): ValuesByPath | undefined {
-  const texts = pem.filter((one) => typeof one === 'string');
+  const texts = pem.filter(
+    (one): one is string => typeof one === 'string' && /^$|^[^${<]*-----BEGIN [^${<]*$/.test(one),
+  );
   return texts.length < pem.length ? undefined : settings(texts.map((one) => Buffer.from(one).toString('base64')));
 }
 

@@ -1,6 +1,8 @@
+import { isIPv6 } from 'node:net';
 import { named } from '@prox-ops/operations/runtime/words';
 import { hostAddressProblem, isInSlot, reservedAddresses, templateSlots } from '../config/nodes/conditions';
-import { networkContains, familyOf, parseNetwork } from '../config/values/ip';
+import { reservations, type Reservation } from '../config/nodes/reserved';
+import { networkContains, familyOf, parseNetwork, shortForm } from '../config/values/ip';
 import { cidr, mac } from '../config/shapes/scalars';
 import { isLeftAlone, stackFacts } from './support/facts';
 import { resourcePolicy, stackPolicy } from './support/define';
@@ -17,6 +19,7 @@ import {
   type VmProps,
 } from './support/nodes';
 import { MACHINE_CONFIG, VM } from './support/types';
+import type { Unknowns } from './support/unknowns';
 
 export const vmIdFixed = resourcePolicy(
   'vm-id-fixed',
@@ -69,13 +72,34 @@ export const vmIdsUnique = stackPolicy(
       const vmId = unknowns.attempt(() => props.vmId);
       return vmId === undefined ? [] : [[vmId, name]];
     };
-    for (const [vmId, owners] of sharedValues(allVms(stack).flatMap(idOf), neighbours(stack, unknowns).flatMap(idOf)))
+    const [planned, ofUser] = [allVms(stack).flatMap(idOf), neighbours(stack, unknowns).flatMap(idOf)];
+    reportReserved('VM id', ofUser, planned, (one, vmId) => 'first' in one && isInSlot(one, vmId), report);
+    for (const [vmId, owners] of sharedValues(planned, ofUser))
       report(
         `${owners.join(', ')}: These VMs would overwrite each other, because they share the id ${vmId}. ` +
           'Set nodes.*.vmId.',
       );
   },
 );
+
+/** @param planned the values of the cluster's resources in this update. `sharedValues` finds those. */
+function reportReserved<T extends string | number>(
+  what: string,
+  ofUser: Owned<T>[],
+  planned: Owned<T>[],
+  covers: (reservation: Reservation, value: T) => boolean,
+  report: (message: string) => void,
+): void {
+  const facts = ofUser.length > 0 ? stackFacts() : undefined;
+  const reserved = facts ? reservations(facts) : [];
+  for (const [value, name] of ofUser.filter(([one]) => !planned.some(([other]) => other === one))) {
+    const { owner } = reserved.find((one) => covers(one, value)) ?? {};
+    if (owner !== undefined)
+      report(
+        `${name}: This VM cannot have the ${what} ${value}, which is reserved for ${owner}. Change it in your program.`,
+      );
+  }
+}
 
 export const macFixed = resourcePolicy(
   'mac-fixed',
@@ -146,6 +170,18 @@ function firstAddress({ initialization }: VmProps): string | undefined {
   return (ipv4 ?? ipv6)?.address;
 }
 
+/** Of all NICs and both families. One that is not known yet does not hide the others. */
+function allAddresses({ props, name }: Vm, unknowns: Unknowns): Owned<string>[] {
+  const configs = unknowns.attempt(() => props.initialization?.ipConfigs) ?? [];
+  return Array.from({ length: configs.length }, (_, index) =>
+    (['ipv4', 'ipv6'] as const).flatMap(
+      (family) => unknowns.attempt(() => configs[index]?.[family]?.address?.split('/')[0]) ?? [],
+    ),
+  )
+    .flat()
+    .map((address) => [isIPv6(address) ? shortForm(address) : address, name]);
+}
+
 function nodeAddressProblem(address: string): string | undefined {
   const facts = stackFacts();
   if (!facts) return undefined;
@@ -197,8 +233,9 @@ export const addressesUnique = stackPolicy(
       for (const address of configuredAddresses(props).filter((one) => !own.includes(one)))
         (ofNics.includes(address) ? pairs : onLoopbacks).push([address, node.name]);
     });
-    const others = [...neighbours(stack, unknowns).flatMap(addressOf), ...onLoopbacks];
-    for (const [address, owners] of sharedValues(pairs, others))
+    const ofUser = neighbours(stack, unknowns).flatMap((vm) => allAddresses(vm, unknowns));
+    reportReserved('address', ofUser, pairs, (one, address) => 'address' in one && one.address === address, report);
+    for (const [address, owners] of sharedValues(pairs, [...ofUser, ...onLoopbacks]))
       report(
         `${owners.join(', ')}: These machines would receive each other's traffic, because they share the ` +
           `address ${address}. Set nodes.*.address, or nodes.*.networks for further NICs.`,

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { holderId } from '@prox-ops/operations/dataDisk/holder';
+import { planCluster } from '../../config/plan';
+import { stackFacts } from '../../policies/support/facts';
 import { POLICIES } from '../../policies/pack';
 import { MACHINE_CONFIG, TALOS_SECRETS, VM } from '../../policies/support/types';
 import { runPolicies, type Described } from '../support/policies';
@@ -48,6 +51,28 @@ describe('the policies, with resources of the user in the stack', () => {
       ['addresses-unique', 'macs-unique', 'vm-ids-unique'].map((policy) => `${policy} k8s-work-1, nas`),
     );
     assert.deepEqual(await violations(described(VM, 'nas', { ...twin, nodeName: 'elsewhere' })), []);
+  });
+
+  it('refuse a VM with the VIP, on any of its NICs, but not one that is the gateway', async () => {
+    const withAddresses = (...addresses: string[]) => {
+      const ipConfigs = addresses.map((address) => ({ ipv4: { address: `${address}/23` } }));
+      return violations(described(VM, 'nas', { ...NAS, initialization: { ipConfigs } }));
+    };
+    configureStack();
+    const { vip = '', gateway } = stackFacts()!.cluster;
+    for (const addresses of [[vip], ['192.0.2.7', vip]])
+      assert.match((await withAddresses(...addresses)).join('\n'), /^addresses-unique nas: .* the cluster's VIP\..*$/);
+    assert.deepEqual(await withAddresses(gateway), []);
+  });
+
+  it('refuse a VM with an id that a template or the holder of a data disk gets later', async () => {
+    configureStack();
+    const facts = stackFacts()!;
+    const { name, vmId: nodeId } = planCluster(facts).nodes.find(({ dataDisks }) => dataDisks.length > 0)!;
+    const withId = async (id: number) => (await violations(described(VM, 'nas', { ...NAS, vmId: id }))).join('\n');
+    for (const first of Object.values(facts.proxmox.templateIds))
+      assert.match(await withId(first + 1), /^vm-ids-unique .*$/);
+    assert.match(await withId(holderId(nodeId)), new RegExp(`reserved for the holder of a data disk of ${name}`));
   });
 
   it('still refuse a secret in plain text, and a connection without TLS', async () => {

@@ -2,6 +2,7 @@ import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { isCollection, isMap, isSeq, LineCounter, visit, type Alias, type Document, type Node } from 'yaml';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { meantKey, unknownKeyAt } from '../../config/rules/issues';
+import { sizeProblems } from '../../config/rules/size';
 import { Problem } from '../../config/problem';
 import { mapping } from '../../config/reading/values';
 import { contentOf, pairOf, readYaml } from '../../config/reading/yaml';
@@ -201,7 +202,7 @@ function contentProblems(
   const inside = inspected.problems.filter(
     ({ at: [section] }) => String(section) in raw || !(hasNoConfig || misplaced.includes(String(section))),
   );
-  return { ...inspected, problems: [...problems, ...inside.map(fromTop)] };
+  return { ...inspected, problems: [...problems, ...inside.map(fromTop), ...sizeProblems(settings)] };
 }
 
 /** @param keys all top-level keys, in the order of the file. */

@@ -5,18 +5,14 @@ import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { named } from '@prox-ops/operations/runtime/words';
 import { patchLists } from '../../../config/reading/expand';
 import { mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
+import { roomForSettings } from '../../../config/rules/size';
 import { findSecrets } from '../../../config/values/secrets';
 import type { Plaintexts } from '../../engine/access/stackSecrets';
 import { mappingsInList } from '../../plan/machines/documents';
 import { yamlDocument } from '../../plan/machines/shown';
 
-/*
- * Pulumi gives a program the decrypted stack file in one variable, and Linux starts no program with a variable above 128 KiB.
- * The CRDs of the Gateway API alone are larger. The program reads patch files itself, so they do not count.
- */
-const LIMIT = 128 * 1024;
-/** Leaves room for the owner's later edits. */
-const COMFORTABLE = 96 * 1024;
+/** Bytes that stay free for the owner's later edits. The CRDs of the Gateway API alone would not fit into a stack file. */
+const SPARE = 32 * 1024;
 
 const MANIFESTS = ['cluster', 'inlineManifests'];
 
@@ -42,7 +38,7 @@ interface Manifest {
 /** Moves inline manifests to patch files, the largest first, until the stack file is small enough. One with a secret stays. */
 export function withoutLargeManifests(raw: Mapping, allPlaintexts: Plaintexts): SplitStackFile {
   const plaintexts = new Map(allPlaintexts);
-  const size = (): number => sizeInVariable([raw, ...plaintexts.values()]);
+  const room = (): number => roomForSettings(raw, plaintexts);
   const manifests = patchLists(raw)
     .flatMap((at) => mappingsInList(valueAt(raw, at)))
     .flatMap((patch) => mappingsInList(valueAt(patch, MANIFESTS)))
@@ -52,7 +48,7 @@ export function withoutLargeManifests(raw: Mapping, allPlaintexts: Plaintexts): 
   const pathsByPlaceholder = new Map<string, string>();
   const withSecret: string[] = [];
   for (const { name, placeholder, contents } of manifests) {
-    if (size() <= COMFORTABLE || contents === '') break;
+    if (room() >= SPARE || contents === '') break;
     if (findSecrets(contents).length > 0) {
       withSecret.push(name);
       continue;
@@ -67,7 +63,7 @@ export function withoutLargeManifests(raw: Mapping, allPlaintexts: Plaintexts): 
     const patches = mappingsInList(valueAt(raw, at)).flatMap((patch) => splitPatch(patch, pathsByPlaceholder));
     return patches.length === 0 ? all : mapping(withValueAt(all, at, patches));
   }, raw);
-  const problems = size() > LIMIT && withSecret.length > 0 ? [tooLargeText(withSecret)] : [];
+  const problems = room() < 0 && withSecret.length > 0 ? [tooLargeText(withSecret)] : [];
   return { raw: split, plaintexts, patchFiles, problems };
 }
 
@@ -76,11 +72,6 @@ export function writePatchFiles(directory: string, files: PatchFiles): void {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     replaceFile(join(directory, path), text);
   }
-}
-
-/** The variable is JSON, and has each section as a text of JSON. */
-function sizeInVariable(value: unknown): number {
-  return Buffer.byteLength(JSON.stringify(JSON.stringify(value)));
 }
 
 function placeholderOf(entry: Mapping): string {

@@ -1,5 +1,5 @@
 import { Problem } from '../problem';
-import { isMapping, mapping, type Mapping } from '../reading/values';
+import { isMapping, type Mapping } from '../reading/values';
 
 /*
  * Pulumi gives a program all decrypted settings in one variable, and Linux starts no program with a variable above 128 KiB.
@@ -17,7 +17,7 @@ type Plaintexts = ReadonlyMap<string, string>;
 
 /** The bytes that are left in Pulumi's variable. @param settings what the stack file has below `config`. */
 export function roomForSettings(settings: Mapping, plaintexts?: Plaintexts): number {
-  const texts = Object.entries(settings).map(([key, value]) => [key, textOf(value, plaintexts)]);
+  const texts = Object.entries(settings).map(([key, value]) => [key.replace(':', ':config:'), textOf(value, plaintexts)]);
   return LIMIT - FRAME - Buffer.byteLength(goJson(Object.fromEntries(texts)));
 }
 
@@ -54,7 +54,7 @@ function textOf(value: unknown, plaintexts?: Plaintexts): string {
 function decrypted(value: unknown, plaintexts?: Plaintexts): unknown {
   if (Array.isArray(value)) return value.map((inner) => decrypted(inner, plaintexts));
   if (!isMapping(value)) return value ?? null;
-  const { secure } = mapping(value);
+  const { secure } = value;
   if (typeof secure !== 'string')
     return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, decrypted(inner, plaintexts)]));
   const length = Buffer.byteLength(secure.split(':').at(-1) ?? '', 'base64') - TAG;

@@ -17,6 +17,10 @@ import type {
   StackUpOptions,
 } from './options';
 import type { ActiveRelease, Health, Plan, RunResult, Status } from '../run/results';
+import { IN_CALLBACK, isInCallback } from '../stack/stackFileLock';
+
+/** The commands that may write to the stack file. */
+const WRITERS: CommandName[] = ['release', 'up', 'roll', 'abort'];
 
 /**
  * The commands of prox-ops for one stack. It prints nothing, never ends the process, and does not change `process.env`.
@@ -83,7 +87,7 @@ export class ClusterStack {
 
   /**
    * Lets `change` edit the values of the stack file or return new ones, and writes those that differ. Comments and layout stay. If the result is
-   * invalid, the file is not changed.
+   * invalid, the file is not changed. Edits run one after the other, also those of other processes.
    * @returns whether the file has changed.
    */
   async edit(change: (file: StackFile) => unknown): Promise<boolean> {
@@ -117,6 +121,7 @@ export class ClusterStack {
 
   private async call(command: CommandName, options: Listeners): Promise<EndedCommand> {
     const given = commandArguments(command, options);
+    if (WRITERS.includes(command) && isInCallback()) throw new ProxOpsError(IN_CALLBACK);
     if (options.signal?.aborted) throw abortedError(command);
     const { stack, onWarning } = this.options;
     // The advice in messages repeats these flags.

@@ -1,16 +1,15 @@
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { WriteFailed } from '@prox-ops/operations/runtime/files/fileProblems';
-import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { addDefaults } from '../../config/reading/defaults';
 import { isMapping, mapping, type Mapping, valueAt } from '../../config/reading/values';
 import { contentOf } from '../../config/reading/yaml';
 import { cleanStack } from '../../config/rules/cleanStack';
 import { STACK_KEYS } from '../../config/schema';
 import type { StackFile } from '../../config/stackFileType';
-import { CommandError, orFail } from '../run/exit';
+import { CommandError } from '../run/exit';
 import { checkStackText, type FileProblem } from './stackDocument';
 import { problemText, requireValid } from './stackFile';
+import { saveStackText, withoutOtherWriters, withStackFileLock } from './stackFileLock';
 import { readStackText } from './stackText';
 import { withValue } from './yamlEdit';
 
@@ -20,29 +19,31 @@ type Edit = [at: string[], value: unknown];
  * Gives `change` the values of a stack file in their clean form, so `8G` is 8192, and writes only those that it has changed.
  * @returns whether the file has changed. @throws CommandError if the result is invalid; the file is not changed then.
  */
-export async function editStackFile(path: string, change: (file: StackFile) => unknown): Promise<boolean> {
-  const written = sectionsOf(path);
+export function editStackFile(path: string, change: (file: StackFile) => unknown): Promise<boolean> {
+  return withStackFileLock(path, () => editText(path, readStackText(path), change));
+}
+
+async function editText(path: string, saved: string, change: (file: StackFile) => unknown): Promise<boolean> {
+  const written = sectionsOf(saved, path);
   const before = structuredClone(written);
   addDefaults(before);
   const draft = structuredClone(before);
-  const result = await change(draft as unknown as StackFile);
+  const result = await withoutOtherWriters(() => change(draft as unknown as StackFile));
   // An arrow function that only assigns returns that value, so only a whole file counts as a result.
   const after = isMapping(result) && 'cluster' in result && 'nodes' in result ? result : draft;
-  // Read again, because another edit may have been saved while `change` was waiting.
-  const saved = readStackText(path);
   const text = editsBetween(plain(before), plain(after), written, []).reduce(
     (edited, [[section = '', ...keys], value]) => withValue(edited, ['config', `prox-ops:${section}`, ...keys], value),
     saved,
   );
   if (text === saved) return false;
   refuse(checkStackText(text, dirname(path)).problems, path);
-  orFail(WriteFailed, () => replaceFile(path, text));
+  saveStackText(path, text);
   return true;
 }
 
 /** A file with the right shape may break other rules, because the edit may be the cure. */
-function sectionsOf(path: string): Mapping {
-  const checked = checkStackText(readStackText(path), dirname(path));
+function sectionsOf(text: string, path: string): Mapping {
+  const checked = checkStackText(text, dirname(path));
   if (!checked.config) requireValid(checked, path);
   const all = mapping(valueAt(contentOf(checked.document), ['config']));
   return cleanStack(Object.fromEntries(STACK_KEYS.map((key) => [key, all[`prox-ops:${key}`]])));

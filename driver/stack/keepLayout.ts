@@ -7,6 +7,7 @@ import { replaceFile, replaceFileWith, restoringFiles } from '@prox-ops/operatio
 import { mapping, valueAt } from '../../config/reading/values';
 import { yamlValue } from '../../config/reading/yaml';
 import { CommandError } from '../run/exit';
+import { withStackFileLock } from './stackFileLock';
 import { withValue } from './yamlEdit';
 
 /** Pulumi's error, with the reason of the operating system. */
@@ -19,25 +20,27 @@ const NOT_SAVED = /saving stack config[^]*?\.yaml: (.+)/;
 
 /** Lets Pulumi write to a copy of a stack file. @param write passes the copy as `--config-file`. */
 export function editingCopy(path: string, write: (copy: string) => Promise<unknown>): Promise<void> {
-  return replaceFileWith(path, async (copy) => {
+  const fill = async (copy: string): Promise<void> => {
     const before = textOf(path);
     await writeFile(copy, before);
     await write(copy).catch((error: unknown) => {
       throw new CommandError(`${messageOf(error)}\n${path} is unchanged.`);
     });
     await writeFile(copy, withChanges(before, textOf(copy), textOf(path)));
-  });
+  };
+  return withStackFileLock(path, () => replaceFileWith(path, fill));
 }
 
 /** For `pulumi stack init`, which takes no copy. After a failure, the stack file is as before. */
 export function keepingLayout<T>(path: string, write: () => Promise<T>): Promise<T> {
-  return restoringFiles([path], async () => {
+  const edit = async (): Promise<T> => {
     const before = textOf(path);
     const result = await write();
     const after = textOf(path);
     if (before !== after) replaceFile(path, withChanges(before, after));
     return result;
-  }).catch((error: unknown) => {
+  };
+  return withStackFileLock(path, () => restoringFiles([path], edit)).catch((error: unknown) => {
     // The caller takes any other error for a fault of the backend.
     if (error instanceof WriteFailed) throw new CommandError(error.message);
     const why = NOT_SAVED.exec(messageOf(error))?.[1];
@@ -59,6 +62,10 @@ function withChanges(before: string, after: string, saved = before): string {
       .filter((at) => !isDeepStrictEqual(valueAt(was, at) ?? '', valueAt(is, at) ?? ''))
       .reduce((text, at) => withValue(text, at, valueAt(is, at)), saved);
   } catch {
+    if (saved !== before)
+      throw new CommandError(
+        'The secret was not saved, because someone else has changed the stack file meanwhile. Try again.',
+      );
     // The salt or the secret matters more than the layout.
     return after;
   }

@@ -1,10 +1,9 @@
 import { withCurrentSchema } from '@prox-ops/operations/migrations/stackFile';
 import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { mismatchText, orUndefined } from '@prox-ops/operations/runtime/errors';
+import { mismatchText, onError, orUndefined } from '@prox-ops/operations/runtime/errors';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { isDeepStrictEqual } from 'node:util';
-import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import semver from 'semver';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { root } from '../../tools/locations';
@@ -24,6 +23,7 @@ import { groupedBy } from '../run/format';
 import { hideDecrypted } from './encryptedFiles';
 import type { StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
+import { EditConflict, saveStackText, withStackFileLock } from './stackFileLock';
 import { readStackText } from './stackText';
 import { withValue } from './yamlEdit';
 import { refuseProjectSettings } from './otherSources';
@@ -146,15 +146,17 @@ export function problemLine({ file = '', line, path, ...problem }: FileProblem):
  * @param own its own images. Default: see `imagesFor`. @param running see `releaseEdits`.
  * @returns the active slot. @throws CommandError if the result would be invalid; the file is not changed then.
  */
-export async function setRelease(
+export function setRelease(
   path: string,
   release: Partial<Release> & { talos: string },
   own?: Pick<SlotRelease, 'images'>,
   running: Release[] = [],
 ): Promise<string> {
-  const { slot, edits } = releaseEdits(await readStackFile(path), release, own, running);
-  if (edits.length > 0) await writeIfValid(path, edits);
-  return slot;
+  return withStackFileLock(path, async () => {
+    const { slot, edits } = releaseEdits(await readStackFile(path), release, own, running);
+    if (edits.length > 0) await writeIfValid(path, edits);
+    return slot;
+  });
 }
 
 /**
@@ -220,20 +222,22 @@ export function slotEdits(slot: Slot, release: Release | undefined): StackFileEd
 }
 
 /** Writes a release to both slots, for a cluster that cannot return to the ones that they have. */
-export async function setOnlyRelease(
+export function setOnlyRelease(
   path: string,
   { talos, kubernetes }: Release,
   own?: Pick<SlotRelease, 'images'>,
 ): Promise<void> {
-  const config = await readStackFile(path);
-  const images = own ? own.images : imagesFor(config, oppositeOf(config.releases.active), talos);
-  const active = config.releases[config.releases.active];
-  const edits = (['a', 'b'] as const).flatMap((slot): StackFileEdit[] => [
-    ...slotEdits(slot, { talos, kubernetes }),
-    [['releases', slot, 'images'], images],
-  ]);
-  const contract = config.talos.contract ?? newestContract(active?.talos ?? talos);
-  await writeIfValid(path, [...edits, [['talos', 'contract'], contract]]);
+  return withStackFileLock(path, async () => {
+    const config = await readStackFile(path);
+    const images = own ? own.images : imagesFor(config, oppositeOf(config.releases.active), talos);
+    const active = config.releases[config.releases.active];
+    const edits = (['a', 'b'] as const).flatMap((slot): StackFileEdit[] => [
+      ...slotEdits(slot, { talos, kubernetes }),
+      [['releases', slot, 'images'], images],
+    ]);
+    const contract = config.talos.contract ?? newestContract(active?.talos ?? talos);
+    await writeIfValid(path, [...edits, [['talos', 'contract'], contract]]);
+  });
 }
 
 /** An undefined value removes the key. */
@@ -241,21 +245,26 @@ export type StackFileEdit = [at: [section: keyof StackConfig, ...keys: string[]]
 
 /** Keeps comments and order. @throws CommandError if the result would be invalid; the file is not changed then. */
 export function writeIfValid(path: string, edits: StackFileEdit[]): Promise<void> {
-  return Promise.resolve().then(() => {
+  const kept = keptFile(path);
+  return withStackFileLock(kept, async () => {
     const before = current(path);
     if (!before.config) requireValid(before, path);
-    const [kept, planned] = [keptFile(path), readStackText(path)];
+    const planned = readStackText(path);
     const text = withEdits(planned, edits, path);
     if (kept !== path)
-      writeSavedFile(path, edits, (saved) => (saved === planned ? text : withEdits(saved, edits, path)));
-    replaceFile(kept, text);
+      await writeSavedFile(path, edits, (saved) => (saved === planned ? text : withEdits(saved, edits, path)));
+    saveStackText(kept, text);
   });
 }
 
 /** The owner may have edited the file since the run has read it. That must neither be lost nor stop a rollback. */
-function writeSavedFile(path: string, edits: StackFileEdit[], edit: (saved: string) => string): void {
-  const text = orUndefined(() => edit(readStackText(path, path)));
-  if (text !== undefined) return replaceFile(path, text);
+async function writeSavedFile(path: string, edits: StackFileEdit[], edit: (saved: string) => string): Promise<void> {
+  const isSaved = await withStackFileLock(path, () => {
+    const text = orUndefined(() => edit(readStackText(path, path)));
+    if (text !== undefined) saveStackText(path, text);
+    return text !== undefined;
+  }).catch(onError([EditConflict], () => false));
+  if (isSaved) return;
   const advice = edits.map(([at, value]) =>
     value === undefined ? `remove ${at.join('.')}` : `set ${at.join('.')}: ${JSON.stringify(value)}`,
   );

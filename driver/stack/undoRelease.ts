@@ -5,6 +5,9 @@ import { isSameRelease, oppositeOf } from '../../config/releases/slots';
 import type { Release } from '../../config/schema';
 import { Blocked } from '../run/exit';
 import { type StackFileEdit, readStackFile, slotEdits, writeIfValid } from './stackFile';
+import { withStackFileLock } from './stackFileLock';
+
+type Reverted = { kept: Release; dropped: Release };
 
 export function releaseText({ talos, kubernetes }: Release): string {
   return `Talos ${talos} and Kubernetes ${kubernetes}`;
@@ -16,10 +19,11 @@ export function releaseText({ talos, kubernetes }: Release): string {
  * @param running the release of each node in the cluster. @returns both releases.
  * @throws CommandError with the steps if that is not possible. The file is not changed then.
  */
-export async function undoRelease(
-  path: string,
-  running: Record<string, Release>,
-): Promise<{ kept: Release; dropped: Release }> {
+export function undoRelease(path: string, running: Record<string, Release>): Promise<Reverted> {
+  return withStackFileLock(path, () => revert(path, running));
+}
+
+async function revert(path: string, running: Record<string, Release>): Promise<Reverted> {
   const { releases, nodes } = await readStackFile(path);
   const other = oppositeOf(releases.active);
   const [active, inactive] = [releases[releases.active], releases[other]];

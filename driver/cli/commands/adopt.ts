@@ -13,6 +13,7 @@ import { finishAdoption, finishedText, hasHolds, pendingDeviations } from '../..
 import { asText } from '../../features/adopt/liveCluster';
 import { adoptionText, allDifferences } from '../../features/adopt/view';
 import { refuseExistingStack, valuesIn, writeAdoption } from '../../features/adopt/write';
+import { withStackFileLock } from '../../stack/stackFileLock';
 import { namedBackend, requireBackend } from '../../engine/project/backend';
 import { enginePrograms } from '../../engine/pulumi/programs';
 import { enclosingProject, type Project, projectIn } from '../../engine/project/project';
@@ -92,7 +93,9 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
     if (savesAccess) saveAndUseAccess(project, proxmoxToken, hasBackend, place);
     return files;
   };
-  const written = dryRun ? [] : await writeAdoption(project, adoption, { overwrite, prepare });
+  const written = dryRun
+    ? []
+    : await withStackFileLock(project.stackFile, () => writeAdoption(project, adoption, { overwrite, prepare }));
   if (!dryRun) removeDraft(project);
   if (savesAccess) warn(privateFolderText(directory));
   const { nodes, creates } = adoption;

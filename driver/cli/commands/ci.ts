@@ -36,6 +36,7 @@ import { openStack, type Project } from '../../engine/project/project';
 import { hasOwnPins } from '../../stack/pins';
 import { checkStackText } from '../../stack/stackDocument';
 import { checkStackFile, encryptedFilesOf, readStackFile, requireValid } from '../../stack/stackFile';
+import { saveStackText, withStackFileLock } from '../../stack/stackFileLock';
 import { markdownText } from '../../show/markdown';
 import { abortCommand } from './abort';
 import { projectFrom, type CommonOptions, type RunOptions } from './options';
@@ -157,7 +158,8 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
         `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: ${proxOps('plan')}`,
     );
   const encrypted = encryptedFilesOf(project.stackFile);
-  replaceFile(project.stackFile, await takePatchFiles(await textOf(proposed), directory, project.directory, encrypted));
+  const text = await takePatchFiles(await textOf(proposed), directory, project.directory, encrypted);
+  await withStackFileLock(project.stackFile, () => saveStackText(project.stackFile, text));
   const [policies, taken] = [join(directory, policyFileOf(project)), join(project.directory, policyFileOf(project))];
   // A link could lead to a secret, which an error would then quote.
   if (existsSync(policies)) replaceFile(taken, readPatchFile(directory, policyFileOf(project), 'a policy file'));

@@ -1,3 +1,4 @@
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { STEP_TYPES } from '../../run/phases';
 import { isMapping } from '@prox-ops/operations/runtime/values';
@@ -47,16 +48,16 @@ export function recordLeft(stack: Stack, node: string, options: StateEditOptions
 
 /**
  * Records that the driver has returned a node to service on its old VM, so that the next update runs its leave steps again.
- * @param hasOldVm asks the state that is edited: another run may have deleted the VM meanwhile.
+ * @param unchanged asks the state that is edited: another run may have deleted the VM meanwhile.
  */
 export function recordReturned(
   stack: Stack,
-  node: string,
-  hasOldVm: (state: StackState) => boolean,
+  unchanged: (state: StackState) => NodeTarget | undefined,
   options: StateEditOptions,
 ): Promise<void> {
   return changeResources(stack, options, (state) => {
-    if (hasOldVm(state)) state.markPresent(node);
+    const node = unchanged(state);
+    if (node) state.markReturned(node);
   });
 }
 

@@ -243,10 +243,13 @@ export class StackState {
       if (resource.urn === urn || resource.urn === guardOf(urn)) resource.pendingReplacement = true;
   }
 
-  /** Reverts `markDeleted` for all resources of a node. */
-  markPresent(node: string): void {
-    for (const resource of this.entries())
-      if (nodeOfResource(resource.urn, resource.parent) === node) delete resource.pendingReplacement;
+  /** Reverts `markDeleted` for all resources of a node. Its identity may describe the next VM, and gets the old one back. */
+  markReturned(node: NodeTarget): void {
+    for (const entry of this.entries().filter(({ urn, parent }) => nodeOfResource(urn, parent) === node.name)) {
+      delete entry.pendingReplacement;
+      if (entry.type === IDENTITY_TYPE)
+        Object.assign(entry, { inputs: { ...entry.inputs, node }, outputs: { ...entry.outputs, node } });
+    }
   }
 
   /** Proxmox hosts of its VMs, templates and images. */

@@ -13,6 +13,7 @@ import { configurationsOf } from '../../plan/machines/render';
 import { Blocked } from '../../run/exit';
 import { differenceLines } from '../../show/differences';
 import { type StackFileEdit, stackConfig, writeIfValid } from '../../stack/stackFile';
+import { withStackFileLock } from '../../stack/stackFileLock';
 import { oneLine } from '../../plan/machines/shown';
 import { endOfHolds, type EndOfHolds } from './endHolds';
 import type { Deviation } from './findings';
@@ -32,7 +33,11 @@ export function hasHolds({ stackFile }: Project): boolean {
  * Finishes the adoption of a release up to 0.8 with one edit of the stack file. It only reads the state, and asks no machine.
  * @throws Blocked if the state cannot say what a node runs.
  */
-export async function finishAdoption(project: Project, dryRun: boolean): Promise<FinishedAdoption> {
+export function finishAdoption(project: Project, dryRun: boolean): Promise<FinishedAdoption> {
+  return dryRun ? finish(project, true) : withStackFileLock(project.stackFile, () => finish(project, false));
+}
+
+async function finish(project: Project, dryRun: boolean): Promise<FinishedAdoption> {
   const stack = readableStack(project);
   const [config, state, plaintexts] = await Promise.all([stackConfig(stack), readState(stack), nestedSecrets(stack)]);
   const entries = Object.entries(config.adopted.nodes).filter(([, { keepConfiguration }]) => keepConfiguration);

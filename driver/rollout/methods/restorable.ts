@@ -164,8 +164,7 @@ export class Restorable implements ChangeMethod {
 
   protected recordReturn(): Promise<void> {
     const { options, name } = this;
-    const hasOldVm = (state: StackState): boolean => progressIn(state, name).unchanged !== undefined;
-    return recordReturned(options.stack, name, hasOldVm, { report: options.log.reconciled });
+    return recordReturned(options.stack, (state) => progressIn(state, name).unchanged, { report: options.log.reconciled });
   }
 
   /** Only the engine can configure a VM that has never been in service, and create its steps. */

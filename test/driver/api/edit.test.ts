@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { ClusterStack, ProxOpsError, type StackFile } from 'prox-ops/driver';
 import { BRIEF, briefPatched, briefWith, configIn, folders } from '../../support/typed-stacks';
 
@@ -13,7 +14,7 @@ describe('ClusterStack.edit', () => {
   function stackWith(text: string) {
     const cwd = folder({ 'Pulumi.yaml': 'name: prox-ops\nruntime: nodejs\n', 'Pulumi.home.yaml': text });
     const saved = () => readFileSync(join(cwd, 'Pulumi.home.yaml'), 'utf8');
-    return { stack: new ClusterStack({ cwd, stack: 'home' }), saved };
+    return { stack: new ClusterStack({ cwd, stack: 'home' }), saved, cwd };
   }
 
   async function edited(text: string, change: (file: StackFile) => unknown): Promise<string> {
@@ -92,6 +93,45 @@ describe('ClusterStack.edit', () => {
       });
     await Promise.all([add(2), add(3)]);
     assert.deepEqual(Object.keys(configIn(saved()).nodes).sort(), ['ctrl-1', 'work-1', 'work-2', 'work-3']);
+  });
+
+  const addHost = (name: string) => (file: StackFile) =>
+    void file.proxmox.hosts.push({ ...file.proxmox.hosts[0]!, name });
+  const hostsIn = (text: string) => configIn(text).proxmox.hosts.map(({ name }) => name);
+
+  it('keeps every entry that edits at the same time add to a list, in their order', async () => {
+    const { stack, saved } = stackWith(BRIEF);
+    await Promise.all(['north', 'east', 'south'].map((name) => stack.edit(addHost(name))));
+    assert.deepEqual(hostsIn(saved()), ['odin', 'north', 'east', 'south']);
+  });
+
+  it('keeps what a person saves while the callback waits, and reports that it has saved nothing', async () => {
+    const { stack, saved, cwd } = stackWith(BRIEF);
+    const edit = stack.edit((file) => {
+      writeFileSync(join(cwd, 'Pulumi.home.yaml'), ROOMY);
+      addHost('north')(file);
+    });
+    await assert.rejects(edit, /not saved, because someone else has changed/);
+    assert.equal(saved(), ROOMY);
+  });
+
+  it('refuses another writer inside of its callback, but not one that the callback starts for later', async () => {
+    const { stack, saved } = stackWith(BRIEF);
+    for (const inner of [() => stack.edit(addHost('north')), () => stack.release({ talos: 'v1.13.9' })])
+      await assert.rejects(stack.edit(inner), /callback of edit\(\) cannot call/);
+    assert.equal(saved(), BRIEF);
+    let later: Promise<boolean> | undefined;
+    await stack.edit((file) => {
+      later = setTimeout(1).then(() => stack.edit(addHost('east')));
+      addHost('north')(file);
+    });
+    await later;
+    assert.deepEqual(hostsIn(saved()), ['odin', 'north', 'east']);
+  });
+
+  it('saves no file that is too large for Pulumi', async () => {
+    const patch = { machine: { files: [{ path: '/var/a', op: 'create', content: 'a line\n'.repeat(20_000) }] } };
+    assert.match(await refusal(({ talos }) => (talos.patches = { cluster: [patch] })), /only 128 KiB/);
   });
 
   it('repairs a file that breaks a rule', async () => {

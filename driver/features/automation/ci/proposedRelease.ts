@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { replaceFile, restoringFiles } from '@prox-ops/operations/runtime/files/replaceFile';
+import { restoringFiles } from '@prox-ops/operations/runtime/files/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { z } from 'zod';
 import { valueAt } from '../../../../config/reading/values';
@@ -8,7 +8,10 @@ import { yamlValue } from '../../../../config/reading/yaml';
 import type { Release, StackConfig } from '../../../../config/schema';
 import { ownImage } from '../../../../config/shapes/images';
 import { readStackFile, setRelease } from '../../../stack/stackFile';
+import { saveStackText, withStackFileLock } from '../../../stack/stackFileLock';
 import { withValue } from '../../../stack/yamlEdit';
+
+type Proposed = Release & { slot: string };
 
 const RELEASES = ['config', 'prox-ops:releases'];
 const release = z.object({
@@ -24,10 +27,11 @@ const release = z.object({
  * @returns the new release and its slot; undefined if the active slot was not edited.
  * @throws CommandError if the result would be invalid; the file is not changed then.
  */
-export async function moveProposedRelease(
-  stackFile: string,
-  before: StackConfig['releases'],
-): Promise<(Release & { slot: string }) | undefined> {
+export function moveProposedRelease(stackFile: string, before: StackConfig['releases']): Promise<Proposed | undefined> {
+  return withStackFileLock(stackFile, () => move(stackFile, before));
+}
+
+async function move(stackFile: string, before: StackConfig['releases']): Promise<Proposed | undefined> {
   const text = await readFile(stackFile, 'utf8');
   const { active, [before.active]: running } = before;
   // Not checked as a whole yet: the new release may be too far from the one in the slot that it is about to take.
@@ -42,7 +46,7 @@ export async function moveProposedRelease(
   );
   const restored = edits.reduce((result, key) => withValue(result, [...RELEASES, active, key], running[key]), text);
   return restoringFiles([stackFile], async () => {
-    replaceFile(stackFile, restored);
+    saveStackText(stackFile, restored);
     return { ...proposed, slot: await setRelease(stackFile, proposed, { images: proposed.images }) };
   });
 }
